@@ -339,7 +339,7 @@ fn listening_on_dns_name_is_refused() {
     assert_eq!(
         text(&output.stderr),
         "kadscope: cannot listen on /dns4/localhost/tcp/0: kadscope listens on IP addresses, over TCP or QUIC \
-         (examples: /ip4/0.0.0.0/tcp/4001, /ip4/0.0.0.0/udp/4001/quic-v1)\n"
+         (examples: /ip4/0.0.0.0/tcp/4001, /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws)\n"
     );
 }
 
@@ -509,7 +509,8 @@ fn failed_demo_dial_is_explained_in_plain_words() {
     let dials = ["-c", "dial /memory/500", "-c", "dial /memory/99999999", "-c", "dial /ip4/127.0.0.1/tcp/1"];
     let said = verdicts(&run(&[&["--demo", "2"], &dials[..]].concat()));
     let nobody = "not ok: could not connect: no demo node listens at this address";
-    let closed = "not ok: could not connect: demo nodes use TCP and QUIC only if started with --tcp or --listen";
+    let closed = "not ok: could not connect: this node has no transport for the address (demo nodes have them only \
+                  with --tcp or --listen)";
     assert_eq!(said, [nobody, nobody, closed]);
 }
 

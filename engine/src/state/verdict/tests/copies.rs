@@ -71,7 +71,7 @@ fn providers_are_counted_with_unreachable_ones() {
         (
             vec![knows(1, vec![5, 6]), knows(2, vec![6])],
             vec![(id(5), refused.clone()), (id(6), None)],
-            "2 of the 2 closest know 2 providers (1 unreachable)",
+            "2 of the 2 closest know at least one of 2 providers, 1 knows all (1 unreachable)",
         ),
         (
             vec![HeldCopy { more_providers: 40, ..knows(1, vec![5, 6]) }],
