@@ -47,61 +47,28 @@ impl From<Duration> for Timestamp {
     }
 }
 
-/// How this node learned of a peer, the most informative way first.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
-pub enum Via {
-    Mdns,
-    /// It runs in the same process.
-    SameProcess,
-    /// The program was given its address.
-    Dial,
-    /// Another peer returned it, or kad added it to the routing table.
-    Kad,
-    /// It identified itself when it connected, as every peer does.
-    Identify,
-}
-
-impl Via {
-    pub const ALL: [Self; 5] = [Self::Mdns, Self::SameProcess, Self::Dial, Self::Kad, Self::Identify];
-
-    /// Returns its code in the line format.
-    #[must_use]
-    pub fn code(self) -> &'static str {
-        if self == Self::Mdns { "mdns" } else { self.word() }
-    }
-
-    /// Returns a word for it.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Mdns => "mDNS",
-            Self::Identify => "identify",
-            Self::Kad => "kad",
-            Self::Dial => "dial",
-            Self::SameProcess => "practice",
-        }
+crate::enum_with_words! {
+    /// How this node learned of a peer, the most informative way first.
+    pub enum Via(code, word) as "a way to discover peers" {
+        Mdns = "mdns" => "mDNS",
+        /// It runs in the same process.
+        SameProcess = "practice" => "practice",
+        /// The program was given its address.
+        Dial = "dial" => "dial",
+        /// Another peer returned it, or kad added it to the routing table.
+        Kad = "kad" => "kad",
+        /// It identified itself when it connected, as every peer does.
+        Identify = "identify" => "identify",
     }
 }
 
-/// The direction of a connection or a message.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Direction {
-    /// From the remote peer to this node.
-    In,
-    /// From this node to the remote peer.
-    Out,
-}
-
-impl Direction {
-    pub const ALL: [Self; 2] = [Self::In, Self::Out];
-
-    /// Returns its code in the line format.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::In => "in",
-            Self::Out => "out",
-        }
+crate::enum_with_words! {
+    /// The direction of a connection or a message.
+    pub enum Direction(word) as "a direction" {
+        /// From the remote peer to this node.
+        In = "in",
+        /// From this node to the remote peer.
+        Out = "out",
     }
 }
 

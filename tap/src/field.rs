@@ -22,10 +22,7 @@ use serde::{
     ser::SerializeStruct as _,
 };
 
-use crate::{
-    Direction, Kind, Mode, Multiaddr, PeerId, Position, RecordOrigin, RemovalReason, RpcKind, TAIL, Via, Way, name,
-    parse_address, parse_peer_id,
-};
+use crate::{Multiaddr, PeerId, Position, TAIL, name, parse_address, parse_peer_id};
 
 pub use crate::failure::failure_if;
 
@@ -245,38 +242,6 @@ macro_rules! unit {
 
 unit!(seconds, 1e9);
 unit!(millis, 1e6);
-
-/// Writes enums as their words, and reads them in either case. A word of a later version is an error, unless `or` names a variant for it.
-#[macro_export]
-macro_rules! words {
-    ($($name:ident::$word:ident $(or $later:ident)?: $wanted:literal,)*) => {$(
-        impl serde::Serialize for $name {
-            fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-                to.serialize_str(self.$word())
-            }
-        }
-
-        impl<'de> serde::Deserialize<'de> for $name {
-            fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                $crate::field::parse(from, $wanted, |text| {
-                    let text = text.trim();
-                    Self::ALL.into_iter().find(|one| one.$word().eq_ignore_ascii_case(text))$(.or(Some(Self::$later)))?
-                })
-            }
-        }
-    )*};
-}
-
-words! {
-    Mode::word: "a mode",
-    Direction::word: "a direction",
-    Via::code: "a way to discover peers",
-    Kind::word: "a kind of query",
-    RpcKind::word: "a kind of message",
-    RecordOrigin::word: "a way into the store",
-    RemovalReason::word: "a reason to leave the store",
-    Way::word or Other: "a way to reach a peer",
-}
 
 /// Reads a word. Those of later versions become `None`.
 pub fn known<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {

@@ -37,6 +37,7 @@ mod tap;
 mod text;
 mod watch;
 mod way;
+mod words;
 
 pub use address::{parse_address, parse_peer_id};
 pub use event::{Direction, NodeEvent, Timestamp, Via};

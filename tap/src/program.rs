@@ -7,33 +7,16 @@ use serde::{Deserialize, Serialize};
 use super::{
     QueryId, RoutingChange,
     field::{is_default, seconds},
-    words,
 };
 
-/// Why a connected server of this node's DHT is not in the routing table.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Obstacle {
-    /// kad has no address of it: it connected to this node, and the program has added none.
-    NoAddress,
-    /// With `BucketInserts::Manual`, the program adds peers itself.
-    Manual,
-}
-
-impl Obstacle {
-    pub const ALL: [Self; 2] = [Self::NoAddress, Self::Manual];
-
-    /// Returns its code in the line format.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::NoAddress => "no_address",
-            Self::Manual => "manual",
-        }
+crate::enum_with_words! {
+    /// Why a connected server of this node's DHT is not in the routing table.
+    pub enum Obstacle(word) as "a reason to be in no routing table" {
+        /// kad has no address of it: it connected to this node, and the program has added none.
+        NoAddress = "no_address",
+        /// With `BucketInserts::Manual`, the program adds peers itself.
+        Manual = "manual",
     }
-}
-
-words! {
-    Obstacle::word: "a reason to be in no routing table",
 }
 
 /// How the program started a query.

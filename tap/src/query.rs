@@ -17,47 +17,34 @@ impl fmt::Display for QueryId {
     }
 }
 
-/// The purpose of a query.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Kind {
-    Get,
-    /// Store a value at the closest peers.
-    Put,
-    /// Announce to the closest peers that this node provides a key.
-    Provide,
-    /// Find the providers of a key.
-    Providers,
-    /// Find the peers closest to a key.
-    Closest,
-    /// Find the peers closest to a key, and ask each of them for its value.
-    Copies,
-    /// Find the peers closest to a key, and ask each of them for its providers.
-    ProviderCopies,
-    /// Look up this node's own ID, then refresh each farther bucket.
-    Bootstrap,
-    /// Store a record of this node again, on kad's timer.
-    Republish,
-    /// Copy a record held for other peers to the closest peers, on kad's timer.
-    Replicate,
-    /// Announce again that this node provides a key, on kad's timer.
-    Reprovide,
+crate::enum_with_words! {
+    /// The purpose of a query.
+    pub enum Kind(word) as "a kind of query" {
+        Get = "get",
+        /// Store a value at the closest peers.
+        Put = "put",
+        /// Announce to the closest peers that this node provides a key.
+        Provide = "provide",
+        /// Find the providers of a key.
+        Providers = "providers",
+        /// Find the peers closest to a key.
+        Closest = "closest",
+        /// Find the peers closest to a key, and ask each of them for its value.
+        Copies = "copies",
+        /// Find the peers closest to a key, and ask each of them for its providers.
+        ProviderCopies = "provider_copies",
+        /// Look up this node's own ID, then refresh each farther bucket.
+        Bootstrap = "bootstrap",
+        /// Store a record of this node again, on kad's timer.
+        Republish = "republish",
+        /// Copy a record held for other peers to the closest peers, on kad's timer.
+        Replicate = "replicate",
+        /// Announce again that this node provides a key, on kad's timer.
+        Reprovide = "reprovide",
+    }
 }
 
 impl Kind {
-    pub const ALL: [Self; 11] = [
-        Self::Get,
-        Self::Put,
-        Self::Provide,
-        Self::Providers,
-        Self::Closest,
-        Self::Copies,
-        Self::ProviderCopies,
-        Self::Bootstrap,
-        Self::Republish,
-        Self::Replicate,
-        Self::Reprovide,
-    ];
-
     /// Returns whether it sends a value or a provider record to the peers that its lookup finds.
     #[must_use]
     pub fn stores(self) -> bool {
@@ -80,24 +67,6 @@ impl Kind {
     #[must_use]
     pub fn is_automatic(self) -> bool {
         matches!(self, Self::Bootstrap | Self::Republish | Self::Replicate | Self::Reprovide)
-    }
-
-    /// Returns the word in the panes and in the line format.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Get => "get",
-            Self::Put => "put",
-            Self::Provide => "provide",
-            Self::Providers => "providers",
-            Self::Closest => "closest",
-            Self::Copies => "copies",
-            Self::ProviderCopies => "provider_copies",
-            Self::Bootstrap => "bootstrap",
-            Self::Republish => "republish",
-            Self::Replicate => "replicate",
-            Self::Reprovide => "reprovide",
-        }
     }
 }
 

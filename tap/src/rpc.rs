@@ -11,34 +11,19 @@ use super::{
     field::{self, is_default, write_word, wrong},
 };
 
-/// The messages of the libp2p kad-dht specification.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum RpcKind {
-    /// Requests the closest peers.
-    FindNode,
-    /// Requests a value and the closest peers.
-    GetValue,
-    /// Stores a value.
-    PutValue,
-    /// Requests providers and the closest peers.
-    GetProviders,
-    /// Announces a provider. It has no response.
-    AddProvider,
-}
-
-impl RpcKind {
-    pub const ALL: [Self; 5] = [Self::FindNode, Self::GetValue, Self::PutValue, Self::GetProviders, Self::AddProvider];
-
-    /// Returns the name in the specification.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::FindNode => "FIND_NODE",
-            Self::GetValue => "GET_VALUE",
-            Self::PutValue => "PUT_VALUE",
-            Self::GetProviders => "GET_PROVIDERS",
-            Self::AddProvider => "ADD_PROVIDER",
-        }
+crate::enum_with_words! {
+    /// The messages of the libp2p kad-dht specification.
+    pub enum RpcKind(word) as "a kind of message" {
+        /// Requests the closest peers.
+        FindNode = "FIND_NODE",
+        /// Requests a value and the closest peers.
+        GetValue = "GET_VALUE",
+        /// Stores a value.
+        PutValue = "PUT_VALUE",
+        /// Requests providers and the closest peers.
+        GetProviders = "GET_PROVIDERS",
+        /// Announces a provider. It has no response.
+        AddProvider = "ADD_PROVIDER",
     }
 }
 

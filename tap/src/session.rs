@@ -119,24 +119,12 @@ impl SessionInfo {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Mode {
-    /// Sends requests, but receives none, and is in no routing table.
-    Client,
-    /// Sends and receives requests.
-    Server,
-}
-
-impl Mode {
-    pub const ALL: [Self; 2] = [Self::Client, Self::Server];
-
-    /// Returns the word in the panes and in the line format.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Client => "client",
-            Self::Server => "server",
-        }
+crate::enum_with_words! {
+    pub enum Mode(word) as "a mode" {
+        /// Sends requests, but receives none, and is in no routing table.
+        Client = "client",
+        /// Sends and receives requests.
+        Server = "server",
     }
 }
 

@@ -17,22 +17,21 @@ use super::{
 /// take ten megabytes.
 pub const MAX_SHOWN: usize = 1_024;
 
-/// How a record came into the store.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum RecordOrigin {
-    /// By a command on this node.
-    Typed,
-    /// From its publisher, or without a publisher.
-    Put,
-    /// From a peer other than its publisher.
-    Replicated,
-    /// It was already there when it was reported.
-    Held,
+crate::enum_with_words! {
+    /// How a record came into the store.
+    pub enum RecordOrigin(word) as "a way into the store" {
+        /// By a command on this node.
+        Typed = "typed",
+        /// From its publisher, or without a publisher.
+        Put = "put",
+        /// From a peer other than its publisher.
+        Replicated = "replicated",
+        /// It was already there when it was reported.
+        Held = "held",
+    }
 }
 
 impl RecordOrigin {
-    pub const ALL: [Self; 4] = [Self::Typed, Self::Put, Self::Replicated, Self::Held];
-
     /// Returns the origin of a record. It has no sender if this node stored it.
     #[must_use]
     pub fn of(from: Option<&PeerId>, publisher: Option<&PeerId>) -> Self {
@@ -42,41 +41,17 @@ impl RecordOrigin {
             (Some(_), _) => Self::Put,
         }
     }
-
-    /// Returns its code in the line format.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Typed => "typed",
-            Self::Put => "put",
-            Self::Replicated => "replicated",
-            Self::Held => "held",
-        }
-    }
 }
 
-/// Why a record left the store.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum RemovalReason {
-    /// It had expired when the store was checked.
-    Expired,
-    /// By a command.
-    Removed,
-    /// Another value, or the same from another publisher, replaced it.
-    Replaced,
-}
-
-impl RemovalReason {
-    pub const ALL: [Self; 3] = [Self::Expired, Self::Removed, Self::Replaced];
-
-    /// Returns its code in the line format.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Expired => "expired",
-            Self::Removed => "removed",
-            Self::Replaced => "replaced",
-        }
+crate::enum_with_words! {
+    /// Why a record left the store.
+    pub enum RemovalReason(word) as "a reason to leave the store" {
+        /// It had expired when the store was checked.
+        Expired = "expired",
+        /// By a command.
+        Removed = "removed",
+        /// Another value, or the same from another publisher, replaced it.
+        Replaced = "replaced",
     }
 }
 

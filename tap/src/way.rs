@@ -4,52 +4,36 @@ use std::fmt;
 
 use libp2p::{Multiaddr, multiaddr::Protocol};
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Way {
-    /// Over TCP, QUIC, WebSocket or memory: all that kadscope supports.
-    Spoken,
-    /// Through another peer (circuit relay).
-    Relay,
-    /// Only in recordings from before kadscope supported it.
-    WebSocket,
-    WebTransport,
-    /// Direct, or set up through a relay.
-    WebRtc,
-    /// QUIC draft 29.
-    OldQuic,
-    /// UDP without QUIC.
-    Udp,
-    /// TLS, HTTP or HTTPS.
-    Http,
-    /// Tor, I2P or similar.
-    Overlay,
-    /// The address has no port.
-    NoPort,
-    /// The address has no host: only a peer ID, an unspecified IP address, or nothing.
-    NoPlace,
-    /// TCP or QUIC followed by further parts, e.g. `/noise`, which transports do not accept.
-    Extra,
-    Other,
+crate::enum_with_words! {
+    pub enum Way(word, text) as "a way to reach a peer" or Other {
+        /// Over TCP, QUIC, WebSocket or memory: all that kadscope supports.
+        Spoken = "spoken" => "over TCP, QUIC or WebSocket",
+        /// Through another peer (circuit relay).
+        Relay = "relay" => "through a relay",
+        /// Only in recordings from before kadscope supported it.
+        WebSocket = "websocket" => "over WebSocket",
+        WebTransport = "webtransport" => "over WebTransport",
+        /// Direct, or set up through a relay.
+        WebRtc = "webrtc" => "over WebRTC",
+        /// QUIC draft 29.
+        OldQuic = "old_quic" => "over QUIC draft 29",
+        /// UDP without QUIC.
+        Udp = "udp" => "over UDP without QUIC",
+        /// TLS, HTTP or HTTPS.
+        Http = "http" => "over HTTP or TLS",
+        /// Tor, I2P or similar.
+        Overlay = "overlay" => "through Tor or a similar network",
+        /// The address has no port.
+        NoPort = "no_port" => "at an address without a port",
+        /// The address has no host: only a peer ID, an unspecified IP address, or nothing.
+        NoPlace = "no_place" => "at an address without a port",
+        /// TCP or QUIC followed by further parts, e.g. `/noise`, which transports do not accept.
+        Extra = "extra" => "at an address with extra parts after its port",
+        Other = "other" => "over another protocol",
+    }
 }
 
 impl Way {
-    /// In the order of the manual.
-    pub const ALL: [Self; 13] = [
-        Self::Spoken,
-        Self::Relay,
-        Self::WebSocket,
-        Self::WebTransport,
-        Self::WebRtc,
-        Self::OldQuic,
-        Self::Udp,
-        Self::Http,
-        Self::Overlay,
-        Self::NoPort,
-        Self::NoPlace,
-        Self::Extra,
-        Self::Other,
-    ];
-
     #[must_use]
     pub fn of(address: &Multiaddr) -> Self {
         use Protocol as P;
@@ -82,26 +66,6 @@ impl Way {
             Self::NoPort
         }
     }
-
-    /// Returns its code in the line format, which never changes.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Spoken => "spoken",
-            Self::Relay => "relay",
-            Self::WebSocket => "websocket",
-            Self::WebTransport => "webtransport",
-            Self::WebRtc => "webrtc",
-            Self::OldQuic => "old_quic",
-            Self::Udp => "udp",
-            Self::Http => "http",
-            Self::Overlay => "overlay",
-            Self::NoPort => "no_port",
-            Self::NoPlace => "no_place",
-            Self::Extra => "extra",
-            Self::Other => "other",
-        }
-    }
 }
 
 fn is_place(part: &Protocol) -> bool {
@@ -116,21 +80,7 @@ fn is_place(part: &Protocol) -> bool {
 /// Completes "reachable …".
 impl fmt::Display for Way {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let said = match self {
-            Way::Spoken => "over TCP, QUIC or WebSocket",
-            Way::Relay => "through a relay",
-            Way::WebSocket => "over WebSocket",
-            Way::WebTransport => "over WebTransport",
-            Way::WebRtc => "over WebRTC",
-            Way::OldQuic => "over QUIC draft 29",
-            Way::Udp => "over UDP without QUIC",
-            Way::Http => "over HTTP or TLS",
-            Way::Overlay => "through Tor or a similar network",
-            Way::NoPort | Way::NoPlace => "at an address without a port",
-            Way::Extra => "at an address with extra parts after its port",
-            Way::Other => "over another protocol",
-        };
-        f.write_str(said)
+        f.write_str(self.text())
     }
 }
 

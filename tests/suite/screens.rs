@@ -7,7 +7,7 @@ use kadscope::{
     view::{self, Scene, Theme},
 };
 use kadscope_engine::{
-    command::{COMMANDS, Fault, Known, ParseError},
+    command::{Known, NameMatch, parse},
     dht::{
         Announcement, Bucket, Cause, Change, Direction, Entry, Event, Failure, Ignored, Interface, Key, Kind,
         LAN_PROTOCOL, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PROTOCOL, PeerId, Phase, Position, QueryId,
@@ -352,8 +352,7 @@ fn bucket_opened() -> World {
 fn with_error() -> World {
     busy().with(|ui| {
         ui.prompt.input = "putt greeting hello".into();
-        let fault = Fault::Unknown { name: "putt".to_owned(), meant: COMMANDS.iter().find(|spec| spec.name == "put") };
-        ui.prompt.error = Some(ParseError { at: 0..4, command: None, fault });
+        ui.prompt.error = parse("putt greeting hello", &|_| NameMatch::None).err();
     })
 }
 

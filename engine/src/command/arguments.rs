@@ -4,6 +4,7 @@ mod names;
 mod network;
 
 use std::{
+    fmt::Display,
     num::NonZeroUsize,
     ops::{Range, RangeInclusive},
     path::PathBuf,
@@ -14,12 +15,12 @@ use data_encoding::HEXLOWER_PERMISSIVE;
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Argument, ByKey, Expected, Fault, Figure, Meaning, ModeChoice, Moment, NameMatch, Nodes, ParseError, ScriptCommand,
-    Spec, parse, spec,
+    ByKey, Expected, Figure, Meaning, ModeChoice, Moment, NameMatch, Nodes, ParseError, ScriptCommand, Spec, parse,
+    spec,
     words::{Form, Quoting, Word, Words, option_name},
 };
 use crate::{
-    dht::{Multiaddr, PeerId, Quorum, name, verdict::Code},
+    dht::{Multiaddr, PeerId, Quorum, name, printable, verdict::Code},
     files, glossary,
 };
 use names::several;
@@ -34,6 +35,9 @@ const MAX_DURATION: Duration = Duration::from_secs(60 * 60);
 const DASHES: [char; 6] = ['-', '–', '—', '−', '‐', '\u{2011}'];
 /// The speeds of a replay, as powers of two.
 pub const SPEEDS: RangeInclusive<i32> = -3..=6;
+
+const NO_DURATION: &str = "is not a duration (examples: 150ms, 2s, 1m)";
+const NO_NODE: &str = "is not a node: use n7, n3-n9, random:10, holders:10, far:1, or the end of a peer ID";
 
 /// The arguments that have not been parsed.
 pub(super) struct ArgumentReader<'a> {
@@ -58,7 +62,7 @@ impl<'a> ArgumentReader<'a> {
 
     pub(super) fn value(&mut self) -> Result<Vec<u8>, ParseError> {
         let word = self.words.rest();
-        let word = self.checked(word, Argument::Value)?;
+        let word = self.checked(word, "value")?;
         match word.text.strip_prefix("0x") {
             Some(digits) if word.form == Form::Bare => self.bytes(&word, digits),
             _ => Ok(word.text.into_bytes()),
@@ -68,8 +72,12 @@ impl<'a> ArgumentReader<'a> {
     /// Parses the rest of the line as text.
     pub(super) fn text(&mut self) -> Result<String, ParseError> {
         let word = self.words.rest();
-        let word = self.checked(word, Argument::Text)?;
-        if word.plain().is_empty() { self.wrong(&word, Fault::EmptyText) } else { Ok(word.text) }
+        let word = self.checked(word, "text")?;
+        if word.plain().is_empty() {
+            self.wrong(&word, "the text is empty, so every result would match")
+        } else {
+            Ok(word.text)
+        }
     }
 
     /// Parses what is expected: an unquoted outcome, with or without `not` before it. Anything else is text.
@@ -86,8 +94,12 @@ impl<'a> ArgumentReader<'a> {
     }
 
     pub(super) fn file(&mut self) -> Result<PathBuf, ParseError> {
-        let word = self.word(Argument::File)?;
-        if word.plain().is_empty() { self.wrong(&word, Fault::EmptyFile) } else { Ok(files::typed_path(word.plain())) }
+        let word = self.word("file")?;
+        if word.plain().is_empty() {
+            self.wrong(&word, "the file name is empty")
+        } else {
+            Ok(files::typed_path(word.plain()))
+        }
     }
 
     /// Parses a file name; returns `None` for `off` without quotes.
@@ -117,10 +129,11 @@ impl<'a> ArgumentReader<'a> {
     }
 
     pub(super) fn figure(&mut self) -> Result<Figure, ParseError> {
-        let word = self.word(Argument::Figure)?;
+        let word = self.word("name of a number")?;
+        let known = Figure::ALL.map(Figure::word);
         match Figure::of_word(word.plain()) {
             Some(figure) => Ok(figure),
-            None => self.wrong(&word, Fault::NoFigure(word.plain().to_owned())),
+            None => self.refuse(&word, &format!("is not a number that can be asked for: use {}", known.join(", "))),
         }
     }
 
@@ -147,42 +160,42 @@ impl<'a> ArgumentReader<'a> {
         let (word, address) = self.placed_address()?;
         match address.iter().last() {
             Some(Protocol::P2p(other)) if other != *peer => {
-                self.wrong(&word, Fault::OthersAddress { other: other.into(), peer: (*peer).into() })
+                self.wrong(&word, format!("this address belongs to another peer: {other}, not {peer}"))
             }
             _ => Ok(address),
         }
     }
 
     pub(super) fn mode(&mut self) -> Result<ModeChoice, ParseError> {
-        let word = self.word(Argument::Mode)?;
+        let word = self.word("mode")?;
         match word.plain().to_ascii_lowercase().as_str() {
             "server" => Ok(ModeChoice::Server),
             "client" => Ok(ModeChoice::Client),
             "auto" => Ok(ModeChoice::Auto),
-            other => self.wrong(&word, Fault::NoMode(other.to_owned())),
+            _ => self.refuse(&word, "is not a mode: use server, client or auto"),
         }
     }
 
     /// Parses `on` or `off`.
     pub(super) fn switch(&mut self) -> Result<bool, ParseError> {
-        let word = self.word(Argument::Switch)?;
+        let word = self.word("on or off")?;
         match word.plain().to_ascii_lowercase().as_str() {
             "on" => Ok(true),
             "off" => Ok(false),
-            other => self.wrong(&word, Fault::NoSwitch(other.to_owned())),
+            _ => self.refuse(&word, "is not valid: use on or off"),
         }
     }
 
     pub(super) fn quorum(&mut self) -> Result<Quorum, ParseError> {
-        let word = self.word(Argument::Quorum)?;
+        let word = self.word("quorum")?;
         match word.plain().to_ascii_lowercase().as_str() {
             "one" => Ok(Quorum::One),
             "majority" => Ok(Quorum::Majority),
             "all" => Ok(Quorum::All),
-            "0" => self.wrong(&word, Fault::QuorumOfNone),
+            "0" => self.refuse(&word, "is too small for a quorum: use one, majority, all or a number from 1"),
             other => match other.parse::<NonZeroUsize>() {
                 Ok(n) => Ok(Quorum::N(n)),
-                Err(_) => self.wrong(&word, Fault::NoQuorum(other.to_owned())),
+                Err(_) => self.refuse(&word, "is not a quorum: use one, majority, all or a number from 1"),
             },
         }
     }
@@ -192,7 +205,7 @@ impl<'a> ArgumentReader<'a> {
         let Some(word) = self.words.next() else { return Ok(1) };
         match word.plain().parse() {
             Ok(steps @ 1..) => Ok(steps),
-            _ => self.wrong(&word, Fault::NoSteps(word.plain().to_owned())),
+            _ => self.refuse(&word, "is not a number of steps: use a number from 1"),
         }
     }
 
@@ -201,7 +214,7 @@ impl<'a> ArgumentReader<'a> {
         let Some(word) = self.words.next() else { return Ok(None) };
         match word.plain().parse() {
             Ok(count @ 1..) => Ok(Some(count)),
-            _ => self.wrong(&word, Fault::NoCount(word.plain().to_owned())),
+            _ => self.refuse(&word, "is not a number of nodes: use a number from 1"),
         }
     }
 
@@ -217,14 +230,14 @@ impl<'a> ArgumentReader<'a> {
 
     /// Parses a single demo node.
     pub(super) fn node(&mut self) -> Result<Nodes, ParseError> {
-        let word = self.word(Argument::Node)?;
+        let word = self.word("node")?;
         let node = self.nodes_of(&word)?;
-        if node.is_one() { Ok(node) } else { self.wrong(&word, Fault::SeveralNodes(word.raw.to_owned())) }
+        if node.is_one() { Ok(node) } else { self.refuse(&word, "selects more than one node") }
     }
 
     /// Parses one or more demo nodes, up to the end of the line.
     pub(super) fn nodes(&mut self) -> Result<Vec<Nodes>, ParseError> {
-        let first = self.word(Argument::Node)?;
+        let first = self.word("node")?;
         let mut nodes = vec![self.nodes_of(&first)?];
         while let Some(word) = self.words.next() {
             nodes.push(self.nodes_of(&word)?);
@@ -236,6 +249,7 @@ impl<'a> ArgumentReader<'a> {
         let name = word.plain();
         if let Some((of @ ("random" | "holders" | "closest" | "far"), rest)) = name.split_once(':') {
             let (count, key) = rest.split_once(':').map_or((rest, None), |(count, key)| (count, Some(key)));
+            let or = if of == "holders" { ", half or all" } else { "" };
             let which = match (of, count.parse()) {
                 ("random", Ok(count @ 1..)) if key.is_none() => return Ok(Nodes::Random(count)),
                 ("holders", Ok(count @ 1..)) => ByKey::Holders(count),
@@ -243,7 +257,12 @@ impl<'a> ArgumentReader<'a> {
                 ("holders", _) if count.eq_ignore_ascii_case("all") => ByKey::AllHolders,
                 ("closest", Ok(count @ 1..)) => ByKey::Closest(count),
                 ("far", Ok(count @ 1..)) => ByKey::Far(count),
-                _ => return self.wrong(word, Fault::NoCountIn { count: rest.to_owned(), word: name.to_owned() }),
+                _ => {
+                    return self.wrong(
+                        word,
+                        format!("{} must be a number from 1{or} (in {})", printable(rest), printable(name)),
+                    );
+                }
             };
             let key = key.map(|key| self.key_within(key)).transpose()?;
             return Ok(Nodes::ByKey { which, key });
@@ -251,34 +270,34 @@ impl<'a> ArgumentReader<'a> {
         let (first, last) = name.split_once(DASHES).unwrap_or((name, name));
         match (node_number(first), node_number(last)) {
             (Some(first), Some(last)) if first <= last => Ok(Nodes::Range { first, last }),
-            (Some(_), Some(_)) => self.wrong(word, Fault::Backwards(name.to_owned())),
+            (Some(_), Some(_)) => self.refuse(word, "is in reverse order: put the smaller number first"),
             _ => match self.look_up(name) {
                 NameMatch::One(peer) => Ok(Nodes::Peer(peer)),
                 NameMatch::Many(peers) => self.wrong(word, several(name, peers)),
-                NameMatch::None => self.wrong(word, Fault::NoNode(name.to_owned())),
+                NameMatch::None => self.refuse(word, NO_NODE),
             },
         }
     }
 
     /// Parses a number of nodes per minute, or `off`.
     pub(super) fn rate(&mut self) -> Result<Option<u32>, ParseError> {
-        let word = self.word(Argument::Rate)?;
+        let word = self.word("rate")?;
         match (word.plain(), word.plain().parse()) {
             ("0", _) => Ok(None),
             (off, _) if off.eq_ignore_ascii_case("off") => Ok(None),
             (_, Ok(rate @ 1..=MAX_RATE)) => Ok(Some(rate)),
-            (other, _) => self.wrong(&word, Fault::NoRate(other.to_owned())),
+            _ => self.refuse(&word, &format!("is not a rate: use 1 to {MAX_RATE} nodes per minute, or off")),
         }
     }
 
     /// Parses a duration; `0` needs no unit.
     pub(super) fn duration(&mut self) -> Result<Duration, ParseError> {
-        let word = self.word(Argument::Duration)?;
+        let word = self.word("duration")?;
         match (word.plain(), humantime::parse_duration(word.plain())) {
             ("0", _) => Ok(Duration::ZERO),
             (_, Ok(duration)) if duration <= MAX_DURATION => Ok(duration),
-            (other, Ok(_)) => self.wrong(&word, Fault::TooLong(other.to_owned())),
-            (other, Err(_)) => self.wrong(&word, Fault::NoDuration(other.to_owned())),
+            (_, Ok(_)) => self.refuse(&word, "is too long: use an hour at most"),
+            (_, Err(_)) => self.refuse(&word, NO_DURATION),
         }
     }
 
@@ -289,25 +308,25 @@ impl<'a> ArgumentReader<'a> {
         if next.ends_with('%') {
             return self.percent().map(Moment::Part);
         }
-        let word = self.word(Argument::Duration)?;
+        let word = self.word("duration")?;
         if next.eq_ignore_ascii_case("now") {
             return Ok(Moment::Now);
         }
         if next.eq_ignore_ascii_case("at") {
-            let word = self.word(Argument::TimeOfDay)?;
+            let word = self.word("time of day")?;
             let time = time_of_day(word.plain()).map(Moment::TimeOfDay);
-            return time.map_or_else(|| self.wrong(&word, Fault::NoTimeOfDay(word.plain().to_owned())), Ok);
+            return time.map_or_else(|| self.refuse(&word, "is not a time of day (example: 14:05)"), Ok);
         }
         let moment = match next.strip_prefix(['-', '−', '–']) {
             Some(back) => length(back).map(Moment::Back),
             None => length(&next).map(Moment::At),
         };
-        moment.map_or_else(|| self.wrong(&word, Fault::NoDuration(next.clone())), Ok)
+        moment.map_or_else(|| self.refuse(&word, NO_DURATION), Ok)
     }
 
     /// Parses the speed of a replay, as the screen shows it (`2×`, `1/2×`) or as a decimal. Returns its power of two.
     pub(super) fn speed(&mut self) -> Result<i32, ParseError> {
-        let word = self.word(Argument::Speed)?;
+        let word = self.word("speed")?;
         let factor = word.plain().trim_end_matches(['x', 'X', '×']);
         let factor = match factor.split_once('/') {
             Some(("1", part)) => part.parse().ok().map(|part: f64| 1.0 / part),
@@ -317,15 +336,15 @@ impl<'a> ArgumentReader<'a> {
         let found = factor.and_then(|factor| {
             SPEEDS.into_iter().find(|power| (f64::from(*power).exp2() - factor).abs() < f64::EPSILON)
         });
-        found.map_or_else(|| self.wrong(&word, Fault::NoSpeed(word.plain().to_owned())), Ok)
+        found.map_or_else(|| self.refuse(&word, "is not a speed: use 1/8, 1/4, 1/2, 1, 2, 4, 8, 16, 32 or 64"), Ok)
     }
 
     /// Parses a percentage, with or without its sign.
     pub(super) fn percent(&mut self) -> Result<u8, ParseError> {
-        let word = self.word(Argument::Percentage)?;
+        let word = self.word("percentage")?;
         match word.plain().trim_end_matches('%').parse() {
             Ok(percent @ 0..=100) => Ok(percent),
-            _ => self.wrong(&word, Fault::NoPercentage(word.plain().to_owned())),
+            _ => self.refuse(&word, "is not a percentage: use 0 to 100"),
         }
     }
 
@@ -354,48 +373,63 @@ impl<'a> ArgumentReader<'a> {
     pub(super) fn end(&mut self) -> Result<(), ParseError> {
         match self.words.next() {
             None => Ok(()),
-            Some(word) => self.wrong(&word, Fault::TooMuch(word.raw.to_owned())),
+            Some(word) => self.unexpected(&word),
         }
     }
 
-    fn word(&mut self, what: Argument) -> Result<Word<'a>, ParseError> {
+    fn word(&mut self, what: &str) -> Result<Word<'a>, ParseError> {
         let word = self.words.next();
         self.checked(word, what)
     }
 
-    fn checked(&self, word: Option<Word<'a>>, what: Argument) -> Result<Word<'a>, ParseError> {
+    fn checked(&self, word: Option<Word<'a>>, what: &str) -> Result<Word<'a>, ParseError> {
         let Some(word) = word else {
-            return self.wrong_at(self.line.len()..self.line.len(), Fault::Missing(what));
+            return self
+                .wrong_at(self.line.len()..self.line.len(), format!("the {what} is missing ({})", self.spec.usage()));
         };
         match word.fault {
             None => Ok(word),
-            Some(Quoting::Open(quote)) => self.wrong(&word, Fault::Unclosed { quote }),
-            Some(Quoting::Glued) => self.wrong(&word, Fault::Glued(word.raw.to_owned())),
+            Some(Quoting::Open(quote)) => self.wrong(&word, format!("the closing {quote} is missing")),
+            Some(Quoting::Glued) => {
+                self.wrong(&word, format!("a space must follow the closing quote in {}", printable(word.raw)))
+            }
         }
     }
 
     fn bytes(&self, word: &Word<'_>, digits: &str) -> Result<Vec<u8>, ParseError> {
         if let Some(other) = digits.chars().find(|c| !c.is_ascii_hexdigit()) {
-            return self.wrong(word, Fault::NoHex { other, word: word.raw.to_owned() });
+            let (other, typed) = (printable(&other.to_string()), printable(word.raw));
+            return self
+                .wrong(word, format!("{other} is not a hex digit (in {typed}); quote the argument to use it as text"));
         }
-        let odd = |_| self.wrong(word, Fault::OddHex(word.raw.to_owned()));
+        let odd = |_| self.refuse(word, "has an odd number of hex digits: each byte needs two");
         HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).or_else(odd)
     }
 
     fn placed_address(&mut self) -> Result<(Word<'a>, Multiaddr), ParseError> {
-        let word = self.word(Argument::Address)?;
+        let word = self.word("multiaddr")?;
         match name::address(word.plain()) {
             Some(address) => Ok((word, address)),
-            None => self.wrong(&word, no_address(word.plain(), Fault::NoAddress)),
+            None => self.wrong(&word, no_address(word.plain(), "is not")),
         }
     }
 
-    fn wrong<T>(&self, word: &Word<'_>, fault: Fault) -> Result<T, ParseError> {
-        self.wrong_at(word.at.clone(), fault)
+    /// Fails with a sentence that begins with the word.
+    fn refuse<T>(&self, word: &Word<'_>, rest: &str) -> Result<T, ParseError> {
+        self.wrong(word, format!("{} {rest}", printable(word.plain())))
     }
 
-    fn wrong_at<T>(&self, at: Range<usize>, fault: Fault) -> Result<T, ParseError> {
-        Err(ParseError { at, command: Some(self.spec), fault })
+    fn unexpected<T>(&self, word: &Word<'_>) -> Result<T, ParseError> {
+        let what = if option_name(word.raw).is_some() { "unknown option" } else { "unexpected argument" };
+        self.wrong(word, format!("{what} {} ({})", printable(word.raw), self.spec.usage()))
+    }
+
+    fn wrong<T>(&self, word: &Word<'_>, why: impl Display) -> Result<T, ParseError> {
+        self.wrong_at(word.at.clone(), why)
+    }
+
+    fn wrong_at<T>(&self, at: Range<usize>, why: impl Display) -> Result<T, ParseError> {
+        Err(ParseError { at, text: format!("{}: {why}", self.spec.name) })
     }
 }
 
@@ -407,9 +441,12 @@ fn is_flag(word: &Word<'_>, flag: &str) -> bool {
     }
 }
 
-/// Returns the fault of a word that is not an address: it has a name in place of an IP address, or `otherwise`.
-fn no_address(word: &str, otherwise: impl FnOnce(String) -> Fault) -> Fault {
-    name::with_dns(word).map_or_else(|| otherwise(word.to_owned()), Fault::NameForIp)
+/// Says why a word is not an address. `is_not` stands between it and "a valid multiaddr".
+fn no_address(word: &str, is_not: &str) -> String {
+    match name::with_dns(word) {
+        Some(right) => format!("/ip4/ and /ip6/ take an IP address, not a name: use {right}"),
+        None => format!("{} {is_not} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", printable(word)),
+    }
 }
 
 /// Parses a length of any size, in units (`90s`) or as the screen shows it (`1:30`).

@@ -2,11 +2,22 @@
 
 use std::{fmt, ops::Range};
 
-use super::{Command, Fault, ParseError, arguments::ArgumentReader, copied, spec};
+use super::{Command, arguments::ArgumentReader, copied, spec};
 use crate::dht::{
     Key, PeerId,
     name::{Hash, Name, Namespace, spoken},
+    printable,
 };
+
+/// Why a line cannot be parsed, and the word that is to blame.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{text}")]
+pub struct ParseError {
+    /// The byte range of the invalid word. Empty and at the end of the line if a word is missing.
+    pub at: Range<usize>,
+    /// The whole sentence. Typed words in it are [`printable`].
+    pub text: String,
+}
 
 /// The result of looking up a peer by name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,15 +39,15 @@ pub fn parse(line: &str, find: &dyn Fn(&str) -> NameMatch) -> Result<Command, Pa
         {
             return Ok(command); // a comment after the arguments
         }
-        let next = copied::second_command(line).filter(|_| error.command.is_some());
-        Err(next.map_or(error, |at| ParseError { at, command: None, fault: Fault::SeveralCommands }))
+        let next = copied::second_command(line).filter(|_| spec::hint(line).is_some());
+        Err(next.map_or(error, |at| ParseError { at, text: "type one command per line".to_owned() }))
     })
 }
 
 fn parse_whole(line: &str, find: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
     let mut words = copied::words_of(line);
     let Some(name) = words.next() else {
-        return Err(ParseError { at: line.len()..line.len(), command: None, fault: Fault::Empty });
+        return Err(ParseError { at: line.len()..line.len(), text: "type a command; help lists them".to_owned() });
     };
     let Some(spec) = spec::named(name.raw) else {
         return Err(unknown(name.raw, name.at));
@@ -85,12 +96,19 @@ const OPTION_KEYS: [(char, &str); 9] = [
 /// Returns the error for an unknown command, with the one that was probably meant.
 pub(super) fn unknown(name: &str, at: Range<usize>) -> ParseError {
     let word_of = |c| OPTION_KEYS.iter().find(|(typed, _)| *typed == c).map(|(_, word)| *word);
-    let fault = match name.chars().map(word_of).collect::<Option<Vec<_>>>() {
-        _ if name == "kadscope" => Fault::ForShell,
-        Some(words) if !words.is_empty() => Fault::OptionKeys { typed: name.to_owned(), words },
-        _ => Fault::Unknown { name: name.to_owned(), meant: spec::nearest(name) },
+    let typed = printable(name);
+    let text = match (name.chars().map(word_of).collect::<Option<Vec<_>>>(), spec::nearest(name)) {
+        _ if name == "kadscope" => {
+            "this line is for your shell, not for this prompt: `quit` first, then type it there".to_owned()
+        }
+        (Some(words), _) if !words.is_empty() => {
+            let (keys, words) = (if words.contains(&"pause") { "" } else { ", or press F1 to F8" }, words.join(", "));
+            format!("{typed} is what this terminal types for Option with a key. Type a word instead: {words}{keys}")
+        }
+        (_, Some(meant)) => format!("unknown command {typed}: did you mean {}?", meant.name),
+        (_, None) => format!("unknown command {typed}: help lists them"),
     };
-    ParseError { at, command: None, fault }
+    ParseError { at, text }
 }
 
 impl fmt::Display for Meaning {
@@ -314,8 +332,8 @@ mod tests {
             [&format!("/pk/{PEER}"), &format!("/ipns/{ipns}"), &format!("/ipns/{PEER}"), "/ipns/a", ipns, "/PK/a"]
         {
             for typed in [key.to_owned(), format!("\"{key}\""), format!("hash:{key}")] {
-                let fault = parse(&format!("sybils {typed}"), &find).map_err(|error| error.fault);
-                assert_eq!(fault, Err(Fault::NotPlain(typed)));
+                let fault = parse(&format!("sybils {typed}"), &find).expect_err("is refused").text;
+                assert!(fault.starts_with(&format!("sybils: {} is not plain text", printable(&typed))), "{fault}");
             }
         }
     }
@@ -423,8 +441,8 @@ mod tests {
         assert!(parse(&line(PEER), &find).is_ok());
         assert!(parse(&format!("{}/p2p-circuit", line(OTHER)), &find).is_ok());
         let error = parse(&line(OTHER), &find).expect_err("another's");
-        let other = Box::new(OTHER.parse().expect("a peer id"));
-        assert_eq!(error.fault, Fault::OthersAddress { other, peer: peer().into() });
+        let other: PeerId = OTHER.parse().expect("a peer id");
+        assert_eq!(error.text, format!("add: this address belongs to another peer: {other}, not {}", peer()));
     }
 
     #[test]

@@ -12,31 +12,21 @@ use super::{
     field::{self, failure_if, is_default, known, seconds},
 };
 
-/// What the peers are asked for.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
-pub enum CopyKind {
-    Value,
-    Provider,
+kadscope_tap::enum_with_words! {
+    /// What the peers are asked for.
+    pub enum CopyKind(word) as "a kind of copy" {
+        Value = "value",
+        Provider = "provider",
+    }
 }
 
 impl CopyKind {
-    pub const ALL: [Self; 2] = [Self::Value, Self::Provider];
-
     /// Returns the kind of query that asks for it.
     #[must_use]
     pub fn kind(self) -> Kind {
         match self {
             Self::Value => Kind::Copies,
             Self::Provider => Kind::ProviderCopies,
-        }
-    }
-
-    /// Returns its code in the line format, which never changes.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Value => "value",
-            Self::Provider => "provider",
         }
     }
 }

@@ -128,30 +128,16 @@ impl CrawlCounts {
     }
 }
 
-/// Why a crawl ended.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum CrawlEnd {
-    /// Every peer that was found was queried.
-    Done,
-    /// More peers were found than the limit allows.
-    Limit,
-    Stopped,
-    /// This program may not open enough files for even one more connection.
-    OpenFiles,
-}
-
-impl CrawlEnd {
-    pub const ALL: [Self; 4] = [Self::Done, Self::Limit, Self::Stopped, Self::OpenFiles];
-
-    /// Returns its code in the line format, which never changes.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Done => "ok",
-            Self::Limit => "limit",
-            Self::Stopped => "stopped",
-            Self::OpenFiles => "open_files",
-        }
+kadscope_tap::enum_with_words! {
+    /// Why a crawl ended.
+    pub enum CrawlEnd(word) as "an end of a crawl" or Done {
+        /// Every peer that was found was queried.
+        Done = "ok",
+        /// More peers were found than the limit allows.
+        Limit = "limit",
+        Stopped = "stopped",
+        /// This program may not open enough files for even one more connection.
+        OpenFiles = "open_files",
     }
 }
 

@@ -73,43 +73,24 @@ pub struct Ignored {
     pub reason: Unusable,
 }
 
-/// Why a response, or a peer in it, cannot be used.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Unusable {
-    /// It is not a DNS message.
-    Garbled,
-    /// It has no TXT record with an address.
-    NoTxt,
-    /// Its addresses contain no peer ID.
-    NoPeer,
-    /// It has only loopback addresses, and comes from another machine.
-    Loopback,
-    /// It has no address with a transport that kadscope supports.
-    NotSpoken,
-    /// Another program has this node's identity.
-    Twin,
-    /// The peer is already announced at another port of the same host: it restarted, or two programs share its
-    /// identity.
-    OtherPort,
-}
-
-impl Unusable {
-    /// For tests and tables.
-    pub const ALL: [Self; 7] =
-        [Self::Garbled, Self::NoTxt, Self::NoPeer, Self::Loopback, Self::NotSpoken, Self::Twin, Self::OtherPort];
-
-    /// Returns its code in the line format.
-    #[must_use]
-    pub fn code(self) -> &'static str {
-        match self {
-            Self::Garbled => "garbled",
-            Self::NoTxt => "no_txt",
-            Self::NoPeer => "no_peer",
-            Self::Loopback => "loopback",
-            Self::NotSpoken => "not_spoken",
-            Self::Twin => "twin",
-            Self::OtherPort => "other_port",
-        }
+kadscope_tap::enum_with_words! {
+    /// Why a response, or a peer in it, cannot be used.
+    pub enum Unusable(code, text) as "a reason to ignore a message" {
+        /// It is not a DNS message.
+        Garbled = "garbled" => "not a DNS message",
+        /// It has no TXT record with an address.
+        NoTxt = "no_txt" => "response without an address (no TXT record)",
+        /// Its addresses contain no peer ID.
+        NoPeer = "no_peer" => "response without a peer ID in its addresses",
+        /// It has only loopback addresses, and comes from another machine.
+        Loopback = "loopback" => "loopback addresses only",
+        /// It has no address with a transport that kadscope supports.
+        NotSpoken = "not_spoken" => "no transport that kadscope supports",
+        /// Another program has this node's identity.
+        Twin = "twin" => "another program uses this node's identity",
+        /// The peer is already announced at another port of the same host: it restarted, or two programs share its
+        /// identity.
+        OtherPort = "other_port" => "also announced on another port: restarted, or two programs share its identity",
     }
 }
 
@@ -124,15 +105,7 @@ pub fn mdns_interface(interface: &Interface) -> String {
 
 impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Unusable::Garbled => "not a DNS message",
-            Unusable::NoTxt => "response without an address (no TXT record)",
-            Unusable::NoPeer => "response without a peer ID in its addresses",
-            Unusable::Loopback => "loopback addresses only",
-            Unusable::NotSpoken => "no transport that kadscope supports",
-            Unusable::Twin => "another program uses this node's identity",
-            Unusable::OtherPort => "also announced on another port: restarted, or two programs share its identity",
-        })
+        f.write_str(self.text())
     }
 }
 

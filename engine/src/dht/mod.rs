@@ -21,7 +21,6 @@ mod text;
 mod units;
 pub mod verdict;
 mod warning;
-mod words;
 
 pub use address::{AddressScope, may_dial, peer_of, without_peer};
 pub use agent::ProgramTraits;

@@ -27,80 +27,27 @@ impl Verdict {
     }
 }
 
-/// The result of a query or of another command. [`Self::about`] explains the codes.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Code {
-    Ok,
-    NotFound,
-    NoneQueried,
-    NoAnswer,
-    TimedOut,
-    KeptHere,
-    Refused,
-    QuorumMissed,
-    Invalid,
-    Unseen,
-    OpenFiles,
-    Failed,
+kadscope_tap::enum_with_words! {
+    /// The result of a query or of another command. [`Self::about`] explains the codes.
+    pub enum Code(word, about) as "an outcome" {
+        Ok = "ok" => "the command succeeded",
+        NotFound = "not_found" => "no value, provider or copy was found",
+        NoneQueried = "nobody_asked" => "there was no peer to query",
+        NoAnswer = "no_answer" => "no peer responded",
+        TimedOut = "timed_out" => "it timed out before any peer responded, or before anything was sent",
+        KeptHere = "kept_here" => "only this node keeps it, although peers responded",
+        Refused = "refused" => "every peer refused to store it, or would refuse it",
+        QuorumMissed = "quorum_missed" => "too few peers stored or returned it to reach the quorum",
+        Invalid = "invalid" => "the found IPNS record or public key has expired, or is not signed by its name",
+        Unseen = "unseen" => "it finished while another node was selected",
+        OpenFiles = "open_files" => "this program may not open enough files for its connections",
+        Failed = "failed" => "a command other than a query failed",
+    }
 }
 
 impl Code {
-    /// In the order of the manual.
-    pub const ALL: [Self; 12] = [
-        Self::Ok,
-        Self::NotFound,
-        Self::NoneQueried,
-        Self::NoAnswer,
-        Self::TimedOut,
-        Self::KeptHere,
-        Self::Refused,
-        Self::QuorumMissed,
-        Self::Invalid,
-        Self::Unseen,
-        Self::OpenFiles,
-        Self::Failed,
-    ];
-
-    /// Returns the word in the line format and in scripts, which never changes.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Ok => "ok",
-            Self::NotFound => "not_found",
-            Self::NoneQueried => "nobody_asked",
-            Self::NoAnswer => "no_answer",
-            Self::TimedOut => "timed_out",
-            Self::KeptHere => "kept_here",
-            Self::Refused => "refused",
-            Self::QuorumMissed => "quorum_missed",
-            Self::Invalid => "invalid",
-            Self::Unseen => "unseen",
-            Self::OpenFiles => "open_files",
-            Self::Failed => "failed",
-        }
-    }
-
     #[must_use]
     pub fn of_word(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|code| code.word() == word)
-    }
-
-    /// Explains the code, for the manual.
-    #[must_use]
-    pub fn about(self) -> &'static str {
-        match self {
-            Self::Ok => "the command succeeded",
-            Self::NotFound => "no value, provider or copy was found",
-            Self::NoneQueried => "there was no peer to query",
-            Self::NoAnswer => "no peer responded",
-            Self::TimedOut => "it timed out before any peer responded, or before anything was sent",
-            Self::KeptHere => "only this node keeps it, although peers responded",
-            Self::Refused => "every peer refused to store it, or would refuse it",
-            Self::QuorumMissed => "too few peers stored or returned it to reach the quorum",
-            Self::Invalid => "the found IPNS record or public key has expired, or is not signed by its name",
-            Self::Unseen => "it finished while another node was selected",
-            Self::OpenFiles => "this program may not open enough files for its connections",
-            Self::Failed => "a command other than a query failed",
-        }
     }
 }

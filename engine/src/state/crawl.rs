@@ -75,43 +75,22 @@ impl CrawledPeer {
     }
 }
 
-/// How far the crawl got with a peer.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum PeerReach {
-    Answered,
-    /// It was reached, but did not answer every request.
-    Reached,
-    Unreached,
-    /// It was not queried yet.
-    Waiting,
+kadscope_tap::enum_with_words! {
+    /// How far the crawl got with a peer.
+    pub enum PeerReach(word, said) {
+        Answered = "answered" => "answered",
+        /// It was reached, but did not answer every request.
+        Reached = "reached" => "no answer",
+        Unreached = "unreachable" => "not reached",
+        /// It was not queried yet.
+        Waiting = "waiting" => "not asked",
+    }
 }
 
 impl PeerReach {
     #[must_use]
     pub fn is_reached(self) -> bool {
         matches!(self, Self::Answered | Self::Reached)
-    }
-
-    /// Returns the text shown on the screen.
-    #[must_use]
-    pub fn said(self) -> &'static str {
-        match self {
-            Self::Answered => "answered",
-            Self::Reached => "no answer",
-            Self::Unreached => "not reached",
-            Self::Waiting => "not asked",
-        }
-    }
-
-    /// Returns the word that exports and filters use.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Answered => "answered",
-            Self::Reached => "reached",
-            Self::Unreached => "unreachable",
-            Self::Waiting => "waiting",
-        }
     }
 }
 

@@ -137,14 +137,15 @@ impl DemoNode {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
-pub enum Life {
-    Alive,
-    /// Killed silently: its connections stay open, but carry no data.
-    Silent,
-    Dead,
-    /// To be started, for the first time or again.
-    Waiting,
+kadscope_tap::enum_with_words! {
+    pub enum Life(word, text) {
+        Alive = "alive" => "running",
+        /// Killed silently: its connections stay open, but carry no data.
+        Silent = "silent" => "silent",
+        Dead = "dead" => "stopped",
+        /// To be started, for the first time or again.
+        Waiting = "waiting" => "waiting",
+    }
 }
 
 /// How a node behaves towards others.
@@ -157,30 +158,6 @@ pub enum Role {
     Sybil,
     /// It cannot be dialed, and no table has it.
     Unreachable,
-}
-
-impl Life {
-    /// Returns the word that the screen shows.
-    #[must_use]
-    pub fn text(self) -> &'static str {
-        match self {
-            Self::Alive => "running",
-            Self::Silent => "silent",
-            Self::Dead => "stopped",
-            Self::Waiting => "waiting",
-        }
-    }
-
-    /// Returns the word that exports use.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Alive => "alive",
-            Self::Silent => "silent",
-            Self::Dead => "dead",
-            Self::Waiting => "waiting",
-        }
-    }
 }
 
 /// What a node can hold for a key.

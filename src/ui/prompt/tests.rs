@@ -1,10 +1,10 @@
 //! The command line: history, completion, correction and pasting.
 
 use super::*;
-use kadscope_engine::{command::Fault, dht::Key};
+use kadscope_engine::dht::Key;
 
 fn wrong(at: Range<usize>) -> ParseError {
-    ParseError { at, command: None, fault: Fault::Empty }
+    ParseError { at, text: String::new() }
 }
 
 fn typed(line: &str) -> Prompt {

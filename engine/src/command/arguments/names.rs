@@ -5,20 +5,24 @@ use libp2p::multiaddr::Protocol;
 use super::{ArgumentReader, MIN_TAIL, no_address, node_number};
 use crate::{
     command::{
-        Argument, DialTarget, Fault, Meaning, NameMatch, ParseError,
+        DialTarget, Meaning, NameMatch, ParseError,
         words::{Form, Word, Words},
     },
     dht::{
         Key, Multiaddr, PeerId,
         name::{self, Name},
-        peer_of,
+        peer_of, printable,
     },
 };
+
+const DAMAGED: &str = "is not a valid CID or peer ID: it was cut, or mistyped. Quote it to use it as text";
+const AT_NAME_SERVER: &str =
+    "is at a name server, not in a DHT: only names that begin with k51, 12D3 or Qm are. Quote it to use it as text";
 
 impl ArgumentReader<'_> {
     /// Parses the key of a record. Records are not stored under CIDs, so a CID is just text here.
     pub(in crate::command) fn record_key(&mut self) -> Result<Key, ParseError> {
-        let word = self.word(Argument::Key)?;
+        let word = self.word("key")?;
         match named(&word) {
             Some(name @ Name::Record(..)) => Ok(self.understood(name)),
             Some(Name::Content(_) | Name::ContentOrPeer(_)) => {
@@ -31,7 +35,7 @@ impl ArgumentReader<'_> {
 
     /// Parses the key of content, under which its providers are found.
     pub(in crate::command) fn content_key(&mut self) -> Result<Key, ParseError> {
-        let word = self.word(Argument::Key)?;
+        let word = self.word("key")?;
         match named(&word) {
             Some(name) => Ok(self.understood(name)),
             None => self.content_key_of(&word),
@@ -40,7 +44,7 @@ impl ArgumentReader<'_> {
 
     /// Parses the target of a lookup: a peer ID, or a key of any kind.
     pub(in crate::command) fn key_or_peer(&mut self) -> Result<Key, ParseError> {
-        let word = self.word(Argument::KeyOrPeer)?;
+        let word = self.word("key or peer")?;
         if word.form != Form::Bare || word.raw.starts_with("0x") {
             return self.key_of(&word);
         }
@@ -50,14 +54,12 @@ impl ArgumentReader<'_> {
         match self.look_up(word.raw) {
             NameMatch::One(peer) => Ok(self.understood(Name::Peer(peer))),
             NameMatch::None => self.content_key_of(&word),
-            NameMatch::Many(peers) => {
-                self.wrong(&word, Fault::Ambiguous { tail: word.raw.to_owned(), peers, or_key: true })
-            }
+            NameMatch::Many(peers) => self.wrong(&word, several(word.raw, peers) + ", or quote it to use it as a key"),
         }
     }
 
     pub(in crate::command) fn peer(&mut self) -> Result<PeerId, ParseError> {
-        let word = self.word(Argument::Peer)?;
+        let word = self.word("peer")?;
         let name = word.plain();
         match self.look_up(name) {
             NameMatch::One(peer) => {
@@ -66,17 +68,21 @@ impl ArgumentReader<'_> {
             }
             NameMatch::Many(peers) => self.wrong(&word, several(name, peers)),
             NameMatch::None if name::address(name).is_some() => {
-                self.wrong(&word, Fault::MissingPeerId(name.to_owned()))
+                self.refuse(&word, "contains no peer ID: add /p2p/ID at the end")
             }
-            NameMatch::None if node_number(name).is_some() => self.wrong(&word, Fault::UnknownNode(name.to_owned())),
-            NameMatch::None if name.chars().count() < MIN_TAIL => self.wrong(&word, Fault::ShortTail(name.to_owned())),
-            NameMatch::None => self.wrong(&word, Fault::NoSuchEnding(name.to_owned())),
+            NameMatch::None if node_number(name).is_some() => {
+                self.wrong(&word, format!("node {} does not exist here", printable(name)))
+            }
+            NameMatch::None if name.chars().count() < MIN_TAIL => {
+                self.refuse(&word, &format!("is too short: type at least the last {MIN_TAIL} characters of a peer ID"))
+            }
+            NameMatch::None => self.wrong(&word, format!("no known peer ID ends in {}", printable(name))),
         }
     }
 
     /// Parses the peer to dial: an address, or a peer whose addresses are known.
     pub(in crate::command) fn dial_target(&mut self) -> Result<DialTarget, ParseError> {
-        let word = self.word(Argument::AddressOrPeer)?;
+        let word = self.word("multiaddr or peer")?;
         let name = word.plain();
         let is_route = |address: &Multiaddr| !matches!(address.iter().next(), Some(Protocol::P2p(_)));
         if let Some(address) = name::address(name).filter(is_route) {
@@ -88,7 +94,7 @@ impl ArgumentReader<'_> {
                 Ok(DialTarget::Peer(peer))
             }
             NameMatch::Many(peers) => self.wrong(&word, several(name, peers)),
-            NameMatch::None => self.wrong(&word, no_address(name, Fault::NoKnownAddress)),
+            NameMatch::None => self.wrong(&word, no_address(name, "is neither a known peer nor")),
         }
     }
 
@@ -114,7 +120,7 @@ impl ArgumentReader<'_> {
     /// Parses a word that is no valid name. As text, a damaged CID would be another key, at which nothing is found.
     fn content_key_of(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
         if is_bare(word) && name::is_damaged(word.raw) {
-            return self.wrong(word, Fault::DamagedName(word.raw.to_owned()));
+            return self.refuse(word, DAMAGED);
         }
         self.record_key_of(word)
     }
@@ -123,17 +129,17 @@ impl ArgumentReader<'_> {
     /// have.
     fn record_key_of(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
         if is_bare(word) && name::is_dns_name(word.raw) {
-            return self.wrong(word, Fault::DnsName(word.raw.to_owned()));
+            return self.wrong(word, format!("the record of {} {AT_NAME_SERVER}", printable(word.raw)));
         }
         if is_bare(word) && name::is_damaged_ipns(word.raw) {
-            return self.wrong(word, Fault::DamagedName(word.raw.to_owned()));
+            return self.refuse(word, DAMAGED);
         }
         self.key_of(word)
     }
 
     fn key_of(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
         if word.text.is_empty() {
-            return self.wrong(word, Fault::EmptyKey);
+            return self.wrong(word, "the key is empty");
         }
         match (word.form, word.text.strip_prefix("0x")) {
             (Form::Hashed, _) => {
@@ -141,7 +147,7 @@ impl ArgumentReader<'_> {
                 self.meaning = Some(Meaning::Hashed(key.clone()));
                 Ok(key)
             }
-            (Form::Bare, Some("")) => self.wrong(word, Fault::NoDigits),
+            (Form::Bare, Some("")) => self.wrong(word, "the key is empty: hex digits must follow 0x"),
             (Form::Bare, Some(digits)) => self.bytes(word, digits).map(Key::new),
             (Form::Bare, None) => {
                 if name::is_nearly_one(&word.text) || node_number(&word.text).is_some() {
@@ -171,6 +177,6 @@ fn named(word: &Word<'_>) -> Option<Name> {
     (word.form == Form::Bare && word.fault.is_none()).then(|| Name::of(word.raw)).flatten()
 }
 
-pub(super) fn several(tail: &str, peers: usize) -> Fault {
-    Fault::Ambiguous { tail: tail.to_owned(), peers, or_key: false }
+pub(super) fn several(tail: &str, peers: usize) -> String {
+    format!("{peers} peer IDs end in {}: type more characters", printable(tail))
 }

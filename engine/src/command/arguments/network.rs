@@ -5,10 +5,10 @@ use std::time::Duration;
 use super::{ArgumentReader, is_flag};
 use crate::{
     command::{
-        Argument, DemoCommand, Fault, NodeCommand, ParseError, PlainKey,
+        DemoCommand, NodeCommand, ParseError, PlainKey,
         words::{Form, option_name},
     },
-    dht::{CopyKind, CrawlPlan},
+    dht::{CopyKind, CrawlPlan, printable},
 };
 
 /// Most peers to query in parallel. Few machines allow more connections.
@@ -17,6 +17,9 @@ const MOST_PARALLEL: usize = 1_000;
 const MOST_LIMIT: usize = 500_000;
 /// The shortest time between two rounds.
 const MIN_EVERY: Duration = Duration::from_secs(1);
+/// Follows a key that sybils do not hide.
+const NOT_PLAIN: &str = "is not plain text. Only a word like greeting can be hidden, since other keys may be in use \
+                         in a real network: no CID, peer ID, 0x…, hash:…, /ipns/… or /pk/…";
 
 impl ArgumentReader<'_> {
     /// Parses a key and the options of `copies`, or `off` without quotes. Options may come before or after the key.
@@ -39,7 +42,7 @@ impl ArgumentReader<'_> {
                 let word = self.words.clone().next();
                 let duration = self.duration()?;
                 if let Some(word) = word.filter(|_| duration < MIN_EVERY) {
-                    return self.wrong(&word, Fault::TooOften(word.plain().to_owned()));
+                    return self.refuse(&word, "is too short: use a second at least");
                 }
                 *every = Some(duration);
             } else if !self.flag("--providers") {
@@ -51,7 +54,7 @@ impl ArgumentReader<'_> {
     /// Fails if an unknown option comes next. A key that looks like an option must be quoted.
     fn no_option(&mut self) -> Result<(), ParseError> {
         match self.words.clone().next().filter(|word| option_name(word.raw).is_some()) {
-            Some(word) => self.wrong(&word, Fault::TooMuch(word.raw.to_owned())),
+            Some(word) => self.unexpected(&word),
             None => Ok(()),
         }
     }
@@ -80,19 +83,19 @@ impl ArgumentReader<'_> {
         if self.flag("off") {
             return Ok(DemoCommand::EndSybils);
         }
-        let word = self.word(Argument::Key)?;
+        let word = self.word("key")?;
         match PlainKey::of(&word.text).filter(|_| word.form != Form::Hashed) {
             Some(key) => Ok(DemoCommand::Sybils { key, count: self.maybe_count()? }),
-            None => self.wrong(&word, Fault::NotPlain(word.raw.to_owned())),
+            None => self.wrong(&word, format!("{} {NOT_PLAIN}", printable(word.raw))),
         }
     }
 
     /// Parses a number from 1 to `most`.
     fn number(&mut self, most: usize) -> Result<usize, ParseError> {
-        let word = self.word(Argument::Number)?;
+        let word = self.word("number")?;
         match word.plain().parse() {
             Ok(number) if (1..=most).contains(&number) => Ok(number),
-            _ => self.wrong(&word, Fault::NoNumber { word: word.plain().to_owned(), most }),
+            _ => self.refuse(&word, &format!("is not a number from 1 to {most}")),
         }
     }
 }

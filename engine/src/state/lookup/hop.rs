@@ -20,28 +20,15 @@ pub enum Oddity {
     Unroutable(usize),
 }
 
-/// A peer's progress in a lookup.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Stage {
-    /// Found, but not queried.
-    Heard,
-    Dialing,
-    Asked,
-    Answered,
-    Failed,
-}
-
-impl Stage {
-    /// Returns the word that exports use.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Heard => "heard",
-            Self::Dialing => "dialing",
-            Self::Asked => "asked",
-            Self::Answered => "answered",
-            Self::Failed => "failed",
-        }
+kadscope_tap::enum_with_words! {
+    /// A peer's progress in a lookup.
+    pub enum Stage(word) {
+        /// Found, but not queried.
+        Heard = "heard",
+        Dialing = "dialing",
+        Asked = "asked",
+        Answered = "answered",
+        Failed = "failed",
     }
 }
 

@@ -17,24 +17,13 @@ pub fn via_word(via: Via) -> &'static str {
     if via == Via::SameProcess { "demo" } else { via.word() }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub enum Status {
-    Connected,
-    /// Not connected, which is normal for a peer in the routing table.
-    Known,
-    /// The last dial failed.
-    Gone,
-}
-
-impl Status {
-    /// Returns the word that exports and filters use.
-    #[must_use]
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Connected => "connected",
-            Self::Known => "known",
-            Self::Gone => "gone",
-        }
+kadscope_tap::enum_with_words! {
+    pub enum Status(word) {
+        Connected = "connected",
+        /// Not connected, which is normal for a peer in the routing table.
+        Known = "known",
+        /// The last dial failed.
+        Gone = "gone",
     }
 }
 

@@ -55,7 +55,11 @@ fn count(copies: &Copies) -> String {
         (CopyKind::Provider, 0) => format!("none {those} knows a provider"),
         (CopyKind::Provider, 1) => format!("1 {those} knows {providers}"),
         (CopyKind::Provider, n) if copies.knowing_all() < n => {
-            format!("{n} {those} know at least one of {providers}, {} know all", copies.knowing_all())
+            let all = copies.knowing_all();
+            format!(
+                "{n} {those} know at least one of {providers}, {all} {} all",
+                if all == 1 { "knows" } else { "know" }
+            )
         }
         (CopyKind::Provider, n) => format!("{n} {those} know {providers}"),
     };
