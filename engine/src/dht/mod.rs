@@ -48,7 +48,7 @@ pub use signed::{Flaw, SignedValue, value_in_words};
 pub use text::{as_text, peers, printable, shown, shown_in, some_names, system, times, visible};
 pub use units::{clock, duration, long};
 pub use verdict::Verdict;
-pub use warning::{Warning, not_dialed};
+pub use warning::{CONNECTION_LIMIT, Warning, not_dialed};
 
 pub(crate) use kadscope_tap::{field, quoted};
 pub(crate) use text::{clause, tails, uncapitalized};

@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Failure, Key, Multiaddr, PeerId, Position, RpcKind, duration,
+    CONNECTION_LIMIT, Failure, Key, Multiaddr, PeerId, Position, RpcKind, duration,
     field::{self, failure_if, is_default, millis, seconds},
     name::spoken,
     peers, tail, tails, times, value_in_words,
@@ -175,14 +175,16 @@ impl fmt::Display for Pinged {
         if let Some(peer) = peer {
             write!(f, "{}: ", tail(peer))?;
         }
-        let Some(connect) = connect else {
-            f.write_str("could not connect")?;
-            return why.as_ref().map_or(Ok(()), |why| write!(f, ": {why}"));
-        };
-        write!(f, "connected in {}", duration(*connect))?;
-        match identify {
-            Some(time) => write!(f, ", identified after {}", duration(*time))?,
-            None => write!(f, ", not identified")?,
+        match (connect.map(duration), identify.map(duration)) {
+            (Some(connect), Some(identify)) => write!(f, "connected in {connect}, identified after {identify}")?,
+            (Some(connect), None) => write!(f, "connected in {connect}, not identified")?,
+            (None, _) if !round_trips.is_empty() => {
+                write!(f, "refused a second connection{CONNECTION_LIMIT}. On the existing one")?
+            }
+            (None, _) => {
+                f.write_str("could not connect")?;
+                return why.as_ref().map_or(Ok(()), |why| write!(f, ": {why}"));
+            }
         }
         if !round_trips.is_empty() {
             let all: Vec<String> = round_trips.iter().map(|time| duration(*time)).collect();

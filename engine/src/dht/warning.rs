@@ -105,6 +105,9 @@ pub enum Warning {
     Recorded(String),
 }
 
+/// Follows the failure of a dial that the peer closed before the handshake was over.
+pub const CONNECTION_LIMIT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8";
+
 /// Returns why an address could not be dialed.
 #[must_use]
 pub fn not_dialed(address: &Multiaddr, failure: &Failure) -> String {
@@ -113,6 +116,7 @@ pub fn not_dialed(address: &Multiaddr, failure: &Failure) -> String {
             "the name server returned no TXT record with addresses for _dnsaddr.{name}. Some routers never return any: \
              then use the IP address of a peer, with --network as --bootstrap"
         ),
+        (_, Failure::ClosedThere) => format!("{failure}{CONNECTION_LIMIT}"),
         _ => failure.to_string(),
     }
 }

@@ -8,11 +8,11 @@ use libp2p::{
     identify,
     identity::Keypair,
     kad::{self, store::MemoryStoreConfig},
-    mdns, ping,
+    mdns, ping, request_response,
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
-use super::{Config, boxed::Boxed, kademlia::Kademlia, message_size::MAX_READ, store::Store};
+use super::{Config, boxed::Boxed, direct::wire, kademlia::Kademlia, message_size::MAX_READ, store::Store};
 use crate::command::ModeChoice;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
@@ -33,6 +33,8 @@ pub(super) struct Behaviour {
     pub(super) kad: Kademlia,
     identify: Boxed<identify::Behaviour>,
     ping: ping::Behaviour,
+    /// Sends the requests of clients that borrow a connection. Demo nodes refuse none, so they have no need.
+    pub(super) lent: Toggle<request_response::Behaviour<wire::Codec>>,
     /// Sends queries and responses. Incoming messages are read in `node/mdns.rs`.
     mdns: Toggle<mdns::tokio::Behaviour>,
 }
@@ -49,12 +51,11 @@ impl Behaviour {
                 introduction(&config.identity).with_push_listen_addr_updates(true).with_cache_size(0),
             )),
             ping: ping::Behaviour::new(ping::Config::new()),
+            lent: config.policy.limits_connections.then(|| wire::behaviour(&config.protocol)).transpose()?.into(),
             mdns: mdns.into(),
         })
     }
-}
 
-impl Behaviour {
     /// Returns the addresses that kad knows for a peer.
     pub(super) fn known_addresses(&mut self, peer: PeerId) -> Vec<Multiaddr> {
         let id = ConnectionId::new_unchecked(0); // no dial follows: this is how the swarm asks for addresses before one

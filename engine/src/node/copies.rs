@@ -269,7 +269,7 @@ async fn ask_all(asked: Vec<(PeerId, Requester)>, key: &Key, what: CopyKind) -> 
 }
 
 /// Returns what a peer holds according to its response. A value of another key is ignored.
-fn held_by(peer: PeerId, key: &Key, what: CopyKind, answer: Result<wire::Answer, Failure>) -> HeldCopy {
+fn held_by(peer: PeerId, key: &Key, what: CopyKind, answer: Result<wire::Response, Failure>) -> HeldCopy {
     let answer = match answer {
         Ok(answer) => answer,
         Err(failure) => return HeldCopy::unknown(peer, failure),
@@ -291,7 +291,7 @@ fn held_by(peer: PeerId, key: &Key, what: CopyKind, answer: Result<wire::Answer,
 }
 
 /// Adds the providers that a peer in scope `from` returned, each once.
-fn note_providers(named: &mut Named, answer: &wire::Answer, from: AddressScope) {
+fn note_providers(named: &mut Named, answer: &wire::Response, from: AddressScope) {
     for (peer, addresses) in &answer.providers {
         if !named.iter().any(|(known, _)| known == peer) && named.len() < MAX_PROVIDERS {
             named.push((*peer, DialCandidates::default()));

@@ -1,25 +1,23 @@
-//! Crawls the whole network with a small separate node. Its results are reported as the node's events are.
+//! Crawls the whole network with the clients of direct queries. Its results are reported as the node's events are.
 //!
 //! ```text
-//!   walk         which peers are known, and which is visited next: pure
-//!   visit_pool   the small node that visits many at a time
+//!   walk     which peers are known, and which is visited next: pure
+//!   visits   a visit to one peer, and many of them at a time
 //! ```
 
-mod visit_pool;
+mod visits;
 mod walk;
 
 use std::collections::HashMap;
 
-use kadscope_tap::reason;
-use libp2p::identity::Keypair;
 use tokio::{sync::oneshot, time::Instant};
 
-use super::{Node, dial::not_connected, direct::client, open_files, statistics::Statistic};
+use super::{Node, open_files};
 use crate::dht::{
     AddressScope, Answer, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, Multiaddr, PeerId, peer_of,
     verdict::Code,
 };
-use visit_pool::VisitPool;
+use visits::Visits;
 use walk::Walk;
 
 /// The running crawl, and where the last one found peers.
@@ -59,22 +57,15 @@ impl Node {
         if walk.counts.known == 0 {
             return self.done(n, Answer::no_peers("crawl", None));
         }
-        let setup = self.setup(Keypair::generate_ed25519());
-        let swarm = match client::swarm(&setup, false, client::RESPONSE_TIMEOUT) {
-            Ok(swarm) => swarm,
-            Err(error) => return self.done(n, not_connected(&reason::of_chain(&error))),
-        };
-        self.statistic(|| Statistic::Asks(setup.identity.public().to_peer_id()));
+        let visits = Visits::new(self.setup(), plan, walk);
         let (stop, is_stopped) = oneshot::channel();
         let direct_queries = self.direct_queries.get_or_insert_default();
         let reports = direct_queries.reports.clone();
-        let pool = VisitPool::new(swarm, plan, walk, reports.clone());
+
         self.crawls.found.clear();
         self.crawls.running =
             Some(Running { n, begun: Instant::now(), counts: CrawlCounts::default(), answered: 0, stop: Some(stop) });
-        direct_queries.tasks.spawn(async move {
-            let _ = reports.send(Event::CrawlFinished(pool.run(is_stopped).await)); // the node may have ended
-        });
+        direct_queries.tasks.spawn(visits.run(is_stopped, move |event| _ = reports.send(event))); // the node may have ended
         self.say(Event::CrawlStarted(plan));
     }
 

@@ -2,12 +2,14 @@
 //! task with its own client, and its results are reported as the node's events are.
 
 pub(super) mod client;
+pub(super) mod lending;
 pub(super) mod reading;
 mod requester;
 pub(super) mod wire;
 
 use std::{
     collections::{HashMap, HashSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -20,8 +22,8 @@ use super::{
 use crate::{
     command::{DialTarget, DirectQuery},
     dht::{
-        Answer, Detail, Direction, Event, Failure, Multiaddr, PeerId, QueryId, StoreCheck, tail, verdict::Code,
-        without_peer,
+        Answer, CONNECTION_LIMIT, Detail, Direction, Event, Failure, Multiaddr, PeerId, QueryId, StoreCheck, tail,
+        verdict::Code, without_peer,
     },
 };
 use client::{Setup, Target};
@@ -125,19 +127,21 @@ impl Node {
 
     /// Returns a client for one peer, with its own identity.
     pub(super) fn requester(&mut self, target: Target) -> Requester {
-        let identity = Keypair::generate_ed25519();
-        self.statistic(|| Statistic::Asks(identity.public().to_peer_id()));
-        let setup = self.setup(identity);
+        let setup = self.setup();
         Requester { setup, target, reports: self.direct_queries.get_or_insert_default().reports.clone() }
     }
 
-    /// Returns the settings of a client with this identity.
-    pub(super) fn setup(&self, identity: Keypair) -> Setup {
+    /// Returns the settings of clients with a new identity.
+    pub(super) fn setup(&self) -> Setup {
+        let identity = Keypair::generate_ed25519();
+        self.statistic(|| Statistic::Asks(identity.public().to_peer_id()));
         Setup {
             identity,
             listen: self.config.listen.clone(),
             link: self.config.link.clone(),
             protocol: self.config.protocol.clone(),
+            lender: self.loans.lender.clone(),
+            transport: Arc::default(),
         }
     }
 
@@ -232,10 +236,8 @@ fn not_reached(peer: Option<PeerId>, why: Failure, link: Option<OpenLink>) -> An
             Some(OpenLink::Incoming) => {
                 ". The peer dialed this node and is still connected, but this node cannot dial it"
             }
-            Some(OpenLink::Outgoing) if why == Failure::ClosedThere => {
-                ". The existing connection still works: the peer seems to accept no more from this address. Kubo accepts 8"
-            }
             Some(OpenLink::Outgoing) => ". The existing connection still works",
+            None if why == Failure::ClosedThere => CONNECTION_LIMIT,
             Some(OpenLink::Silent) | None => "",
         };
         format!("could not connect{who}: {why}{but}")

@@ -2,7 +2,7 @@
 
 use libp2p::{identify, kad::RoutingUpdate, swarm::StreamUpgradeError};
 
-use super::{Node, lies::Lies, statistics::Statistic, transport};
+use super::{Node, direct::client::Identified, lies::Lies, statistics::Statistic, transport};
 use crate::{
     command::ModeChoice,
     dht::{Change, ChangeCause, Direction, Multiaddr, NodeEvent, PeerId, ProgramTraits},
@@ -37,6 +37,8 @@ impl Node {
                 false => ChangeCause::WasDialed,
             };
             if let Some(reached) = self.reached.get_mut(&peer).filter(|_| self.config.policy.recovers) {
+                reached.identified =
+                    Some(Identified { agent: info.agent_version.clone(), protocols: protocols.clone() });
                 reached.serves_at = addresses.iter().take(MAX_ADDRESSES).cloned().collect();
             }
             self.route(&peer, &addresses, why);

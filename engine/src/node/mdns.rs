@@ -52,7 +52,7 @@ pub(super) struct Mdns {
     listening: Vec<Multiaddr>,
     inputs: mpsc::Receiver<MdnsInput>,
     /// Where responses are sent; none in tests.
-    answers: Option<mpsc::Sender<socket::Answer>>,
+    answers: Option<mpsc::Sender<socket::Datagram>>,
     /// When the last response was sent on each interface, by its address.
     answered: HashMap<Ipv4Addr, Instant>,
     interfaces: Vec<(Ipv4Net, Interface)>,

@@ -77,7 +77,7 @@ use connections::Connections;
 use copies::AskedCopies;
 use crawl::Crawls;
 use dial::SameIdentity;
-use direct::DirectQueries;
+use direct::{DirectQueries, lending::Loans};
 use interfaces::Interfaces;
 use lies::Lies;
 use listening::Awaited;
@@ -225,6 +225,7 @@ struct Node {
     namesakes: SameIdentity,
     /// Direct queries to single peers; none before the first one.
     direct_queries: Option<Box<DirectQueries>>,
+    loans: Loans,
     crawls: Crawls,
     /// Keys whose closest peers are queried for copies, once or repeatedly.
     copies: AskedCopies,
@@ -290,6 +291,7 @@ impl Node {
             mdns: None,
             checked_by: None,
             direct_queries: None,
+            loans: Loans::new(),
             crawls: Crawls::default(),
             copies: AskedCopies::default(),
             is_rejected: false,
@@ -349,6 +351,7 @@ impl Node {
                 event = self.swarm.select_next_some() => self.on_swarm_event(event),
                 news = next_news(&mut self.mdns) => self.on_news(news),
                 event = direct::next_report(&mut self.direct_queries) => self.on_report(event),
+                Some((peer, loan)) = self.loans.wanted.recv() => self.lend(peer, loan),
                 () = &mut look, if self.table_due.is_some() => self.look_at_table(),
                 again = self.copies.next() => self.look_for_copies(again),
                 () = self.table_watch.is_due() => self.look_at_waiting(),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::direct::client::Identified;
 use crate::dht::{Direction, Failure, Multiaddr, ProgramTraits};
 
 /// A peer without a ping response for this long does not respond. libp2p sends a ping 15 s after each response, and the
@@ -34,6 +35,8 @@ pub(super) struct Reached {
     pub(super) heard: Option<Instant>,
     /// Whether it does not support identify.
     pub(super) has_no_identify: bool,
+    /// What it has reported of itself, for clients that borrow this connection.
+    pub(super) identified: Option<Identified>,
     /// Where it listens, if it is a server with this node's protocol.
     pub(super) serves_at: Vec<Multiaddr>,
 }
@@ -60,7 +63,16 @@ mod tests {
         let (since, program, has_no_identify) = (Instant::now(), ProgramTraits::default(), false);
         let reached = |direction| {
             let (address, heard) = (Multiaddr::empty(), Some(since));
-            Reached { direction, address, program, since, heard, has_no_identify, serves_at: Vec::new() }
+            Reached {
+                direction,
+                address,
+                program,
+                since,
+                heard,
+                has_no_identify,
+                identified: None,
+                serves_at: Vec::new(),
+            }
         };
         let (came, dialed) = (reached(Direction::In), reached(Direction::Out));
         assert_eq!(came.link(&Failure::TimedOut), OpenLink::Incoming);

@@ -67,6 +67,7 @@ impl Node {
                 Err(error) if is_silence(&error) => self.on_silence(peer, connection),
                 Err(_) => {} // it does not support ping, or its connection broke, which is reported separately
             },
+            BehaviourEvent::Lent(event) => self.loans.on_event(event),
             BehaviourEvent::Limits(never) => match never {},
         }
     }
@@ -84,9 +85,10 @@ impl Node {
         self.close_idle();
         if first {
             let direction = if endpoint.is_dialer() { Direction::Out } else { Direction::In };
-            let (program, heard, has_no_identify, serves_at) = Default::default();
+            let (program, heard, has_no_identify, identified, serves_at) = Default::default();
             let (at, since) = (address.clone(), Instant::now());
-            let reached = Reached { direction, address: at, program, since, heard, has_no_identify, serves_at };
+            let reached =
+                Reached { direction, address: at, program, since, heard, has_no_identify, identified, serves_at };
             self.reached.insert(peer, reached);
             self.statistic(|| Statistic::Connections(self.reached.len()));
             if !transport::is_memory(&address) {

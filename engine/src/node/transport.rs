@@ -2,6 +2,7 @@
 
 mod dialing;
 mod names;
+mod shared;
 
 use std::{
     io,
@@ -27,6 +28,7 @@ use socket2::{Domain, Socket, Type};
 use super::link::{Linked, PathEnd};
 use dialing::Dialing;
 use names::Names;
+pub(super) use shared::Shared;
 
 /// The time limit for a handshake, dialed or accepted. Without it, silent strangers could use up all connections, and a
 /// dial to an address that drops packets would take as long as the system allows.
@@ -38,7 +40,8 @@ const UNACKNOWLEDGED: Duration = Duration::from_secs(10);
 /// The most data that another program may send in one frame. Those of libp2p have up to 64 KiB.
 const MAX_WEB_SOCKET_FRAME: usize = 1 << 20;
 
-pub(super) type Transport = Boxed<(PeerId, StreamMuxerBox)>;
+pub(super) type Connection = (PeerId, StreamMuxerBox);
+pub(super) type Transport = Boxed<Connection>;
 
 /// Returns the transport that these listening addresses need: memory alone, or all. In a demo network,
 /// all but QUIC use its links.

@@ -332,7 +332,7 @@ impl State {
 
     fn on_pinged(&mut self, pinged: &Pinged, now: Timestamp) -> bool {
         self.reports.pinged(pinged, now);
-        if let Some(peer) = pinged.connect.and(pinged.peer) {
+        if let Some(peer) = pinged.peer.filter(|_| pinged.connect.is_some() || !pinged.round_trips.is_empty()) {
             self.peers.met(peer, Via::Dial, now);
         }
         pinged.peer.is_some()

@@ -1,28 +1,43 @@
 //! A small node that queries one peer. It has its own identity, outbound requests, identify and ping, but no kad. So
 //! neither it nor the peer enters the other's routing table; and a response, which always leaves out the requester, can
 //! include the main node.
+//!
+//! `ping`, `ask`, `table`, `copies` and each visit of a crawl use one. If the peer refuses a second connection from this
+//! machine, the client borrows that of the main node.
 
-use std::{io, time::Duration};
+use std::{
+    io,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 use futures::StreamExt as _;
 use kadscope_tap::reason;
 use libp2p::{
-    StreamProtocol, Swarm, identify,
+    Swarm, Transport as _, identify,
     identity::Keypair,
     ping,
-    request_response::{self, OutboundFailure, ProtocolSupport},
+    request_response::{self, OutboundRequestId},
     swarm::{NetworkBehaviour, SwarmEvent, behaviour::toggle::Toggle, dial_opts::DialOpts},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::wire::{Answer, Codec, Request};
+use super::{
+    lending::Lender,
+    wire::{self, Codec, Request, Response},
+};
 use crate::{
-    dht::{Failure, IDENTIFY_TIMEOUT, Multiaddr, PeerId},
-    node::{behaviour, link::PathEnd, time_limit::within, transport},
+    dht::{Failure, IDENTIFY_TIMEOUT, Key, Multiaddr, PeerId, RpcKind, without_peer},
+    node::{
+        behaviour,
+        link::PathEnd,
+        time_limit::within,
+        transport::{self, Connection, Shared},
+    },
 };
 
 /// The time limit for a response, as in kad.
-pub(in crate::node) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between round trips.
 const PING_INTERVAL: Duration = Duration::from_millis(100);
 /// The time limit for one round trip.
@@ -31,8 +46,8 @@ const ROUND_TRIP: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How long a connection stays open without requests.
 const IDLE: Duration = Duration::from_secs(60);
-/// The time limit for all addresses together. The transport tries several at once, each with its own limit.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+/// The time limit for closing a connection.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The settings of a client.
 #[derive(Clone)]
@@ -45,6 +60,9 @@ pub(in crate::node) struct Setup {
     pub(in crate::node) link: Option<PathEnd>,
     /// The name of the Kademlia protocol.
     pub(in crate::node) protocol: String,
+    pub(in crate::node) lender: Lender,
+    /// Made at the first dial, for all clients with these settings: it takes keys, certificates and name servers.
+    pub(in crate::node) transport: Arc<OnceLock<Result<Shared<Connection>, Failure>>>,
 }
 
 /// The peer to query, and its possible addresses.
@@ -55,69 +73,125 @@ pub(in crate::node) struct Target {
     pub(in crate::node) addresses: Vec<Multiaddr>,
 }
 
+/// What a peer reports of itself.
+#[derive(Clone, Debug)]
+pub(in crate::node) struct Identified {
+    pub(in crate::node) agent: String,
+    pub(in crate::node) protocols: Vec<String>,
+}
+
 #[derive(NetworkBehaviour)]
-pub(in crate::node) struct Behaviour {
-    pub(in crate::node) dht: request_response::Behaviour<Codec>,
-    pub(in crate::node) identify: identify::Behaviour,
-    pub(in crate::node) ping: Toggle<ping::Behaviour>,
+struct Behaviour {
+    dht: request_response::Behaviour<Codec>,
+    identify: identify::Behaviour,
+    ping: Toggle<ping::Behaviour>,
 }
 
 /// A connected client.
 pub(in crate::node) struct Client {
-    swarm: Swarm<Behaviour>,
-    /// The connected peer.
+    link: Link,
+    /// The connected peer, and where it was reached.
     pub(in crate::node) peer: PeerId,
-    /// How long transport and handshake took.
-    pub(in crate::node) connect: Duration,
-    is_closed: bool,
+    pub(in crate::node) address: Multiaddr,
+    /// How long transport and handshake took; none if the connection is borrowed.
+    pub(in crate::node) connect: Option<Duration>,
+    identified: Option<Identified>,
+    /// Whether the peer may still identify itself.
+    may_identify: bool,
+}
+
+enum Link {
+    Own(Box<Swarm<Behaviour>>),
+    Borrowed(Lender),
+    Closed,
+}
+
+/// An event of the client.
+enum Heard {
+    Outcome(OutboundRequestId, Result<Response, Failure>),
+    Identified,
+    RoundTrip(Result<Duration, Failure>),
+    Closed,
+    Other,
 }
 
 impl Client {
-    /// Connects. If the connection is reset, tries once more after a pause.
-    pub(in crate::node) async fn connect(setup: &Setup, target: &Target, pings: bool) -> Result<Self, Failure> {
-        let tried = || async {
-            within(CONNECT_TIMEOUT, Self::try_connect(setup, target, pings)).await.unwrap_or(Err(Failure::TimedOut))
-        };
-        match tried().await {
-            Err(Failure::ClosedThere) => {
-                sleep(RETRY_DELAY).await;
-                tried().await
+    /// Connects within a time limit for all addresses together. If the connection is reset, tries once more after a pause,
+    /// and then borrows one.
+    pub(in crate::node) async fn connect(
+        setup: &Setup,
+        target: &Target,
+        pings: bool,
+        limit: Duration,
+    ) -> Result<Self, Failure> {
+        for pause in [Some(RETRY_DELAY), None] {
+            match (within(limit, Self::dial(setup, target, pings)).await.unwrap_or(Err(Failure::TimedOut)), pause) {
+                (Err(Failure::ClosedThere), Some(pause)) => sleep(pause).await,
+                (Err(Failure::ClosedThere), None) => {}
+                (connected, _) => return connected,
             }
-            came => came,
         }
+        let peer = target.peer.ok_or(Failure::ClosedThere)?;
+        let (address, identified) = setup.lender.connection(peer).await.ok_or(Failure::ClosedThere)?;
+        Ok(Self {
+            link: Link::Borrowed(setup.lender.clone()),
+            peer,
+            address,
+            connect: None,
+            identified,
+            may_identify: false,
+        })
     }
 
-    async fn try_connect(setup: &Setup, target: &Target, pings: bool) -> Result<Self, Failure> {
-        let mut swarm = swarm(setup, pings, IDLE).map_err(|error| reason::of_chain(&error))?;
+    async fn dial(setup: &Setup, target: &Target, pings: bool) -> Result<Self, Failure> {
+        let mut swarm = Box::new(swarm(setup, pings)?);
         let begun = Instant::now();
         swarm.dial(target.opts()).map_err(|error| reason::of_dial(&error))?;
         loop {
             match swarm.select_next_some().await {
-                SwarmEvent::ConnectionEstablished { peer_id: peer, .. } => {
-                    return Ok(Self { swarm, peer, connect: begun.elapsed(), is_closed: false });
+                SwarmEvent::ConnectionEstablished { peer_id: peer, endpoint, .. } => {
+                    let (link, connect) = (Link::Own(swarm), Some(begun.elapsed()));
+                    let address = without_peer(endpoint.get_remote_address().clone());
+                    return Ok(Self { link, peer, address, connect, identified: None, may_identify: true });
                 }
                 SwarmEvent::OutgoingConnectionError { error, .. } => return Err(reason::of_dial(&error)),
-                _ => {} // no time limit here: the transports have their own
+                _ => {}
             }
         }
     }
 
     /// Sends a request and waits for the response.
-    pub(in crate::node) async fn ask(&mut self, request: Request) -> Result<Answer, Failure> {
-        if self.is_closed {
-            return Err(Failure::ClosedThere);
-        }
-        let id = self.swarm.behaviour_mut().dht.send_request(&self.peer, request);
-        let answered = async {
+    pub(in crate::node) async fn ask(&mut self, kind: RpcKind, key: Key) -> Result<Response, Failure> {
+        let response = async {
+            let id = match &mut self.link {
+                Link::Own(swarm) => swarm.behaviour_mut().dht.send_request(&self.peer, Request { kind, key }),
+                Link::Borrowed(lender) => return lender.ask(self.peer, Request { kind, key }).await,
+                Link::Closed => return Err(Failure::ClosedThere),
+            };
             loop {
                 match self.next().await {
-                    Some(Heard::Answer(to, answer)) if to == id => return Ok(answer),
-                    Some(Heard::Failure(of, failure)) if of == id => return Err(failure),
+                    Heard::Outcome(of, outcome) if of == id => return outcome,
+                    Heard::Closed => return Err(Failure::ClosedThere),
                     _ => {}
                 }
             }
         };
-        within(RESPONSE_TIMEOUT, answered).await.unwrap_or(Err(Failure::TimedOut))
+        within(RESPONSE_TIMEOUT, response).await.unwrap_or(Err(Failure::TimedOut))
+    }
+
+    /// Waits until the peer has identified itself, or will not.
+    pub(in crate::node) async fn identified(&mut self) -> Option<Identified> {
+        while self.may_identify && !matches!(self.next().await, Heard::Closed) {}
+        self.identified.take()
+    }
+
+    /// Closes its own connection in good order.
+    pub(in crate::node) async fn close(mut self) {
+        if let Link::Own(swarm) = &mut self.link
+            && swarm.disconnect_peer_id(self.peer).is_ok()
+        {
+            within(CLOSE_TIMEOUT, async { while !matches!(self.next().await, Heard::Closed) {} }).await;
+        }
     }
 
     /// Waits until the peer has identified itself, and measures `count` round trips. Returns how long identify took
@@ -129,67 +203,58 @@ impl Client {
         let begun = Instant::now();
         let (mut identify, mut all, mut failure) = (None, Vec::with_capacity(count), None);
         let mut end = begun + IDENTIFY_TIMEOUT;
-        while identify.is_none() || all.len() < count && failure.is_none() {
+        while self.may_identify || all.len() < count && failure.is_none() {
             match timeout_at(end, self.next()).await {
-                Ok(Some(Heard::Identified)) => {
-                    identify.get_or_insert(begun.elapsed());
-                    end = end.max(Instant::now() + ROUND_TRIP);
-                }
-                Ok(Some(Heard::RoundTrip(Ok(rtt)))) if all.len() < count => {
-                    all.push(rtt);
-                    end = end.max(Instant::now() + ROUND_TRIP);
-                }
-                Ok(Some(Heard::RoundTrip(Err(why)))) => _ = failure.get_or_insert(why),
-                Ok(Some(Heard::Closed(why))) => {
-                    failure.get_or_insert(why);
+                Ok(Heard::Identified) => _ = identify.get_or_insert(begun.elapsed()),
+                Ok(Heard::RoundTrip(Ok(rtt))) if all.len() < count => all.push(rtt),
+                Ok(Heard::RoundTrip(Err(why))) if failure.is_none() => failure = Some(why),
+                Ok(Heard::RoundTrip(_) | Heard::Outcome(..) | Heard::Other) => continue,
+                ended @ (Ok(Heard::Closed) | Err(_)) => {
+                    failure.get_or_insert(if ended.is_ok() { Failure::ClosedThere } else { Failure::TimedOut });
                     break;
                 }
-                Ok(_) => {}
-                Err(_) if all.len() < count => {
-                    failure.get_or_insert(Failure::TimedOut);
-                    break;
-                }
-                Err(_) => break,
             }
+            end = end.max(Instant::now() + ROUND_TRIP);
         }
         let failure = failure.filter(|_| all.len() < count);
         (identify, all, failure)
     }
 
-    /// Waits for the next event; none if it does not matter here.
-    async fn next(&mut self) -> Option<Heard> {
-        match self.swarm.select_next_some().await {
-            SwarmEvent::Behaviour(BehaviourEvent::Dht(request_response::Event::Message {
-                message: request_response::Message::Response { request_id, response },
-                ..
-            })) => Some(Heard::Answer(request_id, response)),
-            SwarmEvent::Behaviour(BehaviourEvent::Dht(request_response::Event::OutboundFailure {
-                request_id,
-                error,
-                ..
-            })) => Some(Heard::Failure(request_id, of_outbound(&error))),
-            SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Received { .. })) => {
-                Some(Heard::Identified)
+    /// Waits for the next event. The main node sends no ping on demand, so on its connection a request is the round trip.
+    async fn next(&mut self) -> Heard {
+        let event = match &mut self.link {
+            Link::Own(swarm) => swarm.select_next_some().await,
+            Link::Borrowed(lender) => {
+                let (sent, key) = (Instant::now(), Key::new(self.peer.to_bytes()));
+                let response = lender.ask(self.peer, Request { kind: RpcKind::FindNode, key }).await;
+                return Heard::RoundTrip(response.map(|_| sent.elapsed()));
+            }
+            Link::Closed => return Heard::Closed,
+        };
+        match event {
+            SwarmEvent::Behaviour(BehaviourEvent::Dht(event)) => {
+                wire::outcome(event).map_or(Heard::Other, |(id, outcome)| Heard::Outcome(id, outcome))
+            }
+            SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Received { info, .. })) => {
+                let protocols = info.protocols.iter().map(ToString::to_string).collect();
+                self.identified = Some(Identified { agent: info.agent_version, protocols });
+                self.may_identify = false;
+                Heard::Identified
+            }
+            SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Error { .. })) => {
+                self.may_identify = false;
+                Heard::Other
             }
             SwarmEvent::Behaviour(BehaviourEvent::Ping(ping::Event { result, .. })) => {
-                Some(Heard::RoundTrip(result.map_err(|error| of_ping(&error))))
+                Heard::RoundTrip(result.map_err(|error| of_ping(&error)))
             }
             SwarmEvent::ConnectionClosed { .. } => {
-                self.is_closed = true;
-                Some(Heard::Closed(Failure::ClosedThere))
+                self.link = Link::Closed;
+                Heard::Closed
             }
-            _ => None,
+            _ => Heard::Other,
         }
     }
-}
-
-/// An event of the client.
-enum Heard {
-    Answer(request_response::OutboundRequestId, Answer),
-    Failure(request_response::OutboundRequestId, Failure),
-    Identified,
-    RoundTrip(Result<Duration, Failure>),
-    Closed(Failure),
 }
 
 impl Target {
@@ -202,32 +267,18 @@ impl Target {
     }
 }
 
-/// Returns a swarm whose requests time out after `answers`.
-pub(in crate::node) fn swarm(setup: &Setup, pings: bool, answers: Duration) -> io::Result<Swarm<Behaviour>> {
-    let identity = setup.identity.clone();
-    let me = identity.public().to_peer_id();
-    let transport = transport::new(&identity, &setup.listen, setup.link.as_ref())?;
-    let protocol = StreamProtocol::try_from_owned(setup.protocol.clone()).map_err(io::Error::other)?;
-    let requests = request_response::Config::default().with_request_timeout(answers);
+fn swarm(setup: &Setup, pings: bool) -> Result<Swarm<Behaviour>, Failure> {
+    let Setup { identity, listen, link, protocol, transport, .. } = setup;
+    let failure = |error: io::Error| reason::of_chain(&error);
+    let new = || transport::new(identity, listen, link.as_ref()).map(Shared::from).map_err(failure);
+    let ping = || ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(ROUND_TRIP));
     let behaviour = Behaviour {
-        dht: request_response::Behaviour::with_codec(Codec, [(protocol, ProtocolSupport::Outbound)], requests),
-        identify: identify::Behaviour::new(behaviour::introduction(&identity)),
-        ping: pings
-            .then(|| ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(ROUND_TRIP)))
-            .into(),
+        dht: wire::behaviour(protocol).map_err(failure)?,
+        identify: identify::Behaviour::new(behaviour::introduction(identity)),
+        ping: pings.then(ping).into(),
     };
     let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(IDLE);
-    Ok(Swarm::new(transport, behaviour, me, settings))
-}
-
-pub(in crate::node) fn of_outbound(error: &OutboundFailure) -> Failure {
-    match error {
-        OutboundFailure::DialFailure => Failure::GivenUp,
-        OutboundFailure::Timeout => Failure::TimedOut,
-        OutboundFailure::ConnectionClosed => Failure::ClosedThere,
-        OutboundFailure::UnsupportedProtocols => Failure::NoProtocol,
-        OutboundFailure::Io(error) => reason::of_chain(error),
-    }
+    Ok(Swarm::new(transport.get_or_init(new).clone()?.boxed(), behaviour, identity.public().to_peer_id(), settings))
 }
 
 fn of_ping(error: &ping::Failure) -> Failure {

@@ -10,7 +10,7 @@ use tokio::{
 use super::{
     client::{Client, Setup, Target},
     reading::Reading,
-    wire::{self, Request},
+    wire,
 };
 use crate::{
     command::DirectQuery,
@@ -22,6 +22,8 @@ use crate::{
     node::time_limit::within,
 };
 
+/// The time limit for all addresses together. The transport tries several at once, each with its own limit.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time limit for reading a table. A peer that delays each response could take half an hour.
 const TABLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for finding out whether a provider can be reached.
@@ -54,7 +56,11 @@ impl Requester {
     }
 
     /// Connects and sends a single request.
-    pub(in crate::node) async fn connect_and_request(&self, kind: RpcKind, key: &Key) -> Result<wire::Answer, Failure> {
+    pub(in crate::node) async fn connect_and_request(
+        &self,
+        kind: RpcKind,
+        key: &Key,
+    ) -> Result<wire::Response, Failure> {
         let mut client = self.connect(false).await?;
         self.request(&mut client, kind, key.clone()).await
     }
@@ -84,8 +90,7 @@ impl Requester {
             return (peer, None); // connected to this node
         }
         let target = Target { peer: Some(peer), addresses };
-        let tried = within(DIAL_TIMEOUT, Client::connect(&self.setup, &target, false)).await;
-        (peer, tried.unwrap_or(Err(Failure::TimedOut)).err())
+        (peer, Client::connect(&self.setup, &target, false, DIAL_TIMEOUT).await.err())
     }
 
     pub(super) fn say(&self, event: Event) {
@@ -93,12 +98,12 @@ impl Requester {
     }
 
     async fn connect(&self, pings: bool) -> Result<Client, Failure> {
-        Client::connect(&self.setup, &self.target, pings).await
+        Client::connect(&self.setup, &self.target, pings, CONNECT_TIMEOUT).await
     }
 
     async fn ping(&self, mut client: Client) -> Answer {
         let (identify, round_trips, failure) = client.measure(ROUND_TRIPS).await;
-        let (peer, connect) = (Some(client.peer), Some(client.connect));
+        let (peer, connect) = (Some(client.peer), client.connect);
         let pinged = Box::new(Pinged { peer, connect, identify, round_trips, failure });
         let answer = Answer {
             failure: pinged.failure.clone(),
@@ -184,12 +189,12 @@ impl Requester {
         answer
     }
 
-    async fn request_until(&self, end: Instant, client: &mut Client, key: Key) -> Result<wire::Answer, Failure> {
+    async fn request_until(&self, end: Instant, client: &mut Client, key: Key) -> Result<wire::Response, Failure> {
         timeout_at(end, self.request(client, RpcKind::FindNode, key)).await.unwrap_or(Err(Failure::TimedOut))
     }
 
     /// Sends a request, and reports it and its outcome.
-    async fn request(&self, client: &mut Client, kind: RpcKind, key: Key) -> Result<wire::Answer, Failure> {
+    async fn request(&self, client: &mut Client, kind: RpcKind, key: Key) -> Result<wire::Response, Failure> {
         let peer = client.peer;
         let say = |phase| {
             let (direction, key, query) = (Direction::Out, Some(key.clone()), None);
@@ -197,7 +202,7 @@ impl Requester {
             self.say(Event::Node(NodeEvent::Rpc(rpc)));
         };
         say(Phase::Asked { after_dial: false });
-        let came = client.ask(Request { kind, key: key.clone() }).await;
+        let came = client.ask(kind, key.clone()).await;
         say(match &came {
             Ok(answer) => {
                 let named = answer.closer.iter().chain(&answer.providers);
@@ -216,7 +221,7 @@ fn report(has_responded: bool, report: &impl ToString) -> Answer {
 }
 
 /// Adds a response to the report of a key; a value of another key is ignored.
-fn take(key_report: &mut KeyReport, answer: wire::Answer) {
+fn take(key_report: &mut KeyReport, answer: wire::Response) {
     if let Some((value, expires_in)) = answer.value.filter(|_| answer.key == key_report.key.bytes()) {
         (key_report.value, key_report.expires_in) = (Some(value), expires_in);
     }

@@ -4,11 +4,15 @@
 use std::{io, time::Duration};
 
 use futures::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
-use libp2p::{StreamProtocol, request_response};
+use kadscope_tap::reason;
+use libp2p::{
+    StreamProtocol,
+    request_response::{self, Event, OutboundFailure, OutboundRequestId, ProtocolSupport},
+};
 use prost::Message as _;
 
 use crate::{
-    dht::{Key, Multiaddr, PeerId, RpcKind, without_peer},
+    dht::{Failure, Key, Multiaddr, PeerId, RpcKind, without_peer},
     node::{discovery::MAX_ADDRESSES, message_size::MAX_READ},
 };
 
@@ -19,7 +23,7 @@ pub(in crate::node) struct Request {
 }
 
 #[derive(Clone, PartialEq, Debug, Default)]
-pub(in crate::node) struct Answer {
+pub(in crate::node) struct Response {
     /// The value, with its remaining TTL if the peer reports one.
     pub(in crate::node) value: Option<(Vec<u8>, Option<Duration>)>,
     /// The key of that value.
@@ -85,13 +89,13 @@ const MAX_CLOSER: usize = 100;
 const MAX_PROVIDERS: usize = 20_000;
 
 /// Parses a response. Invalid peer ids and addresses are left out.
-fn read(bytes: &[u8]) -> io::Result<Answer> {
+fn read(bytes: &[u8]) -> io::Result<Response> {
     let message = Message::decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
     let key = message.record.as_ref().map(|record| record.key.clone()).unwrap_or_default();
     let value = message.record.map(|Record { value, ttl, .. }| {
         (value, (ttl > 0).then(|| Duration::from_secs(ttl.into()))) // 0 means "no expiry", or is not reported
     });
-    Ok(Answer {
+    Ok(Response {
         value,
         key,
         closer: named(message.closer, MAX_CLOSER),
@@ -109,6 +113,34 @@ fn named(peers: Vec<Peer>, most: usize) -> Vec<Named> {
     peers.into_iter().filter_map(one).take(most).collect()
 }
 
+/// When libp2p gives a request up. Clients do so earlier.
+const FORGOTTEN_AFTER: Duration = Duration::from_secs(60);
+
+/// Returns a behaviour that sends these messages, and accepts none.
+pub(in crate::node) fn behaviour(protocol: &str) -> io::Result<request_response::Behaviour<Codec>> {
+    let protocol = StreamProtocol::try_from_owned(protocol.to_owned()).map_err(io::Error::other)?;
+    let settings = request_response::Config::default().with_request_timeout(FORGOTTEN_AFTER);
+    Ok(request_response::Behaviour::with_codec(Codec, [(protocol, ProtocolSupport::Outbound)], settings))
+}
+
+/// Returns the request that ends with this event, and how.
+pub(super) fn outcome(event: Event<Request, Response>) -> Option<(OutboundRequestId, Result<Response, Failure>)> {
+    let failure = |error| match error {
+        OutboundFailure::DialFailure => Failure::GivenUp,
+        OutboundFailure::Timeout => Failure::TimedOut,
+        OutboundFailure::ConnectionClosed => Failure::ClosedThere,
+        OutboundFailure::UnsupportedProtocols => Failure::NoProtocol,
+        OutboundFailure::Io(error) => reason::of_chain(&error),
+    };
+    match event {
+        Event::Message { message: request_response::Message::Response { request_id, response }, .. } => {
+            Some((request_id, Ok(response)))
+        }
+        Event::OutboundFailure { request_id, error, .. } => Some((request_id, Err(failure(error)))),
+        _ => None,
+    }
+}
+
 /// Writes requests and reads responses.
 #[derive(Clone, Debug, Default)]
 pub(in crate::node) struct Codec;
@@ -116,7 +148,7 @@ pub(in crate::node) struct Codec;
 impl request_response::Codec for Codec {
     type Protocol = StreamProtocol;
     type Request = Request;
-    type Response = Answer;
+    type Response = Response;
 
     async fn read_request<T>(&mut self, _: &StreamProtocol, _: &mut T) -> io::Result<Request>
     where
@@ -125,7 +157,7 @@ impl request_response::Codec for Codec {
         Err(io::ErrorKind::Unsupported.into()) // this client never responds
     }
 
-    async fn read_response<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Answer>
+    async fn read_response<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Response>
     where
         T: AsyncRead + Unpin + Send,
     {
@@ -142,7 +174,7 @@ impl request_response::Codec for Codec {
         io.close().await
     }
 
-    async fn write_response<T>(&mut self, _: &StreamProtocol, _: &mut T, _: Answer) -> io::Result<()>
+    async fn write_response<T>(&mut self, _: &StreamProtocol, _: &mut T, _: Response) -> io::Result<()>
     where
         T: AsyncWrite + Unpin + Send,
     {
@@ -165,7 +197,7 @@ async fn length(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usize> {
 
 /// A response is longer than the limit.
 #[derive(Debug, thiserror::Error)]
-#[error("{}", crate::dht::Failure::WrongMessage)]
+#[error("{}", Failure::WrongMessage)]
 struct TooLong;
 
 #[cfg(test)]
@@ -179,7 +211,7 @@ mod tests {
         StreamProtocol::new(crate::dht::PROTOCOL)
     }
 
-    fn understood(bytes: &[u8]) -> io::Result<Answer> {
+    fn understood(bytes: &[u8]) -> io::Result<Response> {
         block_on(Codec.read_response(&protocol(), &mut Cursor::new(bytes)))
     }
 

@@ -27,7 +27,7 @@ const MAX_WAITING: usize = 64;
 const MAX_UNSENT: usize = 8;
 
 /// The address of the interface to send on, and the message.
-pub(super) type Answer = (Ipv4Addr, Vec<u8>);
+pub(super) type Datagram = (Ipv4Addr, Vec<u8>);
 
 /// An event on the socket.
 #[derive(Debug)]
@@ -44,7 +44,7 @@ pub(super) enum MdnsInput {
 }
 
 /// Listens until the receiver is dropped. Returns the events, and where to send responses.
-pub(super) fn listen() -> io::Result<(mpsc::Receiver<MdnsInput>, mpsc::Sender<Answer>)> {
+pub(super) fn listen() -> io::Result<(mpsc::Receiver<MdnsInput>, mpsc::Sender<Datagram>)> {
     let (socket, interfaces) = (open()?, IfWatcher::new()?);
     let (inputs, receiver) = mpsc::channel(MAX_WAITING);
     let (sender, answers) = mpsc::channel(MAX_UNSENT);
@@ -53,7 +53,7 @@ pub(super) fn listen() -> io::Result<(mpsc::Receiver<MdnsInput>, mpsc::Sender<An
 }
 
 /// Sends a message to the group on the interface with this address.
-async fn send((from, message): Answer) -> io::Result<()> {
+async fn send((from, message): Datagram) -> io::Result<()> {
     let socket = tokio::net::UdpSocket::bind((from, 0)).await?;
     socket.send_to(&message, (GROUP, PORT)).await.map(drop)
 }
@@ -73,7 +73,7 @@ struct MdnsSocket {
     socket: tokio::net::UdpSocket,
     interfaces: IfWatcher,
     inputs: mpsc::Sender<MdnsInput>,
-    answers: mpsc::Receiver<Answer>,
+    answers: mpsc::Receiver<Datagram>,
 }
 
 impl MdnsSocket {

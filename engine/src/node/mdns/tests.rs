@@ -154,7 +154,7 @@ async fn query_gets_old_response_once_per_second() {
     for (after, count) in [(0, 1), (0, 0), (1, 1)] {
         tokio::time::advance(Duration::from_secs(after)).await;
         heard.mdns.take(MdnsInput::Packet(NEAR, Packet::Query));
-        let came: Vec<socket::Answer> = std::iter::from_fn(|| sent.try_recv().ok()).collect();
+        let came: Vec<socket::Datagram> = std::iter::from_fn(|| sent.try_recv().ok()).collect();
         assert_eq!(came.len(), count);
         assert!(came.iter().all(|(at, _)| *at == HERE), "the response uses the interface of the query");
     }

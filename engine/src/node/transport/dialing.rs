@@ -23,10 +23,7 @@ use futures::{FutureExt as _, future::BoxFuture};
 use kadscope_tap::reason::{self, OtherPeer};
 use libp2p::{
     Multiaddr, PeerId,
-    core::{
-        muxing::StreamMuxerBox,
-        transport::{DialOpts, ListenerId, PortUse, TransportError, TransportEvent},
-    },
+    core::transport::{DialOpts, ListenerId, PortUse, TransportError, TransportEvent},
 };
 use parking_lot::Mutex;
 use tokio::{
@@ -34,7 +31,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{Transport, ip_of};
+use super::{Connection, Transport, ip_of};
 use crate::{
     dht::{Failure, peer_of, without_peer},
     node::interfaces,
@@ -51,8 +48,6 @@ const FILE_INTERVAL: Duration = Duration::from_millis(50);
 const REMEMBERED: Duration = Duration::from_secs(10);
 /// The most addresses for which that is remembered.
 const MAX_REMEMBERED: usize = 1_000;
-
-type Connection = (PeerId, StreamMuxerBox);
 
 pub(super) struct Dialing {
     /// Shared with pending dials.

@@ -18,9 +18,8 @@ use libp2p::{
     core::transport::{Boxed, DialOpts, ListenerId, TransportError, TransportEvent},
     dns::{self, ResolverConfig, ResolverOpts},
 };
-use parking_lot::Mutex;
 
-use super::ip_of;
+use super::{Shared, ip_of};
 
 /// The files with name servers and hosts. Systems without them have their settings elsewhere.
 const FILES: [&str; 2] = ["/etc/resolv.conf", "/etc/hosts"];
@@ -41,7 +40,7 @@ pub(super) struct Names<C> {
 impl<C: Send + 'static> Names<C> {
     /// Adds names to a transport for IP addresses.
     pub(super) fn new(ip: Boxed<C>) -> Self {
-        let ip = Shared(Arc::new(Mutex::new(ip)));
+        let ip = Shared::from(ip);
         Self { resolving: resolving(&ip), ip, read: files(), has_failed: Arc::default() }
     }
 }
@@ -86,37 +85,5 @@ impl<C: Send + 'static> libp2p::Transport for Names<C> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<TransportEvent<Self::ListenerUpgrade, Error>> {
         Pin::new(&mut self.get_mut().resolving).poll(cx)
-    }
-}
-
-/// A transport that outlives the settings for names.
-pub(super) struct Shared<C>(Arc<Mutex<Boxed<C>>>);
-
-impl<C> Clone for Shared<C> {
-    fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
-    }
-}
-
-impl<C: 'static> libp2p::Transport for Shared<C> {
-    type Output = <Boxed<C> as libp2p::Transport>::Output;
-    type Error = io::Error;
-    type ListenerUpgrade = <Boxed<C> as libp2p::Transport>::ListenerUpgrade;
-    type Dial = <Boxed<C> as libp2p::Transport>::Dial;
-
-    fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<io::Error>> {
-        self.0.lock().listen_on(id, address)
-    }
-
-    fn remove_listener(&mut self, id: ListenerId) -> bool {
-        self.0.lock().remove_listener(id)
-    }
-
-    fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<io::Error>> {
-        self.0.lock().dial(address, opts)
-    }
-
-    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<TransportEvent<Self::ListenerUpgrade, io::Error>> {
-        Pin::new(&mut *self.0.lock()).poll(cx)
     }
 }
