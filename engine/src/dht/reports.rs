@@ -179,7 +179,7 @@ impl fmt::Display for Pinged {
             (Some(connect), Some(identify)) => write!(f, "connected in {connect}, identified after {identify}")?,
             (Some(connect), None) => write!(f, "connected in {connect}, not identified")?,
             (None, _) if !round_trips.is_empty() => {
-                write!(f, "refused a second connection{CONNECTION_LIMIT}. On the existing one")?
+                write!(f, "refused a second connection{CONNECTION_LIMIT}. On the existing one")?;
             }
             (None, _) => {
                 f.write_str("could not connect")?;

@@ -14,6 +14,7 @@ use super::{
     dial_candidates::DialCandidates,
     direct::{Requester, client::Target, wire},
     perform::record_key,
+    queries::FollowUp,
     time_limit::within,
 };
 use crate::dht::{
@@ -33,8 +34,6 @@ const MAX_PROVIDERS: usize = 20;
 /// The running rounds, and when the next ones start.
 #[derive(Default)]
 pub(super) struct AskedCopies {
-    /// Rounds whose query is still looking up the closest peers.
-    sought: HashMap<kad::QueryId, CopyRound>,
     /// Rounds that are querying the closest peers.
     asked: HashMap<QueryId, CopyRound>,
     /// The keys that are checked repeatedly.
@@ -52,7 +51,7 @@ pub(super) struct Sought {
 pub(super) struct CopyRound {
     sought: Sought,
     /// The closest peers that the lookup found, without this node. They are queried.
-    pub(super) closest: Vec<PeerId>,
+    closest: Vec<PeerId>,
     /// Where the lookup found them: their connections may have closed since.
     found_at: Vec<Vec<Multiaddr>>,
     /// Peers that have not responded to the lookup. They are not queried again.
@@ -62,6 +61,21 @@ pub(super) struct CopyRound {
 impl CopyRound {
     fn of(sought: Sought) -> Self {
         Self { sought, closest: Vec::new(), found_at: Vec::new(), silent: BTreeMap::new() }
+    }
+
+    /// Returns the kind of its query.
+    pub(super) fn kind(&self) -> Kind {
+        self.sought.what.kind()
+    }
+
+    /// Notes a message of its lookup.
+    pub(super) fn note(&mut self, rpc: &Rpc) {
+        match &rpc.phase {
+            // until it responds
+            Phase::Dialing | Phase::Asked { .. } => _ = self.silent.insert(rpc.peer, Failure::TimedOut),
+            Phase::Failed { failure } => _ = self.silent.insert(rpc.peer, failure.clone()),
+            Phase::Answered { .. } | Phase::NotSent => _ = self.silent.remove(&rpc.peer),
+        }
     }
 
     /// Takes in the peers that the lookup found. A peer that did not respond counts only if it is closer than the
@@ -97,16 +111,6 @@ impl AskedCopies {
         sleep_until(*due).await;
         sought.clone()
     }
-
-    /// Returns whether a round for this is still running.
-    fn is_under_way(&self, sought: &Sought) -> bool {
-        self.sought.values().chain(self.asked.values()).any(|round| round.sought == *sought)
-    }
-
-    /// Returns the kind of a query that looks up the closest peers of a round.
-    pub(super) fn kind(&self, id: kad::QueryId) -> Option<Kind> {
-        self.sought.get(&id).map(|round| round.sought.what.kind())
-    }
 }
 
 impl Node {
@@ -124,7 +128,7 @@ impl Node {
         if let Some(id) = self.query(n, |kad| Ok(kad.get_n_closest_peers(key, k))) {
             let again = every.map(|every| Again { sought: sought.clone(), every, due: Instant::now() + every });
             self.copies.again.extend(again);
-            self.copies.sought.insert(id, CopyRound::of(sought));
+            self.follow_ups.insert(id, FollowUp::Copies(CopyRound::of(sought)));
         }
     }
 
@@ -135,14 +139,13 @@ impl Node {
             again.due = now + again.every;
         }
         let is_idle = self.observer.is_none() || self.swarm.behaviour().kad.is_paused();
-        if is_idle || self.copies.is_under_way(&sought) {
+        let is_looked_up =
+            self.follow_ups.values().any(|of| matches!(of, FollowUp::Copies(round) if round.sought == sought));
+        if is_idle || is_looked_up || self.copies.asked.values().any(|round| round.sought == sought) {
             return;
         }
         let (key, k) = (sought.key.bytes().to_vec(), self.k());
-        let start = |kad: &mut kad::Behaviour<_>| Ok::<_, String>(kad.get_n_closest_peers(key, k));
-        if let Ok(id) = self.swarm.behaviour_mut().kad.start(start) {
-            self.copies.sought.insert(id, CopyRound::of(sought));
-        }
+        self.start_for(FollowUp::Copies(CopyRound::of(sought)), |kad| kad.get_n_closest_peers(key, k));
     }
 
     pub(super) fn end_copies(&mut self, n: u64) {
@@ -154,26 +157,18 @@ impl Node {
         self.done(n, answer);
     }
 
-    /// Notes a message of a round's lookup.
-    pub(super) fn note_sought(&mut self, id: Option<kad::QueryId>, rpc: &Rpc) {
-        let Some(round) = id.and_then(|id| self.copies.sought.get_mut(&id)) else { return };
-        match &rpc.phase {
-            // until it responds
-            Phase::Dialing | Phase::Asked { .. } => _ = round.silent.insert(rpc.peer, Failure::TimedOut),
-            Phase::Failed { failure } => _ = round.silent.insert(rpc.peer, failure.clone()),
-            Phase::Answered { .. } | Phase::NotSent => _ = round.silent.remove(&rpc.peer),
+    /// Queries each peer that the lookup found, and returns them.
+    pub(super) fn ask_for_copies(
+        &mut self,
+        query: QueryId,
+        mut round: CopyRound,
+        found: &[kad::PeerInfo],
+    ) -> Vec<PeerId> {
+        round.found(found.iter().filter(|found| found.peer_id != self.me).cloned());
+        let peers = round.closest.clone();
+        if peers.is_empty() {
+            return peers;
         }
-    }
-
-    /// Returns the round whose lookup has ended; none if it found no peer, or no observer is set.
-    pub(super) fn take_sought(&mut self, id: kad::QueryId, closest: &[kad::PeerInfo]) -> Option<CopyRound> {
-        let mut round = self.copies.sought.remove(&id).filter(|_| self.observer.is_some())?;
-        round.found(closest.iter().filter(|found| found.peer_id != self.me).cloned());
-        (!round.closest.is_empty()).then_some(round)
-    }
-
-    /// Queries each peer that the lookup found.
-    pub(super) fn ask_for_copies(&mut self, query: QueryId, round: CopyRound) {
         let (Sought { key, what }, me) = (round.sought.clone(), self.me);
         let found = round.closest.iter().zip(&round.found_at);
         let asked: Vec<_> = found.map(|(peer, at)| (*peer, self.requester_of(*peer, at))).collect();
@@ -193,6 +188,7 @@ impl Node {
             let copies = Box::new(Copies { what, closest, here, providers });
             let _ = reports.send(Event::Copies { query, key, copies }); // the node may have ended
         });
+        peers
     }
 
     /// Returns the addresses of peers that are in the routing table, connected, or among the closest. The list is empty

@@ -16,9 +16,7 @@ use std::{
 use libp2p::identity::Keypair;
 use tokio::{sync::mpsc, task::JoinSet};
 
-use super::{
-    Node, discovery::MAX_ADDRESSES, reached::OpenLink, statistics::Statistic, unconfirmed_stores::StoredValue,
-};
+use super::{Node, discovery::MAX_ADDRESSES, queries::StoredValue, reached::OpenLink, statistics::Statistic};
 use crate::{
     command::{DialTarget, DirectQuery},
     dht::{
@@ -99,11 +97,15 @@ impl Node {
     }
 
     /// Asks the unconfirmed peers what they hold of a value that a query stored. All results are reported at once.
-    pub(super) fn check(&mut self, query: QueryId, stored: StoredValue) {
+    /// Returns the peers that are asked.
+    pub(super) fn check(&mut self, query: QueryId, stored: StoredValue) -> Vec<PeerId> {
         let StoredValue { key, value, unconfirmed } = stored;
+        if unconfirmed.is_empty() || self.direct_queries.as_ref().is_some_and(|open| open.checks.len() >= MAX_CHECKS) {
+            return Vec::new();
+        }
         let requesters: Vec<_> = unconfirmed
-            .into_iter()
-            .map(|peer| {
+            .iter()
+            .map(|&peer| {
                 let addresses = self.addresses_of(peer);
                 (peer, self.requester(Target { peer: Some(peer), addresses }))
             })
@@ -118,11 +120,7 @@ impl Node {
             held.sort_by_key(|(_, held)| StoreCheck::ALL.iter().position(|one| one == held));
             let _ = reports.send(Event::StoreChecked { query, held }); // the node may have ended
         });
-    }
-
-    /// Returns whether the unconfirmed peers of another value can be asked.
-    pub(super) fn can_check(&self) -> bool {
-        self.direct_queries.as_ref().is_none_or(|direct_queries| direct_queries.checks.len() < MAX_CHECKS)
+        unconfirmed
     }
 
     /// Returns a client for one peer, with its own identity.

@@ -4,7 +4,6 @@
 //!   GivenCommand ──► perform ──► Swarm ──► translate, discovery ──► Event
 //! ```
 
-mod announced;
 mod behaviour;
 mod boxed;
 pub mod config;
@@ -28,8 +27,8 @@ pub mod open_files;
 mod overdue;
 mod perform;
 mod policy;
+mod queries;
 mod reached;
-mod read_back;
 mod redial;
 mod seen;
 mod settle;
@@ -41,14 +40,13 @@ mod table;
 mod time_limit;
 mod translate;
 mod transport;
-mod unconfirmed_stores;
 
 pub use config::{Config, RecordRules};
 pub use kadscope_tap::Counter;
 pub(crate) use lies::Plot;
 pub use message_size::MAX_MESSAGE;
 pub use policy::Policy;
-pub use read_back::LARGE;
+pub use queries::LARGE;
 pub use sleep::Slept;
 pub use statistics::{Statistic, StatisticsSink};
 
@@ -71,7 +69,6 @@ use crate::{
     command::{ModeChoice, NodeCommand},
     dht::{Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, QueryId, Requests, SessionInfo, Warning, system},
 };
-use announced::Announcements;
 use behaviour::Behaviour;
 use connections::Connections;
 use copies::AskedCopies;
@@ -82,14 +79,11 @@ use interfaces::Interfaces;
 use lies::Lies;
 use listening::Awaited;
 use mdns::Mdns;
-use newer::Comparisons;
 use overdue::Overdue;
 use reached::Reached;
-use read_back::ReadBacks;
 use redial::Redials;
 use stopped::Stopped;
 use table::TableWatch;
-use unconfirmed_stores::UnconfirmedStores;
 
 /// The shortest time between two reports of the routing table.
 const TABLE_REST: Duration = Duration::from_millis(500);
@@ -190,9 +184,7 @@ struct Node {
     swarm: Swarm<Behaviour>,
     observer: Option<Box<dyn Observer>>,
     numbers: kadscope_tap::QueryIds,
-    read_backs: ReadBacks,
-    announcements: Announcements,
-    unconfirmed_stores: UnconfirmedStores,
+    follow_ups: HashMap<kad::QueryId, queries::FollowUp>,
     /// The commands whose queries have not been reported yet.
     causes: HashMap<kad::QueryId, u64>,
     /// Queries that were reported as started but ended while no observer was set, with kad's counts.
@@ -230,7 +222,6 @@ struct Node {
     /// Keys whose closest peers are queried for copies, once or repeatedly.
     copies: AskedCopies,
     overdue: Overdue,
-    comparisons: Comparisons,
     awaited: Awaited,
     /// Whether its listeners may still find their addresses.
     is_about_to_listen: bool,
@@ -267,7 +258,6 @@ impl Node {
             .flatten();
         Ok(Self {
             overdue: Overdue::of(&config),
-            comparisons: Comparisons::default(),
             since: slept.since,
             requests: slept.requests,
             awaited: Awaited::default(),
@@ -276,9 +266,7 @@ impl Node {
             swarm,
             observer,
             numbers,
-            read_backs: ReadBacks::default(),
-            announcements: Announcements::default(),
-            unconfirmed_stores: UnconfirmedStores::default(),
+            follow_ups: HashMap::new(),
             causes,
             ended_unseen: Vec::new(),
             dials,

@@ -1,11 +1,7 @@
 //! Looks for a newer record of an IPNS name before this node sends one. Not all peers compare records, so an old one would
 //! replace the newer: whoever republishes the name of a friend would do harm.
 
-use std::collections::HashMap;
-
-use libp2p::kad::{self, GetRecordOk, QueryResult};
-
-use super::{Config, Node, RecordRules, perform::record_key};
+use super::{Config, Node, RecordRules, perform::record_key, queries::FollowUp};
 use crate::{
     dht::{
         Answer, DataWarning, Event, Key, SignedValue, Warning,
@@ -15,11 +11,7 @@ use crate::{
     time_of_day,
 };
 
-/// The records that are compared now, by the query that looks for others.
-#[derive(Default)]
-pub(super) struct Comparisons(HashMap<kad::QueryId, Comparison>);
-
-struct Comparison {
+pub(super) struct Comparison {
     key: Key,
     ours: Vec<u8>,
     /// The command that stores it; none if it is republished.
@@ -29,7 +21,7 @@ struct Comparison {
 }
 
 impl Comparison {
-    fn note(&mut self, found: Vec<u8>) {
+    pub(super) fn note(&mut self, found: Vec<u8>) {
         let now = Some(time_of_day::now());
         let rank = |value: &[u8]| SignedValue::of(&self.key, value).map(|signed| signed.rank(now));
         match &mut self.theirs {
@@ -53,23 +45,12 @@ impl Config {
 impl Node {
     /// Looks for a newer record. If there is none, ours is sent.
     pub(super) fn compare(&mut self, key: Key, ours: Vec<u8>, command: Option<u64>) {
-        let look = |kad: &mut kad::Behaviour<_>| Ok::<_, ()>(kad.get_record(record_key(&key)));
-        if let Ok(id) = self.swarm.behaviour_mut().kad.start(look) {
-            self.comparisons.0.insert(id, Comparison { key, ours, command, theirs: None });
-        }
-    }
-
-    pub(super) fn note_compared(&mut self, id: kad::QueryId, result: &QueryResult) {
-        if let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result
-            && let Some(comparison) = self.comparisons.0.get_mut(&id)
-        {
-            comparison.note(found.record.value.clone());
-        }
+        let at = record_key(&key);
+        self.start_for(FollowUp::Comparison(Comparison { key, ours, command, theirs: None }), |kad| kad.get_record(at));
     }
 
     /// Handles the end of a query that looked for a newer record.
-    pub(super) fn end_comparison(&mut self, id: kad::QueryId) {
-        let Some(Comparison { key, ours, command, theirs }) = self.comparisons.0.remove(&id) else { return };
+    pub(super) fn end_comparison(&mut self, Comparison { key, ours, command, theirs }: Comparison) {
         match (theirs, command) {
             (None, Some(n)) => self.store(n, &key, ours),
             (None, None) => self.republish_compared(key),

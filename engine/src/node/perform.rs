@@ -7,6 +7,7 @@ use libp2p::kad::{self, QueryId, Quorum as KadQuorum, Record, RoutingUpdate, sto
 use super::{
     GivenCommand, Node, RecordRules, behaviour,
     message_size::{self, MAX_MESSAGE},
+    queries::{FollowUp, StoredValue},
     store::Store,
 };
 use crate::{
@@ -119,7 +120,8 @@ impl Node {
             if self.config.is_compared(key) {
                 self.kad().store_mut().hold_back(&record_key(key));
             }
-            self.note_store(id, key.clone(), value);
+            self.follow_ups
+                .insert(id, FollowUp::Store(StoredValue { key: key.clone(), value, unconfirmed: Vec::new() }));
         }
     }
 

@@ -2,22 +2,19 @@
 
 use std::{io, time::Duration};
 
-use kadscope_tap::{QueryEnd, closest, found, reason};
+use kadscope_tap::reason;
 use libp2p::{
     TransportError,
     core::ConnectedPoint,
-    kad::{self, QueryResult},
-    ping,
+    kad, ping,
     swarm::{ConnectionId, ListenError, SwarmEvent},
 };
 use tokio::time::Instant;
 
-use super::{
-    CannotListen, LARGE, Node, Reached, behaviour::BehaviourEvent, kademlia, statistics::Statistic, transport,
-};
+use super::{CannotListen, Node, Reached, behaviour::BehaviourEvent, kademlia, statistics::Statistic, transport};
 use crate::dht::{
-    Answer, Cause, Change, ChangeCause, Direction, Event, Failure, Mode, Multiaddr, NodeEvent, Outcome, PeerId,
-    RoutingChange, Rpc, Warning, in_words, tail,
+    Answer, Change, ChangeCause, Direction, Event, Failure, Mode, Multiaddr, NodeEvent, PeerId, RoutingChange, Rpc,
+    Warning, in_words, tail,
 };
 
 /// Time until another shortage of files is reported.
@@ -138,21 +135,12 @@ impl Node {
     fn on_kademlia_event(&mut self, event: kademlia::Event) {
         match event {
             kademlia::Event::Kad(event) => self.on_kad_event(&event),
-            kademlia::Event::Started(started) => self.query_started(started),
-            kademlia::Event::Given { id, answer } => self.given(id, answer),
-            kademlia::Event::Found { id, result } => {
-                self.leave_out_full_buckets();
-                self.note_own_value(id, &result);
-                self.note_compared(id, &result);
-                if let Some(query) = self.numbers.of(id) {
-                    for event in found(query, &result) {
-                        self.say(event);
-                    }
-                }
-            }
+            kademlia::Event::Started(started) => self.on_query_started(started),
+            kademlia::Event::Given { id, answer } => self.on_value_returned(id, answer),
+            kademlia::Event::Found { id, result } => self.on_query_progressed(id, &result),
             kademlia::Event::Rpc { id, rpc } => self.message(id, rpc),
             kademlia::Event::Stepped { step, asks } => self.say(Event::Stepped { step, asks }),
-            kademlia::Event::Finished { end, timed_out } => self.query_finished(end, timed_out),
+            kademlia::Event::Finished { end, timed_out } => self.on_query_finished(end, timed_out),
         }
     }
 
@@ -195,17 +183,6 @@ impl Node {
         }
     }
 
-    fn query_started(&mut self, started: kademlia::Started) {
-        let kademlia::Started { id, kind, key, known } = started;
-        let kind = self.copies.kind(id).or(self.overdue.kind(id)).unwrap_or(kind);
-        if self.observer.is_none() {
-            return; // no observer will ever see it
-        }
-        let query = self.numbers.give(id);
-        let cause = self.causes.remove(&id).map_or(Cause::Automatic, Cause::Command);
-        self.say(NodeEvent::QueryStarted { query, kind, key, cause, known });
-    }
-
     fn message(&mut self, id: Option<kad::QueryId>, mut rpc: Rpc) {
         rpc.query = id.and_then(|id| self.numbers.of(id));
         self.requests.note(&rpc, Instant::now());
@@ -213,9 +190,9 @@ impl Node {
             self.statistic(|| Statistic::Served); // only requests are incoming
             self.note_check(&rpc);
         }
-        self.record_unconfirmed(id, &rpc);
-        self.note_sought(id, &rpc);
-        self.note_announcement(id, &rpc);
+        if let Some(id) = id {
+            self.on_query_message(id, &rpc);
+        }
         if id.is_none() || rpc.query.is_some() {
             self.say(NodeEvent::Rpc(rpc)); // queries that started without an observer are not reported
         }
@@ -244,42 +221,6 @@ impl Node {
             self.is_rejected = true;
             self.say(Event::Notice { warning: Warning::ReturnsNoPeers(by) });
         }
-    }
-
-    fn query_finished(&mut self, end: QueryEnd, timed_out: bool) {
-        let QueryEnd { id, counts: [asked, answered, failed], result } = end;
-        if !timed_out && matches!(result, Some(QueryResult::Bootstrap(_))) {
-            self.on_bootstrapped();
-        }
-        self.note_sent(id, result.as_ref(), answered);
-        self.end_comparison(id);
-        let is_unused = self.take_unused(id);
-        let stored = self.take_stored(id);
-        let found = result.as_ref().map(closest).unwrap_or_default();
-        let sought = self.take_sought(id, found);
-        let Some(query) = self.numbers.of(id) else { return };
-        if asked == 0 || matches!(result, Some(QueryResult::Bootstrap(_))) {
-            self.look_at_table(); // the verdict depends on the number of peers
-        }
-        let closest = found.iter().map(|found| found.peer_id).collect();
-        let large = stored.as_ref().filter(|stored| stored.value.len() > LARGE).map(|stored| stored.key.clone());
-        let checked = stored.filter(|stored| self.is_checked(stored));
-        let unconfirmed =
-            checked.as_ref().map(|stored| &stored.unconfirmed).or(sought.as_ref().map(|round| &round.closest));
-        let unconfirmed = unconfirmed.cloned().unwrap_or_default();
-        let outcome = Outcome { timed_out, closest, unseen: false, unconfirmed, is_unused };
-        if self.observer.is_none() {
-            self.ended_unseen.push((query, [asked, answered, failed]));
-        }
-        self.say(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
-        self.read_back(id, query, large);
-        if let Some(stored) = checked {
-            self.check(query, stored);
-        }
-        if let Some(round) = sought {
-            self.ask_for_copies(query, round);
-        }
-        self.table_changed();
     }
 }
 

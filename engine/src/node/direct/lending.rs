@@ -69,7 +69,7 @@ impl Node {
         };
         match loan {
             Loan::Connection(reply) => {
-                _ = reply.send((without_peer(reached.address.clone()), reached.identified.clone()))
+                _ = reply.send((without_peer(reached.address.clone()), reached.identified.clone()));
             }
             Loan::Request(request, reply) => _ = self.loans.sent.insert(lent.send_request(&peer, request), reply),
         }

@@ -40,8 +40,8 @@ pub(super) struct Listeners {
     running: HashMap<QueryId, u64>,
     /// Commands that are done only when their value has been read back.
     read_back: HashSet<u64>,
-    /// How many more events a command needs after the end of its query.
-    awaited: HashMap<u64, usize>,
+    /// Commands that are done only when the peers have been asked that did not confirm their query.
+    unconfirmed: HashSet<u64>,
     /// `step` commands in order, each with the number of steps still to come.
     pub(super) steps: VecDeque<(u64, u64)>,
     pub(super) turns: Turns,
@@ -164,19 +164,14 @@ impl Listeners {
     /// Returns whether a command is done with this event. After the end of its query, the value may still be read back,
     /// and peers that did not confirm may be checked.
     fn is_done(&mut self, n: u64, event: &Event) -> bool {
-        let awaited = match event {
-            Event::Node(NodeEvent::QueryFinished { outcome, .. }) => {
-                let is_read_back = self.read_back.remove(&n) && !outcome.unseen;
-                usize::from(is_read_back) + usize::from(!outcome.unconfirmed.is_empty())
+        match event {
+            Event::Node(NodeEvent::QueryFinished { outcome, .. }) if !outcome.unseen => {
+                self.unconfirmed.extend((!outcome.unconfirmed.is_empty()).then_some(n));
             }
-            _ => self.awaited.get(&n).map_or(0, |awaited| awaited.saturating_sub(1)),
-        };
-        if awaited > 0 {
-            self.awaited.insert(n, awaited);
-        } else {
-            self.awaited.remove(&n);
+            Event::StoreChecked { .. } | Event::Copies { .. } => _ = self.unconfirmed.remove(&n),
+            _ => _ = self.read_back.remove(&n), // it was read back, or ended while no observer was set
         }
-        awaited == 0
+        !self.read_back.contains(&n) && !self.unconfirmed.contains(&n)
     }
 
     fn tell(&mut self, progress: Progress) {
