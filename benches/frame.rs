@@ -127,7 +127,7 @@ fn network(criterion: &mut Criterion) {
             });
         });
         group.bench_function(format!("{NODES} nodes, {place}, a key"), |bencher| {
-            bencher.iter(|| ui.update(black_box(Action::Move(1)), &state, &demo));
+            bencher.iter(|| ui.update(black_box(Action::Move(1)), &state, &demo, Timestamp(0)));
         });
     }
     group.finish();
@@ -186,7 +186,7 @@ fn longest_guard(_: &mut Criterion) {
             .expect("it draws");
         let start = Instant::now();
         black_box(find(&state, &demo, "nobody"));
-        ui.update(Action::Move(1), &state, &demo);
+        ui.update(Action::Move(1), &state, &demo, Timestamp(0));
         longest = [longest[0].max(held), longest[1].max(start.elapsed())];
     }
     println!(

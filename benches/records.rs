@@ -80,7 +80,7 @@ fn frames(what: &str, state: &State, mut ui: Ui) {
             .expect("it draws");
         drawn.push(held);
         let start = Instant::now();
-        ui.update(Action::Move(1), state, &demo);
+        ui.update(Action::Move(1), state, &demo, Timestamp(0));
         keys.push(start.elapsed());
     }
     drawn.sort_unstable();

@@ -294,7 +294,7 @@ pub async fn run<C: Fn() -> Timestamp>(
                 for event in keymap::apart(event, ui) {
                     if let Some(action) = keymap::action(&event, ui, picture.under(&event)) {
                         stale = true;
-                        let effect = picture.update(ui, |ui, state, demo| ui.update(action, state, demo));
+                        let effect = picture.update(ui, action);
                         ui.prompt.unsaved.drain(..).for_each(|line| history.add(&line));
                         if std::mem::take(&mut ui.resumes_first) {
                             // if it is refused, so is the command after it
@@ -310,7 +310,7 @@ pub async fn run<C: Fn() -> Timestamp>(
             }
             _ = ticks.tick(), if ui.is_waiting() => {
                 let script = ui.script.clone();
-                let effect = picture.update(ui, |ui, state, demo| ui.update(Action::Tick, state, demo));
+                let effect = picture.update(ui, Action::Tick);
                 stale |= effect.is_some() || !ui.is_waiting() || ui.script != script;
                 if let Some(effect) = effect {
                     carry_out(effect, screen, ui, &mut commands, &mut picture, &themes)?;

@@ -17,7 +17,7 @@ use std::{
 use crate::stderr;
 use kadscope_engine::{
     dht::{Cause, Direction, Event, NodeEvent, QueryId, Rpc, Timestamp, verdict::Code, visible},
-    recording::{Entry, Unreadable, World as _, stream},
+    recording::{Entry, Replayable as _, Unreadable, stream},
     session::Past,
     state::{DemoNetwork, Query, lookup::RuleSet},
 };

@@ -5,7 +5,7 @@ mod server;
 
 pub use server::{Listener, NotServed};
 
-use std::{collections::BTreeMap, fmt};
+use std::{collections::BTreeMap, fmt, sync::Arc};
 
 use parking_lot::Mutex;
 use prometheus_client::{
@@ -47,7 +47,7 @@ struct FirstNode {
     observed: Observed,
     peer: PeerId,
     /// Its latest state: that of a demo node can be another one after `be`.
-    state: Mutex<watch::Receiver<State>>,
+    state: Mutex<watch::Receiver<Arc<State>>>,
 }
 
 impl Collector for FirstNode {

@@ -1,13 +1,16 @@
 //! What the screen shows: the live state, or a frozen copy of it.
 
-use std::io;
+use std::{io, sync::Arc};
 
 use crossterm::event::Event;
 use tokio::sync::watch;
 
 use crate::{
     terminal::Screen,
-    ui::{ClickTarget, Ui},
+    ui::{
+        ClickTarget, Ui,
+        action::{Action, Effect},
+    },
     view::{self, Drawn, Scene, Theme},
 };
 use kadscope_engine::{
@@ -16,7 +19,7 @@ use kadscope_engine::{
 };
 
 pub(super) struct Picture<C> {
-    pub(super) node: watch::Receiver<State>,
+    pub(super) node: watch::Receiver<Arc<State>>,
     pub(super) demo: watch::Receiver<DemoNetwork>,
     frozen: Option<Frozen>,
     pub(super) theme: Theme,
@@ -27,14 +30,14 @@ pub(super) struct Picture<C> {
 
 /// The state at the time of freezing.
 struct Frozen {
-    state: State,
+    state: Arc<State>,
     demo: DemoNetwork,
     at: Timestamp,
 }
 
 impl<C: Fn() -> Timestamp> Picture<C> {
     pub(super) fn new(
-        node: watch::Receiver<State>,
+        node: watch::Receiver<Arc<State>>,
         demo: watch::Receiver<DemoNetwork>,
         theme: Theme,
         clock: C,
@@ -46,12 +49,12 @@ impl<C: Fn() -> Timestamp> Picture<C> {
         self.frozen.is_some()
     }
 
-    /// Passes the displayed state to `act`, which may freeze or unfreeze it.
-    pub(super) fn update<T>(&mut self, ui: &mut Ui, act: impl FnOnce(&mut Ui, &State, &DemoNetwork) -> T) -> T {
-        ui.now = (self.clock)();
+    /// Applies an action to what is displayed, which may freeze or unfreeze it.
+    pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Option<Effect> {
+        let now = (self.clock)();
         let done = match &self.frozen {
-            Some(kept) => act(ui, &kept.state, &kept.demo),
-            None => act(ui, &self.node.borrow(), &self.demo.borrow()),
+            Some(kept) => ui.update(action, &kept.state, &kept.demo, now),
+            None => ui.update(action, &self.node.borrow(), &self.demo.borrow(), now),
         };
         if !ui.frozen {
             self.frozen = None;

@@ -5,6 +5,7 @@ use std::{
     io::{self, IsTerminal as _},
     ops::ControlFlow,
     path::Path,
+    sync::Arc,
     time::Duration,
 };
 
@@ -163,22 +164,22 @@ impl Runner {
 
     /// Waits until the demo network is built and listens, or until the node listens and has found a peer.
     async fn get_ready(&mut self, ready: Duration, expects: Expects) {
-        let is_demo = self.demo.borrow().is_any();
+        let is_demo = self.demo.borrow().exists();
         if is_demo {
             let building = |demo: &DemoNetwork| format!("starting demo nodes, {} running", demo.started);
             wait_for(&mut self.demo, |demo| !demo.is_building(), None, building).await;
         }
         let (begun, mut state) = (Instant::now(), self.observed.borrow().clone());
-        let alone = |_: &State| "waiting for a peer".to_owned();
+        let alone = |_: &Arc<State>| "waiting for a peer".to_owned();
         wait_for(&mut state, |state| !state.listening.is_empty(), Some(begun + LISTEN_TIMEOUT), alone).await;
         if is_demo {
             let has_others = self.demo.borrow().wanted > 1;
-            let table = |_: &State| "waiting for the routing table".to_owned();
-            let is_known = |state: &State| !has_others || state.buckets.entries() > 0;
+            let table = |_: &Arc<State>| "waiting for the routing table".to_owned();
+            let is_known = |state: &Arc<State>| !has_others || state.buckets.entries() > 0;
             wait_for(&mut state, is_known, Some(Instant::now() + LISTEN_TIMEOUT), table).await;
             return;
         }
-        let is_over = |state: &State| has_found_peer(state) || expects.is_exhausted(state);
+        let is_over = |state: &Arc<State>| has_found_peer(state) || expects.is_exhausted(state);
         let in_time = wait_for(&mut state, is_over, Some(begun + ready), alone).await;
         if ready.is_zero() || has_found_peer(&state.borrow()) {
             return;

@@ -7,7 +7,7 @@ use kadscope_engine::{
 
 /// Returns the warning, if a peer that was found by mDNS alone responded to this query.
 pub(super) fn warning(state: &State, query: QueryId) -> Option<String> {
-    if state.session.nodes > 0 {
+    if state.session.is_demo() {
         return None; // a demo network uses mDNS only on request
     }
     let mut hops = state.queries.get(query)?.hops().filter(|hop| hop.stage == Stage::Answered);

@@ -120,7 +120,7 @@ pub(super) fn log(state: &State, _: &DemoNetwork, _: Timestamp) -> String {
 
 /// Lists the nodes of the demo network, or summarizes the last crawl if there is none.
 pub(super) fn network(state: &State, demo: &DemoNetwork, now: Timestamp) -> String {
-    if !demo.is_any() {
+    if !demo.exists() {
         return census(state, demo, now);
     }
     let line = |(number, node): (usize, &DemoNode)| {

@@ -9,6 +9,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::COMMANDS,
+    dht::Timestamp,
     dht::{PeerId, QueryId, SessionInfo},
     session::playback::{PlayerCommand, Replay},
     state::{DemoNetwork, State},
@@ -237,7 +238,12 @@ fn typing_command_has_no_side_effects() {
             let mut ui = place.clone();
             for c in spec.example.chars() {
                 let action = press(KeyCode::Char(c), KeyModifiers::NONE, &ui).expect("it is typed");
-                assert_eq!(ui.update(action, &state, &demo), None, "{c:?} of {} in {place:?}", spec.example);
+                assert_eq!(
+                    ui.update(action, &state, &demo, Timestamp(0)),
+                    None,
+                    "{c:?} of {} in {place:?}",
+                    spec.example
+                );
             }
             assert_eq!((ui.prompt.line(), ui.focus), (spec.example, Focus::Prompt));
             assert_eq!(what_is_open(&ui), what_is_open(&place), "{}", spec.example);
@@ -266,7 +272,7 @@ fn repeated_escape_returns_to_prompt_and_keeps_line() {
             ui.prompt.paste(line);
             for nth in 1..=20 {
                 let action = press(KeyCode::Esc, KeyModifiers::NONE, &ui).expect("it goes back");
-                assert_eq!(ui.update(action, &state, &demo), None);
+                assert_eq!(ui.update(action, &state, &demo, Timestamp(0)), None);
                 assert_eq!(ui.prompt.line(), line, "after {nth}, from {place:?}");
             }
             assert!(!ui.has_way_back(), "{ui:?}");

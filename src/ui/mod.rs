@@ -136,7 +136,7 @@ pub struct Ui {
     pub resumes_first: bool,
     /// The last guess of a step, until another step is made.
     pub guess: Option<Guess>,
-    /// The time of the last action; the app sets it before each.
+    /// The time of the last action.
     pub now: Timestamp,
     /// Whether the pane fills the screen.
     pub zoomed: bool,
@@ -167,7 +167,8 @@ pub struct Ui {
 
 impl Ui {
     /// Applies an action. Returns what the app must do.
-    pub fn update(&mut self, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub fn update(&mut self, action: Action, state: &State, demo: &DemoNetwork, now: Timestamp) -> Option<Effect> {
+        self.now = now;
         if action == Action::Tick {
             let resumed = self.resume_late(state);
             return resumed.or_else(|| self.show_read_table(state, demo)).or_else(|| self.continue_script(state, demo)); // no key press
@@ -439,7 +440,7 @@ impl Ui {
     }
 
     fn quit(&mut self, asked: bool, demo: &DemoNetwork) -> Option<Effect> {
-        let lost = match (demo.is_any() && self.replay.is_none(), self.recording) {
+        let lost = match (demo.exists() && self.replay.is_none(), self.recording) {
             (false, false) => return Some(Effect::Quit),
             _ if asked => return Some(Effect::Quit),
             (true, _) => "press again to quit: the demo network will be lost",

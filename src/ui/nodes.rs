@@ -7,7 +7,7 @@ impl Ui {
     /// Returns the crawl that the pane shows in place of demo nodes; `Some(None)` if none was made.
     #[must_use]
     pub fn crawl_shown<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Option<Option<&'a Crawl>> {
-        let is_shown = !demo.is_any() || self.nodes.view == NodesView::Crawl;
+        let is_shown = !demo.exists() || self.nodes.view == NodesView::Crawl;
         is_shown.then_some(state.crawls.last.as_deref())
     }
 

@@ -210,7 +210,7 @@ impl Ui {
             (command @ ScriptCommand::Play(_), _) => {
                 return Some(Effect::Run { line, command: Command::Session(SessionCommand::Script(command)) });
             }
-            (ScriptCommand::Tour, _) if !demo.is_any() => return self.refuse(NEEDS_DEMO),
+            (ScriptCommand::Tour, _) if !demo.exists() => return self.refuse(NEEDS_DEMO),
             (ScriptCommand::Tour, _) => self.play(Script::tour(&state.position, state.session.k)),
             (ScriptCommand::Again, Some(script)) => self.play(script.restarted()),
             (ScriptCommand::Again | ScriptCommand::Off, None) => {

@@ -80,7 +80,7 @@ fn state() -> State {
 
 fn play(ui: &mut Ui, state: &State, actions: impl IntoIterator<Item = Action>) -> Option<Effect> {
     let demo = DemoNetwork::default();
-    actions.into_iter().map(|action| ui.update(action, state, &demo)).last().flatten()
+    actions.into_iter().map(|action| ui.update(action, state, &demo, Timestamp(0))).last().flatten()
 }
 
 fn on(pane: Pane) -> Ui {
@@ -278,22 +278,29 @@ fn quitting_demo_network_needs_second_press() {
     let (state, demo) = (state(), DemoNetwork::of(200));
     for quit in [Action::Quit, Action::ClearOrQuit] {
         let mut ui = Ui::default();
-        assert_eq!(ui.update(quit.clone(), &state, &demo), None);
+        assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), None);
         assert!(ui.quit_asked && ui.remark.is_some());
-        assert_eq!(ui.update(Action::Redraw, &state, &demo), Some(Effect::Redraw));
+        assert_eq!(ui.update(Action::Redraw, &state, &demo, Timestamp(0)), Some(Effect::Redraw));
         assert!(!ui.quit_asked && ui.remark.is_none());
-        assert_eq!(ui.update(quit.clone(), &state, &demo), None);
-        assert_eq!(ui.update(quit.clone(), &state, &demo), Some(Effect::Quit));
-        assert_eq!(Ui::default().update(quit.clone(), &state, &DemoNetwork::default()), Some(Effect::Quit));
+        assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), None);
+        assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), Some(Effect::Quit));
+        assert_eq!(
+            Ui::default().update(quit.clone(), &state, &DemoNetwork::default(), Timestamp(0)),
+            Some(Effect::Quit)
+        );
         let mut replayed = Ui { replay: Some(Replay::default()), ..Ui::default() };
-        assert_eq!(replayed.update(quit, &state, &demo), Some(Effect::Quit), "quitting a replay loses nothing");
+        assert_eq!(
+            replayed.update(quit, &state, &demo, Timestamp(0)),
+            Some(Effect::Quit),
+            "quitting a replay loses nothing"
+        );
     }
     let mut ui = Ui::default();
-    ui.update(Action::Paste("get a".to_owned()), &state, &demo);
-    assert_eq!(ui.update(Action::ClearOrQuit, &state, &demo), None);
+    ui.update(Action::Paste("get a".to_owned()), &state, &demo, Timestamp(0));
+    assert_eq!(ui.update(Action::ClearOrQuit, &state, &demo, Timestamp(0)), None);
     assert!(ui.prompt.is_empty() && !ui.quit_asked);
-    ui.update(Action::Paste("quit".to_owned()), &state, &demo);
-    assert_eq!(ui.update(Action::Submit, &state, &demo), Some(Effect::Quit), "the command quits at once");
+    ui.update(Action::Paste("quit".to_owned()), &state, &demo, Timestamp(0));
+    assert_eq!(ui.update(Action::Submit, &state, &demo, Timestamp(0)), Some(Effect::Quit), "the command quits at once");
 }
 
 #[test]
@@ -378,7 +385,7 @@ proptest! {
     fn random_actions_keep_selections_valid(actions in proptest::collection::vec(actions(), 0..60)) {
         let (mut ui, state, demo) = (Ui::default(), state(), nodes(5));
         for action in actions {
-            ui.update(action, &state, &demo);
+            ui.update(action, &state, &demo, Timestamp(0));
             prop_assert!(ui.prompt.line().is_char_boundary(ui.prompt.cursor()));
             for (pane, row) in &ui.selected {
                 let exists = match (pane, row) {

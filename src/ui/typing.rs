@@ -284,7 +284,7 @@ impl Ui {
             ) if self.replay.is_some() => {
                 "`--last` does not work in a window: `record FILE` saves everything the window has received"
             }
-            Command::Demo(_) if !demo.is_any() => NEEDS_DEMO,
+            Command::Demo(_) if !demo.exists() => NEEDS_DEMO,
             _ => return None,
         })
     }

@@ -204,7 +204,7 @@ impl<'a> BucketTree<'a> {
     fn known(&self, cpl: u16, bucket: Option<&Bucket>) -> String {
         let Scene { demo, .. } = *self.scene;
         let entries = bucket.map_or(&[][..], |bucket| &bucket.entries);
-        if demo.nodes.is_empty() {
+        if !demo.exists() {
             return entries.len().to_string();
         }
         let is_dead = |entry: &&Entry| self.is_dead(&entry.peer);

@@ -81,13 +81,13 @@ pub(super) fn tree_legend(scene: &Scene, width: u16) -> Line<'static> {
     if scene.state.buckets.connected() > 0 {
         entries.push(("●", theme.good, "connected"));
     }
-    if !scene.demo.nodes.is_empty() {
+    if scene.demo.exists() {
         entries.push(("·", Style::new(), "not known"));
     }
     if scene.demo.count(Life::Dead) > 0 {
         entries.push(("×", theme.bad, "stopped"));
     }
-    entries.push(("─", theme.quiet, if scene.demo.nodes.is_empty() { "none known" } else { "no node" }));
+    entries.push(("─", theme.quiet, if scene.demo.exists() { "no node" } else { "none known" }));
     pane::legend(scene, width, &entries)
 }
 

@@ -128,7 +128,7 @@ fn badge(scene: &Scene, priority: u8, words: &str) -> Part {
 fn which_network(scene: &Scene) -> String {
     let Scene { state, demo, .. } = scene;
     match (state.session.nodes, state.session.mdns) {
-        _ if demo.is_any() && demo.is_building() => text::building(demo),
+        _ if demo.exists() && demo.is_building() => text::building(demo),
         (0, true) => "local network".to_owned(),
         (0, false) => "no mDNS".to_owned(),
         (nodes, _) if demo.nodes.len() < nodes => format!("demo network of {nodes}"), // not all are known so far

@@ -15,7 +15,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, is_alone: boo
     let has_tree = scene.state.buckets.entries() > 0 && BucketTree::new(scene, area.width).is_some();
     let words = match is_alone {
         true => invitation(scene),
-        false if scene.demo.is_any() && scene.demo.is_building() => text::building(scene.demo),
+        false if scene.demo.exists() && scene.demo.is_building() => text::building(scene.demo),
         false if has_tree && area.height >= TALL => COMPARED.to_owned(),
         false => String::new(),
     };

@@ -214,7 +214,7 @@ fn address(scene: &Scene, peer: &Peer) -> String {
 
 fn say_why_empty(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = scene;
-    if demo.is_any() && demo.is_building() {
+    if demo.exists() && demo.is_building() {
         return draw_progress(canvas, area, scene);
     }
     let session = &state.session;
@@ -222,7 +222,7 @@ fn say_why_empty(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         "This program does not respond yet.".to_owned()
     } else if ui.is_replay() || session.program.is_some() {
         "No peers known yet.".to_owned()
-    } else if session.nodes > 0 {
+    } else if session.is_demo() {
         "The demo network is ready, but this node knows no peers yet. `bootstrap` or `dial` connects it to others."
             .to_owned()
     } else if state.listening.is_empty() && session.mode == Mode::Server && scene.now > Timestamp::from(LISTEN_TIMEOUT)

@@ -7,7 +7,7 @@ use std::{
     path::Path,
 };
 
-use crate::copies::beside;
+use crate::instances::beside;
 
 /// Opens a file to write after its content, on a line of its own. If another node writes to it, opens one beside it.
 pub(crate) fn append(path: &Path) -> io::Result<File> {

@@ -11,11 +11,11 @@
 
 mod address;
 mod calls;
-mod copies;
 mod event;
 mod failure;
 pub mod field;
 mod file;
+mod instances;
 mod key;
 mod line;
 pub mod name;

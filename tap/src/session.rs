@@ -97,6 +97,12 @@ mod started {
 }
 
 impl SessionInfo {
+    /// Returns whether the node belongs to a demo network.
+    #[must_use]
+    pub fn is_demo(&self) -> bool {
+        self.nodes > 0
+    }
+
     /// Returns the report of a server with kad's defaults, without mDNS or a demo network.
     #[must_use]
     pub fn of(peer: PeerId) -> Self {

@@ -31,7 +31,7 @@ mod unix {
     };
     use socket2::{Domain, SockAddr, Type};
 
-    use crate::copies::{beside, further};
+    use crate::instances::{beside, further};
 
     /// The connection to a window.
     pub type Window = UnixStream;

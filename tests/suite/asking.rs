@@ -102,7 +102,7 @@ fn direct_responses_are_kept_in_replay() {
     );
     let mut player = Player::open(&path, Past::default()).expect("is a recording");
     player.to_time(Timestamp(u64::MAX));
-    let (state, demo) = (player.world().state().expect("a node is selected"), player.world().demo());
+    let (state, demo) = (player.past().state().expect("a node is selected"), player.past().demo());
     let peer = demo.node("n5").expect("it has a name");
     let read = state.tables.of(&peer).expect("it was read");
     assert!(

@@ -338,7 +338,7 @@ fn crawl_is_exported_and_replayed() {
     );
     let mut player = Player::open(path("a.jsonl").as_ref(), Past::default()).expect("is a recording");
     player.to_end();
-    let state = player.world().state().expect("a node is selected");
+    let state = player.past().state().expect("a node is selected");
     let crawl = state.crawls.ended().expect("the crawl was replayed");
     assert_eq!((crawl.peers.len(), crawl.answered().count()), (30, 28));
     assert_eq!(

@@ -120,7 +120,7 @@ async fn switching_back_shows_earlier_node_state() {
     assert_eq!(other.borrow().queries.len(), 0, "it was not selected before");
     give("get a");
     let answered = |state: &kadscope_engine::state::State| state.queries.iter().any(|query| query.verdict.is_some());
-    other.wait_for(answered).await.expect("it runs");
+    other.wait_for(|state| answered(state)).await.expect("it runs");
 
     give("be n0");
     observed.changed().await.expect("the first node is shown again");
@@ -138,7 +138,7 @@ async fn switching_back_shows_earlier_node_state() {
     let is_reported = |state: &kadscope_engine::state::State| {
         state.notices.newest_first().any(|notice| notice.what.said().starts_with("restarting n7 "))
     };
-    again.clone().wait_for(is_reported).await.expect("the restart is reported");
+    again.clone().wait_for(|state| is_reported(state)).await.expect("the restart is reported");
     let mut demo = demo.clone();
     demo.wait_for(|demo| demo.nodes[7].life == Life::Alive).await.expect("it runs again");
     give("be n7");

@@ -5,6 +5,7 @@ use std::{
     io::{BufRead as _, BufReader, Read as _, Write as _},
     net::{SocketAddr, TcpListener, TcpStream},
     process::{Child, Command, Stdio},
+    sync::Arc,
 };
 
 use kadscope::metrics::Listener;
@@ -103,7 +104,7 @@ fn shown(state: &State) -> BTreeMap<String, f64> {
 }
 
 /// Compares the metrics with a state, which may change at any time.
-async fn check_against(state: &watch::Receiver<State>, address: SocketAddr) -> BTreeMap<String, f64> {
+async fn check_against(state: &watch::Receiver<Arc<State>>, address: SocketAddr) -> BTreeMap<String, f64> {
     loop {
         let before = shown(&state.borrow());
         let metrics = spawn_blocking(move || scrape(address)).await.expect("valid metrics");
@@ -137,7 +138,7 @@ async fn metrics_equal_what_is_shown_of_first_node() {
     first.wait_for(|state| state.buckets.entries() > 0).await.expect("it starts");
     give(&mut commands, "put greeting hello");
     let is_done = |state: &State| state.queries.iter().any(|query| query.finished.is_some());
-    first.wait_for(is_done).await.expect("it runs");
+    first.wait_for(|state| is_done(state)).await.expect("it runs");
     let metrics = check_against(&first, address).await;
     let stored = metrics["kadscope_requests_total{direction=\"out\",kind=\"PUT_VALUE\"}"];
     assert!(stored >= 20.0 && metrics["kadscope_records"] >= 1.0, "{metrics:?}");

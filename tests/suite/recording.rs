@@ -19,7 +19,7 @@ use kadscope_engine::{
     },
     node,
     recording::{
-        Milestone, Player, World,
+        Milestone, Player, Replayable,
         line::{Derived, Encoder},
     },
     session::{self, Past, Progress, Session},
@@ -128,14 +128,14 @@ async fn session(config: session::Config, lines: &[String], to: &Path) -> Known 
     drop(commands);
     let _ = timeout(TIME_LIMIT, task).await.expect("ends in time");
     let mut others = demo.clone();
-    if demo.borrow().is_any() {
+    if demo.borrow().exists() {
         while timeout(TIME_LIMIT, others.changed()).await.expect("ends in time").is_ok() {} // until every node has stopped
     }
     let mut watched = observed.borrow().clone();
     watched.mark_unchanged();
     assert_eq!(hub.finish(TIME_LIMIT), session::Finish { is_printed: true, missing: None });
     assert!(!watched.has_changed().unwrap_or(false), "an event was reported after the end");
-    Known { state: state(), nodes }
+    Known { state: State::clone(&state()), nodes }
 }
 
 fn demo_config(nodes: usize, seed: u64) -> session::Config {
@@ -211,8 +211,8 @@ async fn random_sessions_replay_to_same_state() {
 fn check_replay(live: &Known, path: &Path, seed: u64) {
     let mut player = open_at_end(path);
     let end = player.place().0;
-    check_same(&live.state, player.world().state().expect("a node is selected"));
-    assert_eq!(live.nodes, nodes_of(player.world().demo()));
+    check_same(&live.state, player.past().state().expect("a node is selected"));
+    assert_eq!(live.nodes, nodes_of(player.past().demo()));
     let mut rng = Rng::with_seed(seed);
     for _ in 0..3 {
         let place = rng.u64(1..=end);
@@ -221,9 +221,9 @@ fn check_replay(live: &Known, path: &Path, seed: u64) {
             assert!(straight.step());
         }
         player.to_event(place);
-        let (expected, reached) = (straight.world().state(), player.world().state());
+        let (expected, reached) = (straight.past().state(), player.past().state());
         check_same(expected.expect("a node is selected"), reached.expect("a node is selected"));
-        assert_eq!(nodes_of(straight.world().demo()), nodes_of(player.world().demo()));
+        assert_eq!(nodes_of(straight.past().demo()), nodes_of(player.past().demo()));
     }
 }
 
@@ -279,7 +279,7 @@ async fn automatic_queries_are_replayed() {
 #[derive(Clone, Default)]
 struct Memory(Vec<String>);
 
-impl World for Memory {
+impl Replayable for Memory {
     fn apply(&mut self, event: Event, _: Timestamp) -> Milestone {
         let Event::Notice { warning: Warning::Recorded(text) } = event else { return Milestone::default() };
         let number: u64 = text.parse().unwrap_or(1);
@@ -309,7 +309,7 @@ fn write_notices(path: &Path, count: u64) {
 
 /// Returns the number of notices applied so far, and checks their order.
 fn place(player: &Player<Memory>) -> u64 {
-    let taken = &player.world().0;
+    let taken = &player.past().0;
     assert!(taken.iter().zip(1..).all(|(text, n): (_, u64)| *text == n.to_string()));
     assert_eq!(player.place().0, taken.len() as u64);
     taken.len() as u64
@@ -405,7 +405,7 @@ fn recording_plays_with_any_encoding_and_line_ending() {
             fs::write(&path, content).expect("can be written");
             let mut player = Player::open(&path, Memory::default()).expect("is a recording");
             player.to_end();
-            assert_eq!(player.world().0, ["1", "2", "3"], "{:?}", String::from_utf8_lossy(&bytes));
+            assert_eq!(player.past().0, ["1", "2", "3"], "{:?}", String::from_utf8_lossy(&bytes));
         }
     }
 }
@@ -423,7 +423,7 @@ fn lines_after_gzip_member_are_played() {
         fs::write(&path, content).expect("can be written");
         let mut player = Player::open(&path, Memory::default()).expect("is a recording");
         player.to_end();
-        assert_eq!(player.world().0, expected);
+        assert_eq!(player.past().0, expected);
     }
 }
 
@@ -442,7 +442,7 @@ fn recording_in_manual_can_be_played() {
     let path = folder.path().join("manual.jsonl");
     fs::write(&path, lines.trim_start()).expect("can be written");
     let player = open_at_end(&path);
-    let state = player.world().state().expect("a node is selected");
+    let state = player.past().state().expect("a node is selected");
     let query = state.queries.iter().next().expect("a query");
     assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()));
     assert_eq!(query.said().as_deref(), Some("get greeting: hello (found at 1 peer)"));
@@ -471,7 +471,7 @@ fn line_with_one_bad_field_loses_only_that() {
     );
     fs::write(&path, lines.replace("ME", me).replace("OTHER", other)).expect("can be written");
     let player = open_at_end(&path);
-    let state = player.world().state().expect("a node");
+    let state = player.past().state().expect("a node");
     let query = state.queries.iter().next().expect("a query");
     let verdict = query.verdict.as_ref().expect("it has ended");
     assert!(verdict.is_ok() && verdict.text.contains("0g"), "{}", verdict.text);
@@ -503,7 +503,7 @@ fn line_of_other_program_is_read() {
         );
         fs::write(&path, lines).expect("can be written");
         let player = open_at_end(&path);
-        let state = player.world().state().expect("a node");
+        let state = player.past().state().expect("a node");
         assert_eq!((state.session.started, state.session.k), (Some(expected), 20), "{started}");
         let query = state.queries.iter().next().expect("a query");
         assert_eq!(query.key.to_string(), "caf\u{fffd} 😀");
@@ -524,7 +524,7 @@ fn lines_before_first_event_are_skipped() {
         fs::write(&path, [before, notice(1).as_bytes()].concat()).expect("can be written");
         let mut player = Player::open(&path, Memory::default()).expect("is a recording");
         player.to_end();
-        let mut lines = player.world().0.clone();
+        let mut lines = player.past().0.clone();
         lines.sort();
         assert_eq!(lines, [&["1"], said].concat());
     }
@@ -553,16 +553,16 @@ fn damaged_lines_are_reported_and_rest_plays() {
         fs::write(&path, [notice(1).as_bytes(), middle, notice(3).as_bytes()].concat()).expect("can be written");
         let mut player = Player::open(&path, Memory::default()).expect("is a recording");
         player.to_end();
-        assert_eq!(player.world().0, ["1", said, "3"]);
+        assert_eq!(player.past().0, ["1", said, "3"]);
     }
     fs::write(&path, format!("{}\n{}", notice(1), notice(3).trim_end())).expect("can be written");
     let mut player = Player::open(&path, Memory::default()).expect("is a recording");
     player.to_end();
-    assert_eq!(player.world().0, ["1", "3"], "the last line needs no line ending");
+    assert_eq!(player.past().0, ["1", "3"], "the last line needs no line ending");
     fs::write(&path, format!("{}{}", notice(1), &notice(3)[..20])).expect("can be written");
     let mut player = Player::open(&path, Memory::default()).expect("is a recording");
     player.to_end();
-    assert_eq!(player.world().0, ["1", "line 2 is cut off: the recording ends here"]);
+    assert_eq!(player.past().0, ["1", "line 2 is cut off: the recording ends here"]);
 }
 
 #[test]
@@ -575,7 +575,7 @@ fn unknown_events_are_reported_once() {
     let said = |lines: &[&str]| -> Vec<String> {
         fs::write(&path, lines.join("\n") + "\n").expect("can be written");
         let player = open_at_end(&path);
-        let state = player.world().state().expect("a node is selected");
+        let state = player.past().state().expect("a node is selected");
         state.notices.newest_first().map(|notice| notice.what.said()).collect()
     };
     let later = first.replace("\"version\":1", "\"version\":2");
@@ -602,10 +602,10 @@ fn reports_repeat_after_seeking_back() {
     fs::write(&path, format!("{}{}{unknown}{}", notice(1), notice(2), notice(3))).expect("can be written");
     let mut player = Player::open(&path, Memory::default()).expect("is a recording");
     while player.step() {}
-    let all = player.world().0.clone();
+    let all = player.past().0.clone();
     player.to_event(1);
     while player.step() {}
-    assert_eq!(player.world().0, all);
+    assert_eq!(player.past().0, all);
 }
 
 #[test]
@@ -619,7 +619,7 @@ fn gigabyte_long_line_is_skipped() {
     file.write_all(format!("\n{}", notice(3)).as_bytes()).expect("can be written");
     let mut player = Player::open(&path, Memory::default()).expect("is a recording");
     player.to_end();
-    assert_eq!(player.world().0, ["1", "line 2 skipped: longer than 16 MiB", "3"]);
+    assert_eq!(player.past().0, ["1", "line 2 skipped: longer than 16 MiB", "3"]);
 }
 
 #[test]
@@ -666,7 +666,7 @@ fn million_character_id_is_refused_quickly() {
     fs::write(&path, format!("{}{expired}{listening}{}", notice(1), notice(4))).expect("can be written");
     let mut player = Player::open(&path, Memory::default()).expect("is a recording");
     player.to_end();
-    let said = &player.world().0;
+    let said = &player.past().0;
     assert_eq!(said.len(), 4, "{said:?}");
     assert!(said[1].starts_with("line 2: peer: 1z1z") && said[2].starts_with("line 3: address: /ip4/"), "{said:?}");
 }
@@ -742,7 +742,7 @@ fn golden_queries() -> Vec<(String, serde_json::Value)> {
         let mut player = Player::open(&path, Past::default()).expect("is a recording");
         for (at, id, ok) in finished {
             player.to_time(at);
-            let world = player.world();
+            let world = player.past();
             let known = (world.state().expect("a node is observed"), world.demo(), at);
             let document = session::document(Path::new("now.json"), known, None).expect("JSON needs no crawl");
             let mut document: serde_json::Value = serde_json::from_str(&document).expect("JSON");
@@ -820,7 +820,7 @@ fn export_keeps_its_fields() {
         for second in 0..60 {
             let at = Timestamp::from(Duration::from_secs(second));
             player.to_time(at);
-            let world = player.world();
+            let world = player.past();
             let Some(state) = world.state() else { continue };
             let document = session::document(Path::new("now.json"), (state, world.demo(), at), None).expect("is JSON");
             add_fields(&mut fields, "", &serde_json::from_str(&document).expect("JSON"));
@@ -849,7 +849,7 @@ fn record_last_includes_earlier_events() {
 
     let mut player = Player::open(&path, Past::default()).expect("is a recording");
     player.to_time(Timestamp(u64::MAX));
-    let state = player.world().state().expect("a node is selected");
+    let state = player.past().state().expect("a node is selected");
     let queries: Vec<_> = state.queries.iter().filter_map(kadscope_engine::state::Query::said).collect();
     let of = |kind: &str| queries.iter().find(|said| said.starts_with(kind)).unwrap_or_else(|| panic!("{queries:?}"));
     assert!(of("put a").contains("acknowledged by 11 of 11") && of("get a").contains("get a: b"), "{queries:?}");
@@ -917,7 +917,7 @@ fn nodes_of_large_network_start_in_few_lines() {
         assert!((2..=3).contains(&started) && !lines.contains("node_started"), "{started}");
         let mut player = Player::open(&path, Past::default()).expect("is a recording");
         player.to_time(Timestamp(u64::MAX));
-        let demo = player.world().demo();
+        let demo = player.past().demo();
         assert_eq!((demo.nodes.len(), demo.living().count()), (12_000, 11_999), "{}", path.display());
     }
 }
@@ -945,7 +945,7 @@ async fn recording_during_start_lists_each_node_once() {
     assert_eq!(hub.finish(TIME_LIMIT).missing, None);
     let mut player = Player::open(&path, Past::default()).expect("is a recording");
     player.to_time(Timestamp(u64::MAX));
-    assert_eq!(player.world().demo().living().count(), 40);
+    assert_eq!(player.past().demo().living().count(), 40);
     assert_eq!(started(), 40, "each node is listed once");
     assert!(text().starts_with("{\"t\":0.000000,\"event\":\"session\""), "it begins with the session");
 }
@@ -965,9 +965,9 @@ fn guests_join_and_leave_in_replay() {
 
     let mut player = Player::open(&path, Past::default()).expect("is a recording");
     player.to_time(Timestamp(u64::MAX));
-    let guests = &player.world().demo().guests;
+    let guests = &player.past().demo().guests;
     assert_eq!((guests.present().collect::<Vec<_>>(), guests.iter().len()), (vec![&near], 2));
-    let state = player.world().state().expect("a node is selected");
+    let state = player.past().state().expect("a node is selected");
     let said = state.notices.last().expect("a notice is shown").what.said();
     assert!(said.ends_with("is unreachable: connection refused"), "{said}");
 }

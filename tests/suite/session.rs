@@ -87,7 +87,7 @@ fn lock_seen(seen: &Mutex<Seen>) -> MutexGuard<'_, Seen> {
 /// The other ends of the loop's channels, held by the test.
 struct Controls {
     keys: mpsc::Sender<Key>,
-    node: watch::Sender<State>,
+    node: watch::Sender<Arc<State>>,
     demo: watch::Sender<DemoNetwork>,
     inbox: mpsc::Receiver<NodeOrder>,
     seen: Arc<Mutex<Seen>>,
@@ -113,7 +113,7 @@ impl Controls {
     fn apply_event(&self, event: impl Into<dht::Event>) {
         let event = event.into();
         let now = Timestamp::from(self.started.elapsed());
-        self.node.send_if_modified(|state| state.apply(&event, now));
+        self.node.send_if_modified(|state| Arc::make_mut(state).apply(&event, now));
     }
 
     fn notice(&self, text: &str) {
@@ -152,7 +152,7 @@ async fn session<F: Future<Output = Controls>>(
     let terminal = Terminal::new(TestBackend::new(100, 30)).expect("memory takes all");
     let mut screen = MemoryScreen { terminal, seen: Arc::clone(&seen) };
     let (keys, events) = mpsc::channel(64);
-    let (node, node_receiver) = watch::channel(state());
+    let (node, node_receiver) = watch::channel(Arc::new(state()));
     let (demo, demo_receiver) = watch::channel(demo);
     let (_shown, shown) = watch::channel(node_receiver);
     let (orders, inbox) = mpsc::channel(16);
@@ -409,7 +409,7 @@ async fn explorer_ends_when_node_ends() {
         let (ended, _) = session(ui, DemoNetwork::default(), async |controls| {
             sleep(Duration::from_secs(1)).await;
             controls.press(KeyCode::Down, KeyModifiers::NONE).await;
-            let (node, _) = watch::channel(state());
+            let (node, _) = watch::channel(Arc::new(state()));
             Controls { node, ..controls }
         })
         .await;

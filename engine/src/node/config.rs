@@ -80,6 +80,10 @@ pub struct Config {
 const MAX_RECORDS: usize = 1_024;
 
 impl Config {
+    pub(super) fn is_demo(&self) -> bool {
+        self.nodes > 0
+    }
+
     /// Returns the configuration of a server with this identity that does not listen and knows no peers; all else is
     /// kad's default.
     #[must_use]

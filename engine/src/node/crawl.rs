@@ -92,7 +92,7 @@ impl Node {
         let reached = self.reached.values().map(|reached| &reached.address);
         let others = entries.iter().flat_map(|(_, addresses)| addresses).chain(reached);
         let ours = self.swarm.listeners();
-        let is_demo = self.config.nodes > 0;
+        let is_demo = self.config.is_demo();
         let reach =
             if is_demo { ours.filter_map(AddressScope::of).min() } else { others.filter_map(AddressScope::of).max() };
         reach.unwrap_or(AddressScope::Public)

@@ -10,9 +10,9 @@ mod delegate;
 mod elsewhere;
 mod event;
 mod handler;
+mod in_flight;
 mod limit;
 mod moved;
-mod open;
 mod pause;
 
 pub(super) use event::{Event, Started};
@@ -34,8 +34,8 @@ use announce::{Announcement, Learned};
 use connections::Connections;
 use elsewhere::Elsewhere;
 use handler::Handler;
+use in_flight::{Delivery, InFlight};
 use moved::Moved;
-use open::{Open, Progress};
 use pause::Pause;
 
 /// A query in flight.
@@ -62,7 +62,7 @@ pub(super) struct Kademlia {
     moved: Moved,
     running: HashMap<QueryId, Running>,
     /// Requests that have neither been answered nor failed.
-    open: HashMap<RequestId, Open>,
+    open: HashMap<RequestId, InFlight>,
     /// Closed connections that are being reopened, which kad still takes to be open.
     closed: HashMap<PeerId, Closed>,
     /// Announcements that wait for a connection. kad has forgotten them.
@@ -226,14 +226,14 @@ impl Kademlia {
         let request = (id, rpc.peer, rpc.kind);
         if rpc.phase == (Phase::Asked { after_dial: false }) && self.redial(rpc.peer) {
             rpc.phase = Phase::Dialing; // kad takes a closed connection to be open
-            self.wait(request, rpc.key.clone(), Progress::Redialing);
+            self.wait(request, rpc.key.clone(), Delivery::Redialing);
         } else {
             match rpc.phase {
-                Phase::Dialing => self.wait(request, rpc.key.clone(), Progress::Dialing),
+                Phase::Dialing => self.wait(request, rpc.key.clone(), Delivery::Dialing),
                 Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => {} // it has no response
                 Phase::Asked { after_dial } => {
-                    let progress = if after_dial { Progress::SentAfterDial } else { Progress::Sent };
-                    self.wait(request, rpc.key.clone(), progress);
+                    let delivery = if after_dial { Delivery::SentAfterDial } else { Delivery::Sent };
+                    self.wait(request, rpc.key.clone(), delivery);
                 }
                 Phase::Failed { .. } if rpc.kind == RpcKind::AddProvider && !self.is_announcing(id, rpc.peer) => {}
                 Phase::Answered { .. } | Phase::Failed { .. } | Phase::NotSent => {
@@ -247,11 +247,11 @@ impl Kademlia {
     }
 
     /// Notes a request that waits for a connection or a response.
-    fn wait(&mut self, (id, peer, kind): RequestId, key: Option<Key>, progress: Progress) {
+    fn wait(&mut self, (id, peer, kind): RequestId, key: Option<Key>, delivery: Delivery) {
         if kind == RpcKind::AddProvider {
             self.announcements.push(Announcement { id, peer, key: key.unwrap_or_else(|| Key::new([])) });
         } else {
-            self.open.insert((id, peer, kind), Open { progress, key, sent_over: Vec::new() });
+            self.open.insert((id, peer, kind), InFlight { delivery, key, sent_over: Vec::new() });
         }
     }
 

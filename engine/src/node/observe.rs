@@ -32,7 +32,7 @@ impl Node {
     pub(super) fn describe(&mut self) -> Vec<Event> {
         let mut events = vec![NodeEvent::Session(self.session())];
         events.extend(self.swarm.listeners().cloned().map(|address| NodeEvent::Listening { address }));
-        let via = if self.config.nodes > 0 { Via::SameProcess } else { Via::Kad };
+        let via = if self.config.is_demo() { Via::SameProcess } else { Via::Kad };
         let entries = kadscope_tap::table::entries(self.kad()).into_iter();
         events.extend(entries.map(|(peer, addresses)| NodeEvent::PeerDiscovered { peer, via, addresses }));
         let reached = self.reached.iter().map(|(peer, reached)| (*peer, reached.clone()));

@@ -73,7 +73,7 @@ impl Node {
     /// Handles a failed dial. The peer leaves the routing table if none of its addresses there is left to try. Those
     /// given by the user stay.
     pub(super) fn drop_if_stopped(&mut self, peer: PeerId, error: &DialError, failure: &Failure) {
-        let is_demo = self.config.nodes > 0; // demo networks show what kad does
+        let is_demo = self.config.is_demo(); // demo networks show what kad does
         if is_demo || !self.config.policy.recovers || !failure.was_tried() || self.is_given(peer) {
             return;
         }

@@ -1,4 +1,4 @@
-//! A position in a recording: the world up to there, and the next event.
+//! A position in a recording: the past up to there, and the next event.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ const MAX_UNKNOWN: usize = 20;
 const MAX_NAME: usize = 40;
 
 /// What the events of a recording build up.
-pub trait World: Clone + Send + Sync + 'static {
+pub trait Replayable: Clone + Send + Sync + 'static {
     /// Applies an event. Returns what kind of moment it is.
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone;
 
@@ -50,13 +50,13 @@ pub(super) struct Frame<W> {
     /// The start of the next event's line; `None` at the end.
     next: Option<ReaderPosition>,
     unknown: BTreeSet<String>,
-    pub(super) world: W,
+    pub(super) past: W,
 }
 
 /// A moving position in a recording.
 pub(super) struct Cursor<W, R = Reader> {
     reader: R,
-    pub(super) world: W,
+    pub(super) past: W,
     /// The number of events before it.
     pub(super) events: u64,
     /// The time of the last of them.
@@ -67,10 +67,10 @@ pub(super) struct Cursor<W, R = Reader> {
     unknown: BTreeSet<String>,
 }
 
-impl<W: World, R: Iterator<Item = Next>> Cursor<W, R> {
-    pub(super) fn new(reader: R, world: W) -> Self {
+impl<W: Replayable, R: Iterator<Item = Next>> Cursor<W, R> {
+    pub(super) fn new(reader: R, past: W) -> Self {
         let mut cursor =
-            Self { reader, world, events: 0, at: Timestamp::default(), next: None, unknown: BTreeSet::new() };
+            Self { reader, past, events: 0, at: Timestamp::default(), next: None, unknown: BTreeSet::new() };
         cursor.look_ahead();
         cursor
     }
@@ -92,16 +92,16 @@ impl<W: World, R: Iterator<Item = Next>> Cursor<W, R> {
         let (event, at, _) = self.next.take()?;
         self.at = self.at.max(at);
         self.events += 1;
-        let moment = self.world.apply(event, at);
+        let moment = self.past.apply(event, at);
         self.look_ahead();
-        let ends = self.next.as_ref().is_none_or(|(next, ..)| self.world.is_before_press(next));
+        let ends = self.next.as_ref().is_none_or(|(next, ..)| self.past.is_before_press(next));
         Some(Milestone { press: moment.press || ends, ..moment })
     }
 
     pub(super) fn frame(&self) -> Frame<W> {
         let next = self.next.as_ref().map(|(_, _, place)| *place);
-        let (unknown, world) = (self.unknown.clone(), self.world.clone());
-        Frame { events: self.events, at: self.at, next, unknown, world }
+        let (unknown, past) = (self.unknown.clone(), self.past.clone());
+        Frame { events: self.events, at: self.at, next, unknown, past }
     }
 
     /// Reads up to the next event, and reports what cannot be decoded.
@@ -109,7 +109,7 @@ impl<W: World, R: Iterator<Item = Next>> Cursor<W, R> {
         while let Some(next) = self.reader.next() {
             match next.what {
                 ReadItem::Event(event, at) => return self.next = Some((event, at, next.place)),
-                ReadItem::Flawed(line, flaw) => self.world.add_notice(flaw.message(line), self.at),
+                ReadItem::Flawed(line, flaw) => self.past.add_notice(flaw.message(line), self.at),
                 ReadItem::Unknown(line, name) => self.note_unknown(line, &name),
             }
         }
@@ -118,12 +118,12 @@ impl<W: World, R: Iterator<Item = Next>> Cursor<W, R> {
     fn note_unknown(&mut self, line: u64, name: &str) {
         let name: String = name.chars().take(MAX_NAME).collect();
         if self.unknown.len() < MAX_UNKNOWN && self.unknown.insert(name.clone()) {
-            self.world.add_notice(format!("line {line} skipped: unknown event {name:?}"), self.at);
+            self.past.add_notice(format!("line {line} skipped: unknown event {name:?}"), self.at);
         }
     }
 }
 
-impl<W: World> Cursor<W> {
+impl<W: Replayable> Cursor<W> {
     /// Returns up to where the file was read, in bytes.
     pub(super) fn offset(&self) -> u64 {
         self.reader.offset()
@@ -132,7 +132,7 @@ impl<W: World> Cursor<W> {
     /// Returns to a saved position.
     pub(super) fn go(&mut self, frame: &Frame<W>) {
         (self.events, self.at) = (frame.events, frame.at);
-        (self.world, self.unknown) = (frame.world.clone(), frame.unknown.clone());
+        (self.past, self.unknown) = (frame.past.clone(), frame.unknown.clone());
         self.next = None;
         if let Some(place) = frame.next {
             self.reader.go(place);

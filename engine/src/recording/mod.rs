@@ -2,14 +2,14 @@
 //!
 //! ```text
 //!   Event ──► tape ──► line::Encoder ──► file (append), standard output
-//!   file ──► source ──► reader (line::read) ──► cursor ──► player: a moving position, and the `World` up to there
+//!   file ──► source ──► reader (line::read) ──► cursor ──► player: a moving position, and the `Replayable` up to there
 //!                                          └──► stream: each event once, with its line
 //! ```
 //!
 //! The lines of another process come through a connection: [`Seam`] joins them to those before, and a [`Spool`] keeps
 //! them for the player.
 //!
-//! Does not know states or screens: the caller's [`World`] applies the events.
+//! Does not know states or screens: the caller's [`Replayable`] applies the events.
 
 mod append;
 mod cursor;
@@ -25,7 +25,7 @@ mod stream;
 mod tape;
 
 pub use append::{Appended, append, damaged};
-pub use cursor::{Milestone, World};
+pub use cursor::{Milestone, Replayable};
 pub use player::{Overview, Player, TimelineMark};
 pub use recorded_file::RecordedFile;
 pub use seam::{Continuation, Seam};

@@ -1,11 +1,11 @@
 //! Plays a recording forwards and backwards, from any position.
 //!
 //! ```text
-//!   index   plays the whole file once in the background, and keeps up to 64 frames: copies of the world, thinned out
+//!   index   plays the whole file once in the background, and keeps up to 64 frames: copies of the past, thinned out
 //!   cursor  the current position: goes to the frame before its target, and plays the events in between
 //! ```
 //!
-//! The memory needed depends on the size of the world, not on the length of the recording.
+//! The memory needed depends on the size of the past, not on the length of the recording.
 
 use std::{
     fs::File,
@@ -19,7 +19,7 @@ use std::{
 use parking_lot::{Mutex, MutexGuard};
 
 use super::{
-    cursor::{Cursor, Frame, Milestone, World},
+    cursor::{Cursor, Frame, Milestone, Replayable},
     reader::{self, Next, Reader},
     source::{self, Offset, Unreadable},
 };
@@ -107,26 +107,26 @@ pub struct Player<W> {
     growing: Option<(Arc<File>, Vec<u8>)>,
 }
 
-impl<W: World> Player<W> {
-    /// Opens a recording at its beginning. `world` is what is known before the first event.
+impl<W: Replayable> Player<W> {
+    /// Opens a recording at its beginning. `past` is what is known before the first event.
     ///
     /// # Errors
     /// Returns why it cannot be played.
-    pub fn open(path: &Path, world: W) -> Result<Self, Unreadable> {
-        Self::open_with_progress(path, world, &|_| ())
+    pub fn open(path: &Path, past: W) -> Result<Self, Unreadable> {
+        Self::open_with_progress(path, past, &|_| ())
     }
 
     /// Opens a recording; `on_unpacked` is called with the number of bytes that have been unpacked.
     ///
     /// # Errors
     /// Returns why it cannot be played.
-    pub fn open_with_progress(path: &Path, world: W, on_unpacked: &dyn Fn(u64)) -> Result<Self, Unreadable> {
+    pub fn open_with_progress(path: &Path, past: W, on_unpacked: &dyn Fn(u64)) -> Result<Self, Unreadable> {
         let file = source::open(path, on_unpacked)?;
-        let cursor = Cursor::new(Reader::new(Arc::clone(&file)), world.clone());
+        let cursor = Cursor::new(Reader::new(Arc::clone(&file)), past.clone());
         let index = Arc::new(Mutex::new(Index::new(cursor.frame())));
         let (ahead, shared) = (reader::ahead(Reader::new(file))?, Arc::downgrade(&index));
         let indexing = thread::Builder::new().name("index".to_owned());
-        let indexing = indexing.spawn(move || play(Cursor::new(ahead, world), &shared, None))?;
+        let indexing = indexing.spawn(move || play(Cursor::new(ahead, past), &shared, None))?;
         Ok(Self { index, indexing, cursor, growing: None })
     }
 
@@ -134,27 +134,27 @@ impl<W: World> Player<W> {
     ///
     /// # Errors
     /// Returns why it cannot be followed.
-    pub fn follow(path: &Path, world: W) -> Result<Self, Unreadable> {
+    pub fn follow(path: &Path, past: W) -> Result<Self, Unreadable> {
         let file = source::open_growing(path)?;
         let quiet = file.metadata()?.modified().ok().and_then(|written| written.elapsed().ok()).unwrap_or_default();
-        Self::follow_since(file, quiet, world)
+        Self::follow_since(file, quiet, past)
     }
 
     /// Plays a recording that grows.
     ///
     /// # Errors
     /// Returns why it cannot be followed.
-    pub fn follow_file(file: Arc<File>, world: W) -> Result<Self, Unreadable> {
-        Self::follow_since(file, Duration::ZERO, world)
+    pub fn follow_file(file: Arc<File>, past: W) -> Result<Self, Unreadable> {
+        Self::follow_since(file, Duration::ZERO, past)
     }
 
     /// Plays a recording that grows, whose last event was this long ago.
-    fn follow_since(file: Arc<File>, quiet: Duration, world: W) -> Result<Self, Unreadable> {
-        let cursor = Cursor::new(Reader::growing(Arc::clone(&file)), world.clone());
+    fn follow_since(file: Arc<File>, quiet: Duration, past: W) -> Result<Self, Unreadable> {
+        let cursor = Cursor::new(Reader::growing(Arc::clone(&file)), past.clone());
         let index = Arc::new(Mutex::new(Index::new(cursor.frame())));
         let (shared, own) = (Arc::downgrade(&index), Reader::growing(Arc::clone(&file)));
         let indexing = thread::Builder::new().name("index".to_owned());
-        let indexing = indexing.spawn(move || play(Cursor::new(own, world), &shared, Some(quiet)))?;
+        let indexing = indexing.spawn(move || play(Cursor::new(own, past), &shared, Some(quiet)))?;
         let start = start(&file)?;
         Ok(Self { index, indexing, cursor, growing: Some((file, start)) })
     }
@@ -194,8 +194,8 @@ impl<W: World> Player<W> {
     }
 
     /// Returns what is known at the current position.
-    pub fn world(&self) -> &W {
-        &self.cursor.world
+    pub fn past(&self) -> &W {
+        &self.cursor.past
     }
 
     /// Returns the number of events before the current position, and the time of the last of them.
@@ -317,7 +317,7 @@ fn start(file: &Arc<File>) -> io::Result<Vec<u8>> {
 
 /// Plays a recording to its end, as long as its player exists. If it grows, there is no end, and the last event so far was
 /// `quiet` ago.
-fn play<W: World>(
+fn play<W: Replayable>(
     mut cursor: Cursor<W, impl Iterator<Item = Next>>,
     index: &Weak<Mutex<Index<W>>>,
     quiet: Option<Duration>,

@@ -68,7 +68,7 @@ pub enum Unreadable {
     OfOtherUser(String),
     /// Nothing listens there, but other copies of the program listen elsewhere: the commands for them.
     #[error("the program that listened there has ended. Other copies of it run: {0}")]
-    OtherCopies(String),
+    OtherInstances(String),
     /// The connection ended before the first line, for this reason.
     #[error("it ended without a line: {0}")]
     Silent(String),

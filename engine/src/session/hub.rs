@@ -69,7 +69,7 @@ struct HubState {
     /// The time of day when the clock was 0, according to the last look.
     dated: Mutex<SystemTime>,
     /// The observed node.
-    here: Mutex<Option<(PeerId, watch::Sender<State>)>>,
+    here: Mutex<Option<(PeerId, watch::Sender<Arc<State>>)>>,
     /// Demo nodes that stopped since the last call of `Hub::stopped`.
     stopped: Mutex<HashSet<PeerId>>,
     sinks: Mutex<Subscribers>,
@@ -233,7 +233,7 @@ impl Hub {
         SessionInfo { started: Some(self.0.started), ..session.clone() }
     }
 
-    pub(super) fn set_observed(&self, peer: PeerId, state: watch::Sender<State>) {
+    pub(super) fn set_observed(&self, peer: PeerId, state: watch::Sender<Arc<State>>) {
         *self.0.here.lock() = Some((peer, state));
     }
 
@@ -243,7 +243,7 @@ impl Hub {
     }
 
     /// Applies an event to its state, and passes it on to all receivers.
-    pub(super) fn deliver(&self, peer: PeerId, state: &watch::Sender<State>, mut event: Event) {
+    pub(super) fn deliver(&self, peer: PeerId, state: &watch::Sender<Arc<State>>, mut event: Event) {
         let now = self.now();
         if let Event::Node(NodeEvent::Session(session)) = &mut event {
             *session = self.dated(session);
@@ -252,6 +252,7 @@ impl Hub {
             self.0.stopped.lock().insert(*peer);
         }
         state.send_if_modified(|state| {
+            let state = Arc::make_mut(state); // copied only if a frozen screen keeps it
             let mut sinks = self.sinks();
             if sinks.recent.needs_part(now) {
                 let known = if matches!(event, Event::Node(NodeEvent::Session(_))) {

@@ -6,7 +6,7 @@
 //!   hub        event → state → recordings, scripts
 //!   program    commands that the program runs itself: those that write files
 //!   snapshot   state → events that a recording begins with
-//!   world      rebuilds from a recording what `observed` keeps live
+//!   past       rebuilds from a recording what `observed` keeps live
 //!   replay     a recording in place of a network
 //!   remote     the lines of a node in another process, for the replay
 //!   export     state → one JSON document
@@ -17,22 +17,22 @@ mod commands;
 mod export;
 mod hub;
 mod observed;
+mod past;
 pub mod playback;
 mod program;
 mod remote;
 mod replay;
 mod signals;
 mod snapshot;
-mod world;
 
 pub use commands::{Commands, IS_RECORDING, Inbox, NEEDS_DEMO};
 pub use export::document;
 pub use hub::{CommandOutcome, Finish, Hub, Progress, RecordTo};
+pub use past::Past;
 pub use program::{Documents, Given, perform};
-pub use remote::{Place, Remote, ask, other_copies, pass_on};
+pub use remote::{Place, Remote, ask, other_instances, pass_on};
 pub use replay::{Replayed, attach, look_into, replay};
 pub use signals::{Hangups, Signal, stopped, stopped_service};
-pub use world::Past;
 
 use std::{future::Future, sync::Arc};
 
@@ -103,7 +103,7 @@ pub struct Session {
 }
 
 /// The state of the observed node. `be` replaces the inner receiver with another node's.
-pub type Observed = watch::Receiver<watch::Receiver<State>>;
+pub type Observed = watch::Receiver<watch::Receiver<Arc<State>>>;
 
 /// Passes the state of the observed node to `read`.
 pub fn read_state<T>(observed: &Observed, read: impl FnOnce(&State) -> T) -> T {

@@ -1,6 +1,6 @@
 //! The nodes observed in this session, each with its state.
 
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Arc};
 
 use tokio::sync::watch;
 
@@ -18,13 +18,13 @@ pub(super) const MAX_OBSERVED: usize = 16;
 pub(super) struct ObservedNodes {
     hub: Hub,
     /// Oldest first.
-    visited: VecDeque<(PeerId, watch::Sender<State>)>,
-    shown: watch::Sender<watch::Receiver<State>>,
+    visited: VecDeque<(PeerId, watch::Sender<Arc<State>>)>,
+    shown: watch::Sender<watch::Receiver<Arc<State>>>,
 }
 
 impl ObservedNodes {
     pub(super) fn new(session: &SessionInfo, hub: Hub) -> (Self, Observed) {
-        let (state, first) = watch::channel(State::new(hub.dated(session)));
+        let (state, first) = watch::channel(Arc::new(State::new(hub.dated(session))));
         let (shown, observed) = watch::channel(first);
         hub.set_observed(session.peer, state.clone());
         (Self { hub, visited: VecDeque::from([(session.peer, state)]), shown }, observed)
@@ -47,12 +47,12 @@ impl Observers for ObservedNodes {
         let at = self.visited.iter().position(|(peer, _)| *peer == session.peer);
         let state = match at.and_then(|at| self.visited.remove(at)) {
             Some((_, state)) => state,
-            None => watch::channel(State::new(self.hub.dated(session))).0,
+            None => watch::channel(Arc::new(State::new(self.hub.dated(session)))).0,
         };
         if !is_shown {
             if let Some((_, former)) = self.visited.back() {
                 let crawls = former.borrow().crawls.clone();
-                state.send_modify(|state| state.crawls.take_over(&crawls));
+                state.send_modify(|state| Arc::make_mut(state).crawls.take_over(&crawls));
             }
             self.shown.send_replace(state.subscribe());
         }
@@ -71,7 +71,7 @@ impl Observers for ObservedNodes {
 struct NodeObserver {
     hub: Hub,
     peer: PeerId,
-    state: watch::Sender<State>,
+    state: watch::Sender<Arc<State>>,
     /// To be reported after the first event, which identifies the node.
     forgotten: Option<Warning>,
 }

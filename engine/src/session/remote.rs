@@ -3,9 +3,9 @@
 
 mod ask;
 mod connection;
-mod copies;
 mod copying;
 mod feed;
+mod instances;
 mod pass_on;
 
 use std::{
@@ -27,10 +27,10 @@ use super::program::{NOT_RECORDING, already_recording, not_written};
 use crate::{command::Command, recording::Unreadable};
 pub use ask::ask;
 use connection::Connection;
-pub use copies::other_copies;
-pub(super) use copies::other_recordings;
 use copying::Copying;
 use feed::Feed;
+pub use instances::other_instances;
+pub(super) use instances::other_recordings;
 pub use pass_on::pass_on;
 
 /// Time between two attempts to connect.
@@ -105,9 +105,9 @@ impl Remote {
         let mut feed = Feed::new()?;
         feed.begin(&connection.first)?;
         if let Place::Socket(path) = &place {
-            let copies = other_copies(path);
+            let copies = other_instances(path);
             if !copies.is_empty() {
-                feed.tell(format!("other copies of the program run, too: {}", copies::commands(&copies)))?;
+                feed.tell(format!("other copies of the program run, too: {}", instances::commands(&copies)))?;
             }
         }
         let (typed, lines) = channel();

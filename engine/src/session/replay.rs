@@ -19,9 +19,9 @@ use tokio::{
 
 use super::{
     Clock, Commands, Hub, INBOX, Inbox, Place, Session,
+    past::Past,
     playback::{Link, PlayerCommand, Replay},
     remote::{Remote, other_recordings},
-    world::Past,
 };
 use crate::{
     command::{NameMatch, SPEEDS, parse},
@@ -102,7 +102,7 @@ pub fn look_into(place: Place) -> Result<Replayed, Unreadable> {
 
 fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) -> Result<Replayed, Unreadable> {
     player.to_event(1); // the first line identifies the node
-    if player.world().state().is_none() {
+    if player.past().state().is_none() {
         return Err(Unreadable::NoNode);
     }
     if follows.is_none() {
@@ -112,19 +112,19 @@ fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) ->
     if presents {
         player.forward_to(|moment| moment.press); // the next press does what the first one did in the lecture
     }
-    let is_lecture = presents && !player.world().demo().caption.is_empty();
+    let is_lecture = presents && !player.past().demo().caption.is_empty();
     if presents && !is_lecture {
         player.to_event(first_event);
     }
-    let (shown, shown_demo) = (Some(player.place().0), Arc::clone(player.world().shared_demo()));
+    let (shown, shown_demo) = (Some(player.place().0), Arc::clone(player.past().shared_demo()));
     let now = Arc::new(AtomicU64::new(player.place().1.0));
     let clock: Clock = {
         let now = Arc::clone(&now);
         Arc::new(move || Timestamp(now.load(Relaxed)))
     };
-    let (state, first) = watch::channel(player.world().state().cloned().ok_or(Unreadable::NoNode)?);
+    let (state, first) = watch::channel(player.past().shared_state().ok_or(Unreadable::NoNode)?);
     let (selected, observed) = watch::channel(first);
-    let (demo, demo_observed) = watch::channel(player.world().demo().clone());
+    let (demo, demo_observed) = watch::channel(player.past().demo().clone());
     let (orders, inbox) = mpsc::channel(INBOX);
     let hub = Hub::new(Arc::clone(&clock), demo_observed.clone());
     let remote = match &follows {
@@ -179,9 +179,9 @@ fn follow_next(player: &mut Player<Past>, path: &Path) -> Result<Player<Past>, U
     player.look_again();
     while player.step() {}
     let session =
-        |player: &Player<Past>| player.world().state().map(|state| (state.session.peer, state.session.started));
+        |player: &Player<Past>| player.past().state().map(|state| (state.session.peer, state.session.started));
     let continues = session(&next) == session(player) && next.place().1 >= player.place().1;
-    if continues { Player::follow(path, player.world().clone()) } else { Ok(next) }
+    if continues { Player::follow(path, player.past().clone()) } else { Ok(next) }
 }
 
 /// Goes on until the node has reported what it knows, since there is nothing to see before. Stays at the start if a
@@ -190,7 +190,7 @@ fn to_first_picture(player: &mut Player<Past>) {
     while player.next_at().is_some_and(|at| at < FIRST_PICTURE) {
         player.step();
         let is_full = |state: &State| state.has_arrived && state.program.has_table || !state.queries.is_empty();
-        if player.world().state().is_some_and(is_full) {
+        if player.past().state().is_some_and(is_full) {
             return;
         }
     }
@@ -200,7 +200,7 @@ fn to_first_picture(player: &mut Player<Past>) {
 /// Plays the recording, and publishes states and position.
 struct ReplayTask {
     player: Player<Past>,
-    state: watch::Sender<State>,
+    state: watch::Sender<Arc<State>>,
     demo: watch::Sender<DemoNetwork>,
     published: watch::Sender<Replay>,
     /// The displayed time, in microseconds.
@@ -361,9 +361,9 @@ impl ReplayTask {
         let (event, _) = self.player.place();
         if self.shown != Some(event) {
             self.shown = Some(event);
-            let past = self.player.world();
-            if let Some(state) = past.state() {
-                self.state.send_replace(state.clone());
+            let past = self.player.past();
+            if let Some(state) = past.shared_state() {
+                self.state.send_replace(state);
             }
             if !Arc::ptr_eq(&self.shown_demo, past.shared_demo()) {
                 self.shown_demo = Arc::clone(past.shared_demo());

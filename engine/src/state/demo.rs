@@ -530,7 +530,7 @@ impl DemoNetwork {
 
     /// Returns whether there is a demo network.
     #[must_use]
-    pub fn is_any(&self) -> bool {
+    pub fn exists(&self) -> bool {
         self.wanted > 0
     }
 

@@ -44,7 +44,7 @@ impl State {
     }
 
     fn reports_losses(&self) -> bool {
-        self.session.nodes == 0
+        !self.session.is_demo()
     }
 
     /// Returns whether a failed dial means that a peer is lost: it was seen before, other peers rely on it, and it was

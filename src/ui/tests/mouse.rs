@@ -26,7 +26,7 @@ pub(super) fn spots() -> Vec<ClickTarget> {
 }
 
 fn click(ui: &mut Ui, state: &State, spot: ClickTarget) -> Option<Effect> {
-    ui.update(Action::Click(spot), state, &nodes(5))
+    ui.update(Action::Click(spot), state, &nodes(5), Timestamp(0))
 }
 
 #[test]
@@ -81,7 +81,8 @@ fn third_click_on_node_switches_to_it() {
 fn wheel_moves_selection_or_scrolls() {
     let (mut ui, state) = (Ui::default(), state());
     let demo = nodes(5);
-    let wheel = |ui: &mut Ui, spot, rows| assert_eq!(ui.update(Action::Wheel(spot, rows), &state, &demo), None);
+    let wheel =
+        |ui: &mut Ui, spot, rows| assert_eq!(ui.update(Action::Wheel(spot, rows), &state, &demo, Timestamp(0)), None);
     let all = ids(&state);
     wheel(&mut ui, ClickTarget::Pane(Pane::Peers), 3);
     wheel(&mut ui, ClickTarget::Row(Pane::Peers, Row::Peer(all[0]), Some(0)), 3);
@@ -90,7 +91,7 @@ fn wheel_moves_selection_or_scrolls() {
     assert_eq!(at(&ui, Pane::Peers), Some(Row::Peer(all[0])));
     wheel(&mut ui, ClickTarget::Prompt, 3);
     assert_eq!((ui.focus, at(&ui, Pane::Peers)), (Focus::Pane, Some(Row::Peer(all[0]))), "there is nothing to scroll");
-    ui.update(Action::Help, &state, &demo);
+    ui.update(Action::Help, &state, &demo, Timestamp(0));
     wheel(&mut ui, ClickTarget::Page, 3);
     assert_eq!(ui.scroll(), 3);
 }

@@ -5,7 +5,7 @@ use super::*;
 /// Plays actions in a demo network.
 fn play_in(ui: &mut Ui, demo: &DemoNetwork, actions: impl IntoIterator<Item = Action>) -> Option<Effect> {
     let state = state();
-    actions.into_iter().map(|action| ui.update(action, &state, demo)).last().flatten()
+    actions.into_iter().map(|action| ui.update(action, &state, demo, Timestamp(0))).last().flatten()
 }
 
 #[test]

@@ -44,8 +44,7 @@ impl Played {
         let mut lines = Vec::new();
         for action in std::iter::once(action).chain(vec![Action::Tick; 20]) {
             self.now += Duration::from_millis(30);
-            self.ui.now = Timestamp::from(self.now);
-            let effect = self.ui.update(action, &self.state, &self.demo);
+            let effect = self.ui.update(action, &self.state, &self.demo, self.now.into());
             let first = std::mem::take(&mut self.ui.resumes_first).then(|| "resume".to_owned());
             let line = if let Some(Effect::Run { line, .. }) = effect { Some(line) } else { None };
             for line in first.into_iter().chain(line) {
@@ -122,7 +121,7 @@ fn selecting_another_node_resumes_queries_first() {
 #[test]
 fn script_closed_before_its_pause_took_effect_resumes() {
     let mut played = Played::new();
-    let effect = played.ui.update(Action::Accept, &played.state, &played.demo);
+    let effect = played.ui.update(Action::Accept, &played.state, &played.demo, played.now.into());
     assert!(matches!(effect, Some(Effect::Run { line, .. }) if line == "pause"));
     played.lines(Action::Back);
     assert_eq!(played.lines(Action::Back), [""; 0]);
@@ -178,8 +177,7 @@ fn letter_at_once_after_pause_undoes_it_and_types_both() {
     played.lines(Action::Help);
     let mut press = |action: Action, wait| {
         played.now += Duration::from_millis(wait);
-        played.ui.now = Timestamp::from(played.now);
-        let effect = played.ui.update(action, &played.state, &played.demo);
+        let effect = played.ui.update(action, &played.state, &played.demo, played.now.into());
         let line = if let Some(Effect::Run { line, .. }) = effect { line } else { String::new() };
         (line, played.ui.prompt.line().to_owned(), played.ui.pages.len())
     };
@@ -196,7 +194,7 @@ fn enter_is_ignored_while_step_waits() {
     let mut played = Played::new();
     played.enter();
     played.begin(1, Kind::Put);
-    let step = |played: &mut Played| played.ui.update(Action::Accept, &played.state, &played.demo);
+    let step = |played: &mut Played| played.ui.update(Action::Accept, &played.state, &played.demo, played.now.into());
     assert!(step(&mut played).is_some());
     assert_eq!(step(&mut played), None);
     played.hear(&Event::Stepped { step: 1, asks: Vec::new() });
@@ -277,7 +275,7 @@ fn wrong_answer_to_question_is_cleared_and_explained() {
     played.ui.script = Some(Script::new(&lines));
     for (typed, stays) in [("four", ""), ("3.5", ""), ("put", "put")] {
         played.lines(Action::Paste(typed.to_owned()));
-        let effect = played.ui.update(Action::Submit, &played.state, &played.demo);
+        let effect = played.ui.update(Action::Submit, &played.state, &played.demo, played.now.into());
         assert_eq!((effect, played.ui.prompt.line()), (None, stays), "{typed}");
         let remark = played.ui.remark.as_ref().map(|remark| remark.text.as_str());
         assert_eq!(remark.is_some_and(|text| text.starts_with("type a number")), stays.is_empty(), "{typed}");
@@ -347,7 +345,7 @@ fn end_of_tour_introduces_panes_and_lets_enter_rest() {
         }
         assert!(id < 9, "the tour does not continue");
     }
-    let press = |played: &mut Played| played.ui.update(Action::Accept, &played.state, &played.demo);
+    let press = |played: &mut Played| played.ui.update(Action::Accept, &played.state, &played.demo, played.now.into());
     assert_eq!((press(&mut played), press(&mut played)), (None, None));
     let introduces = |played: &Played| played.ui.caption().is_some_and(Script::introduces_panes);
     played.lines(Action::NextPane);
@@ -374,7 +372,7 @@ fn command_typed_after_escape_leaves_queries_paused() {
     let mut played = Played::new();
     played.hear(&Event::Paused);
     played.lines(Action::Help);
-    assert_eq!(played.ui.update(Action::Pause, &played.state, &played.demo), None);
+    assert_eq!(played.ui.update(Action::Pause, &played.state, &played.demo, played.now.into()), None);
     assert!(played.ui.is_waiting());
     assert_eq!(played.lines(Action::Edit(InputRequest::InsertChar('u'))), [""; 0]);
     assert_eq!((played.ui.prompt.line(), played.ui.pages.len()), ("pu", 0));

@@ -72,7 +72,7 @@ impl<'a> Picture<'a> {
         let has_bits = width >= bits + MARKS;
         let has_key = has_bits && grid.rows.len() + 2 <= height;
         grid.fold(height.saturating_sub(1 + usize::from(has_key)));
-        let nodes = if scene.demo.is_any() { "nodes" } else { "heard of" };
+        let nodes = if scene.demo.exists() { "nodes" } else { "heard of" };
         let mut picture = Self {
             scene,
             query,
@@ -154,7 +154,7 @@ impl<'a> Picture<'a> {
         let theme = self.scene.theme;
         let mut spans = self.begins_with(row);
         if let Some(title) = self.nodes {
-            let nodes = if row.nodes == 0 && !self.scene.demo.is_any() { String::new() } else { row.nodes.to_string() };
+            let nodes = if row.nodes == 0 && !self.scene.demo.exists() { String::new() } else { row.nodes.to_string() };
             let width = title.len() + 2;
             spans.push(Span::styled(format!("{nodes:>width$}"), theme.quiet));
         }
@@ -293,7 +293,7 @@ fn grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid {
         row.cells[column].push(Mark { peer, state: mark, name });
     }
     let mut rows: Vec<GridRow> = rows.into_values().collect();
-    if !scene.demo.is_any() {
+    if !scene.demo.exists() {
         rows.retain(|row| row.cells.iter().any(|cell| !cell.is_empty()));
     }
     Grid::new(columns, lookup.steps.last.into(), rows)
@@ -304,7 +304,7 @@ fn grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid {
 fn rows(scene: &Scene, lookup: &Lookup, columns: usize) -> BTreeMap<u16, GridRow> {
     let mut rows: BTreeMap<u16, GridRow> = BTreeMap::new();
     let others = lookup.hops.values().filter(|hop| scene.demo.number(&hop.peer).is_none());
-    let dropped = lookup.dropped_at.iter().filter(|_| !scene.demo.is_any());
+    let dropped = lookup.dropped_at.iter().filter(|_| !scene.demo.exists());
     let all = scene.demo.counts_from(&lookup.target).chain(others.map(|hop| (hop.cpl, 1)));
     for (bits, count) in all.chain(dropped.map(|(bits, count)| (*bits, *count))) {
         rows.entry(bits).or_insert_with(|| empty_row(bits, columns)).nodes += count;

@@ -55,7 +55,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
     let more = [window.above, window.below];
 
     let sort = ui.nodes.crawl_sort;
-    let name = TAIL + if demo.is_any() { 9 } else { 0 };
+    let name = TAIL + if demo.exists() { 9 } else { 0 };
     let tables = |width| if crawl.plan.has_tables { [width, width] } else { [0, 0] };
     let entries = |found: &CrawledPeer| {
         let is_us = found.peer == state.session.peer;

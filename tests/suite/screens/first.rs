@@ -168,7 +168,7 @@ fn picture_key_cycles_through_lookup_pictures() {
             LookupPicture::Off => assert!(shows("outcome") && hides("nodes  you")),
         }
         pictures.push(all);
-        world.ui.update(kadscope::ui::action::Action::NextPicture, &world.state, &world.demo);
+        world.ui.update(kadscope::ui::action::Action::NextPicture, &world.state, &world.demo, Timestamp(0));
     }
     assert_eq!(world.ui.picture, LookupPicture::Both, "it starts again");
     pictures.dedup();

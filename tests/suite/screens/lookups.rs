@@ -396,11 +396,11 @@ fn click_on_mark_opens_lookup_with_that_peer() {
         _ => None,
     });
     let (spot, peer) = marks.next_back().expect("each mark can be clicked");
-    world.ui.update(Action::Click(spot), &world.state, &world.demo);
+    world.ui.update(Action::Click(spot), &world.state, &world.demo, Timestamp(0));
     assert_eq!(
         (world.ui.page(), world.ui.page_row()),
         (Some(&Page::Query(QueryId(1))), Some(kadscope::ui::Row::Peer(peer)))
     );
-    world.ui.update(Action::Open, &world.state, &world.demo);
+    world.ui.update(Action::Open, &world.state, &world.demo, Timestamp(0));
     assert_eq!(world.ui.page(), Some(&Page::Peer(peer)));
 }

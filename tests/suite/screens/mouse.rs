@@ -29,7 +29,7 @@ impl World {
         let mouse = Input::Mouse(MouseEvent { kind, column: at.0, row: at.1, modifiers: KeyModifiers::NONE });
         let spot = drawn.spot_at(at.0, at.1).copied();
         let action = keymap::action(&mouse, &self.ui, spot)?;
-        let effect = self.ui.update(action, &self.state, &self.demo);
+        let effect = self.ui.update(action, &self.state, &self.demo, Timestamp(0));
         *drawn = self.drawn(size);
         self.ui.scrolled_at_most(drawn.last_line);
         effect

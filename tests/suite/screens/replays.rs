@@ -70,8 +70,8 @@ fn replay_at(seconds: f64) -> World {
         sleep(Duration::from_millis(1));
     }
     player.to_time(at(seconds));
-    let state = player.world().state().expect("a node is selected").clone();
-    let (demo, now, heard) = (player.world().demo().clone(), at(seconds), Vec::new());
+    let state = player.past().state().expect("a node is selected").clone();
+    let (demo, now, heard) = (player.past().demo().clone(), at(seconds), Vec::new());
     let Overview { events, begin, end, is_whole, marks, mark } = player.overview();
     let (event, playing, speed, marks) = (player.place().0, true, 0, marks.into());
     let is_live = false;

@@ -14,7 +14,7 @@ use libp2p::{
     swarm::{ConnectionClosed, ConnectionId, FromSwarm, NetworkBehaviour as _, ToSwarm, dial_opts::DialOpts},
 };
 
-use super::{Kademlia, RequestId, open::Progress};
+use super::{Kademlia, RequestId, in_flight::Delivery};
 use crate::dht::RpcKind;
 
 /// A closed connection that kad still takes to be open.
@@ -32,17 +32,17 @@ impl Kademlia {
         }
         let wanted = self.tap.wanted_from(peer);
         let is_unanswered = |(id, to, kind): &RequestId| *to == peer && wanted.contains(&(*id, *kind));
-        let mut unanswered: Vec<&mut Progress> = self
+        let mut unanswered: Vec<&mut Delivery> = self
             .open
             .iter_mut()
             .filter(|(request, _)| is_unanswered(request))
-            .map(|(_, open)| &mut open.progress)
-            .filter(|progress| matches!(progress, Progress::Sent | Progress::SentAfterDial))
+            .map(|(_, open)| &mut open.delivery)
+            .filter(|delivery| matches!(delivery, Delivery::Sent | Delivery::SentAfterDial))
             .collect();
-        let is_lost = unanswered.iter().any(|progress| **progress == Progress::Sent);
+        let is_lost = unanswered.iter().any(|delivery| **delivery == Delivery::Sent);
         if is_lost {
-            for progress in &mut unanswered {
-                **progress = Progress::Redialing;
+            for delivery in &mut unanswered {
+                **delivery = Delivery::Redialing;
             }
             self.closed.insert(peer, Closed { id, endpoint: endpoint.clone() });
             self.redial(peer);

@@ -11,7 +11,7 @@ use libp2p::{
     swarm::{ConnectionId, FromSwarm, NotifyHandler, ToSwarm},
 };
 
-use super::{Event, Kademlia, RequestId, open::Open};
+use super::{Event, Kademlia, RequestId, in_flight::InFlight};
 use crate::dht::RpcKind;
 
 #[derive(Default)]
@@ -72,10 +72,10 @@ impl Kademlia {
     }
 
     /// Repeats a peer's unanswered requests if they are `lost`, unless they were sent over its newest connection.
-    fn repeat(&mut self, peer: PeerId, lost: impl Fn(&Open) -> bool) {
+    fn repeat(&mut self, peer: PeerId, lost: impl Fn(&InFlight) -> bool) {
         let Some(newest) = self.connections.newest(&peer) else { return };
         let wanted = self.tap.wanted_from(peer);
-        let is_lost = |((id, to, kind), open): &(&RequestId, &Open)| {
+        let is_lost = |((id, to, kind), open): &(&RequestId, &InFlight)| {
             *to == peer && wanted.contains(&(*id, *kind)) && lost(open) && !open.sent_over.contains(&newest)
         };
         let lost: Vec<(QueryId, RpcKind)> =

@@ -30,7 +30,7 @@ fn lines_and_recording_end_with_same_event() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("session.jsonl");
     let (hub, kept, peer) = (Hub::of_nothing(), Kept::default(), PeerId::random());
-    let state = watch::Sender::new(State::new(SessionInfo::of(peer)));
+    let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
     hub.write_lines(kept.clone(), |trouble| panic!("{trouble:?}")).expect("a thread");
     hub.record(&path, None, None).expect("can be written");
     hub.deliver(peer, &state, Event::Node(NodeEvent::Session(SessionInfo::of(peer))));
@@ -102,7 +102,7 @@ fn put_is_done_after_its_last_event() {
     ] {
         let (hub, peer) = (Hub::of_nothing(), PeerId::random());
         let mut progress = hub.progress();
-        let state = watch::Sender::new(State::new(SessionInfo::of(peer)));
+        let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
         hub.sinks().listeners.expect_completion(7, command);
         let (kind, key, cause) = (Kind::Put, Key::new("k"), Cause::Command(7));
         hub.deliver(peer, &state, Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: Vec::new() }));

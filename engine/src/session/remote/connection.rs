@@ -13,7 +13,7 @@ use std::{
 use parking_lot::Mutex;
 
 #[cfg(unix)]
-use super::copies::{commands, other_copies};
+use super::instances::{commands, other_instances};
 use super::{Place, WindowId};
 use crate::{
     dht::{Event, NodeEvent, cut, system, visible},
@@ -136,9 +136,9 @@ impl Connection {
 #[cfg(unix)]
 fn socket(path: &std::path::Path) -> Result<Connection, Unreadable> {
     let stream = std::os::unix::net::UnixStream::connect(path).map_err(|error| {
-        let copies = other_copies(path);
+        let copies = other_instances(path);
         match owner(path) {
-            _ if !copies.is_empty() => Unreadable::OtherCopies(commands(&copies)),
+            _ if !copies.is_empty() => Unreadable::OtherInstances(commands(&copies)),
             Some(owner) if error.kind() == io::ErrorKind::PermissionDenied => Unreadable::OfOtherUser(owner),
             _ => Unreadable::NotConnected(error),
         }

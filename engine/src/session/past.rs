@@ -8,7 +8,7 @@ use crate::{
     command::node_number,
     demo::MAX_NODES,
     dht::{Direction, Event, NodeEvent, PeerId, QueryId, Rpc, SessionInfo, StartedNodes, Timestamp, Warning},
-    recording::{Milestone, World},
+    recording::{Milestone, Replayable},
     state::{
         DemoNetwork, Query, State,
         demo::{DemoNode, Holding, Life},
@@ -76,6 +76,11 @@ impl Past {
         self.visited.last().map(|(_, state)| &**state)
     }
 
+    /// Returns the same, to publish it without a copy.
+    pub(super) fn shared_state(&self) -> Option<Arc<State>> {
+        self.visited.last().map(|(_, state)| Arc::clone(state))
+    }
+
     #[must_use]
     pub fn demo(&self) -> &DemoNetwork {
         &self.demo
@@ -114,7 +119,7 @@ impl Past {
 
     fn began(&mut self, session: &SessionInfo) {
         self.look(session.peer);
-        if session.nodes > 0 && !self.demo.is_any() {
+        if session.is_demo() && !self.demo.exists() {
             let demo = Arc::make_mut(&mut self.demo);
             (demo.wanted, demo.started) = (session.nodes, session.nodes);
         }
@@ -186,7 +191,7 @@ impl Past {
     }
 }
 
-impl World for Past {
+impl Replayable for Past {
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone {
         match &event {
             Event::Node(NodeEvent::Session(session)) => self.began(session),

@@ -1,4 +1,4 @@
-//! Requests that have neither been answered nor failed, and how they travel.
+//! The connections over which requests travel, so that a lost one can be sent again. The tap knows only what kad has sent.
 
 use libp2p::{
     PeerId,
@@ -10,8 +10,8 @@ use super::{Handler, Kademlia, RequestId};
 use crate::dht::{Failure, Key, Phase, RpcKind};
 
 /// A request that has neither been answered nor failed.
-pub(super) struct Open {
-    pub(super) progress: Progress,
+pub(super) struct InFlight {
+    pub(super) delivery: Delivery,
     pub(super) key: Option<Key>,
     /// The connections over which it was sent: several if it was repeated, none if it has not left.
     pub(super) sent_over: Vec<ConnectionId>,
@@ -19,7 +19,7 @@ pub(super) struct Open {
 
 /// How far such a request has come.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Progress {
+pub(super) enum Delivery {
     /// A connection is being opened for it. kad keeps it.
     Dialing,
     /// Sent over a connection that was already open.
@@ -43,12 +43,12 @@ impl Kademlia {
         self.read();
         let mut lost: Vec<(RequestId, Option<Key>)> = Vec::new();
         for (request, open) in self.open.iter_mut().filter(|((_, to, _), _)| *to == peer) {
-            match open.progress {
-                Progress::Redialing => lost.push((*request, open.key.clone())),
-                Progress::SentAfterDial if open.sent_over.is_empty() => {}
+            match open.delivery {
+                Delivery::Redialing => lost.push((*request, open.key.clone())),
+                Delivery::SentAfterDial if open.sent_over.is_empty() => {}
                 _ => continue,
             }
-            (open.progress, open.sent_over) = (Progress::SentAfterDial, vec![connection]);
+            (open.delivery, open.sent_over) = (Delivery::SentAfterDial, vec![connection]);
         }
         for (request, key) in lost {
             if let Some(again) = self.request_again(request.0, request.2) {
@@ -62,7 +62,7 @@ impl Kademlia {
 
     /// Handles a failed dial: what waited for it fails.
     pub(super) fn not_connected(&mut self, peer: PeerId, failure: &Failure) {
-        let waited = |((_, to, _), open): &(&RequestId, &Open)| *to == peer && open.progress == Progress::Redialing;
+        let waited = |((_, to, _), open): &(&RequestId, &InFlight)| *to == peer && open.delivery == Delivery::Redialing;
         let lost: Vec<RequestId> = self.open.iter().filter(waited).map(|(request, _)| *request).collect();
         for request in lost {
             let key = self.open.remove(&request).and_then(|open| open.key);
@@ -77,7 +77,8 @@ impl Kademlia {
 
     /// Drops a query's requests that wait for another connection when their phase ends.
     pub(super) fn forget_redials(&mut self, id: QueryId) {
-        let is_redialing = |((of, ..), open): &(&RequestId, &Open)| *of == id && open.progress == Progress::Redialing;
+        let is_redialing =
+            |((of, ..), open): &(&RequestId, &InFlight)| *of == id && open.delivery == Delivery::Redialing;
         let never_left: Vec<RequestId> = self.open.iter().filter(is_redialing).map(|(request, _)| *request).collect();
         for request in never_left {
             let key = self.open.remove(&request).and_then(|open| open.key);
