@@ -108,6 +108,7 @@ fn network(criterion: &mut Criterion) {
     for (place, by, filter) in [
         ("by number", SortKey::Node, ""),
         ("by nearness", SortKey::Near, ""),
+        ("by connections", SortKey::Connections, ""),
         ("by nearness, filtered", SortKey::Near, "n1"),
         ("a filter that nothing matches", SortKey::Near, "no such node"),
     ] {
@@ -120,6 +121,7 @@ fn network(criterion: &mut Criterion) {
             selected: [node].into(),
             ..Ui::default()
         };
+        ui.update(Action::Tick, &state, &demo, Timestamp(0)); // as after the key that chose this order
         group.bench_function(format!("{NODES} nodes, {place}"), |bencher| {
             bencher.iter(|| {
                 let scene = Scene { state: &state, demo: &demo, ui: &ui, theme: &theme, now: Timestamp(60_000_000) };

@@ -169,6 +169,12 @@ impl Ui {
     /// Applies an action. Returns what the app must do.
     pub fn update(&mut self, action: Action, state: &State, demo: &DemoNetwork, now: Timestamp) -> Option<Effect> {
         self.now = now;
+        let effect = self.act(action, state, demo);
+        self.keep_node_order(state, demo);
+        effect
+    }
+
+    fn act(&mut self, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if action == Action::Tick {
             let resumed = self.resume_late(state);
             return resumed.or_else(|| self.show_read_table(state, demo)).or_else(|| self.continue_script(state, demo)); // no key press
@@ -252,7 +258,10 @@ impl Ui {
     /// Returns whether something will happen without a key, so that ticks are needed.
     #[must_use]
     pub fn is_waiting(&self) -> bool {
-        self.table_after.is_some() || self.resumes_at.is_some() || self.script.as_ref().is_some_and(Script::needs_ticks)
+        self.table_after.is_some()
+            || self.nodes.kept.is_some()
+            || self.resumes_at.is_some()
+            || self.script.as_ref().is_some_and(Script::needs_ticks)
     }
 
     /// Returns whether a script asks for a number, which must not be on the screen.

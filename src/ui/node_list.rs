@@ -1,22 +1,37 @@
 //! The demo network as a sorted and filtered list.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use strum::VariantArray;
 
 use super::{
     Pane, Row, Sort, Ui,
     crawl_list::CrawlColumn,
-    ranked::{Ranked, SortColumn, leading},
+    ranked::{SortColumn, leading},
     rows::{Place, Rows},
 };
 use kadscope_engine::{
-    dht::{Key, Kind, Position, QueryId},
+    dht::{Key, Kind, Position, QueryId, Timestamp},
     state::{DemoNetwork, Queries, Query, State, demo::Holding, filter::occurs},
 };
 
 /// Filter word that finds the nodes holding the key.
 const HOLDS: &str = "holds";
+
+/// The most nodes that are filtered and sorted anew for each frame.
+const MAX_LIVE: usize = 10_000;
+/// For how long per node the order of more is kept. So sorting takes the same share of the time at any size.
+const KEPT_PER_NODE: Duration = Duration::from_micros(30);
+
+/// The listed nodes in their order.
+#[derive(Debug)]
+pub struct Order {
+    /// The filter, the column and the key that it is for.
+    of: (String, Sort<SortKey>, Position),
+    numbers: Vec<usize>,
+    /// The place of each node among them, by its number.
+    places: Vec<Option<usize>>,
+}
 
 /// What the user does with the list.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +43,8 @@ pub struct NodeListState {
     pub crawl_sort: Sort<CrawlColumn>,
     /// The key of the latest query. It is kept when another node is selected, which does not know that query.
     pub aim: Option<SortTarget>,
+    /// In a large network, the order that frames use, and until when.
+    pub kept: Option<(Arc<Order>, Timestamp)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -114,14 +131,27 @@ impl SortTarget {
     }
 }
 
-/// The nodes that match the filter; rows are sorted only when they are read.
+impl Ui {
+    /// Filters and sorts the nodes of a large network if that is due, so that no frame has to.
+    pub(super) fn keep_node_order(&mut self, state: &State, demo: &DemoNetwork) {
+        let is_needed = demo.nodes.len() > MAX_LIVE && self.pane == Pane::Nodes;
+        self.nodes.kept.take_if(|(_, until)| !is_needed || *until <= self.now);
+        if is_needed {
+            let later = self.now.after(KEPT_PER_NODE * u32::try_from(demo.nodes.len()).unwrap_or(u32::MAX));
+            let until = self.nodes.kept.as_ref().map_or(later, |(_, until)| *until);
+            self.nodes.kept = NodeList::new(self, state, demo).order.map(|order| (order, until));
+        }
+    }
+}
+
+/// The nodes that match the filter.
 pub struct NodeList<'a> {
     demo: &'a DemoNetwork,
     sort: Sort<SortKey>,
     to: Position,
     holders: HashSet<usize>,
     /// None if all nodes are listed in an order that the demo network has: then only the rows that are read are looked at.
-    ranked: Option<Ranked>,
+    order: Option<Arc<Order>>,
 }
 
 impl<'a> NodeList<'a> {
@@ -132,15 +162,25 @@ impl<'a> NodeList<'a> {
         let holders: HashSet<usize> = aim.iter().flat_map(|aim| demo.holders(aim.what, &aim.key)).collect();
         let sort = ui.nodes.sorted(aim.as_ref());
         let to = aim.map_or(state.position, |aim| aim.position);
-        let mut list = Self { demo, sort, to, holders, ranked: None };
+        let mut list = Self { demo, sort, to, holders, order: None };
         let filter = ui.filter_of(Pane::Nodes);
         if filter.is_empty() && matches!(sort.by, SortKey::Node | SortKey::Near) {
             return list;
         }
-        let is_listed = |number: &usize| list.matches(*number, filter);
-        let all = (0..demo.nodes.len()).filter(is_listed);
-        list.ranked = Some(Ranked(all.map(|number| (list.rank(number), number)).collect()));
+        let of = (filter.to_owned(), sort, to);
+        let kept = ui.nodes.kept.as_ref().filter(|(order, _)| order.of == of && order.places.len() <= demo.nodes.len());
+        list.order = Some(kept.map_or_else(|| Arc::new(list.order(of)), |(order, _)| Arc::clone(order)));
         list
+    }
+
+    fn order(&self, of: (String, Sort<SortKey>, Position)) -> Order {
+        let mut places = vec![None; self.demo.nodes.len()];
+        let mut numbers: Vec<_> = (0..places.len()).filter(|number| self.matches(*number, &of.0)).collect();
+        numbers.sort_by_cached_key(|number| self.rank(*number));
+        for (place, number) in numbers.iter().enumerate() {
+            places[*number] = Some(place);
+        }
+        Order { of, numbers, places }
     }
 
     /// Returns whether the filter occurs in what the list shows of a node: name, ID, status, or that it holds the key.
@@ -153,7 +193,7 @@ impl<'a> NodeList<'a> {
     /// Returns the number of listed nodes.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.ranked.as_ref().map_or(self.demo.nodes.len(), |ranked| ranked.0.len())
+        self.order.as_ref().map_or(self.demo.nodes.len(), |order| order.numbers.len())
     }
 
     #[must_use]
@@ -177,15 +217,9 @@ impl<'a> NodeList<'a> {
     #[must_use]
     pub fn rows(&self, place: Place) -> Rows<'a, usize> {
         let demo = self.demo;
-        let find = |row| {
-            let Row::Peer(peer) = row else { return None };
-            demo.number(&peer).map(|number| (self.rank(number), number))
-        };
-        let row = |number| (Row::Peer(demo.nodes[number].peer), number);
-        if let Some(ranked) = &self.ranked {
-            return ranked.rows(place, find, row);
-        }
-        let at = if let Place::Row(row) = place { find(row).map(|(_, number)| number) } else { None };
+        let row = |number: usize| (Row::Peer(demo.nodes[number].peer), number);
+        let at = if let Place::Row(Row::Peer(peer)) = place { demo.number(&peer) } else { None };
+        let at = at.filter(|at| self.order.as_ref().is_none_or(|order| matches!(order.places.get(*at), Some(Some(_)))));
         let (above, below) = match (place, at) {
             (Place::Bottom, _) => (Some(self.walk(None, false)), None),
             (_, Some(_)) => (Some(self.walk(at, false)), Some(self.walk(at, true))),
@@ -196,11 +230,20 @@ impl<'a> NodeList<'a> {
 
     /// Returns all nodes downwards or upwards from one of them, or from the end of the list.
     fn walk(&self, from: Option<usize>, is_down: bool) -> Box<dyn Iterator<Item = usize> + 'a> {
-        let (demo, rises) = (self.demo, is_down != self.sort.is_reversed);
-        match (self.sort.by, rises) {
-            (SortKey::Near, _) => Box::new(demo.by_distance(self.to, rises, from)),
-            (_, true) => Box::new(from.map_or(0, |from| from + 1)..demo.nodes.len()),
-            (_, false) => Box::new((0..from.unwrap_or(demo.nodes.len())).rev()),
+        let counted = |from: Option<usize>, rises| -> Box<dyn Iterator<Item = usize>> {
+            if rises {
+                Box::new(from.map_or(0, |from| from + 1)..self.len())
+            } else {
+                Box::new((0..from.unwrap_or(self.len())).rev())
+            }
+        };
+        let rises = is_down != self.sort.is_reversed;
+        match self.order.clone() {
+            Some(order) => {
+                Box::new(counted(from.and_then(|from| order.places[from]), is_down).map(move |at| order.numbers[at]))
+            }
+            None if self.sort.by == SortKey::Near => Box::new(self.demo.by_distance(self.to, rises, from)),
+            None => counted(from, rises),
         }
     }
 

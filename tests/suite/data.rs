@@ -347,10 +347,10 @@ fn odd_disks_can_be_used() {
         ]);
         let output = match command.env("KADSCOPE_CONFIG", "").stdin(Stdio::null()).output() {
             Ok(output) => said(&output),
-            Err(error) => return crate::files::skip(&format!("there is no strace: {error}")),
+            Err(error) => return crate::common::skip(&format!("there is no strace: {error}")),
         };
         if output.contains("ptrace") {
-            return crate::files::skip("strace is not allowed here");
+            return crate::common::skip("strace is not allowed here");
         }
         assert!(output.contains("ok: get a"), "{output}");
         for name in ["data", "recording"] {
@@ -436,7 +436,7 @@ fn record_is_refused_if_disk_is_full() {
     command.env("KADSCOPE_CONFIG", "").args(["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_kadscope")]);
     let output = match command.arg(folder.path()).output() {
         Ok(output) if output.status.success() => said(&output),
-        other => return crate::files::skip(&format!("no small file system can be mounted: {other:?}")),
+        other => return crate::common::skip(&format!("no small file system can be mounted: {other:?}")),
     };
     for expected in [
         "not ok: put: cannot write data/records.jsonl: No space left on device",

@@ -18,7 +18,7 @@ use kadscope_engine::{
 };
 use kadscope_tap::{Key, Position};
 
-use crate::files::skip;
+use crate::common::skip;
 
 struct Page {
     path: PathBuf,

@@ -4,7 +4,7 @@
 
 use std::{
     fs,
-    io::{self, BufRead as _, BufReader, Write as _},
+    io::{BufRead as _, BufReader, Write as _},
     os::unix::{
         fs::{FileTypeExt as _, MetadataExt as _, PermissionsExt as _, chown, symlink},
         process::CommandExt as _,
@@ -14,15 +14,12 @@ use std::{
     thread,
 };
 
+use crate::common::skip;
 use kadscope_engine::files::{self, PUBLIC, WRITE_TIMEOUT};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_kadscope");
 /// A user and group ID other than root's.
 const OTHER_ID: u32 = 65_534;
-
-pub(crate) fn skip(reason: &str) {
-    let _ = writeln!(io::stderr(), "SKIPPED: {reason}");
-}
 
 /// Creates a device like `/dev/null`. Returns `None` if that is not permitted.
 pub(crate) fn null_device(folder: &Path) -> Option<PathBuf> {

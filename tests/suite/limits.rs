@@ -1,4 +1,4 @@
-//! The limit of open files: fewer connections at a time, and a sentence if even one is too many.
+//! The limits of open files and memory: less at a time, and a sentence if even that is too much.
 
 #![cfg(unix)]
 
@@ -108,4 +108,21 @@ fn demo_network_that_needs_more_files_is_refused() {
     let said = String::from_utf8(refused.stderr).expect("is text");
     assert!(said.contains("400 more nodes over TCP would need about 820, and this system allows 64"), "{said}");
     assert_eq!(refused.status.code(), Some(3));
+}
+
+#[test]
+fn demo_nodes_wait_for_memory() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let script = r#"cd "$1" && echo "MemAvailable: 5000 kB" > free && mount --bind free /proc/meminfo || exit 1
+        "$0" run --demo 30 -c 'put a b' 2>&1 | while read -r line; do
+            echo "$line"; echo "MemAvailable: 5000000 kB" > free
+        done"#;
+    let output = Command::new("unshare").args(["-rm", "sh", "-c", script, KADSCOPE]).arg(folder.path()).output();
+    let said = match output {
+        Ok(output) if output.status.success() => String::from_utf8(output.stdout).expect("is text"),
+        other => return crate::common::skip(&format!("the free memory cannot be replaced: {other:?}")),
+    };
+    let [warning, result] = said.lines().collect::<Vec<_>>()[..] else { panic!("{said}") };
+    assert!(warning.starts_with("kadscope: too little memory is free"), "{said}");
+    assert!(result.starts_with("ok: put a: acknowledged by 20 of 20"), "{said}");
 }

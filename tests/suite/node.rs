@@ -8,8 +8,8 @@ use std::{
 };
 
 use crate::common::settled::{Fate, Network};
+use crate::common::skip;
 use crate::common::{Watched, key};
-use crate::files::skip;
 use kadscope::{
     app,
     cli::{self, Task},

@@ -1,12 +1,12 @@
 //! Peers that can be reached only over WebSocket: browsers can dial them, and many nodes of Polkadot listen nowhere else.
 
 use std::{
-    io::{BufRead as _, BufReader, Write as _},
+    io::{BufRead as _, BufReader},
     path::Path,
     process::{Child, Command, Stdio},
 };
 
-use crate::common::{Watched, key};
+use crate::common::{Watched, key, skip};
 
 /// Starts a node that listens only on WebSocket.
 async fn listener() -> Watched {
@@ -49,7 +49,7 @@ impl Drop for Running {
 /// Starts a js-libp2p node, and returns its address; none if Node.js or its packages are missing.
 fn js_node() -> Option<(Running, String)> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
-    let skip = |reason: &str| _ = writeln!(std::io::stderr(), "SKIPPED: {reason}");
+
     if !folder.join("node_modules").exists() {
         skip("js-libp2p is missing: run `npm install` in tests/js");
         return None;

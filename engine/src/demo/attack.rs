@@ -150,8 +150,9 @@ async fn close_identities(to: &Position, nearest: Option<Distance>, nodes: usize
     };
     let mut found = Vec::new();
     while found.len() < count {
-        let tried = on_all_cores(0..BATCH, |_| Some(Keypair::generate_ed25519()).filter(is_close));
-        found.extend(tried.into_iter().flatten());
+        found.extend(on_all_cores(0..BATCH, |part| {
+            part.map(|_| Keypair::generate_ed25519()).filter(is_close).collect()
+        }));
         yield_now().await;
     }
     found.truncate(count);

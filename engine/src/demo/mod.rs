@@ -13,6 +13,7 @@ mod choose;
 mod churn;
 mod expiry;
 mod inside;
+mod keys;
 mod memory;
 mod open_files;
 mod oracle;
@@ -117,14 +118,14 @@ impl Config {
     /// Returns the session that n0 will report at its start.
     #[must_use]
     pub fn session(&self) -> SessionInfo {
-        let identity = plan::identity(self.seed, 0);
+        let identity = keys::identity(self.seed, 0);
         node::Config { identity, nodes: self.nodes, ..self.node.clone() }.session()
     }
 
     /// Returns the peer id of a node, which need not exist yet.
     #[must_use]
     pub fn peer(&self, number: usize) -> PeerId {
-        plan::identity(self.seed, number).public().to_peer_id()
+        keys::identity(self.seed, number).public().to_peer_id()
     }
 }
 

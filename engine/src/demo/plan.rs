@@ -1,4 +1,4 @@
-//! The identities and addresses of the nodes in a demo network, derived from the seed.
+//! The addresses and configurations of the nodes in a demo network.
 
 use std::{
     io,
@@ -7,12 +7,12 @@ use std::{
     sync::atomic::{AtomicU64, Ordering},
 };
 
-use libp2p::{identity::Keypair, multiaddr::Protocol};
+use libp2p::multiaddr::Protocol;
 
-use super::Config;
+use super::{Config, keys::identity};
 use crate::{
     command::ModeChoice,
-    dht::{Multiaddr, PeerId, Position},
+    dht::{Multiaddr, PeerId},
     node::{self, link::Paths},
 };
 
@@ -115,12 +115,6 @@ impl Plan {
         let (listen, peers, external) = (vec![address], Vec::new(), Vec::new());
         node::Config { listen, peers, external, mdns: false, mode: ModeChoice::Server, ..ours }
     }
-}
-
-/// Returns the key of a node. Anyone who knows the seed can derive it.
-pub(super) fn identity(seed: u64, number: usize) -> Keypair {
-    let secret = Position::of(format!("kadscope practice node {seed} {number}").as_bytes());
-    Keypair::ed25519_from_bytes(*secret.bytes()).expect("32 bytes are an ed25519 secret key")
 }
 
 #[cfg(test)]

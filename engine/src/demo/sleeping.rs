@@ -17,15 +17,17 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::{Error, Network, Tables, attack::update_table, memory};
+use super::{Error, Network, Tables, attack::update_table, keys, memory};
 use crate::{
-    dht::{Event, Multiaddr, PeerId, StartedNodes},
+    dht::{Event, Multiaddr, PeerId, StartedNodes, Warning},
     node::{self, Slept},
     state::demo::{DemoNode, Life, Role},
 };
 
 /// Keys derived at a time. This shows progress, and lets the screen be drawn in between.
 const BATCH: usize = 8 * 1024;
+/// For how many nodes memory must be free, so that half as many may start.
+const ROOM: usize = 32;
 /// How often to look for nodes that nobody needs. They sleep if they were idle at the look before, too.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -39,6 +41,9 @@ pub(super) struct Sleeping {
     kept: HashMap<usize, Kept>,
     /// Receives the numbers of nodes that are dialed.
     wanted: mpsc::UnboundedReceiver<usize>,
+    /// Dialed nodes that wait for memory, and how many may start before it is measured again.
+    postponed: Vec<usize>,
+    room: usize,
     /// Nodes that the user has selected never sleep, because their queries are still shown.
     pub(super) visited: HashSet<usize>,
     /// The nodes that were idle at the last look, and when the next one is due.
@@ -71,7 +76,7 @@ impl Sleeping {
 
     fn of(tables: Tables, wanted: mpsc::UnboundedReceiver<usize>) -> Self {
         let (since, (kept, visited, idle)) = (Instant::now(), Default::default());
-        Self { tables, since, kept, wanted, visited, idle, due: since + CHECK_INTERVAL }
+        Self { tables, since, kept, wanted, postponed: Vec::new(), room: 0, visited, idle, due: since + CHECK_INTERVAL }
     }
 
     /// Returns the nodes that a node knew at the start of the network, or would have known; none if it joined later.
@@ -102,8 +107,8 @@ impl Network {
         memory::allows(nodes, memory::ASLEEP, usize::MAX).map_err(Error::TooLarge)?;
         for first in (0..nodes).step_by(BATCH) {
             let last = (first + BATCH).min(nodes);
-            let config = &self.plan.config;
-            let rows = on_all_cores(first..last, |number| DemoNode::of(config.peer(number)));
+            let seed = self.plan.config.seed;
+            let rows = on_all_cores(first..last, |part| keys::peers(seed, part).map(DemoNode::of).collect());
             self.plan.add(rows.iter().map(|node| node.peer));
             self.demo.send_modify(|demo| {
                 demo.extend(rows);
@@ -131,10 +136,23 @@ impl Network {
         Ok(())
     }
 
+    /// Starts the nodes that were dialed, as far as the memory goes.
     pub(super) async fn on_sleeping(&mut self, news: SleepNews) {
+        let has_warned = !self.sleeping.postponed.is_empty();
         match news {
-            SleepNews::Wanted(number) => self.rouse(number),
+            SleepNews::Wanted(number) => self.sleeping.postponed.push(number),
             SleepNews::Due => self.lull().await,
+        }
+        while let Some(&number) = self.sleeping.postponed.last() {
+            if self.sleeping.room == 0 && memory::allows(ROOM, memory::SETTLED, usize::MAX).is_err() {
+                if !has_warned {
+                    self.say(Event::Notice { warning: Warning::LowMemory });
+                }
+                return;
+            }
+            self.sleeping.room = self.sleeping.room.checked_sub(1).unwrap_or(ROOM / 2);
+            self.sleeping.postponed.pop();
+            self.rouse(number);
         }
     }
 
@@ -218,13 +236,13 @@ impl Network {
     }
 }
 
-/// Computes a value for each number, on all cores.
-pub(super) fn on_all_cores<T: Send>(numbers: Range<usize>, compute: impl Fn(usize) -> T + Sync) -> Vec<T> {
+/// Computes the values for a part of the numbers on each core.
+pub(super) fn on_all_cores<T: Send>(numbers: Range<usize>, compute: impl Fn(Range<usize>) -> Vec<T> + Sync) -> Vec<T> {
     let cores = thread::available_parallelism().map_or(1, NonZero::get);
     let (each, compute) = (numbers.len().div_ceil(cores).max(1), &compute);
     thread::scope(|scope| {
-        let parts = numbers.clone().step_by(each).map(|from| (from..numbers.end.min(from + each)).map(compute));
-        let threads: Vec<_> = parts.map(|part| scope.spawn(|| part.collect::<Vec<T>>())).collect();
+        let parts = numbers.clone().step_by(each).map(|from| from..numbers.end.min(from + each));
+        let threads: Vec<_> = parts.map(|part| scope.spawn(move || compute(part))).collect();
         threads.into_iter().flat_map(|thread| thread.join().expect("keys are derived without a panic")).collect()
     })
 }

@@ -75,6 +75,8 @@ pub enum Warning {
         /// In its own words; `None` if its task just ended.
         reason: Option<String>,
     },
+    #[error("too little memory is free to start more demo nodes: until others sleep, dials to them may time out")]
+    LowMemory,
     /// The history of a demo node was discarded.
     #[error("discarded the history of …{}: history is kept only for the last {kept} selected nodes", tail(.peer))]
     NodeForgotten {
@@ -186,7 +188,7 @@ impl Warning {
     /// # Panics
     /// Never: the peer ID and the address are constants.
     #[must_use]
-    pub fn samples() -> [Self; 28] {
+    pub fn samples() -> [Self; 29] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let (file, reason) = (|| "FILE".to_owned(), || "the reason".to_owned());
         [
@@ -229,6 +231,7 @@ impl Warning {
                 address: "/ip4/10.0.0.1/tcp/4001".to_owned(),
                 any: "/ip4/0.0.0.0/tcp/4001".to_owned(),
             },
+            Self::LowMemory,
         ]
     }
 }

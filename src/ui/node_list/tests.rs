@@ -160,3 +160,22 @@ fn sort_target_is_selected_or_latest_typed_query() {
     let of_another = Queries::default();
     assert_eq!(list.aim(None, &of_another).map(|aim| aim.key), Some(Key::new("b")));
 }
+
+#[test]
+fn large_network_is_sorted_by_keys_and_ticks_and_not_by_frames() {
+    use crate::ui::action::Action;
+    use kadscope_engine::state::demo::DemoNode;
+
+    let (state, mut demo) = (state(), demo());
+    demo.extend((0..MAX_LIVE).map(|_| DemoNode::of(PeerId::random())));
+    let mut ui = Ui { pane: Pane::Nodes, ..Ui::default() };
+    ui.nodes.sort = Some(Sort { by: SortKey::Served, is_reversed: false });
+    ui.update(Action::Tick, &state, &demo, Timestamp(0));
+    demo.nodes[7_000].served = 9;
+    assert_eq!(listed(&ui, &state, &demo)[0], 2);
+    assert!(ui.is_waiting());
+    ui.update(Action::Tick, &state, &demo, Duration::from_secs(1).into());
+    assert_eq!(listed(&ui, &state, &demo)[0], 7_000);
+    ui.update(Action::SortReversed, &state, &demo, Duration::from_secs(1).into());
+    assert_eq!(listed(&ui, &state, &demo).last(), Some(&7_000));
+}

@@ -12,6 +12,7 @@ pub(crate) mod terminal;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     convert::Infallible,
+    io::Write as _,
     net::{SocketAddr, TcpListener},
     sync::{Arc, Mutex},
     time::{Duration, Instant},
@@ -37,6 +38,11 @@ pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(180);
 
 pub(crate) fn key(text: &str) -> Key {
     Key::new(text)
+}
+
+/// Reports that a test lacks what it needs.
+pub(crate) fn skip(reason: &str) {
+    let _ = writeln!(std::io::stderr(), "SKIPPED: {reason}");
 }
 
 /// Returns the same peer ID for the same number.

@@ -4,7 +4,7 @@
 use std::{fs, path::Path, process::Command};
 
 use super::pages;
-use crate::files::skip;
+use crate::common::skip;
 
 /// Returns the code block of the manual that contains these words.
 fn block(words: &str) -> String {

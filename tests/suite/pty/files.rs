@@ -3,7 +3,10 @@
 use std::{fs, os::unix::fs::FileTypeExt as _, path::Path};
 
 use super::{Session, wait_until};
-use crate::files::{null_device, pipe, skip};
+use crate::{
+    common::skip,
+    files::{null_device, pipe},
+};
 
 const DEMO: [&str; 5] = ["demo", "12", "--expert", "--seed", "1"];
 

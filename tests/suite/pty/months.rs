@@ -107,7 +107,7 @@ fn log_has_time_zone_of_tz_and_says_if_it_is_unknown() {
     let unknown = notices("Nowhere/Nothing");
     assert!(unknown.matches("times are in UTC").count() == 1 && unknown.contains(" +00:00 "), "{unknown}");
     if !Path::new("/usr/share/zoneinfo/Asia/Kathmandu").exists() {
-        return crate::files::skip("this machine has no time zone files");
+        return crate::common::skip("this machine has no time zone files");
     }
     let known = notices("Asia/Kathmandu");
     assert!(known.lines().all(|line| line.contains(" +05:45 ")) && !known.contains("UTC"), "{known}");
@@ -437,7 +437,7 @@ fn owner_of_socket_is_named() {
     node.stop();
     let said = match output {
         Ok(output) => String::from_utf8_lossy(&output.stderr).into_owned(),
-        Err(error) => return crate::files::skip(&format!("another user cannot run the program: {error}")),
+        Err(error) => return crate::common::skip(&format!("another user cannot run the program: {error}")),
     };
     assert!(said.contains("this socket belongs to the user root, and only that user can open it"), "{said}");
 }
