@@ -4,6 +4,7 @@
 //! second read deadlocks if a writer is waiting. (`headless` follows the same rule.) Drawing fills a buffer under the
 //! guard; the slow write to the terminal happens after the guard is dropped.
 
+pub mod lecture;
 mod opening;
 mod picture;
 
@@ -276,7 +277,7 @@ pub async fn run<C: Fn() -> Timestamp>(
                 if ui.replay.is_none() {
                     commands.hub.check_time_of_day();
                     // recordings contain it
-                    if let Some(now) = picture.with(ui, &caption_to_report).filter(|now| *now != caption) {
+                    if let Some(now) = picture.with(ui, caption_to_report).filter(|now| *now != caption) {
                         caption.clone_from(&now);
                         commands.hub.say(dht::Event::Caption { text: now.0, guess: now.1 });
                     }
@@ -382,25 +383,7 @@ fn carry_out<C: Fn() -> Timestamp>(
     themes: &Themes,
 ) -> io::Result<Option<End>> {
     match effect {
-        Effect::Run { command: Command::Session(SessionCommand::Script(ScriptCommand::Play(path))), .. } => {
-            let demo = picture.demo.borrow().clone();
-            match script::open(&path, &|name| demo.node(name)) {
-                Ok(script) => ui.play(script),
-                Err(why) => ui.remark = Some(StatusMessage::bad(why.to_string())),
-            }
-        }
-        Effect::Run { line, command: Command::Session(command) } => {
-            let (width, height) = terminal::size();
-            let document = |file: &Path, lines: Option<Vec<String>>| {
-                picture
-                    .with(ui, &|scene| session::document(file, (scene.state, scene.demo, scene.now), lines.as_deref()))
-            };
-            let text = |drawing| picture.with(ui, &|scene| view::capture(scene, drawing, width, height));
-            let given = session::perform(commands, line, command, &document, &text);
-            if ui.replay.is_some() || ui.presents {
-                ui.remark = given.answer.map(StatusMessage::from); // there is no notice of it
-            }
-        }
+        Effect::Run { line, command: Command::Session(command) } => use_file(line, command, ui, commands, picture),
         Effect::Run { line, command } => match commands.give_in_turn(line, command) {
             Ok(None) => {}
             Ok(Some(waits)) => ui.remark = Some(StatusMessage::good(waits)),
@@ -416,4 +399,30 @@ fn carry_out<C: Fn() -> Timestamp>(
         Effect::Quit => return Ok(Some(End::Done)),
     }
     Ok(None)
+}
+
+/// Runs a command that reads a script, or writes a file.
+fn use_file<C: Fn() -> Timestamp>(
+    line: String,
+    command: SessionCommand,
+    ui: &mut Ui,
+    commands: &mut Commands,
+    picture: &Picture<C>,
+) {
+    if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
+        let demo = picture.demo.borrow().clone();
+        return match script::open(path, &|name| demo.node(name)) {
+            Ok(script) => ui.play(script),
+            Err(why) => ui.remark = Some(StatusMessage::bad(why.to_string())),
+        };
+    }
+    let (width, height) = terminal::size();
+    let document = |file: &Path, lines: Option<Vec<String>>| {
+        picture.with(ui, |scene| session::document(file, (scene.state, scene.demo, scene.now), lines.as_deref()))
+    };
+    let text = |drawing| picture.with(ui, |scene| view::capture(scene, drawing, width, height));
+    let given = session::perform(commands, line, command, &document, &text);
+    if ui.replay.is_some() || ui.presents {
+        ui.remark = given.answer.map(StatusMessage::from); // there is no notice of it
+    }
 }

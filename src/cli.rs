@@ -27,6 +27,7 @@ use crate::{
     headless::{self, Script},
     lessons,
     lifecycle::Error,
+    metrics::Listener,
     serve,
     stderr::say,
     ui,
@@ -130,6 +131,10 @@ enum Subcommands {
         /// File written by --record, `record` or `run --json`; may be gzipped
         #[arg(value_name = "FILE", value_parser = path())]
         file: PathBuf,
+
+        /// Save it as a web page that plays it step by step, instead of showing it
+        #[arg(long, value_name = "FILE", value_parser = path())]
+        html: Option<PathBuf>,
     },
     /// Tell whether the lookups in a recording follow the rules of Kademlia
     #[command(after_help = check::EXAMPLES)]
@@ -208,6 +213,10 @@ struct Run {
     /// Also print the comments of the script, and wait for an answer at each `quiz`
     #[arg(long, conflicts_with = "json", requires = "script")]
     captions: bool,
+
+    /// Play the script as a lecture, and save it as a web page that shows it step by step
+    #[arg(long, value_name = "FILE", value_parser = path(), conflicts_with_all = ["json", "captions", "command", "metrics"])]
+    html: Option<PathBuf>,
     /// Time limit for each command [default: 2m]
     #[arg(long, value_name = "DUR", value_parser = duration)]
     timeout: Option<Duration>,
@@ -254,6 +263,11 @@ pub enum Task {
     Show {
         settings: app::Settings,
         shown: Shown,
+    },
+    PageOfScript(app::lecture::Config),
+    PageOfRecording {
+        recording: PathBuf,
+        page: PathBuf,
     },
     /// Print the lines of the node behind this socket.
     PassOn(PathBuf),
@@ -373,7 +387,12 @@ impl Arguments {
         self.has_settings()
             && !matches!(
                 self.scene,
-                Some(Subcommands::Run(_) | Subcommands::Serve(_) | Subcommands::Attach(Attach { lines: true, .. }))
+                Some(
+                    Subcommands::Run(_)
+                        | Subcommands::Replay { html: Some(_), .. }
+                        | Subcommands::Serve(_)
+                        | Subcommands::Attach(Attach { lines: true, .. })
+                )
             )
             && !matches!(&self.scene, Some(Subcommands::Attach(Attach { run, .. })) if !run.is_empty())
             && !self.asks_for_networks()
@@ -455,7 +474,6 @@ impl Arguments {
         let record = self.options.record.clone().map(|file| RecordTo { file, max_bytes });
         let waits = matches!(self.scene, Some(Subcommands::Serve(_)));
         let metrics = if self.starts_node() { self.options.metrics(waits)? } else { None };
-        let has_peers = !self.options.peer.is_empty() || self.options.network.is_some() || !self.options.no_mdns;
         let (scene, mut options) = (self.scene, self.options);
         let settings = app::Settings {
             theme: self.theme.as_deref().and_then(|name| self.configured.themes.get(name)).or(self.configured.theme),
@@ -493,7 +511,8 @@ impl Arguments {
                 }
                 Task::Serve(serve::Config { session, record, socket, is_read_only: read_only, metrics })
             }
-            Some(Subcommands::Replay { file }) => Task::Show { settings, shown: Shown::Recording(file) },
+            Some(Subcommands::Replay { file, html: Some(page) }) => Task::PageOfRecording { recording: file, page },
+            Some(Subcommands::Replay { file, html: None }) => Task::Show { settings, shown: Shown::Recording(file) },
             Some(Subcommands::Attach(Attach { place: Some(place), lines: true, .. })) => Task::PassOn(place),
             Some(Subcommands::Attach(Attach { place, command, run, .. })) if !run.is_empty() => {
                 Task::Ask { place: place.map_or(Place::Command(command), Place::Socket), commands: run }
@@ -510,27 +529,47 @@ impl Arguments {
             Some(Subcommands::Config) => Task::Print(config::TEMPLATE.to_owned()),
             Some(Subcommands::Completions { shell }) => Task::Print(complete::script(shell)),
             Some(Subcommands::Man) => Task::Print(man::page()),
-            Some(Subcommands::Run(Run { script, command, demo, setup, json, captions, timeout, ready, .. })) => {
-                Task::Run(headless::Config {
-                    runs_without_commands: self.name_network || demo.is_some() || record.is_some() || metrics.is_some(),
-                    session: options
-                        .session(&User::this("kadscope run", None), demo.map(|nodes| (nodes, setup, Duration::ZERO)))?,
-                    script: match script {
-                        Some(file) if file.as_os_str() == "-" => Script::Input,
-                        Some(file) if captions => Script::Lecture(file),
-                        Some(file) => Script::File(file),
-                        None => Script::Given(command),
-                    },
-                    json,
-                    timeout: timeout.unwrap_or(TIMEOUT),
-                    waits_in_full: ready.is_some(),
-                    ready: ready.unwrap_or(if has_peers { READY } else { Duration::ZERO }),
-                    record,
-                    metrics,
-                    picture: app::picture,
-                })
-            }
+            Some(Subcommands::Run(run)) => run.task(options, record, metrics, self.name_network)?,
         })
+    }
+}
+
+impl Run {
+    fn task(
+        self,
+        options: Options,
+        record: Option<RecordTo>,
+        metrics: Option<Listener>,
+        names_network: bool,
+    ) -> Result<Task, Error> {
+        let Self { script, command, demo, setup, json, captions, html, timeout, ready, .. } = self;
+        let has_peers = !options.peer.is_empty() || options.network.is_some() || !options.no_mdns;
+        let (timeout, waits_in_full) = (timeout.unwrap_or(TIMEOUT), ready.is_some());
+        let ready = ready.unwrap_or(if has_peers { READY } else { Duration::ZERO });
+        let session =
+            options.session(&User::this("kadscope run", None), demo.map(|nodes| (nodes, setup, Duration::ZERO)))?;
+        let script = match (script, html) {
+            (Some(script), Some(page)) => {
+                return Ok(Task::PageOfScript(app::lecture::Config { session, script, page, record, ready, timeout }));
+            }
+            (Some(file), _) if file.as_os_str() == "-" => Script::Input,
+            (Some(file), _) if captions => Script::Lecture(file),
+            (Some(file), _) => Script::File(file),
+            (None, _) => Script::Given(command),
+        };
+        let runs_without_commands = names_network || demo.is_some() || record.is_some() || metrics.is_some();
+        Ok(Task::Run(headless::Config {
+            session,
+            script,
+            runs_without_commands,
+            json,
+            timeout,
+            ready,
+            waits_in_full,
+            record,
+            metrics,
+            picture: app::picture,
+        }))
     }
 }
 

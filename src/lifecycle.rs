@@ -70,6 +70,8 @@ pub enum Error {
     Socket(PathBuf, io::Error),
     #[error("cannot write the log file {}: {}", (.0).display(), system(.1))]
     Log(PathBuf, io::Error),
+    #[error("{} not saved: {}", (.0).display(), in_words(.1))]
+    Page(PathBuf, io::Error),
     #[error("KADSCOPE_LOG is not a valid filter: {0}")]
     Filter(#[from] ParseError),
     /// The recording could not be started.

@@ -77,6 +77,8 @@ fn start(arguments: cli::Arguments) -> Result<End, Error> {
     let ended = match task {
         Task::Explore(config) => runtime.block_on(app::start(config)),
         Task::Show { settings, shown } => runtime.block_on(app::replay(settings, shown)),
+        Task::PageOfScript(config) => runtime.block_on(app::lecture::of_script(config)),
+        Task::PageOfRecording { recording, page } => app::lecture::of_recording(&recording, &page),
         Task::PassOn(socket) => session::pass_on(&socket, |line| say(&format!("sent to the node: {}", visible(line))))
             .map(|()| End::Done)
             .map_err(|reason| Error::Unreadable { file: socket.display().to_string(), reason }),

@@ -70,7 +70,7 @@ impl<C: Fn() -> Timestamp> Picture<C> {
     }
 
     /// Passes the displayed scene to `read`.
-    pub(super) fn with<T>(&self, ui: &Ui, read: &dyn Fn(&Scene) -> T) -> T {
+    pub(super) fn with<T>(&self, ui: &Ui, read: impl FnOnce(&Scene) -> T) -> T {
         let Self { node, demo, frozen, theme, clock, .. } = self;
         if let Some(kept) = frozen {
             return read(&Scene { state: &kept.state, demo: &kept.demo, ui, theme, now: kept.at });

@@ -20,7 +20,7 @@ fn started_by(arguments: Arguments) -> session::Config {
     match arguments.task().expect("no identity file to fail") {
         Task::Explore(app::Config { session, .. }) => session,
         Task::Run(run) => run.session,
-        Task::Serve(_) | Task::Show { .. } | Task::PassOn(_) | Task::Ask { .. } | Task::Check(_) | Task::Print(_) => {
+        _ => {
             panic!("this starts nothing")
         }
     }
@@ -311,7 +311,7 @@ fn only_demo_offers_tour() {
     let opening = |line: &str| match parse(line.split(' '), None).expect(line).task().expect("no identity file") {
         Task::Explore(app::Config { opening, settings, .. }) => (opening, settings.presents),
         Task::Show { settings, .. } => (None, settings.presents),
-        Task::Run(_) | Task::Serve(_) | Task::PassOn(_) | Task::Ask { .. } | Task::Check(_) | Task::Print(_) => {
+        _ => {
             panic!("{line} has no screen")
         }
     };

@@ -30,6 +30,8 @@ pub struct Guess {
     rule: Rule,
 }
 
+pub const QUESTION: &str = "Which nodes does the next step ask?";
+
 /// Why the next step cannot be guessed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum NoGuess {
@@ -123,7 +125,7 @@ impl Guess {
         let name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| tail(peer));
         let names = |peers: &mut dyn Iterator<Item = &PeerId>| some_names(peers.map(name), LISTED, 0);
         match self.peers.len() {
-            0 if self.is_open() => return format!("Which nodes does the next step ask? {HOW}"),
+            0 if self.is_open() => return format!("{QUESTION} {HOW}"),
             marked if self.is_open() => return format!("{marked} marked. Which else? {HOW}"),
             _ => {}
         }

@@ -253,7 +253,7 @@ impl Script {
 
     /// Returns whether no command is left.
     #[must_use]
-    pub(super) fn is_at_end(&self) -> bool {
+    pub fn is_at_end(&self) -> bool {
         self.cue().is_some_and(|cue| cue.part == Part::End)
     }
 
@@ -308,6 +308,15 @@ impl Script {
     pub fn needs_ticks(&self) -> bool {
         let remaining_wait = self.cue().is_some_and(|cue| matches!(cue.part, Part::Wait(_)));
         remaining_wait || self.playing.is_some() || self.has_paused || self.rests_until.is_some()
+    }
+
+    /// Returns whether its query is paused between two steps, and has all responses.
+    #[must_use]
+    pub fn awaits_step(&self, state: &State, now: Timestamp) -> bool {
+        let query =
+            self.playing.as_ref().filter(|playing| playing.since.is_some()).and_then(|playing| playing.query(state));
+        let lookup = query.filter(|query| query.finished.is_none() && query.stores == 0).and_then(Query::lookup);
+        state.paused.is_some() && lookup.is_some_and(|lookup| lookup.awaited_at(now) == 0)
     }
 
     /// Returns the command that it offers.

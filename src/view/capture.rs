@@ -1,25 +1,36 @@
 //! Renders the screen for a file: as text, or as an SVG picture.
 
-use ratatui::{Frame, Terminal, backend::TestBackend, buffer::Buffer};
+use ratatui::{
+    Frame, Terminal,
+    backend::TestBackend,
+    buffer::{Buffer, Cell},
+    layout::Rect,
+    text::Line,
+};
 
-use super::{Palette, Scene, Theme, draw, stage, svg};
+use super::{Palette, Scene, Theme, canvas::Canvas, draw, lookup, map, svg};
 use kadscope_engine::command::Drawing;
+
+/// The most lines of a picture without the screen around it.
+const LINES: u16 = 32;
 
 /// Renders the screen as it would look in a window of this size.
 #[must_use]
 pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> String {
+    let buffer = |scene: &Scene, is_alone: bool| {
+        if !is_alone {
+            return whole(scene, width, height);
+        }
+        cut_out(width, |canvas, area| {
+            let legend = draw_picture(canvas, Rect { height: area.height - 1, ..area }, scene);
+            canvas.render_widget(legend, Rect { y: area.height - 1, height: 1, ..area });
+        })
+    };
     match drawing {
-        Drawing::Text => text(scene, width, height),
+        Drawing::Text { is_alone } => lines(&buffer(scene, is_alone)),
         Drawing::Svg { is_light, is_alone } => {
-            let theme = Theme::color();
             let palette = if is_light || scene.theme.is_light() { Palette::LIGHT } else { Palette::DARK };
-            let scene = Scene { theme: &theme, ..*scene };
-            let buffer = if is_alone {
-                drawn(width, height, &|frame| stage::draw_alone(frame, &scene))
-            } else {
-                whole(&scene, width, height)
-            };
-            svg::of(&buffer, &palette)
+            svg::of(&buffer(&Scene { theme: &Theme::color(), ..*scene }, is_alone), &palette)
         }
     }
 }
@@ -27,10 +38,13 @@ pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> Stri
 /// Renders the screen as text, one line per row.
 #[must_use]
 pub fn text(scene: &Scene, width: u16, height: u16) -> String {
-    let buffer = whole(scene, width, height);
+    lines(&whole(scene, width, height))
+}
+
+fn lines(buffer: &Buffer) -> String {
     let mut text = String::new();
-    for row in buffer.content.chunks(usize::from(width.max(1))) {
-        let line: String = row.iter().map(ratatui::buffer::Cell::symbol).collect();
+    for row in buffer.content.chunks(usize::from(buffer.area.width.max(1))) {
+        let line: String = row.iter().map(Cell::symbol).collect();
         text.push_str(line.trim_end());
         text.push('\n');
     }
@@ -38,11 +52,36 @@ pub fn text(scene: &Scene, width: u16, height: u16) -> String {
 }
 
 fn whole(scene: &Scene, width: u16, height: u16) -> Buffer {
-    drawn(width, height, &|frame| _ = draw(frame, scene))
+    drawn(width, height, |frame| _ = draw(frame, scene))
 }
 
-fn drawn(width: u16, height: u16, draw: &dyn Fn(&mut Frame)) -> Buffer {
+fn drawn(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {
     let Ok(mut terminal) = Terminal::new(TestBackend::new(width, height));
-    let Ok(frame) = terminal.draw(|frame| draw(frame));
+    let Ok(frame) = terminal.draw(draw);
     frame.buffer.clone()
+}
+
+/// Draws only the picture of the followed lookup, or else of the routing table. Returns its legend.
+pub(super) fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Line<'static> {
+    match scene.ui.followed(scene.state) {
+        Some(query) => lookup::draw_picture(canvas, area, scene, query),
+        None => map::draw_table(canvas, area, scene),
+    }
+}
+
+/// Returns what is drawn in this many columns, without the empty room to its right and below it. Of several empty lines in a
+/// row, also within a frame, one stays.
+pub(super) fn cut_out(width: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
+    let whole = drawn(width, LINES, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, LINES)));
+    let end = |row: &[Cell]| {
+        let last = row.iter().rposition(|cell| cell.symbol() != " ");
+        last.map_or(0, |last| row.len().min(last + super::text::width(row[last].symbol())))
+    };
+    let is_empty = |row: &[Cell]| row.iter().all(|cell| matches!(cell.symbol(), " " | "│" | "┃"));
+    let mut rows: Vec<&[Cell]> = whole.content.chunks(usize::from(width.max(1))).collect();
+    rows.dedup_by(|row, above| is_empty(row) && is_empty(above));
+    rows.pop_if(|row| end(row) == 0);
+    let columns = rows.iter().map(|row| end(row)).max().unwrap_or(0);
+    let area = Rect::new(0, 0, columns.try_into().unwrap_or(width), rows.len().try_into().unwrap_or(LINES));
+    Buffer { area, content: rows.iter().flat_map(|row| &row[..columns]).cloned().collect() }
 }

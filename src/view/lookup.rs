@@ -16,7 +16,7 @@ mod mark;
 mod picture;
 mod table;
 mod truth;
-mod why;
+pub(super) mod why;
 
 use ratatui::{
     layout::{Constraint, Layout, Margin, Rect},
@@ -81,6 +81,14 @@ pub(super) fn draw_in_pane(canvas: &mut Canvas, area: Rect, scene: &Scene, query
         canvas.render_widget(line, right);
         draw_list(canvas, inside, scene, query, lookup);
     }
+    picture.legend(area.width)
+}
+
+/// Draws only the picture. Returns the legend.
+pub(super) fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Line<'static> {
+    let Some(lookup) = query.lookup() else { return Line::default() };
+    let picture = Picture::new(scene, query, lookup, area.width, area.height);
+    picture.draw(canvas, area);
     picture.legend(area.width)
 }
 

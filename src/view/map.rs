@@ -6,7 +6,7 @@ use super::{Scene, bucket_tree::BucketTree, buckets, canvas::Canvas, text};
 use kadscope_engine::dht::Mode;
 
 /// What the tree compares, for readers of a caption about a key.
-const COMPARED: &str = "This is what @ knows now. In this picture, further down is closer to @ itself.";
+pub(super) const COMPARED: &str = "This is what @ knows now. In this picture, further down is closer to @ itself.";
 /// Minimum height for that sentence.
 const TALL: u16 = 12;
 
@@ -21,15 +21,20 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, is_alone: boo
     };
     let lines = if words.is_empty() { Vec::new() } else { text::wrap(&words, area.width.into()) };
     let below = canvas.write_above(area, lines.into_iter().map(Line::from).collect());
+    draw_table(canvas, below, scene)
+}
+
+/// Draws the routing table without a sentence. Returns the legend.
+pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Line<'static> {
     if scene.state.buckets.entries() == 0 {
         return Line::default();
     }
-    let Some(tree) = BucketTree::new(scene, below.width) else {
-        buckets::draw_buckets(canvas, below, scene);
+    let Some(tree) = BucketTree::new(scene, area.width) else {
+        buckets::draw_buckets(canvas, area, scene);
         return Line::default();
     };
     let rows = scene.state.buckets.depth() + 1; // no peers below them
-    buckets::draw_tree(canvas, Rect { height: below.height.min(rows), ..below }, scene, &tree);
+    buckets::draw_tree(canvas, Rect { height: area.height.min(rows), ..area }, scene, &tree);
     buckets::tree_legend(scene, area.width)
 }
 

@@ -38,6 +38,7 @@ mod copies;
 mod footer;
 mod header;
 mod help;
+pub mod html;
 mod layout;
 mod line;
 mod list;
@@ -182,8 +183,13 @@ fn draw_one(canvas: &mut Canvas, area: Rect, scene: &Scene) -> u16 {
     let has_caption = ui.page().is_none() && ui.pane == Pane::Queries || ui.guess().is_some() && !ui.presents;
     let caption = caption(scene);
     let area = if has_caption || caption.is_empty() { area } else { script::draw(canvas, area, scene, &caption) };
-    let Some(page) = ui.page() else {
-        (panes::view_of(ui.pane).draw)(canvas, area, scene);
+    draw_opened(canvas, area, scene)
+}
+
+/// Draws the open page, or else the pane. Returns how far the page can be scrolled.
+fn draw_opened(canvas: &mut Canvas, area: Rect, scene: &Scene) -> u16 {
+    let Some(page) = scene.ui.page() else {
+        (panes::view_of(scene.ui.pane).draw)(canvas, area, scene);
         return 0;
     };
     canvas.mark(area, ClickTarget::Page);

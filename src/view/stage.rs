@@ -16,13 +16,6 @@ pub(super) fn is_set(ui: &Ui) -> bool {
     ui.has_one_picture() && (ui.focus.is_at_prompt() || ui.is_guessing())
 }
 
-/// Draws only the picture with its legend, for a file.
-pub(super) fn draw_alone(frame: &mut Frame, scene: &Scene) {
-    let mut canvas = Canvas::new(frame);
-    let area = canvas.area();
-    draw_picture(&mut canvas, area, scene);
-}
-
 fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let [above, legend] = Layout::vertical([Constraint::Fill(1), Constraint::Length(1)]).areas(area);
     let (meaning, _) = queries::draw_inside(canvas, above, scene);

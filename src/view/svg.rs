@@ -81,6 +81,30 @@ pub(super) fn of(buffer: &Buffer, palette: &Palette) -> String {
     svg
 }
 
+/// Returns a drawn screen as an element of a web page, whose styles give it colors and size. It leaves out all that HTML does
+/// not need, since a page has many.
+pub(super) fn inline(buffer: &Buffer) -> String {
+    const CLASSES: Palette = Palette { background: "v", text: "", quiet: "q", blue: "g", red: "r", magenta: "m" };
+    let columns = usize::from(buffer.area.width);
+    let (width, height) = (columns * CELL.0, usize::from(buffer.area.height) * CELL.1);
+    let mut svg = format!("<svg viewBox=\"0 0 {width} {height}\" style=\"--columns:{columns}\">");
+    for (row, cells) in buffer.content.chunks(columns.max(1)).enumerate() {
+        for Run { column, columns, words, cell } in runs(cells) {
+            let (x, y, width, mut color) = (column * CELL.0, row * CELL.1, columns * CELL.0, CLASSES.color(cell));
+            if cell.modifier.contains(Modifier::REVERSED) {
+                let _ = write!(svg, "<rect x={x} y={y} width={width} height={} class=\"{color}\"/>", CELL.1);
+                color = CLASSES.background;
+            }
+            let class = |modifier, class| if cell.modifier.contains(modifier) { class } else { "" };
+            let class = [color, class(Modifier::BOLD, "b"), class(Modifier::UNDERLINED, "u")].concat();
+            let class = if class.is_empty() { class } else { format!(" class={class}") };
+            let length = if columns > 1 { format!(" textLength={width}") } else { String::new() };
+            let _ = write!(svg, "<text x={x} y={}{length}{class}>{}</text>", y + BASE, escaped(&words));
+        }
+    }
+    svg + "</svg>"
+}
+
 /// Cells of one style that are drawn as one text element.
 struct Run<'a> {
     column: usize,
@@ -150,7 +174,8 @@ fn write_run(svg: &mut String, palette: &Palette, row: usize, run: &Run) {
     );
 }
 
-fn escaped(words: &str) -> String {
+/// Returns a text as the content of an element.
+pub(super) fn escaped(words: &str) -> String {
     let plain = words.replace(|c| !is_xml(c), "\u{fffd}");
     plain.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

@@ -191,7 +191,7 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
         (files(), proptest::option::of(durations())).prop_map(|(file, last)| SessionCommand::Export { file, last }),
         files()
             .prop_filter("no picture", |file| file.extension().is_none_or(|ending| ending != "svg"))
-            .prop_map(|file| SessionCommand::Screen { file, drawing: Drawing::Text }),
+            .prop_map(|file| SessionCommand::Screen { file, drawing: Drawing::Text { is_alone: false } }),
         ("[a-z \"'/]{0,8}[a-z]\\.svg", any::<[bool; 2]>()).prop_map(|(file, [is_light, is_alone])| {
             SessionCommand::Screen { file: file.into(), drawing: Drawing::Svg { is_light, is_alone } }
         }),

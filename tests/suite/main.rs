@@ -13,6 +13,7 @@ mod docs;
 mod files;
 mod headless;
 mod hostile;
+mod html;
 mod ipns;
 mod kept;
 mod lan;

@@ -160,12 +160,14 @@ impl DialTarget {
 /// The format of a saved screen, which the file name's ending selects.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Drawing {
-    Text,
+    Text {
+        /// Whether only the picture of the lookup or of the routing table is saved.
+        is_alone: bool,
+    },
     /// A picture in color.
     Svg {
         /// Whether the text is dark on a light background.
         is_light: bool,
-        /// Whether only the picture of the lookup or of the routing table is saved.
         is_alone: bool,
     },
 }

@@ -345,13 +345,9 @@ pub const COMMANDS: &[Spec] = &[
         read: |a| {
             let file = a.file()?;
             let is_picture = file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("svg"));
-            let drawing = if is_picture {
-                let is_light = a.flag("--light");
-                let is_alone = a.flag("--picture");
-                Drawing::Svg { is_light: is_light || a.flag("--light"), is_alone }
-            } else {
-                Drawing::Text
-            };
+            let (is_light, is_alone) = (a.flag("--light"), a.flag("--picture"));
+            let is_light = is_light || a.flag("--light");
+            let drawing = if is_picture { Drawing::Svg { is_light, is_alone } } else { Drawing::Text { is_alone } };
             Ok(Session(S::Screen { file, drawing }))
         },
     },

@@ -82,7 +82,7 @@ impl fmt::Display for SessionCommand {
             Self::Screen { file, drawing } => {
                 let (light, alone) = match drawing {
                     Drawing::Svg { is_light, is_alone } => (*is_light, *is_alone),
-                    Drawing::Text => (false, false),
+                    Drawing::Text { is_alone } => (false, *is_alone),
                 };
                 let option = |is_set, word: &'static str| if is_set { word } else { "" };
                 write!(f, "screen {}{}{}", typed_file(file), option(light, " --light"), option(alone, " --picture"))

@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn each_node_has_its_own_port() {
-        let node = node::Config::new(Keypair::generate_ed25519());
+        let node = node::Config::new(identity(0, 0));
         let config = Config { tcp: Some([127, 0, 0, 1].into()), ..Config::new(500, 7, node) };
         let mut plan = Plan::new(&config);
         let planned: HashSet<_> = (0..500).map(|_| plan.another().expect("a free port")).collect();

@@ -15,6 +15,9 @@ const NO_TEXT: [&str; 21] = [
     "xls", "xlsx", "ods", "gz", "zst", "zip",
 ];
 
+/// The endings of screens, and what to do for slides that take no SVG.
+const SCREENS: &str = ".svg or .txt. `rsvg-convert -o x.png x.svg` or a browser converts an SVG";
+
 /// Returns the document for a file of this name, with lines of recent events if given; or why there is none.
 pub type Documents<'a> = dyn Fn(&Path, Option<Vec<String>>) -> Result<String, String> + 'a;
 
@@ -52,7 +55,7 @@ pub fn perform(
             commands.answer(line, || document().and_then(|text| written("export", &file, &text)).into())
         }
         SessionCommand::Screen { file, drawing } => commands.answer(line, || {
-            supported("screen", &file, ".svg or .txt").and_then(|()| written("screen", &file, &screen(drawing))).into()
+            supported("screen", &file, SCREENS).and_then(|()| written("screen", &file, &screen(drawing))).into()
         }),
         other => commands.answer(line, || Answer::failed(not_here(&other))),
     }

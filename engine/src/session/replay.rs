@@ -69,9 +69,29 @@ pub struct Replayed {
 /// # Errors
 /// Returns why it cannot be played.
 pub fn replay(path: &Path, presents: bool, on_unpacked: &dyn Fn(u64)) -> Result<Replayed, Unreadable> {
-    let player = Player::open_with_progress(path, Past::default(), on_unpacked);
-    let is_refused = matches!(player, Err(Unreadable::Other(_)));
-    start(if is_refused && is_script(path) { Err(Unreadable::Script) } else { player }?, None, presents)
+    start(open(path, on_unpacked)?, None, presents)
+}
+
+/// Calls `stop` at each place where a presenter stops in a recording, until it returns false.
+///
+/// # Errors
+/// Returns why it cannot be played.
+pub fn each_stop(path: &Path, mut stop: impl FnMut(&State, &DemoNetwork, Timestamp) -> bool) -> Result<(), Unreadable> {
+    let mut player = open(path, &|_| ())?;
+    let is_lecture = to_beginning(&mut player, false, true)?;
+    while player.past().state().is_some_and(|state| stop(state, player.past().demo(), player.place().1))
+        && player.next_at().is_some()
+    {
+        player.forward_to(|moment| if is_lecture { moment.press } else { moment.round });
+    }
+    Ok(())
+}
+
+fn open(path: &Path, on_unpacked: &dyn Fn(u64)) -> Result<Player<Past>, Unreadable> {
+    match Player::open_with_progress(path, Past::default(), on_unpacked) {
+        Err(Unreadable::Other(_)) if is_script(path) => Err(Unreadable::Script),
+        player => player,
+    }
 }
 
 /// Returns whether one of the first lines of a file is a command.
@@ -100,13 +120,14 @@ pub fn look_into(place: Place) -> Result<Replayed, Unreadable> {
     start(Player::follow_file(remote.file(), Past::default())?, Some(Followed::Remote(remote)), false)
 }
 
-fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) -> Result<Replayed, Unreadable> {
+/// Goes to what is shown first. Returns whether it is a lecture that is presented.
+fn to_beginning(player: &mut Player<Past>, is_growing: bool, presents: bool) -> Result<bool, Unreadable> {
     player.to_event(1); // the first line identifies the node
     if player.past().state().is_none() {
         return Err(Unreadable::NoNode);
     }
-    if follows.is_none() {
-        to_first_picture(&mut player);
+    if !is_growing {
+        to_first_picture(player);
     }
     let (first_event, _) = player.place();
     if presents {
@@ -116,6 +137,11 @@ fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) ->
     if presents && !is_lecture {
         player.to_event(first_event);
     }
+    Ok(is_lecture)
+}
+
+fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) -> Result<Replayed, Unreadable> {
+    let is_lecture = to_beginning(&mut player, follows.is_some(), presents)?;
     let (shown, shown_demo) = (Some(player.place().0), Arc::clone(player.past().shared_demo()));
     let now = Arc::new(AtomicU64::new(player.place().1.0));
     let clock: Clock = {

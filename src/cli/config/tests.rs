@@ -37,7 +37,7 @@ fn session(line: &str, config: &str) -> session::Config {
     match started(line, config) {
         Task::Explore(app::Config { session, .. }) => session,
         Task::Run(run) => run.session,
-        Task::Serve(_) | Task::Show { .. } | Task::PassOn(_) | Task::Ask { .. } | Task::Check(_) | Task::Print(_) => {
+        _ => {
             panic!("{line} starts nothing")
         }
     }

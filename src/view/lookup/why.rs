@@ -19,7 +19,7 @@ use kadscope_engine::{
 const NAMED: usize = 6;
 
 /// Returns the sentences, the most important first.
-pub(super) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(String, Style)> {
+pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(String, Style)> {
     let theme = scene.theme;
     if let Some(guess) = scene.ui.guess().filter(|guess| guess.query == query.id) {
         let is_of_script = scene.ui.script.as_ref().is_some_and(Script::is_guessing);
