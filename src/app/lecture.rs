@@ -71,7 +71,9 @@ pub fn of_recording(recording: &Path, file: &Path) -> Result<End, Error> {
 pub async fn of_script(config: Config) -> Result<End, Error> {
     let Config { session, script, page: file, record, ready, timeout } = config;
     check_name(&file)?;
-if script.as_os_str() == "-" { return Err(refusal(&file, "give the script as a file, not on standard input")); }
+    if script.as_os_str() == "-" {
+        return Err(refusal(&file, "give the script as a file, not on standard input"));
+    }
     let script = Some(script::open(&script, &|name| session.peer(name))?);
     let stop = stopped()?;
     let (Session { mut task, observed, demo, commands }, clock, progress) =
@@ -181,10 +183,10 @@ impl<C: Fn() -> Timestamp> Presenter<C> {
     fn act(&mut self, action: Action) {
         match self.picture.update(&mut self.ui, action) {
             Some(Effect::Run { line, command: Command::Session(command) }) => {
-                use_file(line, command, &mut self.ui, &mut self.commands, &self.picture)
+                use_file(line, command, &mut self.ui, &mut self.commands, &self.picture);
             }
             Some(Effect::Run { line, command }) => {
-                self.open.extend(self.commands.give(line, command).map(|n| (n, false)))
+                self.open.extend(self.commands.give(line, command).map(|n| (n, false)));
             }
             _ => {} // the others need a terminal
         }

@@ -7,14 +7,14 @@ use std::{
         Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use tokio::{select, task::spawn_blocking, time::sleep};
 
 use crate::{
     lifecycle::Error,
-    stderr::{SILENCE, Waiting},
+    stderr::{SILENCE, Waiting, say},
 };
 use kadscope_engine::{
     recording::Unreadable,
@@ -23,6 +23,10 @@ use kadscope_engine::{
 
 /// How often to look whether a program has started.
 const AGAIN: Duration = Duration::from_millis(200);
+
+/// After how long a socket without a line is explained, and how. The tap's own line about a swarm comes earlier.
+const NO_LINE: Duration = Duration::from_secs(5);
+const NOTHING_SENT: &str = "connected, but nothing was sent. A program with the tap needs `Tap::new(kad).peer_id(me)`";
 
 /// What the screen shows instead of a node of this process.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -106,6 +110,7 @@ fn is_absent(reason: &Unreadable) -> bool {
 async fn open_now(shown: Shown, presents: bool, waiting: &mut Waiting) -> Result<Replayed, Error> {
     let unpacked = Arc::new(AtomicU64::new(0));
     let (name, short_name, count) = (shown.name(), shown.short_name(), Arc::clone(&unpacked));
+    let mut explains_at = matches!(shown, Shown::Remote(Place::Socket(_))).then(|| Instant::now() + NO_LINE);
     let mut opening = spawn_blocking(move || match shown {
         Shown::Recording(file) => session::replay(&file, presents, &|bytes| count.store(bytes, Relaxed)),
         Shown::Growing(file) => session::attach(&file),
@@ -115,6 +120,10 @@ async fn open_now(shown: Shown, presents: bool, waiting: &mut Waiting) -> Result
         select! {
             opened = &mut opening => break opened.map_err(|_| Error::Panicked)?,
             () = sleep(SILENCE) => waiting.show(&progress(&short_name, unpacked.load(Relaxed))),
+        }
+        if explains_at.take_if(|at| *at <= Instant::now()).is_some() {
+            *waiting = Waiting::new(); // erases its line
+            say(&format!("{name}: {NOTHING_SENT}"));
         }
     };
     opened.map_err(|reason| Error::Unreadable { file: name, reason })

@@ -167,7 +167,7 @@ impl Ui {
         }
         let Command::Session(command) = command else { return Some(self.give(line, command, state, demo)) };
         match command {
-            SessionCommand::Jump { to } => match self.destination(to, state) {
+            SessionCommand::Jump { to } => match self.destination(to) {
                 Ok(to) => return Some(Effect::Play(to)),
                 Err(why) => return self.refuse(why),
             },
@@ -238,26 +238,27 @@ impl Ui {
     }
 
     /// Returns where to go in a recording.
-    fn destination(&mut self, to: Moment, state: &State) -> Result<PlayerCommand, &'static str> {
-        let here = self.replay.as_ref().map(|replay| (replay.now, replay.end)).unwrap_or_default();
+    fn destination(&mut self, to: Moment) -> Result<PlayerCommand, &'static str> {
+        let here = self.replay.as_ref().map(|replay| replay.now).unwrap_or_default();
         Ok(match to {
             Moment::At(time) => PlayerCommand::To(time),
             Moment::Part(100) | Moment::Now => PlayerCommand::End, // in a window, the present
             Moment::Part(part) => PlayerCommand::Part(part),
-            Moment::Back(by) => PlayerCommand::To(here.0.before(by).since(Timestamp::default())),
+            Moment::Back(by) => PlayerCommand::To(here.before(by).since(Timestamp::default())),
             Moment::TimeOfDay(time) => {
-                let end = state
-                    .time_of_day(here.1)
-                    .ok_or("this recording does not say at which time of day it began: use a time since then")?;
-                let then = time_of_day::latest(time, end);
-                let begin = self.replay.as_ref().map(|replay| replay.begin).unwrap_or_default();
-                if let (Some(then), Some(start)) = (then, state.time_of_day(begin))
-                    && then < start
-                {
-                    let start = time_of_day::clock(start);
-                    self.refuse(format!("nothing is recorded before {start}: this is the start"));
+                let replay = self.replay.clone().unwrap_or_default();
+                let (Some((_, start)), Some((at, last))) = (replay.clocks.first(), replay.clocks.last()) else {
+                    return Err("this recording does not say at which time of day it began: use a time since then");
+                };
+                let then = last
+                    .checked_add(replay.end.since(*at))
+                    .and_then(|end| replay.moment_at(time_of_day::latest(time, end)?));
+                if then.is_none() {
+                    self.refuse(format!(
+                        "nothing is recorded before {}: this is the start",
+                        time_of_day::clock(*start)
+                    ));
                 }
-                let then = then.and_then(|then| state.moment_at(then));
                 PlayerCommand::To(then.unwrap_or_default().since(Timestamp::default()))
             }
         })

@@ -20,8 +20,13 @@ const MAX_LISTED: usize = 500;
 pub(super) fn write(to: &mut PageWriter, scene: &Scene, within: Option<Duration>) {
     let Scene { state, now, .. } = *scene;
     let mut listed = state.changes.newest_first(now, within).take(MAX_LISTED).peekable();
-    if listed.peek().is_none() {
-        return to.text(NO_CHANGES);
+    if let Some(why) = state.why_servers_are_left_out() {
+        to.text(&why);
+        to.blank();
+    } else if listed.peek().is_none() {
+        return to.text(
+            &state.why_program_has_no_peers().filter(|_| state.buckets.entries() == 0).unwrap_or(NO_CHANGES.to_owned()),
+        );
     }
     for (at, change) in listed {
         let lines = text::wrap(&said(scene, change), to.width.saturating_sub(9));

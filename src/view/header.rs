@@ -100,7 +100,7 @@ fn first_line(scene: &Scene) -> Vec<Part> {
     parts.push(part(1, me, theme.strong));
     let mode = match session.mode {
         Mode::Server => "server",
-        Mode::Client if state.program.has_table => "client: set_mode(Some(Mode::Server)) makes it answer requests",
+        Mode::Client if state.is_tapped() => "client: set_mode(Some(Mode::Server)) makes it answer requests",
         Mode::Client => "client: only sends requests",
     };
     parts.push(part(2, mode, plain));

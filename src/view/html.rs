@@ -45,9 +45,9 @@ impl Page {
                 let sentences: Vec<_> =
                     why::sentences(scene, query, lookup).into_iter().map(|(words, _)| words).collect();
                 let words = format!("{} {} · {}", query.kind.word(), query.target(), sentences.join(" "));
-paragraph(&mut step, "why", words.trim_end_matches(" · "));
-}
-None if state.buckets.entries() == 0 => paragraph(&mut step, "why", "This node knows no peer yet."),
+                paragraph(&mut step, "why", words.trim_end_matches(" · "));
+            }
+            None if state.buckets.entries() == 0 => paragraph(&mut step, "why", "This node knows no peer yet."),
             None => paragraph(&mut step, "why", map::COMPARED),
         }
         let mut legend = Line::default();
@@ -75,13 +75,17 @@ None if state.buckets.entries() == 0 => paragraph(&mut step, "why", "This node k
             self.told_until = Some(notice.at);
             let (what, tone) = (&notice.what, notice.what.tells());
             let is_told = match what {
-What::Typed(line) => !matches!(&line[..], "pause" | "step" | "resume"),
-// its progress is in the sentence above the picture
-What::Ended { query, .. } => scene.state.queries.get(*query).is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at)),
-_ => what.is_result(),
-};
-if is_told {
-let class = match tone {
+                What::Typed(line) => !matches!(&line[..], "pause" | "step" | "resume"),
+                // its progress is in the sentence above the picture
+                What::Ended { query, .. } => scene
+                    .state
+                    .queries
+                    .get(*query)
+                    .is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at)),
+                _ => what.is_result(),
+            };
+            if is_told {
+                let class = match tone {
                     Tone::Typed => "typed",
                     Tone::Good => "good",
                     Tone::Bad => "bad",

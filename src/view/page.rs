@@ -233,7 +233,7 @@ fn write_known(to: &mut PageWriter, scene: &Scene, peer: &Peer) {
     to.fact("last seen", &peer.seen.map_or_else(|| "never, only known from others".to_owned(), ago));
     to.fact("discovered", &ago(peer.since));
     // what a program's other behaviors know does not reach the window
-    let is_hidden = state.session.program.is_some() && peer.agent.is_none();
+    let is_hidden = state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty);
     if peer.rtt.is_some() || !is_hidden {
         to.fact("round trip", &peer.rtt.map_or_else(|| "not measured".to_owned(), text::duration));
     }
@@ -255,7 +255,7 @@ fn write_known(to: &mut PageWriter, scene: &Scene, peer: &Peer) {
         (Some(true), None) => "server: answers requests in this protocol",
         (Some(false), None) => "client, or no Kademlia: receives no requests",
         (None, None) if is_hidden && peer.status == Status::Connected => {
-            "does not serve this DHT over its present connection"
+            "not known: kad learns it from identify, or from a request"
         }
         (None, None) => "not known yet",
     };
@@ -263,8 +263,11 @@ fn write_known(to: &mut PageWriter, scene: &Scene, peer: &Peer) {
     if let Some(way) = peer.only_by() {
         to.fact("reached", &peers_only_by(way));
     }
+    if let Some(what) = state.loopback_only(&peer.id).filter(|_| peer.status == Status::Gone) {
+        to.fact("not reached", what);
+    }
     list(to, "addresses", &peer.addresses.iter().map(ToString::to_string).collect::<Vec<_>>(), "none known");
-    if !is_hidden {
+    if !is_hidden || !peer.protocols.is_empty() {
         list(to, "protocols", &peer.protocols, "none known");
     }
 }

@@ -167,12 +167,13 @@ fn via(scene: &Scene, peer: &Peer, room: usize) -> Line<'static> {
 }
 
 fn agent(scene: &Scene, peer: &Peer) -> String {
-    if scene.state.session.program.is_some() && peer.agent.is_none() {
+    if scene.state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty) {
         return match (scene.state.program.obstacle(&peer.id), peer.server) {
             (Some(Obstacle::NoAddress), _) => "no address".to_owned(),
             (Some(Obstacle::Manual), _) => "not added".to_owned(),
             (None, Some(true)) => "server".to_owned(),
-            (None, _) => String::new(),
+            (None, Some(false)) => if peer.stranger { "serves another DHT" } else { "client" }.to_owned(),
+            (None, None) => String::new(),
         };
     }
     let agent = peer.agent.as_deref().unwrap_or_default();

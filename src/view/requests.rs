@@ -100,7 +100,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [bool; 2] {
     if log.newest_first().len() == 0 {
         let words = if ui.is_replay() {
             "No incoming requests up to this point of the recording."
-        } else if state.program.has_table && state.session.mode == Mode::Client {
+        } else if state.is_tapped() && state.session.mode == Mode::Client {
             "No incoming requests: this node is a client. `set_mode(Some(Mode::Server))` makes it a server, and so does an \
              external address."
         } else if state.session.program.is_some() {

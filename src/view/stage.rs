@@ -2,10 +2,7 @@
 //! with the latest result, and the prompt, for an audience only when something is typed. Everything else appears when it
 //! is asked for.
 
-use ratatui::{
-    Frame,
-    layout::{Constraint, Layout, Rect},
-};
+use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::{Scene, canvas::Canvas, draw_one, menu, notices, prompt, queries, shows_one};
 use crate::ui::{ClickTarget, Focus, Ui};

@@ -37,6 +37,9 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     /// As in kad.
     #[track_caller]
     pub fn get_record(&mut self, key: RecordKey) -> QueryId {
+        if let Some(reporter) = &mut self.reporter {
+            reporter.before_get(&mut self.kad, &key);
+        }
         let id = self.kad.get_record(key);
         self.called(id, None, Location::caller())
     }

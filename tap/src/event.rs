@@ -265,4 +265,10 @@ pub enum NodeEvent {
         #[serde(with = "seconds")]
         silence: Duration,
     },
+    /// The program's own copy of a value has expired, perhaps before the lines began.
+    CopyExpired {
+        key: Key,
+        #[serde(with = "seconds")]
+        ago: Duration,
+    },
 }

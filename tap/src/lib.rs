@@ -15,6 +15,8 @@ mod event;
 mod failure;
 pub mod field;
 mod file;
+mod finished;
+mod handler;
 mod instances;
 mod key;
 mod line;
@@ -42,6 +44,7 @@ mod words;
 pub use address::{parse_address, parse_peer_id};
 pub use event::{Direction, NodeEvent, Timestamp, Via};
 pub use failure::Failure;
+pub use handler::KadHandler;
 pub use key::{Distance, Key, Position, TAIL, tail};
 pub use libp2p::{Multiaddr, PeerId};
 pub use line::{LineBuffer, VERSION};
@@ -49,7 +52,7 @@ pub use program::{EarlierChange, Obstacle, QueryCall, QueryReturn};
 pub use query::{Cause, Kind, Outcome, QueryId};
 pub use query_ids::{Counter, QueryIds};
 pub use reader::{
-    FromHandler, KadHandler, QueryEnd, Report, ToHandler,
+    FromHandler, QueryEnd, Report, ToHandler,
     translate::{closest, found, outbound, response_in},
 };
 pub use reporter::mode;

@@ -17,7 +17,9 @@ use std::{
 };
 
 use crate::{
-    LineBuffer, NodeEvent, SessionInfo, Timestamp, file,
+    LineBuffer, NodeEvent, SessionInfo, Timestamp,
+    file::Recording,
+    finished::Unfinished,
     socket::Socket,
     watch::{self, Polls, locked},
 };
@@ -46,12 +48,23 @@ enum Entry {
     },
 }
 
-/// Passes lines to a listener.
-type Outlet = Box<dyn FnMut(&Arc<[u8]>) -> io::Result<()> + Send>;
+/// A listener.
+struct Outlet {
+    lines: SyncSender<Arc<[u8]>>,
+    /// Only a file has it: whether the file is full, and waits for a snapshot. Windows are never waited for.
+    is_full: Option<Arc<AtomicBool>>,
+}
+
+impl Outlet {
+    /// Returns whether it still listens.
+    fn send(&self, lines: Arc<[u8]>) -> bool {
+        if self.is_full.is_some() { self.lines.send(lines).is_ok() } else { self.lines.try_send(lines).is_ok() }
+    }
+}
 
 struct Shared {
     newcomers: Mutex<Vec<Outlet>>,
-    has_newcomer: AtomicBool,
+    wants_snapshot: AtomicBool,
     /// Listeners, with the newcomers.
     count: AtomicUsize,
     polls: Polls,
@@ -61,7 +74,11 @@ impl Shared {
     fn add(&self, outlet: Outlet) {
         locked(&self.newcomers).push(outlet);
         self.count.fetch_add(1, Relaxed);
-        self.has_newcomer.store(true, Relaxed);
+        self.ask_for_snapshot();
+    }
+
+    fn ask_for_snapshot(&self) {
+        self.wants_snapshot.store(true, Relaxed);
         self.polls.wake(); // the tap makes a snapshot
     }
 }
@@ -82,8 +99,8 @@ impl Outlets {
     /// Starts the thread that writes. All times count from `start`.
     pub(crate) fn new(start: Instant) -> io::Result<Self> {
         let (entries, inbox) = sync_channel(WAITING);
-        let (newcomers, has_newcomer, count) = Default::default();
-        let shared = Arc::new(Shared { newcomers, has_newcomer, count, polls: Polls::new(start) });
+        let (newcomers, wants_snapshot, count) = Default::default();
+        let shared = Arc::new(Shared { newcomers, wants_snapshot, count, polls: Polls::new(start) });
         let writing = Arc::clone(&shared);
         let thread = thread::Builder::new().name("kadscope-tap".to_owned()).spawn(move || write(&writing, &inbox))?;
         Ok(Self {
@@ -97,12 +114,17 @@ impl Outlets {
     }
 
     /// Appends to a file. Further copies of a program, and further nodes in it, add the process ID to its path.
-    pub(crate) fn record(&mut self, path: &Path) -> io::Result<()> {
-        let (file, shared) = (file::append(path)?, Arc::clone(&self.shared));
+    pub(crate) fn record(&mut self, path: &Path, max_bytes: u64) -> io::Result<()> {
+        let (is_full, shared) = (Arc::new(AtomicBool::new(false)), Arc::clone(&self.shared));
+        let (flag, asked) = (Arc::clone(&is_full), Arc::clone(&shared));
+        let file = Recording::open(path, max_bytes, move || {
+            flag.store(true, Relaxed);
+            asked.ask_for_snapshot();
+        })?;
         let (lines, inbox) = sync_channel::<Arc<[u8]>>(WAITING_FOR_FILE);
         let writing = thread::Builder::new().name("kadscope-file".to_owned());
         self.files.push(writing.spawn(move || _ = watch::send(&inbox, file, &shared.polls))?);
-        self.shared.add(Box::new(move |next| lines.send(Arc::clone(next)).map_err(io::Error::other)));
+        self.shared.add(Outlet { lines, is_full: Some(is_full) });
         Ok(())
     }
 
@@ -116,7 +138,7 @@ impl Outlets {
             thread::Builder::new()
                 .name("kadscope-window".to_owned())
                 .spawn(move || watch::send(&inbox, window, &watched.polls))?;
-            shared.add(Box::new(move |next| lines.try_send(Arc::clone(next)).map_err(io::Error::other)));
+            shared.add(Outlet { lines, is_full: None });
             Ok(())
         })?;
         self.socket = Some(socket);
@@ -130,7 +152,7 @@ impl Outlets {
 
     /// Returns whether a snapshot is needed.
     pub(crate) fn needs_snapshot(&self) -> bool {
-        self.shared.has_newcomer.load(Relaxed) || self.behind_since.is_some_and(|since| since.elapsed() > AGAIN)
+        self.shared.wants_snapshot.load(Relaxed) || self.behind_since.is_some_and(|since| since.elapsed() > AGAIN)
     }
 
     /// Notes that the swarm's task polls. It is woken when a newcomer needs a snapshot.
@@ -146,7 +168,7 @@ impl Outlets {
     /// Begins the lines of the newcomers.
     pub(crate) fn begin(&mut self, at: Timestamp, events: Vec<NodeEvent>) {
         let Some(entries) = &self.entries else { return };
-        self.shared.has_newcomer.store(false, Relaxed);
+        self.shared.wants_snapshot.store(false, Relaxed);
         let is_sent = entries.try_send(Entry::Snapshot { at, events, for_all: self.behind_since.is_some() }).is_ok();
         self.behind_since = (!is_sent).then(Instant::now);
     }
@@ -179,28 +201,31 @@ impl Drop for Outlets {
 
 /// Writes entries until there are no more.
 fn write(shared: &Shared, inbox: &Receiver<Entry>) {
-    let (mut outlets, mut lines): (Vec<Outlet>, LineBuffer) = Default::default();
+    let (mut outlets, mut lines, mut queries): (Vec<Outlet>, LineBuffer, Unfinished) = Default::default();
     let send = |outlets: &mut Vec<Outlet>, lines: &mut LineBuffer| {
         if lines.bytes().is_empty() {
             return;
         }
         let (chunk, before): (Arc<[u8]>, usize) = (lines.bytes().into(), outlets.len());
-        outlets.retain_mut(|outlet| outlet(&chunk).is_ok());
+        outlets.retain(|outlet| outlet.send(Arc::clone(&chunk)));
         shared.count.fetch_sub(before - outlets.len(), Relaxed);
         lines.clear();
     };
     while let Ok(first) = inbox.recv() {
         for entry in std::iter::once(first).chain(inbox.try_iter()) {
             match entry {
-                Entry::Event(at, event) => lines.node_event(at, &event),
+                Entry::Event(at, event) => queries.write(&mut lines, at, &event),
                 Entry::Snapshot { at, events, for_all } => {
                     send(&mut outlets, &mut lines);
                     let mut receivers = std::mem::take(&mut *locked(&shared.newcomers));
-                    if for_all {
-                        receivers.append(&mut outlets);
+                    if for_all || outlets.is_empty() {
+                        queries = Unfinished::default(); // the ends of some were not seen
                     }
+                    let was_full =
+                        |outlet: &Outlet| outlet.is_full.as_ref().is_some_and(|full| full.swap(false, Relaxed));
+                    receivers.extend(outlets.extract_if(.., |outlet| was_full(outlet) || for_all));
                     for event in &events {
-                        lines.node_event(at, event);
+                        queries.write(&mut lines, at, event);
                     }
                     send(&mut receivers, &mut lines);
                     outlets.append(&mut receivers);

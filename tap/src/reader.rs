@@ -22,20 +22,15 @@ use std::collections::{HashMap, VecDeque};
 
 use libp2p::{
     PeerId,
-    kad::{
-        self, QueryId, QueryResult,
-        store::{MemoryStore, RecordStore},
-    },
-    swarm::{ConnectionHandler, FromSwarm, NetworkBehaviour, ToSwarm, dial_opts::DialOpts},
+    kad::{self, QueryId, QueryResult, store::RecordStore},
+    swarm::{ConnectionHandler, FromSwarm, ToSwarm, dial_opts::DialOpts},
 };
 
-use crate::{Direction, Key, Kind, Phase, Reply, Rpc, RpcKind, reason};
+use crate::{Direction, KadHandler, Key, Kind, Phase, Reply, Rpc, RpcKind, reason};
 use candidates::Candidates;
 use open::{Open, Progress};
 use translate::{closer, counts, is_provide, outbound, purpose_of_result, sum};
 
-/// kad's connection handler, which is the same for all stores.
-pub type KadHandler = <kad::Behaviour<MemoryStore> as NetworkBehaviour>::ConnectionHandler;
 /// What kad sends to the handler of a connection, and receives from it. libp2p names neither type.
 pub type ToHandler = <KadHandler as ConnectionHandler>::FromBehaviour;
 pub type FromHandler = <KadHandler as ConnectionHandler>::ToBehaviour;

@@ -1,5 +1,6 @@
 //! Converts the reports of the reader to events, for listeners: a file, and windows.
 
+mod held;
 mod passed;
 mod past;
 mod snapshot;
@@ -9,7 +10,6 @@ use std::{
     future::Future as _,
     io,
     panic::Location,
-    path::Path,
     pin::Pin,
     task::{Context, Poll},
     time::{Duration, Instant, SystemTime},
@@ -26,11 +26,14 @@ use libp2p::{
 use crate::{
     Cause, Change, Counter, Direction, Key, Kind, Mode, NodeEvent, Obstacle, Outcome, Phase, Position, QueryCall,
     QueryId, QueryIds, QueryReturn, Reply, Requests, RoutingChange, Rpc, RpcKind, Timestamp, Via,
+    handler::NewProtocols,
     outlets::Outlets,
     reader::{FromHandler, Reader, Report, queries::own_id, translate},
     reason, stored,
     table::routing_table,
+    watch::locked,
 };
+use held::Held;
 use passed::Passed;
 use past::{Past, PastQuery};
 
@@ -38,7 +41,7 @@ use past::{Past, PastQuery};
 const TABLE_DELAY: Duration = Duration::from_millis(200);
 
 pub(crate) struct Reporter {
-    outlets: Outlets,
+    pub(crate) outlets: Outlets,
     start: Instant,
     started: SystemTime,
     /// This node's peer ID, if it is known.
@@ -49,6 +52,13 @@ pub(crate) struct Reporter {
     connected: HashMap<PeerId, (Direction, Multiaddr)>,
     /// The connected servers of this node's DHT.
     servers: HashMap<PeerId, Option<Obstacle>>,
+    /// What connected peers have reported by identify.
+    protocols: HashMap<PeerId, Vec<String>>,
+    pub(crate) new_protocols: NewProtocols,
+    /// The server that kad has just heard of and did not know, and whether kad ever added such a one by itself.
+    newcomer: Option<PeerId>,
+    has_inserted: bool,
+    held: Held,
     numbers: QueryIds,
     /// The running queries of which kad's events or the program's calls tell something.
     running: HashMap<kad::QueryId, Running>,
@@ -82,6 +92,11 @@ impl Reporter {
             external: ExternalAddresses::default(),
             connected: HashMap::new(),
             servers: HashMap::new(),
+            protocols: HashMap::new(),
+            new_protocols: NewProtocols::default(),
+            newcomer: None,
+            has_inserted: false,
+            held: Held::default(),
             numbers: QueryIds::new(Counter::default()),
             running: HashMap::new(),
             past: Past::default(),
@@ -89,14 +104,6 @@ impl Reporter {
             requests: Requests::default(),
             table_due: None,
         })
-    }
-
-    pub(crate) fn record(&mut self, path: &Path) -> io::Result<()> {
-        self.outlets.record(path)
-    }
-
-    pub(crate) fn serve(&mut self, socket: &Path) -> io::Result<()> {
-        self.outlets.serve(socket)
     }
 
     /// Starts a reader for the first listener, and drops it after the last one. Reports the routing table some time after
@@ -112,7 +119,14 @@ impl Reporter {
         self.me = self.me.or(me).or_else(|| own_id(kad));
         self.may_read_store = may_read_store;
         self.outlets.polled(cx);
-        for event in self.passed.stored(kad) {
+        self.has_inserted |= self.newcomer.take().is_some_and(|peer| is_entry(kad, peer));
+        let new: Vec<_> =
+            locked(&self.new_protocols).drain().filter(|(peer, _)| self.connected.contains_key(peer)).collect();
+        for (peer, protocols) in new {
+            self.write(identified((&peer, &protocols)));
+            self.protocols.insert(peer, protocols);
+        }
+        for event in self.passed.stored(kad).into_iter().chain(self.held.gone(kad.store_mut())) {
             self.write(event);
         }
         if self.outlets.needs_snapshot() {
@@ -120,7 +134,7 @@ impl Reporter {
             self.report(kad, reader);
         } else if reader.is_some() && self.outlets.is_empty() {
             *reader = None;
-            self.requests = Requests::default();
+            (self.requests, self.held) = Default::default();
         }
         if let Some(due) = &mut self.table_due
             && due.as_mut().poll(cx) == Poll::Ready(())
@@ -153,6 +167,7 @@ impl Reporter {
             FromSwarm::ConnectionClosed(closed) if closed.remaining_established == 0 => {
                 self.connected.remove(&closed.peer_id);
                 self.servers.remove(&closed.peer_id);
+                self.protocols.remove(&closed.peer_id);
                 let failure = reason::of_closing(closed.cause, None);
                 self.write(NodeEvent::Disconnected { peer: closed.peer_id, failure });
                 self.table_changed();
@@ -168,10 +183,40 @@ impl Reporter {
         }
     }
 
+    /// Reports at which addresses a peer is dialed.
+    pub(crate) fn on_dial<'a>(&mut self, peer: PeerId, addresses: impl Iterator<Item = &'a Multiaddr>) {
+        if !self.outlets.is_empty() {
+            self.write(NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: addresses.cloned().collect() });
+        }
+    }
+
+    /// Notes if the own copy of a value has expired. kad drops it without a word when it is asked for.
+    pub(crate) fn before_get<S: RecordStore + Send + 'static>(
+        &mut self,
+        kad: &mut kad::Behaviour<S>,
+        key: &kad::RecordKey,
+    ) {
+        let expires = self.may_read_store.then(|| kad.store_mut().get(key)?.expires).flatten();
+        if let Some(at) = expires.filter(|at| *at <= Instant::now()) {
+            let key = Key::new(key.to_vec());
+            self.past.expired(key.clone(), at);
+            self.write(NodeEvent::CopyExpired { key, ago: at.elapsed() });
+        }
+    }
+
     /// Handles an event from a peer's handler before kad does.
-    pub(crate) fn on_handler_event(&mut self, peer: PeerId, event: &FromHandler) {
+    pub(crate) fn on_handler_event<S: RecordStore + Send + 'static>(
+        &mut self,
+        kad: &mut kad::Behaviour<S>,
+        peer: PeerId,
+        event: &FromHandler,
+    ) {
         match event {
-            FromHandler::ProtocolConfirmed { .. } => self.serves(peer, None),
+            FromHandler::ProtocolConfirmed { .. } => {
+                self.newcomer = (!self.has_inserted && !is_entry(kad, peer)).then_some(peer);
+                self.serves(peer, None);
+            }
+            FromHandler::GetRecord { key, .. } => self.before_get(kad, key),
             FromHandler::ProtocolNotSupported { .. } => _ = self.servers.remove(&peer),
             FromHandler::AddProvider { key, provider } if provider.node_id == peer => {
                 self.past.announced(key.clone(), peer);
@@ -231,7 +276,7 @@ impl Reporter {
             }
             kad::Event::PendingRoutablePeer { peer, .. } => self.routing(*peer, Change::Pending),
             // kad has one event for a full bucket, and for a program that adds the peers itself
-            kad::Event::RoutablePeer { peer, .. } if has_room(kad, *peer) => {
+            kad::Event::RoutablePeer { peer, .. } if !self.has_inserted && has_room(kad, *peer) => {
                 self.serves(*peer, Some(Obstacle::Manual));
             }
             kad::Event::RoutablePeer { peer, .. } => self.routing(*peer, Change::Full),
@@ -298,6 +343,9 @@ impl Reporter {
             self.me = self.me.or_else(|| own_id(kad));
             let Some(me) = self.me else { return }; // the first line names this node, so it has to wait
             let snapshot = self.snapshot(kad, me, reader, &reports);
+            for event in &snapshot {
+                self.held.note(event);
+            }
             self.outlets.begin(self.now(), snapshot);
         }
         for report in reports {
@@ -413,6 +461,7 @@ impl Reporter {
     }
 
     fn write(&mut self, event: NodeEvent) {
+        self.held.note(&event);
         self.outlets.write(self.now(), event);
     }
 
@@ -429,11 +478,18 @@ fn cause(kind: Kind, query: QueryId) -> Cause {
     }
 }
 
-/// Returns whether the bucket of a peer is certainly not full. kad does not tell the size of its buckets, but all have
-/// the same.
+/// Returns the event for a peer's protocols. Only the program hears its agent and addresses.
+fn identified((peer, protocols): (&PeerId, &Vec<String>)) -> NodeEvent {
+    NodeEvent::Identified { peer: *peer, agent: String::new(), protocols: protocols.clone(), addresses: Vec::new() }
+}
+
+fn is_entry<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, peer: PeerId) -> bool {
+    kad.kbucket(peer).is_some_and(|bucket| bucket.iter().any(|entry| *entry.node.key.preimage() == peer))
+}
+
+/// Returns whether the bucket of a peer seems to have room. kad does not tell the size of its buckets.
 fn has_room<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, peer: PeerId) -> bool {
-    let entries = kad.kbucket(peer).map_or(0, |bucket| bucket.num_entries());
-    entries == 0 || kad.kbuckets().any(|other| other.num_entries() > entries)
+    kad.kbucket(peer).is_none_or(|bucket| bucket.num_entries() < kad::K_VALUE.get() && !bucket.has_pending())
 }
 
 /// Converts kad's mode.
@@ -442,29 +498,5 @@ pub fn mode(mode: kad::Mode) -> Mode {
     match mode {
         kad::Mode::Client => Mode::Client,
         kad::Mode::Server => Mode::Server,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::{iter, num::NonZeroUsize};
-
-    use libp2p::kad::store::MemoryStore;
-
-    use super::*;
-
-    #[test]
-    fn small_bucket_may_be_full_unless_another_has_more_entries() {
-        let me = PeerId::random();
-        let in_bucket = |cpl| {
-            let has_cpl = |peer: &PeerId| Position::of_peer(&me).common_prefix(&Position::of_peer(peer)) == cpl;
-            iter::repeat_with(PeerId::random).find(has_cpl).expect("endless")
-        };
-        let mut config = kad::Config::new(libp2p::StreamProtocol::new("/test/kad/1.0.0"));
-        config.set_kbucket_size(NonZeroUsize::new(2).expect("not zero"));
-        let mut kad = kad::Behaviour::with_config(me, MemoryStore::new(me), config);
-        let mut add = |cpl| _ = kad.add_address(&in_bucket(cpl), "/ip4/127.0.0.1/tcp/1".parse().expect("is valid"));
-        [0, 0, 1].into_iter().for_each(&mut add);
-        assert_eq!([0, 1, 2].map(|cpl| has_room(&mut kad, in_bucket(cpl))), [false, true, true]);
     }
 }

@@ -17,13 +17,13 @@ use libp2p::{
         store::{MemoryStore, RecordStore},
     },
     swarm::{
-        ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, THandler, THandlerInEvent, THandlerOutEvent,
-        ToSwarm,
+        ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, SupportedProtocols, THandler, THandlerInEvent,
+        THandlerOutEvent, ToSwarm,
     },
 };
 
 use crate::{
-    Key, RpcKind,
+    KadHandler, Key, RpcKind, handler,
     reader::{Reader, Report, translate::inbound},
     reporter::Reporter,
 };
@@ -42,7 +42,7 @@ pub struct Tap<S> {
     /// `None` while there is no listener.
     reader: Option<Reader>,
     /// The lines that go to a file and to windows.
-    reporter: Option<Box<Reporter>>,
+    pub(crate) reporter: Option<Box<Reporter>>,
 }
 
 impl<S: RecordStore + Send + 'static> Tap<S> {
@@ -69,12 +69,21 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     }
 
     /// Records all lines to a file, after its content. If another copy of the program records to it, this one adds a dot
-    /// and its process ID to the path.
+    /// and its process ID to the path. Only this user can read a new file.
     ///
     /// # Errors
     /// Returns why the file cannot be written.
-    pub fn record(mut self, path: impl AsRef<Path>) -> io::Result<Self> {
-        self.reporter()?.record(path.as_ref())?;
+    pub fn record(self, path: impl AsRef<Path>) -> io::Result<Self> {
+        self.record_max(path, u64::MAX)
+    }
+
+    /// Records like [`record`](Self::record), but keeps only about the last `bytes`: when the file has half of them, it is
+    /// renamed to `PATH.1`, and a new one begins.
+    ///
+    /// # Errors
+    /// Returns why the file cannot be written.
+    pub fn record_max(mut self, path: impl AsRef<Path>, bytes: u64) -> io::Result<Self> {
+        self.reporter()?.outlets.record(path.as_ref(), bytes)?;
         self.describe();
         Ok(self)
     }
@@ -92,7 +101,7 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
             Some(path) => PathBuf::from(path),
             None => socket.as_ref().to_owned(),
         };
-        self.reporter()?.serve(&socket)?;
+        self.reporter()?.outlets.serve(&socket)?;
         self.describe();
         Ok(self)
     }
@@ -191,7 +200,7 @@ impl<S> DerefMut for Tap<S> {
 }
 
 impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
-    type ConnectionHandler = <kad::Behaviour<S> as NetworkBehaviour>::ConnectionHandler;
+    type ConnectionHandler = KadHandler;
     type ToSwarm = kad::Event;
 
     fn handle_pending_inbound_connection(
@@ -211,8 +220,7 @@ impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
         remote: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
         let handler = self.kad.handle_established_inbound_connection(id, peer, local, remote)?;
-        self.connected(peer);
-        Ok(handler)
+        Ok(self.connected(peer, handler))
     }
 
     fn handle_pending_outbound_connection(
@@ -222,7 +230,11 @@ impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
         addresses: &[Multiaddr],
         role: Endpoint,
     ) -> Result<Vec<Multiaddr>, ConnectionDenied> {
-        self.kad.handle_pending_outbound_connection(id, peer, addresses, role)
+        let known = self.kad.handle_pending_outbound_connection(id, peer, addresses, role)?;
+        if let (Some(reporter), Some(peer)) = (&mut self.reporter, peer) {
+            reporter.on_dial(peer, addresses.iter().chain(&known));
+        }
+        Ok(known)
     }
 
     fn handle_established_outbound_connection(
@@ -234,13 +246,12 @@ impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
         port: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
         let handler = self.kad.handle_established_outbound_connection(id, peer, address, role, port)?;
-        self.connected(peer);
-        Ok(handler)
+        Ok(self.connected(peer, handler))
     }
 
     fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, event: THandlerOutEvent<Self>) {
         if let Some(reporter) = &mut self.reporter {
-            reporter.on_handler_event(peer, &event);
+            reporter.on_handler_event(&mut self.kad, peer, &event);
         }
         let Some(reader) = &mut self.reader else {
             return self.kad.on_connection_handler_event(peer, id, event);
@@ -286,10 +297,15 @@ impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
 }
 
 impl<S: RecordStore + Send + 'static> Tap<S> {
-    fn connected(&mut self, peer: PeerId) {
+    fn connected(&mut self, peer: PeerId, inner: handler::Inner) -> KadHandler {
         if let Some(reader) = &mut self.reader {
             reader.connected(&self.kad, peer);
         }
+        let watched = self
+            .reporter
+            .as_ref()
+            .map(|reporter| (peer, SupportedProtocols::default(), reporter.new_protocols.clone()));
+        KadHandler { inner, watched }
     }
 
     /// Writes what was read as lines.

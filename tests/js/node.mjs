@@ -1,29 +1,6 @@
 // A js-libp2p node that listens only on WebSocket. Prints its address, and ends with its standard input.
-import { noise } from '@chainsafe/libp2p-noise'
-import { yamux } from '@chainsafe/libp2p-yamux'
-import { identify } from '@libp2p/identify'
-import { kadDHT, passthroughMapper } from '@libp2p/kad-dht'
-import { ping } from '@libp2p/ping'
-import { webSockets } from '@libp2p/websockets'
-import { createLibp2p } from 'libp2p'
+import { start } from './start.mjs'
 
-// Node.js 20 lacks it.
-Promise.withResolvers ??= () => {
-  const parts = {}
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }))
-  return parts
-}
-
-const node = await createLibp2p({
-  addresses: { listen: ['/ip4/127.0.0.1/tcp/0/ws'] },
-  transports: [webSockets()],
-  connectionEncrypters: [noise()],
-  streamMuxers: [yamux()],
-  services: {
-    identify: identify(),
-    ping: ping(),
-    dht: kadDHT({ clientMode: false, protocol: '/ipfs/kad/1.0.0', peerInfoMapper: passthroughMapper })
-  }
-})
+const node = await start()
 console.log(String(node.getMultiaddrs()[0]))
 process.stdin.on('end', () => process.exit()).resume()

@@ -1,6 +1,9 @@
 //! Lectures as web pages, and pictures without the screen around them.
 
-use std::{fs, process::{Command, Stdio}};
+use std::{
+    fs,
+    process::{Command, Stdio},
+};
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -139,7 +142,9 @@ onload = () => {
 #[test]
 fn page_works_in_browser() {
     let runs = |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success());
-    let Some(browser) = ["chromium", "google-chrome"].into_iter().find(runs) else { return skip("there is no Chromium") };
+    let Some(browser) = ["chromium", "google-chrome"].into_iter().find(runs) else {
+        return skip("there is no Chromium");
+    };
     let lecture = Lecture::of(HOSTILE);
     let file = lecture.0.path().join("viewed.html");
     fs::write(&file, lecture.page() + VIEWER).expect("is written");
@@ -147,7 +152,11 @@ fn page_works_in_browser() {
     #[cfg(unix)]
     browser.args(rustix::process::geteuid().is_root().then_some("--no-sandbox"));
     browser.args(["--headless", "--disable-gpu", "--no-first-run", "--dump-dom", "--enable-logging=stderr"]);
-    browser.args(["--disable-background-networking", "--disable-component-update", "--host-resolver-rules=MAP * ~NOTFOUND"]);
+    browser.args([
+        "--disable-background-networking",
+        "--disable-component-update",
+        "--host-resolver-rules=MAP * ~NOTFOUND",
+    ]);
     browser.arg(format!("--user-data-dir={}", lecture.0.path().join("profile").display()));
     let output = browser.arg(format!("file://{}#3", file.display())).output().expect("it starts");
     let (dom, log) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));

@@ -2,6 +2,7 @@
 
 #[cfg(unix)]
 mod authors;
+mod mistakes;
 mod slow;
 
 use std::{

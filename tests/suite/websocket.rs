@@ -46,20 +46,22 @@ impl Drop for Running {
     }
 }
 
-/// Starts a js-libp2p node, and returns its address; none if Node.js or its packages are missing.
-fn js_node() -> Option<(Running, String)> {
+/// Returns Node.js in the folder of its programs; none if it or their packages are missing.
+pub(crate) fn node_js() -> Option<Command> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
-
-    if !folder.join("node_modules").exists() {
-        skip("js-libp2p is missing: run `npm install` in tests/js");
+    if !folder.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
+        skip("js-libp2p is missing: install Node.js, and run `npm install` in tests/js");
         return None;
     }
-    let started =
-        Command::new("node").arg("node.mjs").current_dir(&folder).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
-    let Ok(mut started) = started else {
-        skip("there is no Node.js");
-        return None;
-    };
+    let mut command = Command::new("node");
+    command.current_dir(folder);
+    Some(command)
+}
+
+/// Starts a js-libp2p node, and returns its address.
+fn js_node() -> Option<(Running, String)> {
+    let mut started =
+        node_js()?.arg("node.mjs").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
     let mut address = String::new();
     let output = started.stdout.take().expect("piped");
     BufReader::new(output).read_line(&mut address).expect("it prints its address");

@@ -1,6 +1,6 @@
 //! A position in a recording: the past up to there, and the next event.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, time::SystemTime};
 
 use super::reader::{Next, ReadItem, Reader, ReaderPosition};
 use crate::dht::{Event, Timestamp};
@@ -38,6 +38,8 @@ pub struct Milestone {
     pub failure: bool,
     /// A peer becomes unreachable.
     pub loss: bool,
+    /// The time of day, if a run begins or the clock is set.
+    pub clock: Option<SystemTime>,
 }
 
 /// A position in a recording to which the cursor can return.

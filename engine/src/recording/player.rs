@@ -13,7 +13,7 @@ use std::{
     path::Path,
     sync::{Arc, Weak},
     thread::{self, JoinHandle},
-    time::{Duration, Instant},
+    time::{Duration, Instant, SystemTime},
 };
 
 use parking_lot::{Mutex, MutexGuard};
@@ -33,6 +33,8 @@ const MAX_FRAMES: usize = 64;
 const SPACING: u64 = 1_024;
 /// The maximum number of marks in the timeline.
 const MARKS: usize = 512;
+/// The latest runs in which a time of day is found.
+const MAX_CLOCKS: usize = 1_000;
 /// The time that a mark covers at first, in microseconds.
 const FIRST_MARK: u64 = 10_000;
 /// Events after which the index reports its progress.
@@ -81,6 +83,8 @@ pub struct Overview {
     pub marks: Vec<TimelineMark>,
     /// The time that a mark covers, in microseconds.
     pub mark: u64,
+    /// The time of day wherever a run begins or the clock is set. Times of a recording leave out the gaps between runs.
+    pub clocks: Vec<(Timestamp, SystemTime)>,
 }
 
 struct Index<W> {
@@ -323,7 +327,7 @@ fn play<W: Replayable>(
     quiet: Option<Duration>,
 ) {
     let (is_growing, mut age) = (quiet.is_some(), quiet.unwrap_or_default());
-    let (mut moments, mut begin) = (Vec::new(), Timestamp::default());
+    let (mut moments, mut clocks, mut begin) = (Vec::new(), Vec::new(), Timestamp::default());
     let mut next_frame = SPACING;
     loop {
         cursor.look_again();
@@ -334,6 +338,7 @@ fn play<W: Replayable>(
         if let Some(mark) = moment.and_then(TimelineMark::of) {
             moments.push((cursor.at, mark));
         }
+        clocks.extend(moment.and_then(|moment| Some((cursor.at, moment.clock?))));
         let is_whole = moment.is_none();
         if !is_whole && !cursor.events.is_multiple_of(BATCH) && cursor.events < next_frame {
             continue;
@@ -350,6 +355,8 @@ fn play<W: Replayable>(
         }
         let overview = &mut index.overview;
         overview.begin = begin;
+        overview.clocks.append(&mut clocks);
+        overview.clocks.drain(..overview.clocks.len().saturating_sub(MAX_CLOCKS));
         (overview.events, overview.end, overview.is_whole) = (cursor.events, cursor.at, is_whole);
         for (at, mark) in moments.drain(..) {
             overview.mark(at, mark);

@@ -165,6 +165,7 @@ impl Past {
         match event {
             Event::Node(NodeEvent::DialFailed { peer, .. }) => moment.loss = state.has_lost(peer, at),
             Event::Node(NodeEvent::QueryStarted { .. }) => (moment.query, moment.round) = (true, true),
+            Event::Node(NodeEvent::Session(_)) | Event::Clock { .. } => moment.clock = state.time_of_day(at),
             Event::Stepped { .. } | Event::Caption { .. } => moment.round = true,
             // peers are still being asked, so the query is not over
             Event::Node(NodeEvent::QueryFinished { outcome, .. }) if !outcome.unconfirmed.is_empty() => {}

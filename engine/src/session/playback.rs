@@ -1,6 +1,9 @@
 //! State of a replay: position, speed and timeline.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, SystemTime},
+};
 
 use crate::{dht::Timestamp, recording::TimelineMark};
 
@@ -33,9 +36,20 @@ pub struct Replay {
     pub marks: Arc<Vec<TimelineMark>>,
     /// Microseconds per mark.
     pub mark: u64,
+    /// The time of day wherever a run begins or the clock is set.
+    pub clocks: Vec<(Timestamp, SystemTime)>,
 }
 
 impl Replay {
+    /// Returns the moment at a time of day; between two runs, the start of the later one. `None` if it is before all.
+    #[must_use]
+    pub fn moment_at(&self, time: SystemTime) -> Option<Timestamp> {
+        let run = self.clocks.iter().rposition(|(_, began)| *began <= time)?;
+        let (at, began) = self.clocks[run];
+        let next = self.clocks.get(run + 1).map_or(self.end, |(next, _)| *next);
+        Some(at.after(time.duration_since(began).ok()?).min(next))
+    }
+
     /// Returns whether the present would be shown if there were a connection.
     #[must_use]
     pub fn has_lost_node(&self) -> bool {

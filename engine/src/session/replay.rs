@@ -419,6 +419,7 @@ impl ReplayTask {
             is_whole: overview.is_whole,
             marks: Arc::new(overview.marks),
             mark: overview.mark,
+            clocks: overview.clocks,
         };
         self.published.send_if_modified(|published| {
             let differs = *published != replay;

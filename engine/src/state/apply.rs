@@ -166,6 +166,7 @@ impl State {
                 self.records.unlisted += more;
                 replace(&mut self.program.is_store_closed, *closed) || *more > 0
             }
+            NodeEvent::CopyExpired { key, ago } => self.program.copy_expired(key, now.before(*ago)),
             NodeEvent::NotPolled { silence } => self.program.not_polled(*silence, now),
         }
     }
@@ -229,7 +230,7 @@ impl State {
 
     fn started(&mut self, session: &SessionInfo, now: Timestamp) -> bool {
         if std::mem::replace(&mut self.has_begun, true) {
-            if session.started == self.session.started { self.interrupted(now) } else { self.restarted() }
+            if session.started == self.session.started { self.interrupted(now) } else { self.restarted(session, now) }
         }
         self.program = ProgramReport::default();
         let forgets = !self.records.is_empty();
@@ -247,10 +248,13 @@ impl State {
     }
 
     /// The node runs in another process now, which starts without peers and queries. Only the log continues.
-    fn restarted(&mut self) {
+    fn restarted(&mut self, session: &SessionInfo, now: Timestamp) {
         let (notices, keys) = (std::mem::take(&mut self.notices), std::mem::take(&mut self.keys));
         let rule_set = self.rule_set;
-        *self = Self { notices, keys, rule_set, has_begun: true, ..Self::new(self.session.clone()) };
+        // the times of a recording go on, while those of the new run begin at zero
+        let clock =
+            session.started.and_then(|started| Some((now, started.checked_add(session.up.unwrap_or_default())?)));
+        *self = Self { clock, notices, keys, rule_set, has_begun: true, ..Self::new(self.session.clone()) };
     }
 
     /// Events are missing. A new snapshot follows: what it does not contain has ended meanwhile.
@@ -354,6 +358,7 @@ impl State {
         match event {
             NodeEvent::RecordStored(record) => {
                 self.keys.remember(&record.key);
+                self.program.expired.remove(&record.key);
                 self.records.stored(record, now);
             }
             NodeEvent::ProviderAdded(record) => {

@@ -10,7 +10,9 @@ pub fn occurs(filter: &str, text: &str) -> bool {
     }
     if text.is_ascii() && filter.is_ascii() {
         let (text, filter) = (text.as_bytes(), filter.as_bytes());
-        return filter.is_empty() || text.windows(filter.len()).any(|part| part.eq_ignore_ascii_case(filter));
+        // the first byte rules out most places, and is quicker to compare
+        let is_there = |part: &[u8]| part[0].to_ascii_lowercase() == filter[0] && part.eq_ignore_ascii_case(filter);
+        return filter.is_empty() || text.windows(filter.len()).any(is_there);
     }
     let text = text.to_lowercase();
     text.contains(filter) || alike::find_alike(filter, &text).is_some()

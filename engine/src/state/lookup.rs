@@ -17,6 +17,7 @@ mod broken;
 mod hop;
 mod hops;
 mod rule;
+pub mod time;
 
 /// Numbers of a lookup's requests, by result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -351,6 +352,7 @@ impl Lookup {
         }
         let Some(hop) = self.hops.get_mut(&place) else { return };
         hop.stage = stage;
+        hop.sent = (stage == Stage::Asked).then_some(now);
         if hop.asked.is_none() {
             hop.asked = Some(now);
             hop.step = match self.judge.rules {

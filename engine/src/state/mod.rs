@@ -148,13 +148,6 @@ impl State {
         if at >= then { time.checked_add(at.since(then)) } else { time.checked_sub(then.since(at)) }
     }
 
-    /// Returns the moment of the session at this time of day, or its start if that is later.
-    #[must_use]
-    pub fn moment_at(&self, time: SystemTime) -> Option<Timestamp> {
-        let start = self.time_of_day(Timestamp::default())?;
-        Some(Timestamp::from(time.duration_since(start).unwrap_or_default()))
-    }
-
     /// Returns how many equal values or acknowledgments a success needs now.
     #[must_use]
     pub fn needed(&self) -> usize {

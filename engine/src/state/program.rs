@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use super::{HashMap, Query, State, Status, notices::What};
-use crate::dht::{Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, peers, quoted};
+use crate::dht::{AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, peers, quoted};
+
+/// Expired copies kept: as many as the first lines of the tap can have.
+const MAX_EXPIRED: usize = 5_120;
 
 /// What a program has reported of its node.
 #[derive(Clone, Debug, Default)]
@@ -18,11 +21,20 @@ pub struct ProgramReport {
     pub silent_since: Option<Timestamp>,
     /// The servers of its DHT that have connected, each with the reason why it is not in the routing table.
     servers: HashMap<PeerId, Option<Obstacle>>,
+    /// When its own copies of values expired.
+    pub(super) expired: HashMap<Key, Timestamp>,
 }
 
 impl ProgramReport {
     pub(super) fn serves(&mut self, peer: PeerId, obstacle: Option<Obstacle>) {
         self.servers.insert(peer, obstacle);
+    }
+
+    pub(super) fn copy_expired(&mut self, key: &Key, at: Timestamp) -> bool {
+        if self.expired.len() >= MAX_EXPIRED {
+            self.expired.clear();
+        }
+        self.expired.insert(key.clone(), at) != Some(at)
     }
 
     /// Returns why a peer is not in the routing table.
@@ -67,30 +79,59 @@ impl State {
         if !report.has_table {
             return Some("This program does not report its routing table".to_owned());
         }
-        let is_connected = |peer: &PeerId| self.peers.get(peer).is_some_and(|peer| peer.status == Status::Connected);
-        let servers: Vec<Option<Obstacle>> =
-            report.servers.iter().filter(|(peer, _)| is_connected(peer)).map(|(_, obstacle)| *obstacle).collect();
-        let count = |obstacle| servers.iter().filter(|other| **other == Some(obstacle)).count();
-        let (without, manual) = (count(Obstacle::NoAddress), count(Obstacle::Manual));
-        let serve = |n| format!("{} {} this DHT", peers(n), if n == 1 { "serves" } else { "serve" });
-        Some(match (without, manual, self.peers.connected_count()) {
-            (0, 0, 0) => "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned(),
-            (0, 0, connected) if servers.is_empty() => format!(
-                "{} connected, but none serves {}. A peer serves it in server mode, and with the same protocol name",
-                peers(connected),
-                quoted(&self.session.protocol)
-            ),
-            (0, 0, _) => format!("{}, but none is in the table", serve(servers.len())),
-            (0, n, _) => {
+        let connected = || self.peers.iter().take_while(|peer| peer.status == Status::Connected);
+        let (all, protocol) = (peers(self.peers.connected_count()), quoted(&self.session.protocol));
+        let servers = connected().filter(|peer| report.servers.contains_key(&peer.id)).count();
+        let other = connected().find_map(|peer| peer.kademlia().filter(|_| peer.stranger));
+        Some(self.why_servers_are_left_out().unwrap_or_else(|| match other {
+_ if connected().next().is_none() => "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned(),
+_ if servers > 0 => format!("{}, but none is in the table", serve(servers)),
+Some(other) => format!("{all} connected, but none serves {protocol}. One serves another DHT: {}", quoted(other)),
+None if connected().all(|peer| peer.identified.is_none()) => format!(
+"{all} connected, but none has reported a protocol. kad learns from identify who serves {protocol}: is \
+                 `identify::Behaviour` in the behaviour?"),
+None => format!("{all} connected, but none serves {protocol}. A peer serves it in server mode, and with the same protocol \
+                 name"),
+}))
+    }
+
+    /// Returns why connected servers are not in the routing table of another program, if any are not.
+    #[must_use]
+    pub fn why_servers_are_left_out(&self) -> Option<String> {
+        let connected = || self.peers.iter().take_while(|peer| peer.status == Status::Connected);
+        let count = |obstacle| connected().filter(|peer| self.program.obstacle(&peer.id) == Some(obstacle)).count();
+        Some(match (count(Obstacle::NoAddress), count(Obstacle::Manual)) {
+            (0, 0) => return None,
+            (0, n) => {
                 format!("{}, but the program adds peers itself (`BucketInserts::Manual`): call `add_address`", serve(n))
             }
-            (n, ..) => format!(
+            (n, _) => format!(
                 "{}, but kad has no address of {}: pass identify's `listen_addrs` to `add_address`",
                 serve(n),
                 if n == 1 { "it" } else { "them" }
             ),
         })
     }
+
+    /// Returns whether this is a window into a program with the tap.
+    #[must_use]
+    pub fn is_tapped(&self) -> bool {
+        self.session.program.is_some() && self.program.has_table
+    }
+
+    /// Returns what a peer has to change if a program with other addresses knows only loopback addresses of it.
+    #[must_use]
+    pub fn loopback_only(&self, peer: &PeerId) -> Option<&'static str> {
+        let is_loopback = |address: &Multiaddr| AddressScope::of(address) == Some(AddressScope::Machine);
+        let theirs = &self.peers.get(peer).filter(|peer| self.is_tapped() && !peer.addresses.is_empty())?.addresses;
+        let mut ours = self.listening.iter().chain(self.program.external.iter().flatten());
+        (theirs.iter().all(is_loopback) && !ours.all(is_loopback))
+            .then_some("announces only 127.0.0.1: it must listen on 0.0.0.0, unless it runs on this machine")
+    }
+}
+
+fn serve(count: usize) -> String {
+    format!("{} {} this DHT", peers(count), if count == 1 { "serves" } else { "serve" })
 }
 
 impl Query {

@@ -212,7 +212,14 @@ impl Records {
         self.kept.get(&id)
     }
 
-    /// Returns a removed record.
+    /// Returns when the value of a key expires or expired, also if it is gone for that reason.
+    pub(super) fn expiry_of(&self, key: &Key) -> Option<Timestamp> {
+        let item = Item::new(key.clone(), None);
+        let gone =
+            || self.gone.iter().rfind(|past| *past.record.item == item).filter(|past| past.record.is_expired(past.at));
+        self.value_of(key).or_else(|| Some(&gone()?.record))?.expires
+    }
+
     #[must_use]
     pub fn value_of(&self, key: &Key) -> Option<&KeptRecord> {
         self.ids.get(&Item::new(key.clone(), None)).and_then(|id| self.kept.get(id))

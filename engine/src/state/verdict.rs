@@ -4,9 +4,10 @@
 //!   values      get, put, republish, replicate       no_peers    why there was no peer to query
 //!   providers   provide, reprovide, providers        failures    how many requests failed, and why
 //!   closest     closest                              truth       what a demo network or a crawl knows beside it
-//!   copies      copies
+//!   copies      copies                               causes      what made it slow, or fail
 //! ```
 
+mod causes;
 mod closest;
 mod copies;
 mod failures;
@@ -94,6 +95,9 @@ pub(super) fn early(query: &Query) -> Option<Verdict> {
 /// Returns the verdict on a query that has ended.
 pub(super) fn of(query: &Query, state: &State) -> Verdict {
     let mut verdict = judged(query, state);
+    for cause in causes::of(query, &verdict, state) {
+        let _ = write!(verdict.text, ". {cause}");
+    }
     match (&query.returned, query.returned_error()) {
         (Some(_), Some(error)) => _ = write!(verdict.text, ". The program got `{}`", printable(error)),
         (Some(_), None) if query.is_partly_seen() || (!verdict.is_ok() && !query.outcome.unseen) => {
@@ -167,8 +171,11 @@ fn unseen(query: &Query, state: &State) -> Verdict {
         Some("QuorumFailed") => Code::QuorumMissed,
         Some("NotFound") => Code::NotFound,
         Some("Timeout") => Code::TimedOut,
-        // kad also returns `Ok` without a provider
-        None if query.is_partly_seen() && query.returned.is_some() && query.kind != Kind::Providers => Code::Ok,
+        // kad returns `Ok` even so
+        None if query.kind == Kind::Providers && query.returned.is_some() && query.answered == 0 => {
+            if query.asked == 0 { Code::NoneQueried } else { Code::NoAnswer }
+        }
+        None if query.is_partly_seen() && query.returned.is_some() => Code::Ok,
         _ if was_ok || query.is_past() || (is_lookup && query.answered > 0) => Code::Ok,
         _ => Code::Unseen,
     };

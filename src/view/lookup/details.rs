@@ -11,7 +11,7 @@ use crate::view::{
     writer::PageWriter,
 };
 use kadscope_engine::{
-    dht::{PeerId, SignedValue, peers, shown_in, times},
+    dht::{PeerId, SignedValue, peers, shown_in, times, without_peer},
     state::{Lookup, Query, lookup::Hop},
 };
 
@@ -66,7 +66,8 @@ fn found(to: &mut PageWriter, scene: &Scene, query: &Query) {
 fn reasons(to: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
     let said = |hop: &&Hop| hop.failure.is_some() || !hop.odd.is_empty();
     for hop in lookup.hops.values().filter(said).take(MAX_REASONS) {
-        let failed = hop.failure.as_ref().map(ToString::to_string);
+        let failed =
+            hop.failure.as_ref().map(|failure| format!("{failure}{}", whereabouts(scene, hop).unwrap_or_default()));
         let odd = (!hop.odd.is_empty()).then(|| oddities(&hop.odd));
         let words = failed.into_iter().chain(odd).collect::<Vec<_>>().join("; ");
         to.fact(
@@ -74,6 +75,17 @@ fn reasons(to: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
             &format!("{}: {words}", names::of(scene, &hop.peer)),
         );
     }
+}
+
+/// Returns where a peer that failed was looked for, unless it is a demo node, and what is wrong with it.
+fn whereabouts(scene: &Scene, hop: &Hop) -> Option<String> {
+    let peer = scene.state.peers.get(&hop.peer).filter(|_| !scene.state.session.is_demo())?;
+    if let Some(other) = peer.kademlia().filter(|_| peer.stranger) {
+        return Some(format!(". It serves another DHT: {other}"));
+    }
+    let at = joined(peer.addresses.iter().map(|address| without_peer(address.clone()).to_string()));
+    let wrong = scene.state.loopback_only(&hop.peer).filter(|_| !hop.is_client()).map(|what| format!(". It {what}"));
+    (!at.is_empty()).then(|| format!(", at {at}{}", wrong.unwrap_or_default()))
 }
 
 /// Writes the lookups before the one that is shown; a bootstrap has many.

@@ -40,6 +40,9 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, columns: u16)
     lines.extend(truth::lines(scene, query, width));
     let mut say = |words: String| lines.extend(text::wrap(&text::clean(&words), width).into_iter().map(Line::from));
     say(format!("{} · {}", counts(scene, query), rounds(scene, lookup)));
+    if let Some(spent) = lookup.time_spent().filter(|_| lookup.rounds() > 0) {
+        say(spent.to_string());
+    }
     if let Some(stalls) = stalls(lookup, width >= ROOMY) {
         say(stalls);
     }
@@ -114,19 +117,24 @@ fn counts(scene: &Scene, query: &Query) -> String {
     format!(
         "lookup: {asked} asked, {answered} answered{}{}{}{}{late}{acknowledged}",
         some(failed, "failed"),
-        some(clients, if clients == 1 { "client" } else { "clients" }),
+        some(clients, "not serving this DHT"),
         some(silent, "unanswered"),
         some(open, unfinished),
     )
 }
 
-/// Returns the number of rounds, and what theory expects: the logarithm of the network's size.
+/// Returns the number of rounds, and why they are fewer than the logarithm of the network's size.
 fn rounds(scene: &Scene, lookup: &Lookup) -> String {
     let rounds = format!("rounds {}", lookup.rounds());
     let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
     match u32::try_from(nodes) {
         Ok(0) | Err(_) => rounds,
-        Ok(nodes) => format!("{rounds} · log2({nodes}) = {:.1}", f64::from(nodes).log2()),
+        Ok(nodes) => {
+            let bits = f64::from(nodes).log2();
+            let is_fewer = f64::from(lookup.rounds()) < bits && scene.state.session.k > 1;
+            let why = if is_fewer { ": with several peers per bucket, one step gains several bits" } else { "" };
+            format!("{rounds}{} log2({nodes}) = {bits:.1}{why}", if is_fewer { ", not" } else { " ·" })
+        }
     }
 }
 

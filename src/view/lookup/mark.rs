@@ -32,6 +32,8 @@ pub(super) enum HopMark {
     Late,
     /// It is a DHT client, and answers no requests.
     Client,
+    /// It serves a DHT with another protocol name.
+    Stranger,
     /// Known, but not asked.
     Heard,
     /// The next step asks it.
@@ -65,6 +67,9 @@ impl HopMark {
             Stage::Heard if is_next => Self::Next,
             Stage::Heard => Self::Heard,
             Stage::Answered => Self::of_liar(scene, &hop.peer).unwrap_or(Self::Answered),
+            Stage::Failed if hop.is_client() && scene.state.peers.get(&hop.peer).is_some_and(|peer| peer.stranger) => {
+                Self::Stranger
+            }
             Stage::Failed if hop.is_client() => Self::Client,
             Stage::Failed => Self::Failed,
             Stage::Dialing | Stage::Asked if hop.late => Self::Late,
@@ -110,6 +115,7 @@ impl HopMark {
             Self::NotAwaited => ("○", "abandoned", |theme| theme.mark),
             Self::Late => ("~", "late", |theme| theme.mark),
             Self::Client => ("◌", "client", |theme| theme.quiet),
+            Self::Stranger => ("◌", "other DHT", |theme| theme.quiet),
             Self::Heard => ("·", "known", |theme| theme.quiet),
             Self::Next => ("▸", "next", |theme| theme.strong),
             Self::Failed => ("×", "failed", |theme| theme.bad),

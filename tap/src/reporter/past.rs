@@ -13,6 +13,8 @@ use crate::{Change, EarlierChange, Key, Kind, NodeEvent, Outcome, QueryCall, Que
 /// Changes of the routing table kept: those of a bootstrap.
 const MAX_CHANGES: usize = 200;
 const MAX_QUERIES: usize = 30;
+/// Expired values kept: as many as a `MemoryStore` holds by default.
+const MAX_EXPIRED: usize = 1_024;
 /// Announcements of other peers kept, to find their records in the store. kad does not list those.
 pub(super) const MAX_ANNOUNCED: usize = 4_096;
 
@@ -20,6 +22,7 @@ pub(super) const MAX_ANNOUNCED: usize = 4_096;
 pub(super) struct Past {
     changes: VecDeque<(Instant, RoutingChange)>,
     queries: VecDeque<PastQuery>,
+    expired: VecDeque<(Key, Instant)>,
     announced: VecDeque<(kad::RecordKey, PeerId)>,
 }
 
@@ -43,6 +46,14 @@ impl Past {
 
     pub(super) fn ended(&mut self, query: PastQuery) {
         push(&mut self.queries, query, MAX_QUERIES);
+    }
+
+    pub(super) fn expired(&mut self, key: Key, at: Instant) {
+        push(&mut self.expired, (key, at), MAX_EXPIRED);
+    }
+
+    pub(super) fn expiries(&self) -> impl Iterator<Item = NodeEvent> {
+        self.expired.iter().map(|(key, at)| NodeEvent::CopyExpired { key: key.clone(), ago: at.elapsed() })
     }
 
     pub(super) fn announced(&mut self, key: kad::RecordKey, provider: PeerId) {

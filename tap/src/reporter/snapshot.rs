@@ -7,9 +7,9 @@ use libp2p::{
     kad::{self, store::RecordStore},
 };
 
-use super::{Reporter, cause, mode};
+use super::{Reporter, cause, identified, mode};
 use crate::{
-    NodeEvent, Obstacle, QueryCall, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Via,
+    Key, NodeEvent, Obstacle, QueryCall, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Via,
     reader::{Reader, Report},
     stored,
     table::{entries, routing_table},
@@ -39,13 +39,14 @@ impl Reporter {
             direction: *direction,
             address: address.clone(),
         }));
+        events.extend(self.protocols.iter().map(identified));
         let serving =
             |(peer, obstacle): (&PeerId, &Option<Obstacle>)| NodeEvent::Serving { peer: *peer, obstacle: *obstacle };
         events.extend(self.servers.iter().map(serving));
         events.push(NodeEvent::RoutingTable { buckets: routing_table(kad, &me) });
         events.push(self.past.changes());
         self.read_store(kad, me, &mut events);
-        events.extend(self.past.queries());
+        events.extend(self.past.expiries().chain(self.past.queries()));
         let requests = self.requests.with_time(Instant::elapsed);
         events.push(NodeEvent::Requests(Box::new(requests)));
         let is_reported =
@@ -75,10 +76,12 @@ impl Reporter {
         }
         let (store, how) = (kad.store_mut(), Some(RecordOrigin::Held));
         let mut records = store.records();
-        events.extend(records.by_ref().take(MAX_RECORDS).map(|record| {
+        for record in records.by_ref().take(MAX_RECORDS) {
             let how = how.filter(|_| record.publisher == Some(me)); // who sent the others is not known
-            NodeEvent::RecordStored(Box::new(StoredRecord { how, ..stored::record(&record, None) }))
-        }));
+            events.push(NodeEvent::RecordStored(Box::new(StoredRecord { how, ..stored::record(&record, None) })));
+            let ago = record.expires.and_then(|at| Instant::now().checked_duration_since(at));
+            events.extend(ago.map(|ago| NodeEvent::CopyExpired { key: Key::new(record.key.to_vec()), ago }));
+        }
         let more = records.size_hint().0; // exact for a `MemoryStore`
         let more = more.max(usize::from(records.next().is_some()));
         drop(records);

@@ -106,8 +106,8 @@ fn moving_picture_of_lookup_is_taken() {
 #[test]
 #[ignore = "writes into the tree: cargo test --test suite -- --ignored pictures::"]
 fn pictures_of_manual_are_taken() {
-let page = crate::html::Lecture::of_manual().page();
-fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/lecture.html"), page).expect("can be written");
+    let page = crate::html::Lecture::of_manual().page();
+    fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/lecture.html"), page).expect("can be written");
     let mut screen = open_window(&["demo", "--seed", "7", "--expert"], 140, 42);
     screen.type_keys("put greeting hello world\r");
     screen.wait_for("Stored at 20");

@@ -72,7 +72,7 @@ fn replay_at(seconds: f64) -> World {
     player.to_time(at(seconds));
     let state = player.past().state().expect("a node is selected").clone();
     let (demo, now, heard) = (player.past().demo().clone(), at(seconds), Vec::new());
-    let Overview { events, begin, end, is_whole, marks, mark } = player.overview();
+    let Overview { events, begin, end, is_whole, marks, mark, clocks } = player.overview();
     let (event, playing, speed, marks) = (player.place().0, true, 0, marks.into());
     let is_live = false;
     let replay = Some(Replay {
@@ -90,6 +90,7 @@ fn replay_at(seconds: f64) -> World {
         is_whole,
         marks,
         mark,
+        clocks,
     });
     World { state, demo, ui: Ui { focus: Focus::Pane, replay, ..Ui::default() }, now, heard }
 }

@@ -31,17 +31,17 @@ use super::{Program, attach, identified, listening, recorded};
 use crate::common::TIME_LIMIT;
 
 /// The lines that a window receives.
-struct Window(BufReader<UnixStream>);
+pub(super) struct Window(BufReader<UnixStream>);
 
 impl Window {
-    fn open(socket: &Path) -> Self {
+    pub(super) fn open(socket: &Path) -> Self {
         let stream = UnixStream::connect(socket).expect("the program listens");
         stream.set_read_timeout(Some(TIME_LIMIT)).expect("not zero");
         Self(BufReader::new(stream))
     }
 
     /// Returns the events up to the first that is wanted.
-    fn until(&mut self, is_wanted: impl Fn(&NodeEvent) -> bool) -> Vec<NodeEvent> {
+    pub(super) fn until(&mut self, is_wanted: impl Fn(&NodeEvent) -> bool) -> Vec<NodeEvent> {
         let mut events = Vec::new();
         loop {
             let mut text = String::new();
@@ -55,17 +55,17 @@ impl Window {
         }
     }
 
-    fn snapshot(&mut self) -> Vec<NodeEvent> {
+    pub(super) fn snapshot(&mut self) -> Vec<NodeEvent> {
         self.until(|event| matches!(event, NodeEvent::Requests(_)))
     }
 }
 
-fn config() -> kad::Config {
+pub(super) fn config() -> kad::Config {
     kad::Config::new(StreamProtocol::new("/ipfs/kad/1.0.0"))
 }
 
 /// Runs a program that handles no event.
-fn idle<B: NetworkBehaviour>(mut swarm: Swarm<B>) -> JoinHandle<()>
+pub(super) fn idle<B: NetworkBehaviour>(mut swarm: Swarm<B>) -> JoinHandle<()>
 where
     Swarm<B>: Send,
 {
@@ -416,9 +416,9 @@ async fn empty_table_says_what_the_program_has_to_do() {
 
 /// kad learns from identify what a peer serves, before it sends a request.
 #[derive(NetworkBehaviour)]
-struct Identified {
-    kad: Tap<MemoryStore>,
-    identify: identify::Behaviour,
+pub(super) struct Identified {
+    pub(super) kad: Tap<MemoryStore>,
+    pub(super) identify: identify::Behaviour,
 }
 
 async fn with_identify(

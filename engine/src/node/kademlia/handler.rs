@@ -37,10 +37,10 @@ impl ConnectionHandler for Handler {
     type ToBehaviour = <KadHandler as ConnectionHandler>::ToBehaviour;
     type InboundProtocol = <KadHandler as ConnectionHandler>::InboundProtocol;
     type OutboundProtocol = <KadHandler as ConnectionHandler>::OutboundProtocol;
-    type InboundOpenInfo = <KadHandler as ConnectionHandler>::InboundOpenInfo;
-    type OutboundOpenInfo = <KadHandler as ConnectionHandler>::OutboundOpenInfo;
+    type InboundOpenInfo = ();
+    type OutboundOpenInfo = ();
 
-    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, Self::InboundOpenInfo> {
+    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, ()> {
         self.0.listen_protocol().map_upgrade(|mut upgrade| {
             if let Either::Left(protocol) = &mut upgrade {
                 protocol.set_max_packet_size(MAX_REQUEST);
@@ -56,7 +56,7 @@ impl ConnectionHandler for Handler {
     fn poll(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
+    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, (), Self::ToBehaviour>> {
         self.0.poll(cx)
     }
 
@@ -69,16 +69,7 @@ impl ConnectionHandler for Handler {
         self.0.on_behaviour_event(event);
     }
 
-    fn on_connection_event(
-        &mut self,
-        event: ConnectionEvent<
-            '_,
-            Self::InboundProtocol,
-            Self::OutboundProtocol,
-            Self::InboundOpenInfo,
-            Self::OutboundOpenInfo,
-        >,
-    ) {
+    fn on_connection_event(&mut self, event: ConnectionEvent<'_, Self::InboundProtocol, Self::OutboundProtocol>) {
         self.0.on_connection_event(event);
     }
 }

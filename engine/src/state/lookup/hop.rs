@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::dht::{Failure, MAX_K, PeerId, Rpc, RpcKind, Timestamp};
 
 /// How long kad waits for a peer before it continues without it (`ClosestPeersIterConfig::peer_timeout`).
-const PEER_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An oddity of a response that does not harm the lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,6 +60,8 @@ pub struct Hop {
     pub heard: Timestamp,
     /// When the first request to it started, including dialing.
     pub asked: Option<Timestamp>,
+    /// When the request left, after any dial.
+    pub sent: Option<Timestamp>,
     /// When it responded or failed.
     pub ended: Option<Timestamp>,
     /// Number of new peers that it returned.
@@ -100,6 +102,7 @@ impl Hop {
             step: 0,
             heard,
             asked: None,
+            sent: None,
             ended: None,
             added: 0,
             named: 0,

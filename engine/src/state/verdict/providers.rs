@@ -141,6 +141,10 @@ pub(super) fn find(query: &Query, state: &State) -> Verdict {
         (true, _) => format!("this peer and {} ({named})", peers(n)),
         (false, _) => format!("{} ({named})", peers(n)),
     };
+    if query.answered == 0 && n == 0 && state.session.program.is_some() {
+        let (code, why) = none_has_it(query, state, "");
+        return Verdict { code, text: format!("{found}. {why}") };
+    }
     let k = state.session.k;
     let is_cut = n + usize::from(query.providers.contains(&me)) >= k;
     let more = if is_cut { format!(". There may be more: many peers keep only {k} per key") } else { String::new() };

@@ -24,6 +24,9 @@ const BYTES: [u8; 4] = [0xff, 0, 1, 0xab];
 const LOCAL: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 /// The warnings that are written first. Later ones follow at the end, since existing lines keep their times.
 const FIRST_WARNINGS: usize = 18;
+
+/// The warnings whose lines stand before those of rare fields.
+const EARLIER_WARNINGS: usize = 28;
 const SHORT: Duration = Duration::from_nanos(1_250_001);
 const LONG: Duration = Duration::from_secs(48 * 60 * 60);
 
@@ -56,15 +59,17 @@ pub(super) fn events() -> Vec<(Event, Derived)> {
         all.push((Event::Caption { text: text.to_owned(), guess }, Derived::Nothing));
     }
     all.extend(programs().into_iter().map(|event| (Event::Node(event), Derived::Nothing)));
-    all.extend(notices().skip(FIRST_WARNINGS).map(|event| (event, Derived::Nothing)));
+    all.extend(notices().take(EARLIER_WARNINGS).skip(FIRST_WARNINGS).map(|event| (event, Derived::Nothing)));
     let time = SystemTime::UNIX_EPOCH + Duration::from_millis(1_750_000_000_123);
     all.push((Event::Clock { time }, Derived::Nothing));
     all.sort_by_key(|(event, _)| batch(event));
     all.extend(rare_fields().into_iter().map(|event| (event, Derived::Nothing)));
+    all.push((NodeEvent::CopyExpired { key: key(), ago: LONG }.into(), Derived::Nothing));
+    all.extend(notices().skip(EARLIER_WARNINGS).map(|event| (event, Derived::Nothing)));
     all
 }
 
-/// Returns events with the fields that no other sample of them has. New samples follow at the end of this list.
+/// Returns events with the fields that no other sample of them has.
 fn rare_fields() -> Vec<Event> {
     let evicted = RoutingChange { peer: peer(2), cpl: 3, change: Change::Evicted(peer(3)), cause: None };
     let caused = RoutingChange { cause: Some(ChangeCause::Probe(peer(4))), ..evicted };

@@ -1,0 +1,27 @@
+// Five js-libp2p nodes: one has stopped, one returns another value than it was sent, and the first prints its lines.
+import { begin, seen } from '../../docs/kadscope.mjs'
+import { start } from './start.mjs'
+
+const options = { validators: { test: async () => {} }, selectors: { test: () => 0 }, allowQueryWithZeroPeers: true }
+const [node, ...others] = await Promise.all([1, 2, 3, 4, 5].map(() => start(options)))
+const [stopped, refusing, outdated] = others
+for (const other of others) await node.dial(other.getMultiaddrs())
+while (node.services.dht.routingTable.size < others.length) await new Promise(resolve => setTimeout(resolve, 20))
+await stopped.stop()
+refusing.services.dht.rpc.handlers.PUT_VALUE.handle = async (_, message) => ({ ...message, record: undefined })
+
+const [key, value] = ['/test/greeting', 'hello'].map(text => Buffer.from(text))
+const all = async events => { for await (const _ of events); }
+begin(node)
+await all(seen('put', key, node.services.dht.put(key, value)))
+await all(seen('get', key, node.services.dht.get(key)))
+
+// This one now returns an old value, which the next get corrects.
+const handler = outdated.services.dht.rpc.handlers.GET_VALUE
+const handle = handler.handle.bind(handler)
+handler.handle = async (...request) => {
+  const response = await handle(...request)
+  return { ...response, record: Buffer.from(Buffer.from(response.record).toString('latin1').replace('hello', 'older'), 'latin1') }
+}
+await all(seen('get', key, node.services.dht.get(key)))
+process.stdout.write('', () => process.exit())
