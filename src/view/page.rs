@@ -251,7 +251,7 @@ fn write_known(to: &mut PageWriter, scene: &Scene, peer: &Peer) {
         to.fact("agent", peer.agent.as_deref().unwrap_or(unknown));
     }
     let server = match (peer.server, peer.kademlia().filter(|_| peer.stranger)) {
-        (_, Some(other)) => &format!("speaks another protocol, {other}: no requests in either direction"),
+        (_, Some(other)) => &format!("serves another DHT, {other}: no requests in either direction"),
         (Some(true), None) => "server: answers requests in this protocol",
         (Some(false), None) => "client, or no Kademlia: receives no requests",
         (None, None) if is_hidden && peer.status == Status::Connected => {

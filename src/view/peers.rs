@@ -172,7 +172,7 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
             (Some(Obstacle::NoAddress), _) => "no address".to_owned(),
             (Some(Obstacle::Manual), _) => "not added".to_owned(),
             (None, Some(true)) => "server".to_owned(),
-            (None, Some(false)) => if peer.stranger { "serves another DHT" } else { "client" }.to_owned(),
+            (None, Some(false)) => peer.kademlia().unwrap_or("client").to_owned(),
             (None, None) => String::new(),
         };
     }

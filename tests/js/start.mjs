@@ -7,7 +7,8 @@ import { ping } from '@libp2p/ping'
 import { webSockets } from '@libp2p/websockets'
 import { createLibp2p } from 'libp2p'
 
-// Node.js 20 lacks it.
+// Node.js 20 lacks them.
+globalThis.WebSocket ??= (await import('ws')).WebSocket
 Promise.withResolvers ??= () => {
   const parts = {}
   parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }))

@@ -89,3 +89,28 @@ async fn expired_and_forged_records_are_shown_but_not_ok() {
         "{said}"
     );
 }
+
+#[tokio::test]
+async fn demo_network_takes_any_record_with_a_notice() {
+    let mut network = Watched::demo(5, |_| {}).await;
+    let (ok, said) = network.line(&format!("put {NAME} {}", hex(FORGED))).await;
+    assert!(ok, "{said}");
+    assert!(
+        network.state.notices.newest_first().any(|notice| notice.what.said().contains("older one. This is forged"))
+    );
+}
+
+#[tokio::test]
+async fn older_record_is_not_republished() {
+    let (_, mut holders) = node_among(&[SEQUENCE_8]).await;
+    let mut node = Watched::lonely(|config| config.republish = std::time::Duration::from_secs(1)).await;
+    let (_, said) = node.line(&format!("put {NAME} {}", hex(SEQUENCE_7))).await;
+    assert!(said.contains("kept here only"), "{said}");
+    node.line(&format!("dial {}", holders[0].address())).await;
+    let is_told = |said: String| said.contains("is not republished") && said.contains("sequence 8");
+    node.until_state(|state| state.notices.newest_first().any(|notice| is_told(notice.what.said()))).await;
+    let (_, said) = node.line(&format!("copies {NAME}")).await;
+    assert!(said.contains("sequence 7") && !said.contains("0x"), "{said}");
+    let (_, held) = holders[0].line(&format!("get {NAME}")).await;
+    assert!(held.contains("sequence 8"), "{held}");
+}

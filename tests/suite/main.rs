@@ -11,6 +11,7 @@ mod data;
 mod demo;
 mod docs;
 mod files;
+mod habits;
 mod headless;
 mod hostile;
 mod html;

@@ -3,7 +3,7 @@
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{DataWarning, Failure, Key, tail};
+use super::{DataWarning, Failure, Key, name::spoken, tail};
 
 /// A problem that is not the result of a command. The name of a variant is its code, unless another stands above it.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, strum::IntoStaticStr)]
@@ -77,6 +77,10 @@ pub enum Warning {
     },
     #[error("too little memory is free to start more demo nodes: until others sleep, dials to them may time out")]
     LowMemory,
+    #[error("a demo network takes any record, while a real one refuses a forged, expired or older one. This is {0}")]
+    UncheckedRecord(String),
+    #[error("{} is not republished: {why}", spoken(.key))]
+    NotRepublished { key: Key, why: String },
     /// The history of a demo node was discarded.
     #[error("discarded the history of …{}: history is kept only for the last {kept} selected nodes", tail(.peer))]
     NodeForgotten {
@@ -188,7 +192,7 @@ impl Warning {
     /// # Panics
     /// Never: the peer ID and the address are constants.
     #[must_use]
-    pub fn samples() -> [Self; 29] {
+    pub fn samples() -> [Self; 31] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let (file, reason) = (|| "FILE".to_owned(), || "the reason".to_owned());
         [
@@ -232,6 +236,8 @@ impl Warning {
                 any: "/ip4/0.0.0.0/tcp/4001".to_owned(),
             },
             Self::LowMemory,
+            Self::UncheckedRecord("sequence 7".to_owned()),
+            Self::NotRepublished { key: Key::new("NAME"), why: reason() },
         ]
     }
 }

@@ -4,8 +4,9 @@
 use super::{Config, Node, RecordRules, perform::record_key, queries::FollowUp};
 use crate::{
     dht::{
-        Answer, DataWarning, Event, Key, SignedValue, Warning,
+        Answer, Event, Key, SignedValue, Warning,
         name::{Namespace, spoken},
+        value_in_words,
         verdict::Code,
     },
     time_of_day,
@@ -16,21 +17,16 @@ pub(super) struct Comparison {
     ours: Vec<u8>,
     /// The command that stores it; none if it is republished.
     command: Option<u64>,
-    /// The newest record so far, if it is newer than ours, and how many peers returned it.
-    theirs: Option<(Vec<u8>, usize)>,
+    /// The newest record so far, if it is newer than ours.
+    theirs: Option<Vec<u8>>,
 }
 
 impl Comparison {
     pub(super) fn note(&mut self, found: Vec<u8>) {
         let now = Some(time_of_day::now());
         let rank = |value: &[u8]| SignedValue::of(&self.key, value).map(|signed| signed.rank(now));
-        match &mut self.theirs {
-            Some((theirs, peers)) if *theirs == found => *peers += 1,
-            theirs => {
-                if rank(&found) > rank(theirs.as_ref().map_or(&self.ours, |(theirs, _)| theirs)) {
-                    self.theirs = Some((found, 1));
-                }
-            }
+        if rank(&found) > rank(self.theirs.as_ref().unwrap_or(&self.ours)) {
+            self.theirs = Some(found);
         }
     }
 }
@@ -51,18 +47,32 @@ impl Node {
 
     /// Handles the end of a query that looked for a newer record.
     pub(super) fn end_comparison(&mut self, Comparison { key, ours, command, theirs }: Comparison) {
-        match (theirs, command) {
+        let now = Some(time_of_day::now());
+        let newer = theirs.map(|theirs| format!("peers hold a newer record: {}", value_in_words(&key, &theirs, now)));
+        match (newer.or_else(|| self.why_peers_refuse(&key, &ours)), command) {
             (None, Some(n)) => self.store(n, &key, ours),
             (None, None) => self.republish_compared(key),
-            (Some((theirs, _)), Some(n)) => {
-                let newer = SignedValue::of(&key, &theirs).map(|newer| newer.to_string()).unwrap_or_default();
-                let text = format!("put {}: nothing sent: peers hold a newer record: {newer}", spoken(&key));
-                self.done(n, Answer::new(Code::Refused, text));
+            (Some(why), Some(n)) => {
+                self.done(n, Answer::new(Code::Refused, format!("put {}: nothing sent: {why}", spoken(&key))));
             }
-            (Some((theirs, peers)), None) => {
+            (Some(why), None) => {
                 self.kad().store_mut().note_outdated(&record_key(&key));
-                self.say(Event::Notice { warning: Warning::Data(DataWarning::Outdated { key, ours, theirs, peers }) });
+                self.say(Event::Notice { warning: Warning::NotRepublished { key, why } });
             }
+        }
+    }
+
+    /// Returns why the peers of this network refuse a record, if they do.
+    pub(super) fn why_peers_refuse(&self, key: &Key, value: &[u8]) -> Option<String> {
+        let now = Some(time_of_day::now());
+        match (self.config.records, SignedValue::of(key, value)) {
+            (RecordRules::Signed | RecordRules::Ipfs, Some(signed)) if signed.flaw(now).is_some() => {
+                Some(format!("peers refuse this record: {}", signed.in_words(now)))
+            }
+            (RecordRules::Ipfs, None) => {
+                Some("servers of this network store only keys under /pk/ and /ipns/".to_owned())
+            }
+            _ => None,
         }
     }
 }

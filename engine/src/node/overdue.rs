@@ -98,7 +98,8 @@ impl Overdue {
     }
 
     /// Notes that this node publishes the value of a key again after some time.
-    fn republish_after(&mut self, interval: Duration, key: Key) {
+    pub(super) fn republish_after(&mut self, interval: Duration, key: Key) {
+        self.records.retain(|waiting| (waiting.kind, &waiting.key) != (CopyKind::Value, &key));
         let due = time_of_day::now() + interval;
         self.records.push(Waiting { kind: CopyKind::Value, key, due, check: None, rests_until: None });
         self.look.get_or_insert_with(look);

@@ -5,7 +5,7 @@ use std::num::NonZeroUsize;
 use libp2p::kad::{self, QueryId, Quorum as KadQuorum, Record, RoutingUpdate, store::RecordStore as _};
 
 use super::{
-    GivenCommand, Node, RecordRules, behaviour,
+    GivenCommand, Node, behaviour,
     message_size::{self, MAX_MESSAGE},
     queries::{FollowUp, StoredValue},
     store::Store,
@@ -94,7 +94,14 @@ impl Node {
         match self.refusal(key, &value) {
             Some(answer) => self.done(n, answer),
             None if self.config.is_compared(key) => self.compare(key.clone(), value, Some(n)),
-            None => self.store(n, key, value),
+            None => {
+                if let Some(signed) = SignedValue::of(key, &value).filter(|_| self.config.is_demo()) {
+                    self.say(Event::Notice {
+                        warning: Warning::UncheckedRecord(signed.in_words(Some(time_of_day::now()))),
+                    });
+                }
+                self.store(n, key, value);
+            }
         }
     }
 
@@ -119,6 +126,7 @@ impl Node {
         if let Some(id) = put {
             if self.config.is_compared(key) {
                 self.kad().store_mut().hold_back(&record_key(key));
+                self.overdue.republish_after(self.config.republish, key.clone()); // also if no peer gets it now
             }
             self.follow_ups
                 .insert(id, FollowUp::Store(StoredValue { key: key.clone(), value, unconfirmed: Vec::new() }));
@@ -160,14 +168,7 @@ impl Node {
             );
             return Some(Answer::new(Code::Refused, text));
         }
-        let now = Some(time_of_day::now());
-        let reason = match (self.config.records, SignedValue::of(key, value)) {
-            (RecordRules::Signed | RecordRules::Ipfs, Some(signed)) if signed.flaw(now).is_some() => {
-                format!("peers refuse this record: {}", signed.in_words(now))
-            }
-            (RecordRules::Ipfs, None) => "servers of this network store only keys under /pk/ and /ipns/".to_owned(),
-            _ => return None,
-        };
+        let reason = self.why_peers_refuse(key, value)?;
         Some(Answer::new(Code::Refused, format!("put {}: nothing sent: {reason}", spoken(key))))
     }
 

@@ -230,7 +230,10 @@ impl State {
 
     fn started(&mut self, session: &SessionInfo, now: Timestamp) -> bool {
         if std::mem::replace(&mut self.has_begun, true) {
-            if session.started == self.session.started { self.interrupted(now) } else { self.restarted(session, now) }
+            if session.started == self.session.started { self.interrupted(now) } else { self.restarted() }
+        }
+        if let SessionInfo { started: Some(started), up: Some(up), program: Some(_), .. } = *session {
+            self.clock = started.checked_add(up).map(|time| (now, time)); // after a restart, `now` includes earlier runs
         }
         self.program = ProgramReport::default();
         let forgets = !self.records.is_empty();
@@ -248,13 +251,10 @@ impl State {
     }
 
     /// The node runs in another process now, which starts without peers and queries. Only the log continues.
-    fn restarted(&mut self, session: &SessionInfo, now: Timestamp) {
+    fn restarted(&mut self) {
         let (notices, keys) = (std::mem::take(&mut self.notices), std::mem::take(&mut self.keys));
         let rule_set = self.rule_set;
-        // the times of a recording go on, while those of the new run begin at zero
-        let clock =
-            session.started.and_then(|started| Some((now, started.checked_add(session.up.unwrap_or_default())?)));
-        *self = Self { clock, notices, keys, rule_set, has_begun: true, ..Self::new(self.session.clone()) };
+        *self = Self { notices, keys, rule_set, has_begun: true, ..Self::new(self.session.clone()) };
     }
 
     /// Events are missing. A new snapshot follows: what it does not contain has ended meanwhile.

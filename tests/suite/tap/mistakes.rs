@@ -91,9 +91,9 @@ async fn peer_with_other_protocol_name_is_no_client() {
     swarm.behaviour_mut().kad.get_record(key());
     let _running = [idle(other), idle(swarm)];
     let mut window = attach(&folder, "socket");
-    window.wait_for("1 connected");
-    window.press("\x1bOQ\x1bOQ"); // F2 twice: the peers alone
-    window.wait_for("serves another DHT");
+    window.wait_for("other DHT");
+    window.press("\x1bOQ\x1b[B\r"); // F2, and the page of the peer
+    window.wait_for("serves another DHT, /chat/kad/2");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,7 +117,7 @@ async fn peer_on_loopback_alone_is_named_with_its_address() {
     window.wait_for("`NotFound`");
     assert!(verdict(&file).text.contains("announces only 127.0.0.1: it must listen on 0.0.0.0"));
     window.press("\x1bOS\x1b[B\r"); // F4, and the page of a query
-    window.wait_for(&format!("connection refused, at {address}"));
+    window.wait_for(&format!("Connection refused, at {address}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -157,6 +157,7 @@ async fn lookup_of_providers_that_reached_nobody_has_failed() {
     let folder = tempdir().expect("a folder");
     let file = folder.path().join("file");
     let program = Program::tapped(&[], |tap| tap.record(&file).expect("a file")).await;
+    program.put().await; // which shows its peer ID
     program.query(|kad| kad.start_providing(key()).expect("it fits")).await;
     program.query(|kad| kad.get_providers(key())).await;
     program.end().await;

@@ -182,7 +182,7 @@ impl Client {
     /// Waits until the peer has identified itself, or will not.
     pub(in crate::node) async fn identified(&mut self) -> Option<Identified> {
         while self.may_identify && !matches!(self.next().await, Heard::Closed) {}
-        self.identified.take()
+        self.identified.clone()
     }
 
     /// Closes its own connection in good order.

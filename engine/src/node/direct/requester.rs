@@ -16,14 +16,16 @@ use crate::{
     command::DirectQuery,
     dht::{
         ASKED_OF_A_KEY, AddressScope, Answer, Detail, Direction, Event, Failure, Key, KeyReport, Multiaddr, NodeEvent,
-        PeerId, Phase, Pinged, ROUND_TRIPS, RemoteEntry, RemoteTable, Rpc, RpcKind, StoreCheck, buckets_of,
-        verdict::Code,
+        PeerId, Phase, Pinged, ProgramTraits, ROUND_TRIPS, RemoteEntry, RemoteTable, Rpc, RpcKind, StoreCheck,
+        buckets_of, verdict::Code,
     },
     node::time_limit::within,
 };
 
 /// The time limit for all addresses together. The transport tries several at once, each with its own limit.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long a response waits for the name of its program, which nearly always comes before it.
+const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time limit for reading a table. A peer that delays each response could take half an hour.
 const TABLE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The time limit for finding out whether a provider can be reached.
@@ -202,7 +204,7 @@ impl Requester {
             self.say(Event::Node(NodeEvent::Rpc(rpc)));
         };
         say(Phase::Asked { after_dial: false });
-        let came = client.ask(kind, key.clone()).await;
+        let mut came = client.ask(kind, key.clone()).await;
         say(match &came {
             Ok(answer) => {
                 let named = answer.closer.iter().chain(&answer.providers);
@@ -211,6 +213,11 @@ impl Requester {
             }
             Err(failure) => Phase::Failed { failure: failure.clone() },
         });
+        if let Ok(wire::Response { value: Some((_, expires_in @ Some(_))), .. }) = &mut came {
+            // py-libp2p returns the TTL that it once received, and does not follow it
+            let identified = within(AGENT_TIMEOUT, client.identified()).await.flatten();
+            expires_in.take_if(|_| identified.is_some_and(|peer| ProgramTraits::of(&peer.agent).ignores_ttl));
+        }
         came
     }
 }

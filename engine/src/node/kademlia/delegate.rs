@@ -38,7 +38,7 @@ impl NetworkBehaviour for Kademlia {
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        let mut handler = Handler(self.tap.handle_established_inbound_connection(id, peer, local, remote)?);
+        let mut handler = Handler::new(self.tap.handle_established_inbound_connection(id, peer, local, remote)?);
         self.elsewhere.connected(peer, remote);
         self.connected(peer, id, &mut handler);
         Ok(handler)
@@ -65,7 +65,7 @@ impl NetworkBehaviour for Kademlia {
         role: Endpoint,
         port: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        let mut handler = Handler(self.tap.handle_established_outbound_connection(id, peer, address, role, port)?);
+        let mut handler = Handler::new(self.tap.handle_established_outbound_connection(id, peer, address, role, port)?);
         self.elsewhere.connected(peer, address);
         self.connected(peer, id, &mut handler);
         Ok(handler)
