@@ -139,7 +139,12 @@ impl Network {
         let mut times = Vec::new();
         for number in 0..PUTS {
             let start = Instant::now();
-            self.ask(NodeCommand::Put { key: Key::new(format!("key {number}")), value: b"value".to_vec() }).await;
+            self.ask(NodeCommand::Put {
+                key: Key::new(format!("key {number}")),
+                value: b"value".to_vec(),
+                in_region: false,
+            })
+            .await;
             self.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
             times.push(start.elapsed());
         }

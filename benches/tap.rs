@@ -248,7 +248,8 @@ trait Node {
 
     async fn round(&mut self, round: u32) -> Times {
         let key = Key::new(format!("key {round}"));
-        let (put, stores) = self.query(NodeCommand::Put { key: key.clone(), value: b"value".to_vec() }).await;
+        let (put, stores) =
+            self.query(NodeCommand::Put { key: key.clone(), value: b"value".to_vec(), in_region: false }).await;
         let (get, asks) = self.query(NodeCommand::Get { key }).await;
         Times { put, get, requests: stores + asks }
     }

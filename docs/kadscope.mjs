@@ -37,7 +37,7 @@ export async function * seen (kind, key, events) {
       const peer = String(event.to ?? event.from ?? event.peer?.id ?? event.peer)
       if (acknowledger && !(name === 'QUERY_ERROR' && peer === acknowledger)) rpc('answered', acknowledger, { closer: [] })
       acknowledger = undefined
-      if (name === 'DIAL_PEER') {
+      if (name === 'DIAL_PEER' || (name === 'SEND_QUERY' && !messages.has(peer))) {
         messages.set(peer, messages.has(peer) ? store : lookup)
         rpc('dialing', peer)
       }
@@ -48,7 +48,7 @@ export async function * seen (kind, key, events) {
         if (record) line('record_found', { query, peer, value: bytes(record.value) })
       }
       if (name === 'QUERY_ERROR' && messages.has(peer)) rpc('failed', peer, { failure: 'other', reason: event.error.message })
-      if (name === 'VALUE' && peer === me) line('record_found', { query, value: bytes(event.value) })
+      if (name === 'VALUE') line('record_found', { query, peer: peer === me ? undefined : peer, value: bytes(event.value) })
       if (name === 'PROVIDER') names(event.providers).forEach(peer => line('provider_found', { query, peer }))
       if (name === 'FINAL_PEER') closest.push(peer)
       yield event

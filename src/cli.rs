@@ -2,6 +2,7 @@
 
 mod again;
 mod check;
+mod compare;
 mod complete;
 mod config;
 mod contradiction;
@@ -69,7 +70,9 @@ fish:  mkdir -p ~/.config/fish/completions
 zsh:   mkdir -p ~/.zfunc
        kadscope completions zsh > ~/.zfunc/_kadscope
        and in ~/.zshrc: fpath=(~/.zfunc $fpath)
-                        autoload -Uz compinit && compinit";
+                        autoload -Uz compinit && compinit
+PowerShell: add this line to $PROFILE:
+       kadscope completions powershell | Out-String | Invoke-Expression";
 
 /// How to look into a node on another machine.
 const ATTACH: &str = "\
@@ -124,6 +127,9 @@ enum Subcommands {
     Inspect(Inspect),
     /// Run commands without a screen, one after another
     Run(Run),
+    /// Run commands in many demo networks, and compare the results in a table
+    #[command(after_help = compare::EXAMPLES)]
+    Compare(compare::Compare),
     /// Run a node without a screen until a signal ends it; `kadscope attach` looks in
     Serve(Serve),
     /// Play a recording in the explorer
@@ -277,6 +283,7 @@ pub enum Task {
         commands: Vec<String>,
     },
     Run(headless::Config),
+    Compare(crate::compare::Config),
     Serve(serve::Config),
     Check(rules::Config),
     /// Print this text.
@@ -405,6 +412,7 @@ impl Arguments {
             Some(
                 Subcommands::Learn(Learn { lesson: None, .. })
                     | Subcommands::Check(_)
+                    | Subcommands::Compare(_)
                     | Subcommands::Config
                     | Subcommands::Completions { .. }
                     | Subcommands::Man
@@ -433,6 +441,11 @@ impl Arguments {
     /// Checks that the arguments do not conflict.
     fn check(&self) -> Result<(), clap::Error> {
         let refused = |text| Arguments::command().error(ErrorKind::ArgumentConflict, text);
+        if matches!(self.scene, Some(Subcommands::Compare(_)))
+            && self.typed.first().is_some_and(|word| word != "compare")
+        {
+            return Err(refused("the options of compare stand after it".to_owned()));
+        }
         self.contradiction().map_or(Ok(()), |text| Err(refused(text)))
     }
 
@@ -525,6 +538,9 @@ impl Arguments {
                 Task::Show { settings, shown }
             }
             Some(Subcommands::Check(check)) => Task::Check(check.config(&options)),
+            Some(Subcommands::Compare(compare)) => {
+                Task::Compare(compare.config(self.ascii || !crate::terminal::has_utf8()))
+            }
             Some(Subcommands::Learn(_)) => Task::Print(lessons::list()),
             Some(Subcommands::Config) => Task::Print(config::TEMPLATE.to_owned()),
             Some(Subcommands::Completions { shell }) => Task::Print(complete::script(shell)),

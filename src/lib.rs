@@ -33,14 +33,16 @@
 //! | [`app`] | ui keymap view terminal stderr history log script metrics lifecycle | the explorer: wait → update → draw |
 //! | [`headless`] | ui stderr script metrics lifecycle | the same without a screen: commands in, results or JSON lines out |
 //! | [`serve`] | stderr log metrics lifecycle | a node without a screen, for months: notices out, windows look in |
-//! | [`cli`] | identity ui view lessons stderr metrics check lifecycle app headless serve | command-line arguments → configuration |
-//! | `main` | terminal stderr log check lifecycle app headless serve cli | the program |
+//! | [`compare`] | stderr lifecycle | the same commands in many demo networks, as a table |
+//! | [`cli`] | identity ui view lessons terminal stderr metrics check lifecycle app headless serve compare | command-line arguments → configuration |
+//! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the program |
 //!
 //! `docs/architecture.md` says where to change what.
 
 pub mod app;
 pub mod check;
 pub mod cli;
+pub mod compare;
 pub mod headless;
 pub mod history;
 pub mod identity;

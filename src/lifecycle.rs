@@ -77,6 +77,8 @@ pub enum Error {
     /// The recording could not be started.
     #[error("{0}")]
     Record(String),
+    #[error("compare: {0}")]
+    Compare(String),
     /// The script cannot be read, or contains an invalid line; nothing was run.
     #[error(transparent)]
     Script(#[from] ScriptError),

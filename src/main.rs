@@ -10,7 +10,7 @@ use std::{
 use kadscope::{
     app, check,
     cli::{self, Task},
-    headless,
+    compare, headless,
     lifecycle::{End, Error},
     log, serve,
     stderr::say,
@@ -89,6 +89,7 @@ fn start(arguments: cli::Arguments) -> Result<End, Error> {
                 .map_err(|reason| Error::Unreadable { file: place.name(), reason })
         }
         Task::Run(config) => runtime.block_on(headless::run(config)),
+        Task::Compare(config) => runtime.block_on(compare::run(config)),
         Task::Serve(config) => runtime.block_on(serve::run(config)).map(End::Served),
         Task::Check(config) => check::run(&config, io::stdout()).map(End::Checked).map_err(not_printed),
         Task::Print(text) => {

@@ -87,6 +87,10 @@ impl Waiting {
 }
 
 fn keeps_lines() -> bool {
+    #[cfg(windows)]
+    if !crossterm::ansi_support::supports_ansi() {
+        return true; // asking also turns escape sequences on, where the console has them
+    }
     KEEPS_LINES.load(Relaxed) || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb")
 }
 

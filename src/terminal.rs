@@ -155,6 +155,17 @@ pub fn size() -> (u16, u16) {
     size_of(terminal::size().unwrap_or_default(), |name| env::var(name).ok())
 }
 
+/// Takes the mouse, or gives it back. A classic Windows console ignores the sequences, and needs a mode of its own, in which
+/// it also reports new window sizes.
+fn take_mouse(on: bool) -> io::Result<()> {
+    #[cfg(windows)]
+    {
+        use crossterm::event::{DisableMouseCapture, EnableMouseCapture};
+        let _ = if on { execute!(stdout(), EnableMouseCapture) } else { execute!(stdout(), DisableMouseCapture) }; // keys suffice
+    }
+    execute!(stdout(), Print(if on { MOUSE } else { NO_MOUSE }))
+}
+
 fn size_of((columns, rows): (u16, u16), read: impl Fn(&str) -> Option<String>) -> (u16, u16) {
     let side = |reported, name, usual| match reported {
         0 => read(name).and_then(|value| value.parse().ok()).filter(|side| *side > 0).unwrap_or(usual),
@@ -265,7 +276,7 @@ impl Screen for Tty {
 
     fn set_mouse(&mut self, on: bool) -> io::Result<()> {
         self.has_mouse = on;
-        execute!(stdout(), Print(if on { MOUSE } else { NO_MOUSE }))
+        take_mouse(on)
     }
 
     /// Does not use `Terminal::clear`: that asks the terminal for the position of the cursor, and the thread that reads
@@ -316,7 +327,7 @@ fn enter() -> io::Result<()> {
 /// Reverts [`enter`] in separate steps, so that one that fails does not prevent the others.
 fn leave() {
     let _ = execute!(stdout(), EndSynchronizedUpdate);
-    let _ = execute!(stdout(), Print(NO_MOUSE));
+    let _ = take_mouse(false);
     let _ = execute!(stdout(), DisableBracketedPaste);
     let _ = execute!(stdout(), LeaveAlternateScreen);
     let _ = execute!(stdout(), Show);

@@ -26,7 +26,7 @@ jobs:
       - run: rustup default stable
       - run: .ci/run
 
-  # There are no pseudo-terminals and no signals like those of Unix here: the pure parts, and whole screens.
+  # The parts of the suite that need pseudo-terminals, signals or sockets of Unix are not compiled here.
   windows:
     runs-on: windows-latest
     timeout-minutes: 60
@@ -35,7 +35,8 @@ jobs:
       - run: rustup toolchain install stable --profile minimal
       - run: rustup default stable
       - run: cargo build --locked
-      - run: cargo test --locked --lib --test suite screens::
+      - run: cargo test --locked --lib
+      - run: cargo test --locked --test suite
 
   # The `rust-version` of Cargo.toml.
   oldest:

@@ -12,6 +12,8 @@ use std::{
 
 /// The permissions of a new file, before the umask applies.
 pub const PUBLIC: u32 = 0o666;
+
+const IS_RECORDED_TO: &str = "a recording is being written to this file";
 /// The permissions of a new file that only its owner may read.
 pub const PRIVATE: u32 = 0o600;
 
@@ -65,6 +67,25 @@ pub fn append(path: &Path, mode: u32, time_limit: Duration) -> io::Result<File> 
         return Err(io::Error::other("the explorer uses this terminal"));
     }
     Ok(file)
+}
+
+/// Opens a file to record to. Windows keeps other writers out from now on; elsewhere [`lock`] does.
+pub(crate) fn append_alone(path: &Path, time_limit: Duration) -> io::Result<File> {
+    #[cfg(windows)]
+    if path.metadata().map_or(true, |file| file.is_file()) {
+        use std::{io::Seek, os::windows::fs::OpenOptionsExt as _};
+
+        /// Others may read, rename and delete the file.
+        const READ_AND_DELETE: u32 = 1 | 4;
+        const SHARING_VIOLATION: i32 = 32;
+        // a file that is open only to append cannot be cut
+        return match OpenOptions::new().create(true).truncate(false).write(true).share_mode(READ_AND_DELETE).open(path)
+        {
+            Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Err(io::Error::other(IS_RECORDED_TO)),
+            file => file.inspect(|mut file| _ = Seek::seek(&mut file, io::SeekFrom::End(0))), // a device has no end
+        };
+    }
+    append(path, PUBLIC, time_limit)
 }
 
 #[cfg(unix)]
@@ -137,7 +158,7 @@ pub fn lock(file: &File) -> io::Result<bool> {
     };
 
     match flock(file, FlockOperation::NonBlockingLockExclusive) {
-        Err(Errno::WOULDBLOCK) => Err(io::Error::other("a recording is being written to this file")),
+        Err(Errno::WOULDBLOCK) => Err(io::Error::other(IS_RECORDED_TO)),
         locked => Ok(locked.is_ok()),
     }
 }

@@ -71,9 +71,11 @@ fn is_socket(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.file_type().is_socket())
 }
 
+/// This system has none, but the name tells that one is meant. Any other file is waited for.
 #[cfg(not(unix))]
-fn is_socket(_: &Path) -> bool {
-    false
+fn is_socket(path: &Path) -> bool {
+    let last = path.extension().or(path.file_name()).unwrap_or_default();
+    !path.is_file() && ["socket", "sock"].iter().any(|word| last.eq_ignore_ascii_case(word))
 }
 
 /// Opens a recording or a connection. Waits for a program that has not started. With `presents`, the recording

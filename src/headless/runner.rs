@@ -262,7 +262,10 @@ impl Runner {
             SessionCommand::Changes { last } => {
                 Ok(self.known(|state, demo, now| summary::changes(state, demo, now, last)))
             }
-            SessionCommand::Census => Ok(self.known(summary::census)),
+            SessionCommand::Census { key: Some(key) } => {
+                self.state(|state| state.census_of(&key)).map(|lines| lines.join("\n"))
+            }
+            SessionCommand::Census { key: None } => Ok(self.known(summary::census)),
             SessionCommand::Help { topic } => Ok(help(topic.as_deref())),
             other => {
                 let Self { observed, demo, commands, picture, clock, .. } = self;

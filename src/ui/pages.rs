@@ -37,6 +37,8 @@ pub enum Page {
     },
     /// Statistics of a crawl.
     Census,
+    /// What `census KEY` has said.
+    Region(Vec<String>),
     /// Changes to the routing table; with a duration, only those of the last such period.
     Changes(Option<Duration>),
     Mdns,
@@ -167,7 +169,7 @@ impl Ui {
             Some(Page::Query(_)) => Some(Topic::Lookup),
             Some(Page::Table(_)) => Some(Topic::Table),
             Some(Page::Copies { .. }) => Some(Topic::Copies),
-            Some(Page::Census) => Some(Topic::Crawl),
+            Some(Page::Census | Page::Region(_)) => Some(Topic::Crawl),
             Some(Page::Peer(_) | Page::Mdns) => Some(Topic::Pane(Pane::Peers)),
             Some(Page::Record(_) | Page::Records(_)) => Some(Topic::Pane(Pane::Records)),
             Some(Page::Changes(_)) => Some(Topic::Pane(Pane::Buckets)),
@@ -296,6 +298,7 @@ impl Ui {
                 | Page::Peer(_)
                 | Page::Notice(_)
                 | Page::Changes(_)
+                | Page::Region(_)
                 | Page::Records(_),
             )
             | None => Vec::new(),

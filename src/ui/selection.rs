@@ -94,7 +94,14 @@ impl Ui {
                 Some(Row::Peer(peer)) => Some(peer_id(peer)),
                 _ => None,
             },
-            Some(Page::Help { .. } | Page::Words(_) | Page::Notices | Page::Notice(_) | Page::Changes(_)) => {
+            Some(
+                Page::Help { .. }
+                | Page::Words(_)
+                | Page::Notices
+                | Page::Notice(_)
+                | Page::Changes(_)
+                | Page::Region(_),
+            ) => {
                 return self.refuse("nothing to copy here");
             }
             None => self.selected_row(state, demo).and_then(|row| copied(row, state)),
@@ -117,7 +124,7 @@ impl Ui {
         self.frozen = false; // the result must be visible
         self.pages.clear();
         let node = Nodes::Range { first: number, last: number };
-        let command = Command::Demo(DemoCommand::Be { node });
+        let command = Command::Demo(DemoCommand::Be { node, has_paths: false });
         self.leave_query(&command);
         Some(Effect::typed(command))
     }

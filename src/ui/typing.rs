@@ -199,7 +199,11 @@ impl Ui {
             SessionCommand::Requests => self.show_pane(Pane::Requests),
             SessionCommand::Log => self.show(Page::Notices, state, demo),
             SessionCommand::Changes { last } => self.show(Page::Changes(last), state, demo),
-            SessionCommand::Census => self.show(Page::Census, state, demo),
+            SessionCommand::Census { key: Some(key) } => match state.census_of(&key) {
+                Ok(lines) => self.show(Page::Region(lines), state, demo),
+                Err(why) => return self.refuse(why),
+            },
+            SessionCommand::Census { key: None } => self.show(Page::Census, state, demo),
             SessionCommand::Clear => self.cleared = state.notices.last().map(|notice| notice.at),
             SessionCommand::Quit => return Some(Effect::Quit),
             SessionCommand::Help { topic } => self.show(Page::Help { topic }, state, demo),

@@ -74,7 +74,7 @@ pub(super) fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Li
 pub(super) fn cut_out(width: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
     let whole = drawn(width, LINES, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, LINES)));
     let end = |row: &[Cell]| {
-        let last = row.iter().rposition(|cell| cell.symbol() != " ");
+        let last = row.iter().rposition(|cell| !cell.symbol().trim().is_empty());
         last.map_or(0, |last| row.len().min(last + super::text::width(row[last].symbol())))
     };
     let is_empty = |row: &[Cell]| row.iter().all(|cell| matches!(cell.symbol(), " " | "│" | "┃"));

@@ -34,9 +34,12 @@ impl Page {
         let Scene { state, ui, .. } = *scene;
         let mut step = String::new();
         let caption = caption(scene);
-        let is_place = |text: &str| text.split(" of ").all(|number| number.parse::<usize>().is_ok());
-        let placed = caption.split_once("  ").filter(|(place, _)| is_place(place));
-        paragraph(&mut step, "caption", placed.map_or(&caption, |(_, words)| words));
+        // without its place in the script, such as `2 of 5`
+        paragraph(
+            &mut step,
+            "caption",
+            caption.splitn(4, ' ').nth(3).filter(|_| caption.starts_with(char::is_numeric)).unwrap_or(&caption).trim(),
+        );
         let is_opened = shows_one(ui) && !ui.is_guessing() && (ui.page().is_some() || ui.pane != Pane::Queries);
         match ui.followed(state).and_then(|query| Some((query, query.lookup()?))) {
             _ if is_opened => {}
@@ -45,7 +48,7 @@ impl Page {
                 let sentences: Vec<_> =
                     why::sentences(scene, query, lookup).into_iter().map(|(words, _)| words).collect();
                 let words = format!("{} {} · {}", query.kind.word(), query.target(), sentences.join(" "));
-                paragraph(&mut step, "why", words.trim_end_matches(" · "));
+                paragraph(&mut step, "why", words.trim_end_matches([' ', '·']));
             }
             None if state.buckets.entries() == 0 => paragraph(&mut step, "why", "This node knows no peer yet."),
             None => paragraph(&mut step, "why", map::COMPARED),

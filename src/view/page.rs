@@ -43,7 +43,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
             let what = if *what == CopyKind::Value { "Copies of" } else { "Peers that know providers of" };
             format!("{what} {}", text::cut(&text::clean(&spoken(key)), MAX_KEY))
         }
-        Page::Census => "Census".to_owned(),
+        Page::Census | Page::Region(_) => "Census".to_owned(),
         Page::Changes(None) => "Routing table changes".to_owned(),
         Page::Changes(Some(last)) => format!("Routing table changes, last {}", humantime::format_duration(*last)),
         Page::Table(peer) => format!("Routing table of {}", names::of(scene, peer)),
@@ -73,6 +73,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         }
         Page::Changes(last) => changes::write(&mut to, scene, *last),
         Page::Copies { key, what } => copies::write(&mut to, scene, key, *what),
+        Page::Region(lines) => lines.iter().for_each(|line| {
+            if line.contains("  ") && line.len() <= to.width {
+                to.line(Line::from(text::clean(line).into_owned()));
+            } else {
+                to.text(line);
+            }
+        }),
         Page::Census => census::write(&mut to, scene),
         Page::Table(peer) => remote_table::write(&mut to, scene, peer),
         Page::Notices => notices_page(&mut to, scene),

@@ -12,10 +12,13 @@ use ratatui::{
 use super::{Scene, canvas::Canvas, columns::Columns, line::part, mdns, pane, text};
 use crate::ui::{Pane, Row};
 use kadscope_engine::{
-    dht::{IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Way, tail},
+    dht::{
+        IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning, Way, tail,
+    },
     state::{
         Peer, Status,
         demo::Life,
+        notices::What,
         peers::{MAX_SEARCHED, via_word},
     },
 };
@@ -235,6 +238,8 @@ fn say_why_empty(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         "mDNS works over IPv4 only, and this machine has no IPv4 address except loopback. `dial` a peer, or start with \
          --peer."
             .to_owned()
+    } else if state.notices.newest_first().any(|notice| notice.what == What::Warned(Warning::InWsl)) {
+        format!("No peers found yet, and {}.", Warning::InWsl)
     } else if session.mdns {
         let protocol = &session.protocol;
         format!(

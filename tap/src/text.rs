@@ -53,7 +53,7 @@ pub fn quoted(words: &str) -> String {
 pub fn in_words(error: &(dyn Error + 'static)) -> String {
     let said = error.to_string();
     let words = match said.rsplit_once(" (os error ") {
-        Some((words, number)) if number.ends_with(')') => words,
+        Some((words, number)) if number.ends_with(')') => words.trim_end().trim_end_matches('.'), // Windows has one
         _ => &said,
     };
     let words = words.split_whitespace().collect::<Vec<_>>().join(" ");

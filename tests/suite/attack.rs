@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use crate::common::Watched;
+use crate::common::{Watched, says};
 use kadscope_engine::{demo, dht::PeerId, node::Config, state::demo::Role};
 use libp2p::identity::Keypair;
 
@@ -15,12 +15,6 @@ fn config(node: Config) -> demo::Config {
 
 async fn network() -> Watched {
     Watched::demo_with(config(Config::new(Keypair::generate_ed25519()))).await
-}
-
-/// Types a line whose text must contain these words.
-async fn says(network: &mut Watched, line: &str, is_ok: bool, words: &str) {
-    let (ok, text) = network.line(line).await;
-    assert!(ok == is_ok && text.contains(words), "{line}: {text}");
 }
 
 fn sybils(network: &Watched) -> Vec<PeerId> {
@@ -109,4 +103,52 @@ async fn network_that_reaches_out_has_no_liars() {
         let demo = network.demo.borrow();
         assert!(demo.nodes.len() == 5 && demo.nodes.iter().all(|node| node.role == Role::Honest));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn value_in_whole_region_is_found_and_crowd_is_noticed() {
+    let mut network = Watched::demo_with(demo::Config::new(200, SEED, Config::new(Keypair::generate_ed25519()))).await;
+    let (_, calm) = network.line("closest coffee").await;
+    assert!(!calm.contains("possibly"), "{calm}");
+    assert!(network.state.census_of(&crate::common::key("coffee")).expect("is known")[0].ends_with("nothing unusual"));
+    assert!(network.state.census_of(&crate::common::key("tea")).expect_err("is not known").contains("`closest tea`"));
+    says(&mut network, "sybils coffee 25", true, "closer to coffee than all").await;
+    says(&mut network, "put coffee black", true, "no other node has it").await;
+    says(&mut network, "closest coffee", true, "to be: possibly a Sybil attack").await;
+    network.type_line("put --region coffee black").await;
+    network.until_state(|state| state.queries.iter().any(|query| query.region.is_some())).await;
+    let said = network
+        .state
+        .queries
+        .iter()
+        .find(|query| query.region.is_some())
+        .and_then(kadscope_engine::state::Query::said)
+        .expect("it has ended");
+    assert!(said.contains("Also acknowledged by") && !said.contains("no other node has it"), "{said}");
+    says(&mut network, "be far:1", true, "switched").await;
+    says(&mut network, "kill n0", true, "stopped").await;
+    says(&mut network, "get coffee", true, "black").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unreachable_nodes_store_but_are_in_no_table() {
+    let mut network = network().await;
+    says(&mut network, "unreachable 50", true, "60 of 120 nodes cannot be dialed").await;
+    says(&mut network, "crawl --tables", true, "59 peers found, 59 reached").await;
+    let hidden = network.demo.borrow().roles().unreachable[0];
+    says(&mut network, &format!("ping n{hidden}"), false, "could not connect").await;
+    says(&mut network, &format!("be n{hidden}"), true, "switched").await;
+    says(&mut network, "put tea green", true, "Stored at 4 of the true 4 closest").await;
+    says(&mut network, "kill closest:2", true, "stopped").await;
+    says(&mut network, "get tea", true, "requests went to nodes that are stopped or unreachable").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_node_gets_disjoint_paths_and_keeps_its_table() {
+    let mut network = network().await;
+    says(&mut network, "be n0 --disjoint-paths", false, "not selected").await;
+    let entries = network.demo.borrow().nodes[7].table;
+    says(&mut network, "be n7 --disjoint-paths", true, "switched").await;
+    network.until_state(|state| state.session.disjoint_paths && state.buckets.entries() == entries).await;
+    says(&mut network, "closest tea", true, "4 of the true 4").await;
 }

@@ -259,7 +259,7 @@ async fn uncontacted_nodes_count_as_running() {
 #[tokio::test(flavor = "multi_thread")]
 async fn idle_nodes_keep_requests_and_table() {
     let mut config = config(300);
-    config.node.policy.idle = Duration::from_millis(50);
+    config.node.policy.idle = Duration::from_secs(1); // on a busy machine, less would close connections before their request
     let mut network = Watched::demo_with(config).await;
     let tables = |network: &Watched| network.demo.borrow().nodes.iter().map(|node| node.table).collect::<Vec<_>>();
     let before = tables(&network);

@@ -12,7 +12,7 @@ use tokio::net::{TcpListener, TcpStream};
 use crate::common::{
     Watched,
     hand::{Answer, RECORD, ScriptedPeer, field, kept_for, message, record},
-    refusing_port,
+    refusing_port, says,
 };
 
 /// Passes the first connections on to a node, and closes further ones at once. Returns its address, and how many came.
@@ -30,11 +30,6 @@ async fn gate(to: &Watched, most: usize) -> (String, Arc<AtomicUsize>) {
         }
     });
     result
-}
-
-async fn says(node: &mut Watched, line: &str, is_ok: bool, words: &str) {
-    let (ok, said) = node.line(line).await;
-    assert!(ok == is_ok && said.contains(words), "{line}: {said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -109,4 +104,19 @@ async fn ttl_of_program_that_ignores_it_is_no_expiry() {
         let peer = ScriptedPeer::start_as(agent, answer).await;
         says(&mut Watched::in_memory(|_| {}).await, &format!("ask {} a", peer.address), true, words).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn peer_behind_router_is_not_called_silent() {
+    let (mut node, peer, (_socket, port)) = (Watched::lonely(|_| {}).await, PeerId::random(), refusing_port());
+    let address = "/ip4/192.168.1.7/tcp/50000".parse().expect("is valid"); // that of its router
+    let direction = kadscope_engine::dht::Direction::In;
+    for event in [
+        NodeEvent::Connected { peer, direction, address },
+        NodeEvent::Disconnected { peer, failure: Failure::ClosedThere },
+    ] {
+        node.state.apply(&event.into(), node.now());
+    }
+    says(&mut node, &format!("add {peer} /ip4/127.0.0.1/tcp/{port}"), true, "in the routing table").await;
+    says(&mut node, "put a b", false, "can connect to others, but cannot be dialed").await;
 }

@@ -99,7 +99,8 @@ fn commands() -> impl Strategy<Value = Command> {
     let modes = select(vec![ModeChoice::Server, ModeChoice::Client, ModeChoice::Auto]);
     let node = prop_oneof![
         keys().prop_map(|key| NodeCommand::Get { key }),
-        (keys(), values()).prop_map(|(key, value)| NodeCommand::Put { key, value }),
+        (prop_oneof![keys(), Just(Key::new("--region"))], values(), any::<bool>())
+            .prop_map(|(key, value, in_region)| NodeCommand::Put { key, value, in_region }),
         keys().prop_map(|key| NodeCommand::Provide { key }),
         keys().prop_map(|key| NodeCommand::Providers { key }),
         keys().prop_map(|key| NodeCommand::Closest { key }),
@@ -142,6 +143,7 @@ fn nodes() -> impl Strategy<Value = Nodes> {
     prop_oneof![
         (0..10_000_usize, 0..100_usize).prop_map(|(first, more)| Nodes::Range { first, last: first + more }),
         (1..10_000_usize).prop_map(Nodes::Random),
+        Just(Nodes::RandomHalf),
         (by_key(), option::of(keys())).prop_map(|(which, key)| Nodes::ByKey { which, key }),
         any::<u8>().prop_map(|seed| Nodes::Peer(peer(seed))),
     ]
@@ -150,7 +152,7 @@ fn nodes() -> impl Strategy<Value = Nodes> {
 fn demo_commands() -> impl Strategy<Value = DemoCommand> {
     let several = || vec(nodes(), 1..4);
     prop_oneof![
-        nodes().prop_filter("one node", Nodes::is_one).prop_map(|node| DemoCommand::Be { node }),
+        nodes().prop_filter("one node", Nodes::is_one).prop_map(|node| DemoCommand::Be { has_paths: false, node }),
         (1..10_000_usize).prop_map(|count| DemoCommand::Spawn { count }),
         (any::<bool>(), several()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
         several().prop_map(|nodes| DemoCommand::Restart { nodes }),

@@ -5,6 +5,7 @@ mod attack;
 mod check;
 mod churn;
 mod common;
+mod compare;
 mod copies;
 mod crawling;
 mod data;

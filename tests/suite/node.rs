@@ -160,7 +160,7 @@ async fn rpc_events_add_up_to_query_counts() {
     for number in 0..100 {
         let key = key(&format!("key {number}"));
         let command = match number % 5 {
-            0 => NodeCommand::Put { key, value: b"value".to_vec() },
+            0 => NodeCommand::Put { key, value: b"value".to_vec(), in_region: false },
             1 => NodeCommand::Provide { key },
             2 => NodeCommand::Get { key },
             3 => NodeCommand::Providers { key },

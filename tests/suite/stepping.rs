@@ -226,7 +226,7 @@ const SOON_IDLE: Duration = Duration::from_millis(500);
 async fn stores_arrive_after_lookup_connections_closed() {
     for (command, kind) in [
         (NodeCommand::Provide { key: key("talk") }, RpcKind::AddProvider),
-        (NodeCommand::Put { key: key("greeting"), value: b"hello".to_vec() }, RpcKind::PutValue),
+        (NodeCommand::Put { key: key("greeting"), value: b"hello".to_vec(), in_region: false }, RpcKind::PutValue),
     ] {
         let mut network = Network::start(100, |_| Fate::Alive, |config| config.policy.idle = SOON_IDLE).await;
         let node = &mut network.node;

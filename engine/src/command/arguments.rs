@@ -20,7 +20,7 @@ use super::{
     words::{Form, Quoting, Word, Words, option_name},
 };
 use crate::{
-    dht::{Multiaddr, PeerId, Quorum, name, printable, verdict::Code},
+    dht::{Key, Multiaddr, PeerId, Quorum, name, printable, verdict::Code},
     files, glossary,
 };
 use names::several;
@@ -228,6 +228,20 @@ impl<'a> ArgumentReader<'a> {
         is_there
     }
 
+    /// Does the same only for this very spelling: others are keys.
+    pub(super) fn exact_flag(&mut self, flag: &str) -> bool {
+        self.words.clone().next().is_some_and(|word| word.raw == flag) && self.flag(flag)
+    }
+
+    /// Parses a key, unless the line ends or a comment begins.
+    pub(super) fn maybe_key(&mut self) -> Result<Option<Key>, ParseError> {
+        if self.words.clone().next().is_none_or(|word| word.raw == "#") {
+            Ok(None)
+        } else {
+            self.key_or_peer().map(Some)
+        }
+    }
+
     /// Parses a single demo node.
     pub(super) fn node(&mut self) -> Result<Nodes, ParseError> {
         let word = self.word("node")?;
@@ -249,9 +263,14 @@ impl<'a> ArgumentReader<'a> {
         let name = word.plain();
         if let Some((of @ ("random" | "holders" | "closest" | "far"), rest)) = name.split_once(':') {
             let (count, key) = rest.split_once(':').map_or((rest, None), |(count, key)| (count, Some(key)));
-            let or = if of == "holders" { ", half or all" } else { "" };
+            let or = match of {
+                "holders" => ", half or all",
+                "random" => ", or half",
+                _ => "",
+            };
             let which = match (of, count.parse()) {
                 ("random", Ok(count @ 1..)) if key.is_none() => return Ok(Nodes::Random(count)),
+                ("random", _) if rest.eq_ignore_ascii_case("half") => return Ok(Nodes::RandomHalf),
                 ("holders", Ok(count @ 1..)) => ByKey::Holders(count),
                 ("holders", _) if count.eq_ignore_ascii_case("half") => ByKey::HalfOfHolders,
                 ("holders", _) if count.eq_ignore_ascii_case("all") => ByKey::AllHolders,

@@ -90,7 +90,7 @@ fn offer(candidates: &mut Candidates, argument: &'static str, Known { keys, peer
             "NODE" => {
                 let many = argument.ends_with('…');
                 candidates.words(if many {
-                    &["random:10", "holders:10", "holders:half", "holders:all", "closest:10", "far:10"]
+                    &["random:10", "random:half", "holders:10", "holders:half", "holders:all", "closest:10", "far:10"]
                 } else {
                     &["random:1", "holders:1", "closest:1", "far:1"]
                 });
@@ -241,12 +241,15 @@ impl Offer {
                 "--picture" => "only the picture of the lookup",
                 "--providers" => "check which of them know a provider",
                 "--every" => "repeat the check at this interval, until `copies off`",
+                "--region" => "before the key: also store at all other peers near it, against sybils",
+                "--disjoint-paths" => "start it anew, to look up on paths that share no peer",
                 "--tables" => "also read the routing table of each peer",
                 "--parallel" => "peers to query at a time [default: 128]",
                 "--limit" => "most peers to visit [default: 50,000]",
                 "--last" => "also include earlier events, from the last DUR",
                 "random:10" => "ten random nodes",
                 "random:1" => "a random node",
+                "random:half" => "half of the nodes, at random",
                 "holders:10" => "ten nodes that hold the key of the last query",
                 "holders:half" => "half of the nodes that hold the key of the last query",
                 "holders:all" => "all nodes that hold the key of the last query",

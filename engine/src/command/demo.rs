@@ -15,6 +15,8 @@ pub enum DemoCommand {
     Be {
         /// A single node.
         node: Nodes,
+        /// Whether it is started anew, to look up on disjoint paths.
+        has_paths: bool,
     },
     /// Start new nodes, which join by bootstrapping.
     Spawn {
@@ -95,6 +97,8 @@ pub enum Nodes {
     },
     /// `random:10`: this many running nodes, at random.
     Random(usize),
+    /// `random:half`: half of them, rounded up.
+    RandomHalf,
     /// `holders:10`, or `holders:10:greeting` for another key than that of the last query.
     ByKey { which: ByKey, key: Option<Key> },
     /// The node with this peer ID.
@@ -126,7 +130,7 @@ impl Nodes {
             | Self::ByKey { which: ByKey::Holders(count) | ByKey::Closest(count) | ByKey::Far(count), .. } => {
                 *count == 1
             }
-            Self::ByKey { which: ByKey::HalfOfHolders | ByKey::AllHolders, .. } => false,
+            Self::RandomHalf | Self::ByKey { which: ByKey::HalfOfHolders | ByKey::AllHolders, .. } => false,
             Self::Peer(_) => true,
         }
     }
@@ -138,6 +142,7 @@ impl fmt::Display for Nodes {
             Self::Range { first, last } if first == last => write!(f, "n{first}"),
             Self::Range { first, last } => write!(f, "n{first}-n{last}"),
             Self::Random(count) => write!(f, "random:{count}"),
+            Self::RandomHalf => f.write_str("random:half"),
             Self::ByKey { which, key: None } => which.fmt(f),
             Self::ByKey { which, key: Some(key) } => f.write_str(&word(&format!("{which}:{}", typed(key)))),
             Self::Peer(peer) => peer.fmt(f),
@@ -160,7 +165,7 @@ impl fmt::Display for ByKey {
 impl fmt::Display for DemoCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Be { node } => write!(f, "be {node}"),
+            Self::Be { node, has_paths } => write!(f, "be {node}{}", if *has_paths { " --disjoint-paths" } else { "" }),
             Self::Spawn { count: 1 } => f.write_str("spawn"),
             Self::Spawn { count } => write!(f, "spawn {count}"),
             Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", Listed(nodes)),

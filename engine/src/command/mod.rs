@@ -43,8 +43,8 @@ pub enum Command {
 pub enum NodeCommand {
     /// Fetch a value.
     Get { key: Key },
-    /// Store a value at the closest peers.
-    Put { key: Key, value: Vec<u8> },
+    /// Store a value at the closest peers, and perhaps at all others in the region of its key.
+    Put { key: Key, value: Vec<u8>, in_region: bool },
     /// Announce to the closest peers that this node provides a key.
     Provide { key: Key },
     /// Find the providers of a key.
@@ -243,8 +243,8 @@ pub enum SessionCommand {
     Requests,
     /// Show the changes in the routing table, all of them or those of this last period.
     Changes { last: Option<Duration> },
-    /// Show the results of a crawl for the network as a whole.
-    Census,
+    /// Show the results of a crawl for the network as a whole, or how crowded the region of a key is.
+    Census { key: Option<Key> },
     /// Use the mouse, or leave it to the terminal.
     Mouse { on: bool },
     /// Without a name, lists the themes.

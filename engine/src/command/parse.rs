@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn line_is_parsed_as_command() {
         let address = || "/ip4/127.0.0.1/tcp/4001".parse().expect("an address");
-        let put = |key: &str, value: &[u8]| N::Put { key: Key::new(key), value: value.to_vec() };
+        let put = |key: &str, value: &[u8]| N::Put { key: Key::new(key), value: value.to_vec(), in_region: false };
         for (line, expected) in [
             ("get greeting", N::Get { key: Key::new("greeting") }),
             ("  GET   grün  ", N::Get { key: Key::new("grün") }),
@@ -349,7 +349,10 @@ mod tests {
             assert_eq!(found, Key::new(key), "{line}");
         }
         let value = "—last 5m".as_bytes().to_vec();
-        assert_eq!(parse("put a —last 5m", &find), Ok(Command::Node(N::Put { key: Key::new("a"), value })));
+        assert_eq!(
+            parse("put a —last 5m", &find),
+            Ok(Command::Node(N::Put { key: Key::new("a"), value, in_region: false }))
+        );
     }
 
     #[test]

@@ -80,10 +80,10 @@ impl Spec {
         format!("{} {}", self.name, self.arguments).trim_end().to_owned()
     }
 
-    /// Returns its options, which begin with `--`.
+    /// Returns its options, which begin with `--`. That of `put` is not among its arguments, which every newcomer reads.
     pub fn options(&self) -> impl Iterator<Item = &'static str> {
         let words = self.arguments.split(['[', ']', ' ', '|', '(', ')']);
-        words.filter(|word| word.starts_with("--"))
+        words.filter(|word| word.starts_with("--")).chain((self.name == "put").then_some("--region"))
     }
 
     fn names(&self) -> impl Iterator<Item = &'static str> {

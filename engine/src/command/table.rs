@@ -22,7 +22,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY VALUE",
         example: "put greeting hello world",
         about: "store a value at the closest peers",
-        read: |a| Ok(Node(N::Put { key: a.record_key()?, value: a.value()? })),
+        read: |a| Ok(Node(N::Put { in_region: a.exact_flag("--region"), key: a.record_key()?, value: a.value()? })),
     },
     Spec {
         name: "provide",
@@ -196,10 +196,10 @@ pub const COMMANDS: &[Spec] = &[
     Spec {
         name: "be",
         aliases: &["as", "attach"],
-        arguments: "NODE",
+        arguments: "NODE [--disjoint-paths]",
         example: "be n7",
         about: "switch to another demo node; commands then run on that node",
-        read: |a| Ok(Demo(D::Be { node: a.node()? })),
+        read: |a| Ok(Demo(D::Be { node: a.node()?, has_paths: a.flag("--disjoint-paths") })),
     },
     Spec {
         name: "spawn",
@@ -450,10 +450,10 @@ pub const COMMANDS: &[Spec] = &[
     Spec {
         name: "census",
         aliases: &[],
-        arguments: "",
+        arguments: "[KEY]",
         example: "census",
-        about: "summarize the last crawl, and the changes since the one before",
-        read: |_| Ok(Session(S::Census)),
+        about: "summarize the last crawl, or how crowded the region of a key is",
+        read: |a| Ok(Session(S::Census { key: a.maybe_key()? })),
     },
     Spec {
         name: "mdns",

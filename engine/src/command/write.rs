@@ -25,7 +25,10 @@ impl fmt::Display for NodeCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Get { key } => write!(f, "get {}", typed(key)),
-            Self::Put { key, value } => write!(f, "put {} {}", typed(key), typed_value(value)),
+            Self::Put { key, value, in_region } => {
+                let key = if key.bytes() == b"--region" { quoted("--region") } else { typed(key) };
+                write!(f, "put {}{key} {}", if *in_region { "--region " } else { "" }, typed_value(value))
+            }
             Self::Provide { key } => write!(f, "provide {}", typed(key)),
             Self::Providers { key } => write!(f, "providers {}", typed(key)),
             Self::Closest { key } => write!(f, "closest {}", typed_target(key)),
@@ -125,7 +128,8 @@ impl fmt::Display for SessionCommand {
             Self::Changes { last: Some(last) } => {
                 write!(f, "changes {}", humantime::format_duration(*last).to_string().replace(' ', ""))
             }
-            Self::Census => f.write_str("census"),
+            Self::Census { key: None } => f.write_str("census"),
+            Self::Census { key: Some(key) } => write!(f, "census {}", typed_target(key)),
             Self::Clear => f.write_str("clear"),
             Self::Help { topic: None } => f.write_str("help"),
             Self::Help { topic: Some(topic) } => write!(f, "help {topic}"),

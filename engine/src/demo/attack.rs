@@ -126,6 +126,23 @@ impl Network {
         })
     }
 
+    /// Lets a node look up on disjoint paths. kad cannot change that, so the node starts anew with its routing table.
+    pub(super) async fn give_paths(&mut self, number: usize) -> Result<(), String> {
+        let is_free =
+            number != self.observed.number && !self.is_sybil(number) && self.demo.borrow().nodes[number].holds == 0;
+        self.rouse(number);
+        let table = self.supervisor.table(number).await.filter(|_| is_free);
+        let table = table.ok_or(
+            "--disjoint-paths starts a node anew: choose a running one that is not selected, and holds nothing",
+        )?;
+        let known: Vec<usize> = table.iter().filter_map(|peer| self.demo.borrow().number(peer)).collect();
+        let table = Some(known.into_iter().map(|at| (self.plan.peer(at), self.plan.address(at))).collect());
+        self.supervisor.kill(number).await;
+        self.plan.with_paths.insert(number);
+        self.start(number, node::Config { table, ..self.plan.alone(number) });
+        Ok(())
+    }
+
     /// Sets what the nodes do from now on. Call [`tell_roles`](Self::tell_roles) once they run.
     pub(super) fn set_roles(&self, roles: NodeRoles) {
         let roles = Arc::new(roles);

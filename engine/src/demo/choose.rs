@@ -50,6 +50,7 @@ impl Network {
                 let chosen = self.some_of(by_chance.to_vec(), *count);
                 if chosen.len() == *count { Ok(chosen) } else { Err(too_few(chosen.len(), pool)) }
             }
+            Nodes::RandomHalf => self.one(&Nodes::Random(by_chance.len().div_ceil(2).max(1)), by_chance, pool),
             Nodes::ByKey { which, key } => {
                 let (what, key) = match key {
                     Some(key) => (self.held_as(key), key.clone()),

@@ -39,6 +39,17 @@ pub(super) fn allows(count: usize, each: u64, room: usize) -> Result<(), String>
     decide(count, each, room, free(Path::new("/")))
 }
 
+/// Returns for how many networks of this size there is memory, each in a process that makes a few lookups.
+#[must_use]
+pub fn room_for_networks(nodes: usize, do_all_run: bool) -> usize {
+    /// Bytes of a process, and the nodes that its lookups start.
+    const PROCESS: u64 = 30_000_000;
+    const STARTED: u64 = 500;
+    let nodes = nodes as u64;
+    let each = PROCESS + if do_all_run { nodes * JOINING } else { nodes * ASLEEP + nodes.min(STARTED) * SETTLED };
+    free(Path::new("/")).and_then(|free| usize::try_from(free / each).ok()).unwrap_or(usize::MAX)
+}
+
 fn decide(count: usize, each: u64, room: usize, free: Option<u64>) -> Result<(), String> {
     let needed = each.saturating_mul(count as u64);
     let fits = free.map_or(usize::MAX, |free| usize::try_from(free / each).unwrap_or(usize::MAX));

@@ -25,6 +25,7 @@ mod supervisor;
 mod tables;
 mod unreachable;
 
+pub use memory::room_for_networks;
 pub use tables::Tables;
 
 use std::{collections::VecDeque, io, net::IpAddr, time::Duration};

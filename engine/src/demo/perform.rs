@@ -75,7 +75,7 @@ impl Network {
     /// Runs a command. Returns its result; none if that was already reported.
     async fn carry_out(&mut self, n: u64, command: DemoCommand) -> Option<Done> {
         Some(match command {
-            DemoCommand::Be { node } => return self.be(n, &node).await,
+            DemoCommand::Be { node, has_paths } => return self.be(n, &node, has_paths).await,
             DemoCommand::Spawn { count } => self.spawn(count),
             DemoCommand::Kill { silent, nodes } => self.kill(silent, &nodes).await,
             DemoCommand::Restart { nodes } => self.restart(&nodes).await,
@@ -91,12 +91,15 @@ impl Network {
         })
     }
 
-    async fn be(&mut self, n: u64, node: &Nodes) -> Option<Done> {
+    async fn be(&mut self, n: u64, node: &Nodes, has_paths: bool) -> Option<Done> {
         let number = match self.named(std::slice::from_ref(node)) {
             Ok(numbers) => numbers[0],
             Err(why) => return Some(Err(refused("be")(why))),
         };
         let line = format!("be {node}");
+        if has_paths && let Err(why) = self.give_paths(number).await {
+            return Some(Err(refused(&line)(why)));
+        }
         if self.life(number) == Life::Waiting {
             let until = Instant::now() + JOIN_TIMEOUT;
             self.expected = Some(ExpectedNode { number, n, line, until, demo: self.demo.subscribe() });

@@ -1,6 +1,7 @@
 //! The addresses and configurations of the nodes in a demo network.
 
 use std::{
+    collections::HashSet,
     io,
     net::{IpAddr, TcpListener},
     ops::Range,
@@ -29,6 +30,8 @@ static NEXT_PORT: AtomicU64 = AtomicU64::new(1);
 pub(super) struct Plan {
     pub(super) config: Config,
     pub(super) paths: Paths,
+    /// The nodes that look up on disjoint paths, although the others do not.
+    pub(super) with_paths: HashSet<usize>,
     peers: Vec<PeerId>,
     /// The memory port of n0. Those of the others follow it.
     first_port: u64,
@@ -44,7 +47,15 @@ impl Plan {
         let next_port = fastrand::u16(PORTS); // not from the seed: the same network may run twice
         let first_port = NEXT_PORT.fetch_add(MEMORY_PORTS, Ordering::Relaxed);
         let (paths, config) = (Paths::new(config.seed), config.clone());
-        Self { config, paths, peers: Vec::new(), first_port, tcp_ports: Vec::new(), next_port }
+        Self {
+            config,
+            paths,
+            with_paths: HashSet::new(),
+            peers: Vec::new(),
+            first_port,
+            tcp_ports: Vec::new(),
+            next_port,
+        }
     }
 
     /// Plans another node. Returns its number, or why it has no port.
@@ -107,7 +118,8 @@ impl Plan {
         let Config { node, nodes, .. } = &self.config;
         let is_exposed = self.config.tcp.is_some() || (number == 0 && !node.listen.is_empty());
         let policy = if is_exposed { node.policy.exposed() } else { node.policy };
-        let ours = node::Config { identity, nodes: *nodes, policy, ..node.clone() };
+        let disjoint_paths = node.disjoint_paths || self.with_paths.contains(&number);
+        let ours = node::Config { disjoint_paths, identity, nodes: *nodes, policy, ..node.clone() };
         if number == 0 {
             let listen = std::iter::once(address).chain(node.listen.clone()).collect();
             return node::Config { listen, ..ours };

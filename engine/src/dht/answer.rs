@@ -31,6 +31,8 @@ pub enum Detail {
     NoPeers(&'static str),
     /// This node does not have this key. Its state adds whether it knows one that looks the same.
     NoKey(Key),
+    /// A crawl has ended. The state adds what follows from all of its results.
+    Crawled,
     /// This demo node is selected.
     Be(usize),
     /// An audience does not need to see it: queries were paused, or a file was saved.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Answer, Copies, CrawlCounts, CrawlPlan, CrawlSummary, Crawled, Failure, Key, KeyReport, MdnsReport, NodeEvent,
-    Pinged, QueryId, Quorum, RemoteTable, StoreCheck, Truth, Warning, field, query::held,
+    Pinged, QueryId, Quorum, RegionStored, RemoteTable, StoreCheck, Truth, Warning, field, query::held,
 };
 
 /// Something that happened at a node or in the explorer.
@@ -63,6 +63,12 @@ pub enum Event {
         n: u64,
         #[serde(flatten)]
         answer: Answer,
+    },
+    /// The value of this query was also sent to the other peers of its key's region.
+    RegionStored {
+        query: QueryId,
+        #[serde(flatten)]
+        region: RegionStored,
     },
     /// A large value was fetched again after it was stored.
     ReadBack {

@@ -13,6 +13,7 @@ mod event;
 mod mdns;
 pub mod name;
 mod query;
+mod region;
 mod reports;
 mod routing_table;
 mod session;
@@ -38,6 +39,7 @@ pub use kadscope_tap::{
 };
 pub use mdns::{Announcement, Ignored, Interface, LAPSED_FOR, MdnsReport, Unusable, mdns_interface};
 pub use query::{LyingPeers, Quorum, StoreCheck, Truth};
+pub use region::{RegionStored, estimate_nodes, region_bits};
 pub use reports::{
     ASKED_OF_A_KEY, IDENTIFY_TIMEOUT, KeyReport, Pinged, ROUND_TRIPS, RemoteBucket, RemoteEntry, RemoteTable,
     buckets_of,
@@ -46,7 +48,7 @@ pub use routing_table::table_change;
 pub use session::{LAN_PROTOCOL, LISTEN_TIMEOUT, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, STEP_TIMEOUT};
 pub use signed::{Flaw, SignedValue, value_in_words};
 pub use text::{as_text, peers, printable, shown, shown_in, some_names, system, times, visible};
-pub use units::{clock, duration, long};
+pub use units::{approximately, clock, duration, long};
 pub use verdict::Verdict;
 pub use warning::{CONNECTION_LIMIT, Warning, not_dialed};
 

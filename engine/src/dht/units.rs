@@ -34,3 +34,9 @@ pub fn long(seconds: u64) -> String {
         _ => format!("{} d", seconds / 86_400),
     }
 }
+
+/// Returns a count as a number to calculate with.
+#[must_use]
+pub fn approximately(count: usize) -> f64 {
+    u32::try_from(count).map_or(f64::MAX, f64::from)
+}

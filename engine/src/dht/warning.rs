@@ -77,6 +77,11 @@ pub enum Warning {
     },
     #[error("too little memory is free to start more demo nodes: until others sleep, dials to them may time out")]
     LowMemory,
+    #[error(
+        "this is WSL: unless its networking mode is mirrored, mDNS does not leave it, and no other machine can connect \
+         to this node. `dial` the other node from here, or start with --peer"
+    )]
+    InWsl,
     #[error("a demo network takes any record, while a real one refuses a forged, expired or older one. This is {0}")]
     UncheckedRecord(String),
     #[error("{} is not republished: {why}", spoken(.key))]
@@ -192,7 +197,7 @@ impl Warning {
     /// # Panics
     /// Never: the peer ID and the address are constants.
     #[must_use]
-    pub fn samples() -> [Self; 31] {
+    pub fn samples() -> [Self; 32] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let (file, reason) = (|| "FILE".to_owned(), || "the reason".to_owned());
         [
@@ -236,6 +241,7 @@ impl Warning {
                 any: "/ip4/0.0.0.0/tcp/4001".to_owned(),
             },
             Self::LowMemory,
+            Self::InWsl,
             Self::UncheckedRecord("sequence 7".to_owned()),
             Self::NotRepublished { key: Key::new("NAME"), why: reason() },
         ]

@@ -14,8 +14,8 @@ use tokio::{sync::oneshot, time::Instant};
 
 use super::{Node, open_files};
 use crate::dht::{
-    AddressScope, Answer, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, Multiaddr, PeerId, peer_of,
-    verdict::Code,
+    AddressScope, Answer, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Detail, Event, Failure, Multiaddr, PeerId,
+    peer_of, verdict::Code,
 };
 use visits::Visits;
 use walk::Walk;
@@ -130,7 +130,7 @@ impl Node {
                     summary if summary.is_ok() => Code::Ok,
                     _ => Code::Failed,
                 };
-                let mut answer = Answer::new(code, summary.to_string());
+                let mut answer = Answer { detail: Some(Detail::Crawled), ..Answer::new(code, summary.to_string()) };
                 if code == Code::OpenFiles {
                     let failure = Failure::OpenFiles(open_files::limit());
                     answer.text = format!("{}: {failure}", answer.text);

@@ -99,7 +99,7 @@ impl Node {
     /// Asks the unconfirmed peers what they hold of a value that a query stored. All results are reported at once.
     /// Returns the peers that are asked.
     pub(super) fn check(&mut self, query: QueryId, stored: StoredValue) -> Vec<PeerId> {
-        let StoredValue { key, value, unconfirmed } = stored;
+        let StoredValue { key, value, unconfirmed, .. } = stored;
         if unconfirmed.is_empty() || self.direct_queries.as_ref().is_some_and(|open| open.checks.len() >= MAX_CHECKS) {
             return Vec::new();
         }

@@ -99,6 +99,11 @@ pub(super) fn has_address(address: IpAddr) -> bool {
     all.as_ref().is_some_and(|(_, all)| all.contains(&address))
 }
 
+/// Returns whether this is the virtual machine of WSL 2, which is behind a router of its own. Only its kernel says so.
+pub(super) fn is_in_wsl() -> bool {
+    std::fs::read_to_string("/proc/sys/kernel/osrelease").is_ok_and(|release| release.contains("microsoft-standard"))
+}
+
 /// Reads the interfaces; none if the system does not report them.
 fn read() -> Option<BTreeMap<IpAddr, String>> {
     let all = if_addrs::get_if_addrs().ok()?.into_iter();

@@ -30,6 +30,7 @@ mod policy;
 mod queries;
 mod reached;
 mod redial;
+mod region;
 mod seen;
 mod settle;
 mod sleep;
@@ -185,6 +186,8 @@ struct Node {
     observer: Option<Box<dyn Observer>>,
     numbers: kadscope_tap::QueryIds,
     follow_ups: HashMap<kad::QueryId, queries::FollowUp>,
+    /// The regions that are searched, by the `put` that they follow.
+    regions: HashMap<QueryId, region::Region>,
     /// The commands whose queries have not been reported yet.
     causes: HashMap<kad::QueryId, u64>,
     /// Queries that were reported as started but ended while no observer was set, with kad's counts.
@@ -267,6 +270,7 @@ impl Node {
             observer,
             numbers,
             follow_ups: HashMap::new(),
+            regions: HashMap::new(),
             causes,
             ended_unseen: Vec::new(),
             dials,
@@ -366,6 +370,9 @@ impl Node {
         }
         if self.config.mdns {
             self.listen_to_mdns();
+            if interfaces::is_in_wsl() {
+                self.say(Event::Notice { warning: Warning::InWsl });
+            }
         }
         self.listen()?;
         self.declare(); // external addresses count even if it listens nowhere

@@ -15,8 +15,8 @@ use crate::{
 pub(super) struct Comparison {
     key: Key,
     ours: Vec<u8>,
-    /// The command that stores it; none if it is republished.
-    command: Option<u64>,
+    /// The command that stores it, and whether in the whole region; none if it is republished.
+    command: Option<(u64, bool)>,
     /// The newest record so far, if it is newer than ours.
     theirs: Option<Vec<u8>>,
 }
@@ -40,7 +40,7 @@ impl Config {
 
 impl Node {
     /// Looks for a newer record. If there is none, ours is sent.
-    pub(super) fn compare(&mut self, key: Key, ours: Vec<u8>, command: Option<u64>) {
+    pub(super) fn compare(&mut self, key: Key, ours: Vec<u8>, command: Option<(u64, bool)>) {
         let at = record_key(&key);
         self.start_for(FollowUp::Comparison(Comparison { key, ours, command, theirs: None }), |kad| kad.get_record(at));
     }
@@ -50,9 +50,9 @@ impl Node {
         let now = Some(time_of_day::now());
         let newer = theirs.map(|theirs| format!("peers hold a newer record: {}", value_in_words(&key, &theirs, now)));
         match (newer.or_else(|| self.why_peers_refuse(&key, &ours)), command) {
-            (None, Some(n)) => self.store(n, &key, ours),
+            (None, Some((n, in_region))) => self.store(n, &key, ours, in_region),
             (None, None) => self.republish_compared(key),
-            (Some(why), Some(n)) => {
+            (Some(why), Some((n, _))) => {
                 self.done(n, Answer::new(Code::Refused, format!("put {}: nothing sent: {why}", spoken(&key))));
             }
             (Some(why), None) => {

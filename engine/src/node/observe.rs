@@ -19,6 +19,7 @@ impl Node {
     /// Stops reporting. Queries that end from now on are reported to the next observer. Commands that have not become
     /// queries, or never will, are finished now.
     pub(super) fn leave(&mut self) {
+        self.leave_regions();
         let mut pending = self.end_direct_queries();
         pending.extend(self.dials.drain().map(|(_, n)| n).chain(self.causes.drain().map(|(_, n)| n)));
         for n in pending {

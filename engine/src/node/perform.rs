@@ -38,7 +38,7 @@ impl Node {
                 self.done(n, key_too_long(&key));
             }
             NodeCommand::Get { key } => _ = self.query(n, |kad| Ok(kad.get_record(record_key(&key)))),
-            NodeCommand::Put { key, value } => self.put(n, &key, value),
+            NodeCommand::Put { key, value, in_region } => self.put(n, &key, value, in_region),
             NodeCommand::Provide { key } => self.provide(n, &key),
             NodeCommand::Providers { key } => _ = self.query(n, |kad| Ok(kad.get_providers(record_key(&key)))),
             NodeCommand::Closest { key } => self.closest(n, &key),
@@ -90,23 +90,23 @@ impl Node {
         }
     }
 
-    fn put(&mut self, n: u64, key: &Key, value: Vec<u8>) {
+    fn put(&mut self, n: u64, key: &Key, value: Vec<u8>, in_region: bool) {
         match self.refusal(key, &value) {
             Some(answer) => self.done(n, answer),
-            None if self.config.is_compared(key) => self.compare(key.clone(), value, Some(n)),
+            None if self.config.is_compared(key) => self.compare(key.clone(), value, Some((n, in_region))),
             None => {
                 if let Some(signed) = SignedValue::of(key, &value).filter(|_| self.config.is_demo()) {
                     self.say(Event::Notice {
                         warning: Warning::UncheckedRecord(signed.in_words(Some(time_of_day::now()))),
                     });
                 }
-                self.store(n, key, value);
+                self.store(n, key, value, in_region);
             }
         }
     }
 
     /// Stores a value here and at the closest peers.
-    pub(super) fn store(&mut self, n: u64, key: &Key, value: Vec<u8>) {
+    pub(super) fn store(&mut self, n: u64, key: &Key, value: Vec<u8>, in_region: bool) {
         let record = Record { key: record_key(key), value: value.clone(), publisher: None, expires: None };
         // Always `All`: with a smaller quorum kad ends at the first acknowledgements and forgets the rest.
         let most = self.config.max_records;
@@ -128,8 +128,9 @@ impl Node {
                 self.kad().store_mut().hold_back(&record_key(key));
                 self.overdue.republish_after(self.config.republish, key.clone()); // also if no peer gets it now
             }
-            self.follow_ups
-                .insert(id, FollowUp::Store(StoredValue { key: key.clone(), value, unconfirmed: Vec::new() }));
+            let region = in_region.then(|| Box::new(self.region_of(key, value.clone())));
+            let stored = StoredValue { key: key.clone(), value, unconfirmed: Vec::new(), region };
+            self.follow_ups.insert(id, FollowUp::Store(stored));
         }
     }
 

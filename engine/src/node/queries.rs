@@ -4,7 +4,8 @@ use kadscope_tap::{QueryEnd, closest, found};
 use libp2p::kad::{self, GetRecordOk, QueryResult};
 
 use super::{
-    MAX_MESSAGE, Node, copies::CopyRound, kademlia, newer::Comparison, perform::record_key, store::Store, transport,
+    MAX_MESSAGE, Node, copies::CopyRound, kademlia, newer::Comparison, perform::record_key, region::Region,
+    store::Store, transport,
 };
 use crate::dht::{Cause, Event, Key, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind};
 
@@ -27,6 +28,8 @@ pub(super) enum FollowUp {
     Comparison(Comparison),
     /// It finds the peers that are then asked for their copies.
     Copies(CopyRound),
+    /// It finds more peers for the value of this `put --region`, or stores it there.
+    Region(QueryId),
 }
 
 pub(super) struct StoredValue {
@@ -34,6 +37,7 @@ pub(super) struct StoredValue {
     pub(super) value: Vec<u8>,
     /// Peers that may or may not hold it.
     pub(super) unconfirmed: Vec<PeerId>,
+    pub(super) region: Option<Box<Region>>,
 }
 
 impl Node {
@@ -66,11 +70,17 @@ impl Node {
         let program = self.reached.get(&rpc.peer).map(|reached| reached.program).unwrap_or_default();
         match (self.follow_ups.get_mut(&id), rpc.kind, &rpc.phase) {
             (Some(FollowUp::Copies(round)), ..) => round.note(rpc),
-            (Some(FollowUp::Store(stored)), RpcKind::PutValue, Phase::Answered { .. }) => {
-                stored.unconfirmed.extend(program.acknowledges_unread.then_some(rpc.peer));
+            (Some(FollowUp::Region(put)), ..) => {
+                self.regions.get_mut(put).into_iter().for_each(|region| region.note(rpc));
             }
-            (Some(FollowUp::Store(stored)), RpcKind::PutValue, Phase::Failed { failure }) => {
-                stored.unconfirmed.extend(failure.is_inconclusive().then_some(rpc.peer));
+            (Some(FollowUp::Store(stored)), kind, phase) => {
+                let is_unconfirmed = match phase {
+                    Phase::Answered { .. } => program.acknowledges_unread,
+                    Phase::Failed { failure } => failure.is_inconclusive(),
+                    _ => false,
+                };
+                stored.unconfirmed.extend((kind == RpcKind::PutValue && is_unconfirmed).then_some(rpc.peer));
+                stored.region.iter_mut().for_each(|region| region.note(rpc));
             }
             (None | Some(FollowUp::Announcement { is_of_use: false }), RpcKind::AddProvider, Phase::Asked { .. }) => {
                 let is_kept = rpc.key.as_ref().is_some_and(|key| program.keeps_providers_of(key.bytes()));
@@ -121,7 +131,11 @@ impl Node {
             (Some(FollowUp::Copies(round)), Some(query)) => {
                 outcome.unconfirmed = self.ask_for_copies(query, round, found);
             }
-            (Some(FollowUp::Store(stored)), Some(query)) => {
+            (Some(FollowUp::Region(put)), _) => then = self.continue_region(put),
+            (Some(FollowUp::Store(mut stored)), Some(query)) => {
+                if let Some(region) = stored.region.take() {
+                    self.search_region(query, *region);
+                }
                 if stored.value.len() > LARGE {
                     self.start_for(FollowUp::ReadBack { query, holders: 0 }, |kad| {
                         kad.get_record(record_key(&stored.key))

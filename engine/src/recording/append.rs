@@ -16,7 +16,7 @@ use super::{
     source::{MAX_LINE, Offset, is_recording},
 };
 use crate::{
-    files::{self, PUBLIC, Patient, WRITE_TIMEOUT},
+    files::{self, Patient, WRITE_TIMEOUT},
     text,
 };
 
@@ -49,7 +49,7 @@ pub struct Appended {
 /// # Errors
 /// Returns why this is not possible. The file is then unchanged.
 pub fn append(path: &Path) -> io::Result<Appended> {
-    let file = files::append(path, PUBLIC, WRITE_TIMEOUT)?;
+    let file = files::append_alone(path, WRITE_TIMEOUT)?;
     let mut to = Patient { file, time_limit: Duration::MAX }; // a separate thread writes
     let now = to.file.metadata()?;
     if !now.is_file() {
@@ -62,6 +62,7 @@ pub fn append(path: &Path) -> io::Result<Appended> {
         Ending::Damaged(good) => {
             set_aside(path, good)?;
             to.file.set_len(good)?;
+            to.file.seek(SeekFrom::End(0))?;
             return Ok(Appended { to, damaged: now.len() - good, is_locked });
         }
     }

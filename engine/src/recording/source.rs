@@ -61,6 +61,8 @@ pub enum Unreadable {
     /// No connection to the node.
     #[error("cannot connect: {}", system(.0))]
     NotConnected(io::Error),
+    #[error("sockets need Linux or macOS. Start the node with --record FILE, and use `kadscope attach FILE`")]
+    NoSockets,
     /// The socket belongs to this user.
     #[error(
         "this socket belongs to the user {0}, and only that user can open it. Run the command as that user, or with sudo"

@@ -87,24 +87,31 @@ fn is_hangup_ignored() -> bool {
     shell.status().is_ok_and(|status| status.success())
 }
 
-/// Completes on Ctrl-C, the only such signal on this system.
+/// Completes on Ctrl-C and Ctrl-Break, or when the window is closed, the user logs off or the machine shuts down. Windows then
+/// leaves some seconds to end a recording. The numbers are those of Unix.
 ///
 /// # Errors
-/// Never fails.
-#[cfg(not(unix))]
+/// Returns an error if a handler cannot be installed.
+#[cfg(windows)]
 pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
-    Ok(async {
-        if tokio::signal::ctrl_c().await.is_err() {
-            std::future::pending::<()>().await;
+    use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
+
+    let (mut interrupted, mut quit, mut closed, mut shut_down) =
+        (ctrl_c()?, ctrl_break()?, ctrl_close()?, ctrl_shutdown()?);
+    Ok(async move {
+        tokio::select! {
+            _ = interrupted.recv() => Signal { name: "Ctrl-C", number: 2 },
+            _ = quit.recv() => Signal { name: "Ctrl-Break", number: 3 },
+            _ = closed.recv() => Signal { name: "closing its window", number: 1 },
+            _ = shut_down.recv() => Signal { name: "a shutdown", number: 15 },
         }
-        Signal { name: "Ctrl-C", number: 2 }
     })
 }
 
 /// Like [`stopped`]: this system has no hangups.
 ///
 /// # Errors
-/// Never fails.
+/// Returns an error if a handler cannot be installed.
 #[cfg(not(unix))]
 pub fn stopped_service() -> io::Result<(impl Future<Output = Signal>, Hangups)> {
     Ok((stopped()?, Hangups))

@@ -37,7 +37,10 @@ impl State {
             Event::Command { n, line } => self.notices.begin(*n, line, now),
             Event::CommandFinished { n, answer } => self.notices.end(*n, answer.clone(), now),
             Event::ReadBack { query, holders } => {
-                self.queries.read_back(*query, *holders) && self.conclude(*query, now)
+                self.queries.change(*query, |query| query.read_back = Some(*holders)) && self.conclude(*query, now)
+            }
+            Event::RegionStored { query, region } => {
+                self.queries.change(*query, |query| query.region = Some(*region)) && self.conclude(*query, now)
             }
             Event::StoreChecked { query, held } => self.queries.checked(*query, held) && self.conclude(*query, now),
             Event::Copies { query, key, copies } => {
@@ -166,7 +169,7 @@ impl State {
                 self.records.unlisted += more;
                 replace(&mut self.program.is_store_closed, *closed) || *more > 0
             }
-            NodeEvent::CopyExpired { key, ago } => self.program.copy_expired(key, now.before(*ago)),
+            NodeEvent::CopyExpired { key, ago } => self.program.copy_expired(key, (now, *ago)),
             NodeEvent::NotPolled { silence } => self.program.not_polled(*silence, now),
         }
     }
@@ -448,6 +451,8 @@ impl State {
         if !self.queries.finished(query, counts, outcome, &self.session.peer, now) {
             return false;
         }
+        self.has_bootstrapped |=
+            self.queries.get(query).is_some_and(|query| query.kind == Kind::Bootstrap && query.answered > 0);
         self.compare_with_crawl(query);
         self.conclude(query, now)
     }

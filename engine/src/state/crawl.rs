@@ -1,6 +1,7 @@
 //! Results of crawls through the network: a bounded table, separate from the peers that the node knows.
 
 pub mod census;
+mod health;
 mod names;
 
 use std::{

@@ -9,6 +9,7 @@ pub mod columns;
 pub mod copies;
 pub mod copy_expiry;
 pub mod crawl;
+mod crowd;
 pub mod demo;
 pub mod filter;
 mod find;
@@ -81,6 +82,8 @@ pub struct State {
     pub has_begun: bool,
     /// Whether its snapshot has arrived since then.
     pub has_arrived: bool,
+    /// Whether a bootstrap has ended with responses.
+    pub has_bootstrapped: bool,
     /// The last peer that asked for the peers closest to this node, if the routing table contained no other peer.
     pub checked_by: Option<PeerId>,
     /// The routing tables that other peers reported.
@@ -124,6 +127,7 @@ impl State {
             looked_at: Timestamp::default(),
             has_begun: false,
             has_arrived: false,
+            has_bootstrapped: false,
             checked_by: None,
             tables: Tables::default(),
             mdns: Mdns::default(),

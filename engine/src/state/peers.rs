@@ -220,6 +220,7 @@ impl Peers {
             known.connected = known.connected.filter(|_| known.status == Status::Connected).or(Some(now));
             known.status = Status::Connected;
             known.direction = Some(direction);
+            known.came_from = (direction == Direction::In).then(|| at.clone());
             known.seen = Some(now);
             (known.failure, known.lost) = (None, None);
             if direction == Direction::Out {

@@ -21,8 +21,8 @@ pub struct ProgramReport {
     pub silent_since: Option<Timestamp>,
     /// The servers of its DHT that have connected, each with the reason why it is not in the routing table.
     servers: HashMap<PeerId, Option<Obstacle>>,
-    /// When its own copies of values expired.
-    pub(super) expired: HashMap<Key, Timestamp>,
+    /// Its own copies of values that have expired: when that was reported, and how long before.
+    pub(super) expired: HashMap<Key, (Timestamp, Duration)>,
 }
 
 impl ProgramReport {
@@ -30,7 +30,7 @@ impl ProgramReport {
         self.servers.insert(peer, obstacle);
     }
 
-    pub(super) fn copy_expired(&mut self, key: &Key, at: Timestamp) -> bool {
+    pub(super) fn copy_expired(&mut self, key: &Key, at: (Timestamp, Duration)) -> bool {
         if self.expired.len() >= MAX_EXPIRED {
             self.expired.clear();
         }

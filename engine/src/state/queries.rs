@@ -84,11 +84,9 @@ impl Queries {
         self.get_mut(id).is_some_and(|query| query.record_found(peer, value))
     }
 
-    /// Records how many peers returned a stored value when asked. Returns whether the query is kept.
-    pub(super) fn read_back(&mut self, id: QueryId, holders: usize) -> bool {
-        let Some(query) = self.get_mut(id) else { return false };
-        query.read_back = Some(holders);
-        true
+    /// Changes a query. Returns whether it is kept.
+    pub(super) fn change(&mut self, id: QueryId, change: impl FnOnce(&mut Query)) -> bool {
+        self.get_mut(id).map(change).is_some()
     }
 
     /// Records what peers with unconfirmed stores hold of a value. Returns whether the query is kept.

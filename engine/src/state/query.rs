@@ -9,8 +9,8 @@ use std::{
 use super::{Lookup, Peers, crawl::KnownClosest, filter::occurs, notices::What};
 use crate::{
     dht::{
-        Cause, Copies, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, Rpc, RpcKind,
-        SignedValue, StoreCheck, Timestamp, Truth, Verdict, cut, name, tail,
+        Cause, Copies, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionStored, Rpc,
+        RpcKind, SignedValue, StoreCheck, Timestamp, Truth, Verdict, cut, name, tail,
     },
     state::lookup::{BrokenRule, Hop, LookupCounts},
 };
@@ -61,6 +61,7 @@ pub struct Query {
     pub unsent: u32,
     /// How many of the peers that acknowledged the value returned it when asked; `None` if none was asked.
     pub read_back: Option<usize>,
+    pub region: Option<RegionStored>,
     /// What peers with unconfirmed stores hold of its value, once they were asked.
     pub held: Option<HashMap<PeerId, StoreCheck>>,
     /// The different values found, each with its holders; `None` is this node's own store.
@@ -121,6 +122,7 @@ impl Query {
             unstored: 0,
             unsent: 0,
             read_back: None,
+            region: None,
             held: None,
             values: Vec::new(),
             providers: BTreeSet::new(),

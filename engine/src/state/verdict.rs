@@ -45,9 +45,12 @@ impl State {
                 Event::CommandFinished { n, answer: Answer::no_peers(command, self.no_peers().as_deref()) }
             }
             Event::CommandFinished { n, mut answer } => {
-                if let Some(Detail::NoKey(key)) = &answer.detail
-                    && let Some(hint) = self.lookalike(key)
-                {
+                let hints = match (&answer.detail, self.crawls.ended()) {
+                    (Some(Detail::NoKey(key)), _) => [self.lookalike(key), None],
+                    (Some(Detail::Crawled), Some(crawl)) => [crawl.health(self.session.k), self.crowded_key(crawl)],
+                    _ => [None, None],
+                };
+                for hint in hints.into_iter().flatten() {
                     let _ = write!(answer.text, ". {hint}");
                 }
                 Event::CommandFinished { n, answer }

@@ -131,9 +131,12 @@ fn rounds(scene: &Scene, lookup: &Lookup) -> String {
         Ok(0) | Err(_) => rounds,
         Ok(nodes) => {
             let bits = f64::from(nodes).log2();
-            let is_fewer = f64::from(lookup.rounds()) < bits && scene.state.session.k > 1;
-            let why = if is_fewer { ": with several peers per bucket, one step gains several bits" } else { "" };
-            format!("{rounds}{} log2({nodes}) = {bits:.1}{why}", if is_fewer { ", not" } else { " ·" })
+            if lookup.ended.is_none() || !(1.0..bits).contains(&lookup.rounds().into()) || scene.state.session.k == 1 {
+                return rounds;
+            }
+            format!(
+                "{rounds}, not log2({nodes}) = {bits:.1}: with several peers per bucket, one step gains several bits"
+            )
         }
     }
 }

@@ -45,6 +45,12 @@ pub(crate) fn skip(reason: &str) {
     let _ = writeln!(std::io::stderr(), "SKIPPED: {reason}");
 }
 
+/// Types a line whose text must contain these words.
+pub(crate) async fn says(network: &mut Watched, line: &str, is_ok: bool, words: &str) {
+    let (ok, text) = network.line(line).await;
+    assert!(ok == is_ok && text.contains(words), "{line}: {text}");
+}
+
 /// Returns the same peer ID for the same number.
 pub(crate) fn id(number: u16) -> PeerId {
     static MADE: Mutex<BTreeMap<u16, PeerId>> = Mutex::new(BTreeMap::new()); // deriving a key is slow

@@ -22,7 +22,7 @@ async fn check_slow_steps(command: NodeCommand, kind: RpcKind, fate: fn(usize) -
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn put_survives_twelve_seconds_between_steps() {
-    let command = NodeCommand::Put { key: key("slow"), value: b"value".to_vec() };
+    let command = NodeCommand::Put { key: key("slow"), value: b"value".to_vec(), in_region: false };
     check_slow_steps(command, RpcKind::PutValue, a_tenth_dead, Duration::from_secs(12)).await;
 }
 
@@ -36,7 +36,7 @@ async fn provide_survives_twelve_seconds_between_steps() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn slowly_stepped_stores_survive_many_silent_peers() {
-    let put = NodeCommand::Put { key: key("slow"), value: b"value".to_vec() };
+    let put = NodeCommand::Put { key: key("slow"), value: b"value".to_vec(), in_region: false };
     let provide = NodeCommand::Provide { key: key("slow") };
     let pause = Duration::from_secs(15);
     tokio::join!(

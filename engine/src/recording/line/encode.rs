@@ -84,6 +84,7 @@ impl Encoder {
             (
                 Event::Node(NodeEvent::QueryFinished { query, .. })
                 | Event::ReadBack { query, .. }
+                | Event::RegionStored { query, .. }
                 | Event::StoreChecked { query, .. }
                 | Event::Copies { query, .. },
                 Derived::Query(finished),

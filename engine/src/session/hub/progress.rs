@@ -31,6 +31,14 @@ pub enum Progress {
     Ended(Box<CommandOutcome>),
 }
 
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+enum Awaited {
+    /// Peers are asked what they hold.
+    Peers,
+    ReadBack,
+    Region,
+}
+
 /// The subscribers to commands and warnings, and what is needed to tell when a command is done.
 #[derive(Default)]
 pub(super) struct Listeners {
@@ -38,10 +46,8 @@ pub(super) struct Listeners {
     warnings: Option<mpsc::UnboundedSender<Warning>>,
     /// The command of each running query.
     running: HashMap<QueryId, u64>,
-    /// Commands that are done only when their value has been read back.
-    read_back: HashSet<u64>,
-    /// Commands that are done only when the peers have been asked that did not confirm their query.
-    unconfirmed: HashSet<u64>,
+    /// What commands wait for after the end of their query.
+    awaited: HashSet<(u64, Awaited)>,
     /// `step` commands in order, each with the number of steps still to come.
     pub(super) steps: VecDeque<(u64, u64)>,
     pub(super) turns: Turns,
@@ -62,8 +68,9 @@ impl Listeners {
 
     pub(super) fn expect_completion(&mut self, n: u64, command: &NodeCommand) {
         match command {
-            NodeCommand::Put { value, .. } if value.len() > LARGE => {
-                self.read_back.insert(n);
+            NodeCommand::Put { value, in_region, .. } => {
+                self.awaited.extend((value.len() > LARGE).then_some((n, Awaited::ReadBack)));
+                self.awaited.extend(in_region.then_some((n, Awaited::Region)));
             }
             NodeCommand::Step { steps } => self.steps.push_back((n, *steps)),
             _ => {}
@@ -82,7 +89,7 @@ impl Listeners {
             }
             Event::CommandFinished { n, answer } => {
                 self.steps.retain(|(waiting, _)| waiting != n); // it made no steps
-                self.read_back.remove(n); // it stored nothing
+                self.awaited.retain(|(of, _)| of != n); // it stored nothing
                 let peers = match &answer.detail {
                     Some(Detail::TableRead(peer)) => entries_of(peer, state),
                     _ => Vec::new(),
@@ -95,6 +102,7 @@ impl Listeners {
             }
             Event::Node(NodeEvent::QueryFinished { query, .. })
             | Event::ReadBack { query, .. }
+            | Event::RegionStored { query, .. }
             | Event::StoreChecked { query, .. }
             | Event::Copies { query, .. } => {
                 return state.queries.get(*query).map_or(Derived::Nothing, |query| self.ended(query, event, state));
@@ -161,17 +169,18 @@ impl Listeners {
         }))
     }
 
-    /// Returns whether a command is done with this event. After the end of its query, the value may still be read back,
-    /// and peers that did not confirm may be checked.
+    /// Returns whether a command is done with this event.
     fn is_done(&mut self, n: u64, event: &Event) -> bool {
         match event {
             Event::Node(NodeEvent::QueryFinished { outcome, .. }) if !outcome.unseen => {
-                self.unconfirmed.extend((!outcome.unconfirmed.is_empty()).then_some(n));
+                self.awaited.extend((!outcome.unconfirmed.is_empty()).then_some((n, Awaited::Peers)));
             }
-            Event::StoreChecked { .. } | Event::Copies { .. } => _ = self.unconfirmed.remove(&n),
-            _ => _ = self.read_back.remove(&n), // it was read back, or ended while no observer was set
+            Event::StoreChecked { .. } | Event::Copies { .. } => _ = self.awaited.remove(&(n, Awaited::Peers)),
+            Event::ReadBack { .. } => _ = self.awaited.remove(&(n, Awaited::ReadBack)),
+            Event::RegionStored { .. } => _ = self.awaited.remove(&(n, Awaited::Region)),
+            _ => self.awaited.retain(|(of, _)| *of != n), // it ended while no observer was set
         }
-        !self.read_back.contains(&n) && !self.unconfirmed.contains(&n)
+        self.awaited.iter().all(|(of, _)| *of != n)
     }
 
     fn tell(&mut self, progress: Progress) {

@@ -77,8 +77,8 @@ fn refused_command_gets_no_number() {
 /// order.
 #[test]
 fn put_is_done_after_its_last_event() {
-    let put = NodeCommand::Put { key: Key::new("k"), value: vec![0; LARGE + 1] };
-    let small = NodeCommand::Put { key: Key::new("k"), value: vec![0] };
+    let put = NodeCommand::Put { key: Key::new("k"), value: vec![0; LARGE + 1], in_region: false };
+    let small = NodeCommand::Put { key: Key::new("k"), value: vec![0], in_region: false };
     let (query, held) = (QueryId(1), Vec::new());
     let ended = |unconfirmed: bool, unseen: bool| {
         let unconfirmed = if unconfirmed { vec![PeerId::random()] } else { Vec::new() };

@@ -106,7 +106,7 @@ impl Turns {
             Command::Demo(
                 DemoCommand::Kill { nodes, .. } | DemoCommand::Restart { nodes } | DemoCommand::Partition { nodes },
             ) => self.key_in(nodes),
-            Command::Demo(DemoCommand::Be { node }) => self.key_in(std::slice::from_ref(node)),
+            Command::Demo(DemoCommand::Be { node, .. }) => self.key_in(std::slice::from_ref(node)),
             _ => None,
         }
     }

@@ -161,7 +161,7 @@ fn owner(path: &std::path::Path) -> Option<String> {
 
 #[cfg(not(unix))]
 fn socket(_: &std::path::Path) -> Result<Connection, Unreadable> {
-    Err(Unreadable::NotConnected(io::ErrorKind::Unsupported.into()))
+    Err(Unreadable::NoSockets)
 }
 
 fn command(words: &[String]) -> Result<Connection, Unreadable> {

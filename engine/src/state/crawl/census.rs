@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Crawl, PeerReach};
-use crate::dht::{Failure, Position, times};
+use crate::dht::{Failure, Position, approximately, times};
 
 pub const NO_CRAWL: &str = "No crawl yet. `crawl` visits every peer it can reach, starting from the routing \
  table. It shows which programs run, and which peers are unreachable. `crawl --tables` also reads every routing \
@@ -123,10 +123,6 @@ fn estimate(mut parts: Vec<f64>) -> Option<f64> {
     let product: f64 = ranks.map(|(part, rank)| part * f64::from(rank)).sum();
     let square: f64 = parts.iter().map(|part| part * part).sum();
     (square > 0.0).then(|| product / square)
-}
-
-fn approximately(count: usize) -> f64 {
-    u32::try_from(count).map_or(f64::MAX, f64::from)
 }
 
 /// Returns an agent's name without its version.

@@ -70,6 +70,8 @@ pub struct Peer {
     pub times: Columns<Duration>,
     /// Which side opened the latest connection.
     pub direction: Option<Direction>,
+    /// Where its last connection came from, if it opened it.
+    pub came_from: Option<Multiaddr>,
     /// When the current or latest connection was opened.
     pub connected: Option<Timestamp>,
     /// When it last identified itself.
@@ -99,6 +101,12 @@ impl Peer {
                 self.addresses.push(address);
             }
         }
+    }
+
+    /// Returns whether it has connected from an IP address that it does not announce, as from behind a router.
+    pub(in crate::state) fn is_behind_router(&self) -> bool {
+        let ip = self.came_from.as_ref().and_then(|from| from.iter().next()).filter(|ip| ip.tag().starts_with("ip"));
+        ip.is_some() && !self.addresses.is_empty() && self.addresses.iter().all(|address| address.iter().next() != ip)
     }
 
     /// Puts the address where it was reached before all others.
@@ -180,6 +188,7 @@ pub(super) fn unmet(id: PeerId, me: &Position, now: Timestamp) -> Peer {
         rtt: None,
         times: Columns::default(),
         direction: None,
+        came_from: None,
         connected: None,
         identified: None,
         unanswered: None,

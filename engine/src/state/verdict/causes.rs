@@ -1,9 +1,10 @@
-//! Sentences after a result about what made it slow, or fail.
+//! Sentences after a result about what else happened: what made it slow or fail, and whether its key seems attacked.
 
 use std::time::Duration;
 
+use super::failures::not_dialable;
 use crate::{
-    dht::{Kind, Verdict, duration, tail, tails},
+    dht::{Kind, RegionStored, Verdict, duration, tail, tails, times},
     state::{Query, State},
 };
 
@@ -17,7 +18,24 @@ pub(super) fn of(query: &Query, verdict: &Verdict, state: &State) -> Vec<String>
     let mut failed = query.hops().filter(|hop| hop.failure.is_some() && !hop.is_client());
     let loopback =
         failed.find_map(|hop| state.loopback_only(&hop.peer).map(|what| format!("{} {what}", tail(&hop.peer))));
-    main.into_iter().chain(loopback).collect()
+    let hidden = not_dialable(query, state).filter(|_| query.asked > 1); // of a single peer, the result says it
+    let alarm = state.crowd_of(query).and_then(|crowd| crowd.alarm());
+    [region(query), stale_entries(query, state), main, loopback.or(hidden), alarm].into_iter().flatten().collect()
+}
+
+fn region(query: &Query) -> Option<String> {
+    let RegionStored { bits, found, acknowledged } = query.region?;
+    let region = format!("the region ({})", times(bits.into(), "equal bit"));
+    Some(match found {
+        0 => format!("No other peer was found in {region}"),
+        _ => format!("Also acknowledged by {acknowledged} of {found} more in {region}"),
+    })
+}
+
+/// Counts the requests of a successful `get` that led nowhere. Other results list their failures.
+fn stale_entries(query: &Query, state: &State) -> Option<String> {
+    (query.kind == Kind::Get && !query.values.is_empty() && query.failed > 0 && state.session.is_demo())
+        .then(|| format!("{} of {} requests went to nodes that are stopped or unreachable", query.failed, query.asked))
 }
 
 fn delay(query: &Query, state: &State) -> Option<String> {
@@ -31,11 +49,8 @@ fn expired_copy(query: &Query, state: &State) -> Option<String> {
     if query.kind != Kind::Get || !query.values.is_empty() || !state.is_tapped() {
         return None;
     }
-    let expired = state.program.expired.get(&query.key).copied().or_else(|| state.records.expiry_of(&query.key))?;
-    let end = query.finished.filter(|end| expired <= *end)?;
-    Some(format!(
-        "This node's copy expired {} {}",
-        duration(end.since(expired)),
-        if query.is_past() { "before" } else { "ago" }
-    ))
+    let known = || Some((state.records.expiry_of(&query.key)?, Duration::ZERO));
+    let ((at, ago), end) = (state.program.expired.get(&query.key).copied().or_else(known)?, query.finished?);
+    let ago = (ago + end.since(at)).checked_sub(at.since(end))?;
+    Some(format!("This node's copy expired {} {}", duration(ago), if query.is_past() { "before" } else { "ago" }))
 }

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt::Write as _};
 
 use super::no_peers;
 use crate::{
-    dht::{Failure, clause, peers, times, verdict::Code},
+    dht::{Failure, clause, peers, tail, times, verdict::Code},
     state::{
         Query, State, Status,
         lookup::{Hop, Stage, Storing},
@@ -96,6 +96,9 @@ pub(super) fn no_response(query: &Query, state: &State) -> (Code, String) {
     if let Some((failure @ Failure::OpenFiles(_), _)) = &failures.most {
         return (Code::OpenFiles, format!("Nothing sent: {failure}"));
     }
+    if let Some(why) = not_dialable(query, state).filter(|_| query.asked == 1) {
+        return (if query.outcome.timed_out { Code::TimedOut } else { Code::NoAnswer }, format!("{text}: {why}"));
+    }
     if let Some(failed) = failures.text() {
         let _ = write!(text, ": {failed}");
     }
@@ -120,6 +123,20 @@ pub(super) fn no_response(query: &Query, state: &State) -> (Code, String) {
         _ => format!("`dial` {which} to check whether it is reachable"),
     };
     (Code::NoAnswer, format!("{text}. {advice}"))
+}
+
+/// Names a peer whose dial failed because it is behind a router.
+pub(super) fn not_dialable(query: &Query, state: &State) -> Option<String> {
+    let has_failed = |hop: &&Hop| {
+        hop.sent.is_none() && hop.asked.is_some() && query.finished.is_some_and(|end| !hop.is_waiting(end))
+    };
+    let peer = query
+        .hops()
+        .filter(has_failed)
+        .filter_map(|hop| state.peers.get(&hop.peer))
+        .find(|peer| peer.is_behind_router())?;
+    let what = "can connect to others, but cannot be dialed, as in WSL or behind a router: `dial` this node from there";
+    state.session.program.is_none().then(|| format!("{} {what}", tail(&peer.id)))
 }
 
 /// Returns whether this node is connected to all queried peers.

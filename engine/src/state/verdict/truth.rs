@@ -76,7 +76,8 @@ pub(super) fn lies(query: &Query, state: &State) -> Option<String> {
         (0, _) => "are liars",
         (..) => "are sybils or liars",
     };
-    let is_anywhere = truth.holders.iter().any(|holder| *holder != state.session.peer);
+    let is_anywhere = query.region.is_some_and(|region| region.acknowledged > 0)
+        || truth.holders.iter().any(|holder| *holder != state.session.peer);
     let knows = if query.kind.is_provide() { "knows" } else { "has" };
     Some(match (is_stored, sybils + liars) {
         (true, n) if n < all => format!(", but {n} of them {are}, and kept nothing"),

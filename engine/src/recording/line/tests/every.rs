@@ -65,6 +65,8 @@ pub(super) fn events() -> Vec<(Event, Derived)> {
     all.sort_by_key(|(event, _)| batch(event));
     all.extend(rare_fields().into_iter().map(|event| (event, Derived::Nothing)));
     all.push((NodeEvent::CopyExpired { key: key(), ago: LONG }.into(), Derived::Nothing));
+    let region = crate::dht::RegionStored { bits: 5, found: 31, acknowledged: 30 };
+    all.push((Event::RegionStored { query: QUERY, region }, Derived::Nothing));
     all.extend(notices().skip(EARLIER_WARNINGS).map(|event| (event, Derived::Nothing)));
     all
 }
