@@ -1,4 +1,4 @@
-//! Attacks, to show what they do: sybils that hide a key, and nodes that lie about all keys.
+//! Attacks, to show what they do: sybils that hide a key, and nodes that lie about all keys. Disjoint paths help against those.
 //!
 //! Both are refused if this network can reach another process, or be reached from there; `node/lies.rs` checks that again for
 //! each node. The private keys of sybils are random. Only the sybils themselves have them: they are neither kept here nor
@@ -160,7 +160,7 @@ impl Network {
 
 /// Returns `count` keys of nodes that are closer to a position than `nearest`, or close enough among so many nodes.
 async fn close_identities(to: &Position, nearest: Option<Distance>, nodes: usize, count: usize) -> Vec<Keypair> {
-    let enough = nodes.max(1).ilog2() + MORE_BITS;
+    let enough = nodes.next_power_of_two().ilog2() + MORE_BITS;
     let is_close = |identity: &Keypair| {
         let distance = Position::of_peer(&identity.public().to_peer_id()).distance(to);
         u32::from(distance.leading_zeros()) >= enough || nearest.is_none_or(|nearest| distance < nearest)
