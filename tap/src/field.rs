@@ -225,7 +225,9 @@ macro_rules! unit {
                 fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
                     let number = f64::deserialize(from)? * $nanos;
                     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the nearest time")]
-                    Ok(Duration::from_nanos(number.round() as u64))
+                    let nanos = number.round() as u64;
+                    let step = if number < 1e15 { 1 } else { 1_000_000 }; // beyond 11 days, nanoseconds would drift
+                    Ok(Duration::from_nanos(nanos.saturating_add(step / 2) / step * step))
                 }
             }
 
