@@ -2,11 +2,12 @@
 
 mod slow;
 
+#[cfg(unix)]
+use std::path::Path;
 use std::{
     collections::BTreeSet,
     fs,
     io::{BufRead as _, BufReader, Read as _, Write as _},
-    path::Path,
     process::{Child, Command, Output, Stdio},
     thread::sleep,
     time::{Duration, Instant},
@@ -338,7 +339,7 @@ fn listening_on_dns_name_is_refused() {
     let output = run(&["--no-mdns", "--listen", "/dns4/localhost/tcp/0", "-c", "bootstrap"]);
     assert_eq!(
         text(&output.stderr),
-        "kadscope: cannot listen on /dns4/localhost/tcp/0: kadscope listens on IP addresses, over TCP, QUIC or WebSocket \
+        "kadscope: cannot listen on /dns4/localhost/tcp/0: kadscope listens on IP addresses, over TCP, QUIC or WebSocket without TLS \
          (examples: /ip4/0.0.0.0/tcp/4001, /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws)\n"
     );
 }

@@ -114,3 +114,17 @@ async fn older_record_is_not_republished() {
     let (_, held) = holders[0].line(&format!("get {NAME}")).await;
     assert!(held.contains("sequence 8"), "{held}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn paused_script_continues_and_newer_record_stays() {
+    let (_node, mut holders) = node_among(&[SEQUENCE_7]).await;
+    let [newer, older] = [SEQUENCE_8, SEQUENCE_7].map(|record| format!("put {NAME} {}", hex(record)));
+    let mut run = tokio::process::Command::new(env!("CARGO_BIN_EXE_kadscope"));
+    run.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &holders[0].address().to_string()]);
+    run.args(["pause", &newer, "resume", &older].iter().flat_map(|line| ["-c", line])).env("KADSCOPE_CONFIG", "");
+    let output = run.output().await.expect("it starts");
+    let said = String::from_utf8([output.stdout, output.stderr].concat()).expect("is text");
+    assert!(said.contains("started, and paused") && said.contains("this node holds a newer record"), "{said}");
+    let (_, held) = holders[0].line(&format!("get {NAME}")).await;
+    assert!(held.contains("sequence 8"), "{held}");
+}

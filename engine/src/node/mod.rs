@@ -148,7 +148,7 @@ pub enum CannotListen {
     #[error("the port is in use by another program. Choose another, or 0 for any free port")]
     Taken,
     #[error(
-        "kadscope listens on IP addresses, over TCP, QUIC or WebSocket (examples: /ip4/0.0.0.0/tcp/4001, \
+        "kadscope listens on IP addresses, over TCP, QUIC or WebSocket without TLS (examples: /ip4/0.0.0.0/tcp/4001, \
          /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws)"
     )]
     NotSpoken,

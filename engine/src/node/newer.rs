@@ -1,6 +1,8 @@
 //! Looks for a newer record of an IPNS name before this node sends one. Not all peers compare records, so an old one would
 //! replace the newer: whoever republishes the name of a friend would do harm.
 
+use libp2p::kad::store::RecordStore as _;
+
 use super::{Config, Node, RecordRules, perform::record_key, queries::FollowUp};
 use crate::{
     dht::{
@@ -23,12 +25,15 @@ pub(super) struct Comparison {
 
 impl Comparison {
     pub(super) fn note(&mut self, found: Vec<u8>) {
-        let now = Some(time_of_day::now());
-        let rank = |value: &[u8]| SignedValue::of(&self.key, value).map(|signed| signed.rank(now));
-        if rank(&found) > rank(self.theirs.as_ref().unwrap_or(&self.ours)) {
+        if is_newer(&self.key, &found, self.theirs.as_ref().unwrap_or(&self.ours)) {
             self.theirs = Some(found);
         }
     }
+}
+
+fn is_newer(key: &Key, one: &[u8], other: &[u8]) -> bool {
+    let rank = |value| SignedValue::of(key, value).map(|signed| signed.rank(Some(time_of_day::now())));
+    rank(one) > rank(other)
 }
 
 impl Config {
@@ -48,7 +53,13 @@ impl Node {
     /// Handles the end of a query that looked for a newer record.
     pub(super) fn end_comparison(&mut self, Comparison { key, ours, command, theirs }: Comparison) {
         let now = Some(time_of_day::now());
-        let newer = theirs.map(|theirs| format!("peers hold a newer record: {}", value_in_words(&key, &theirs, now)));
+        let held = self.kad().store_mut().get(&record_key(&key)).map(|record| record.value.clone());
+        let held = held.filter(|held| is_newer(&key, held, &ours)); // it may have come during the query
+        if held.is_some() && command.is_none() {
+            return; // ours was replaced
+        }
+        let newer = held.map(|held| ("this node holds", held)).or(theirs.map(|theirs| ("peers hold", theirs)));
+        let newer = newer.map(|(who, value)| format!("{who} a newer record: {}", value_in_words(&key, &value, now)));
         match (newer.or_else(|| self.why_peers_refuse(&key, &ours)), command) {
             (None, Some((n, in_region))) => self.store(n, &key, ours, in_region),
             (None, None) => self.republish_compared(key),

@@ -11,7 +11,7 @@ use libp2p::kad::{
 };
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 
-use super::{Config, Node, perform::record_key};
+use super::{Config, Node, perform::record_key, queries::FollowUp};
 use crate::{
     dht::{CopyKind, DataWarning, Event, Key, Kind, Warning},
     time_of_day,
@@ -112,13 +112,13 @@ impl Overdue {
     }
 
     /// Returns the records that can be checked or published now, as far as there may be more queries.
-    fn take_due(&mut self) -> Vec<Waiting> {
+    fn take_due(&mut self, comparisons: usize) -> Vec<Waiting> {
         let (now, instant) = (time_of_day::now(), Instant::now());
         let is_due = |waiting: &mut Waiting| {
             let is_due = waiting.check.is_some() || waiting.due <= now;
             is_due && waiting.rests_until.is_none_or(|until| until <= instant)
         };
-        self.records.extract_if(.., is_due).take(PARALLEL.saturating_sub(self.running.len())).collect()
+        self.records.extract_if(.., is_due).take(PARALLEL.saturating_sub(self.running.len() + comparisons)).collect()
     }
 }
 
@@ -146,7 +146,8 @@ impl Node {
         if self.swarm.behaviour().kad.is_paused() || !is_reached(self.kad()) {
             return;
         }
-        for waiting in self.overdue.take_due() {
+        let comparisons = self.follow_ups.values().filter(|it| matches!(it, FollowUp::Comparison(_))).count();
+        for waiting in self.overdue.take_due(comparisons) {
             let key = record_key(&waiting.key);
             if waiting.kind == CopyKind::Value && self.config.is_compared(&waiting.key) {
                 if let Some(value) = self.kad().store_mut().own_value(&key) {

@@ -91,9 +91,10 @@ impl Node {
     }
 
     fn put(&mut self, n: u64, key: &Key, value: Vec<u8>, in_region: bool) {
+        let has_room = self.swarm.behaviour().kad.in_flight() < MAX_QUERIES; // else `store` refuses it
         match self.refusal(key, &value) {
             Some(answer) => self.done(n, answer),
-            None if self.config.is_compared(key) => self.compare(key.clone(), value, Some((n, in_region))),
+            None if has_room && self.config.is_compared(key) => self.compare(key.clone(), value, Some((n, in_region))),
             None => {
                 if let Some(signed) = SignedValue::of(key, &value).filter(|_| self.config.is_demo()) {
                     self.say(Event::Notice {

@@ -7,7 +7,7 @@ use tokio::sync::mpsc;
 use super::turns::Turns;
 use crate::{
     command::NodeCommand,
-    dht::{Answer, Cause, Detail, Event, Kind, Multiaddr, NodeEvent, PeerId, QueryId, Warning, verdict::Code},
+    dht::{Answer, Cause, Detail, Event, Key, Kind, Multiaddr, NodeEvent, PeerId, QueryId, Warning, verdict::Code},
     node::LARGE,
     recording::line::{Derived, FinishedQuery},
     state::{Query, State, Status, notices::What},
@@ -51,6 +51,8 @@ pub(super) struct Listeners {
     /// `step` commands in order, each with the number of steps still to come.
     pub(super) steps: VecDeque<(u64, u64)>,
     pub(super) turns: Turns,
+    /// The last `put`, until its query starts. It may look for a newer record first.
+    unstarted_put: Option<(u64, Key)>,
 }
 
 impl Listeners {
@@ -68,7 +70,8 @@ impl Listeners {
 
     pub(super) fn expect_completion(&mut self, n: u64, command: &NodeCommand) {
         match command {
-            NodeCommand::Put { value, in_region, .. } => {
+            NodeCommand::Put { key, value, in_region } => {
+                self.unstarted_put = Some((n, key.clone()));
                 self.awaited.extend((value.len() > LARGE).then_some((n, Awaited::ReadBack)));
                 self.awaited.extend(in_region.then_some((n, Awaited::Region)));
             }
@@ -90,6 +93,7 @@ impl Listeners {
             Event::CommandFinished { n, answer } => {
                 self.steps.retain(|(waiting, _)| waiting != n); // it made no steps
                 self.awaited.retain(|(of, _)| of != n); // it stored nothing
+                self.unstarted_put.take_if(|(of, _)| of == n);
                 let peers = match &answer.detail {
                     Some(Detail::TableRead(peer)) => entries_of(peer, state),
                     _ => Vec::new(),
@@ -98,7 +102,13 @@ impl Listeners {
             }
             Event::Node(NodeEvent::QueryStarted { query, cause: Cause::Command(n), .. }) => {
                 self.running.insert(*query, *n);
+                self.unstarted_put.take_if(|(of, _)| of == n);
                 self.tell(Progress::Started(*n));
+            }
+            Event::Node(NodeEvent::QueryStarted { key, kind: Kind::Get, .. }) => {
+                if let Some((n, _)) = self.unstarted_put.take_if(|(_, of)| of == key) {
+                    self.tell(Progress::Started(n));
+                }
             }
             Event::Node(NodeEvent::QueryFinished { query, .. })
             | Event::ReadBack { query, .. }
