@@ -76,6 +76,14 @@ struct Measured {
     ms: f64,
 }
 
+impl Measured {
+    /// Adds a further query of the same command, as of `put --region`.
+    fn followed_by(self, more: Self) -> Self {
+        let (asked, failed) = (self.asked + more.asked, self.failed + more.failed);
+        Self { asked, failed, rounds: self.rounds + more.rounds, ms: self.ms + more.ms, ..self }
+    }
+}
+
 /// The lines of a run that matter here.
 #[derive(Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
@@ -147,16 +155,21 @@ async fn measure(config: &Config, row: usize, seed: u16) -> Result<Result<Measur
         run.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
     let (lines, mut errors) = child.stdout.take().zip(child.stderr.take()).expect("both are pipes");
     let (mut lines, mut said) = (BufReader::new(lines).lines(), String::new());
-    let (mut last, mut refusal, mut measured) = (None, None, None);
+    let (mut last, mut refusal, mut measured) = (None, None, None::<Measured>);
+    let mut is_open = false;
     let read = async {
         while let Some(line) = lines.next_line().await? {
             match serde_json::from_str(&line) {
                 Ok(Line::QueryStarted { query, n }) if refusal.is_none() => (last, measured) = (Some((query, n)), None),
                 Ok(Line::QueryFinished(query)) if last.is_some_and(|last| last.0 == query.query) => {
-                    measured = Some(query);
+                    (measured, is_open) = (Some(query), true);
+                }
+                Ok(Line::QueryFinished(more)) if is_open && more.kind != Kind::Bootstrap => {
+                    measured = measured.map(|query| query.followed_by(more));
                 }
                 Ok(Line::CommandFinished { n, ok, .. }) if last.is_some_and(|last| last.1 == n) => {
                     measured = measured.map(|query| Measured { ok, ..query }); // peers may have been asked since
+                    is_open = false;
                 }
                 Ok(Line::CommandFinished { ok: false, verdict, .. }) => _ = refusal.get_or_insert(verdict),
                 _ => {}

@@ -228,6 +228,7 @@ pub struct Tty {
     terminal: ManuallyDrop<Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
     has_mouse: bool,
     /// Without one, a crash leaves the terminal as it is.
+    #[cfg_attr(windows, expect(dead_code, reason = "there it is only dropped"))]
     guard: Option<Guard>,
 }
 

@@ -3,7 +3,7 @@
 /// A word and its meaning, in a line or two.
 pub type Meaning = (&'static str, &'static str);
 
-/// All of it, as the manual lists it.
+/// All of it, as `help` lists it.
 pub const GLOSSARY: [&(&str, &[Meaning]); 13] = [
     &EVERYWHERE,
     &TREE,
@@ -444,11 +444,11 @@ pub const NODES: (&str, &[Meaning]) = (
         ("keys", "Number of values and provider records in its store."),
         ("asked", "Number of requests it received."),
         (
-            "sybils",
+            "sybils, eclipse",
             "▲ Nodes that were started close to a key to hide it. They confirm what is stored, and keep nothing. They return \
              nothing, and name only each other. If the k closest nodes are sybils, the key is eclipsed: nobody finds it.",
         ),
-        ("liars", "▲ Nodes that do the same for all keys, but wherever they are. Alone, they hide little."),
+        ("liars", "▲ Nodes anywhere that keep nothing, and name only each other. Alone, they hide little."),
         (
             "unreachable",
             "◌ Clients behind a router: they ask, store and provide, but cannot be dialed, and no table has them. For table \

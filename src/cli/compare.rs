@@ -44,12 +44,12 @@ pub(super) struct Compare {
     latency: Vec<Duration>,
 
     /// Run each combination N times, with the seeds 1 to N
-    #[arg(long, value_name = "N", default_value = "20")]
-    runs: NonZero<u16>,
+    #[arg(long, value_name = "N", default_value = "20", value_parser = clap::value_parser!(u16).range(1..))]
+    runs: u16,
 
     /// Run N networks at a time [default: as far as memory and processors go]
-    #[arg(long, value_name = "N")]
-    jobs: Option<NonZero<usize>>,
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
 
     /// Print the table as CSV
     #[arg(long, conflicts_with = "json")]
@@ -84,14 +84,7 @@ impl Compare {
             (_, true) => Format::Json,
             _ => Format::Table { is_ascii },
         };
-        Config {
-            conditions,
-            commands,
-            options,
-            runs: self.runs.get(),
-            jobs: self.jobs.map_or(jobs, NonZero::get),
-            format,
-        }
+        Config { conditions, commands, options, runs: self.runs, jobs: self.jobs.map_or(jobs, usize::from), format }
     }
 }
 

@@ -1,7 +1,7 @@
 //! A lecture as a web page: for each step what `--present` shows, with the sentences as text and the picture as SVG. Styles
 //! and script are in `assets/page.html`. Texts of users and peers stand only in the content of elements, and are escaped.
 
-use std::fmt::Write as _;
+use std::{collections::HashSet, fmt::Write as _};
 
 use ratatui::text::Line;
 
@@ -74,6 +74,8 @@ impl Page {
     /// Writes the commands and results since the last step.
     fn add_results(&mut self, step: &mut String, scene: &Scene) {
         let news = scene.state.notices.newest_first().take_while(|notice| Some(notice.at) > self.told_until);
+        let mut ended = HashSet::new(); // a result may have been amended
+        let news = news.filter(|notice| !matches!(&notice.what, What::Ended { query, .. } if !ended.insert(*query)));
         for notice in news.collect::<Vec<_>>().into_iter().rev() {
             self.told_until = Some(notice.at);
             let (what, tone) = (&notice.what, notice.what.tells());
@@ -96,7 +98,8 @@ impl Page {
                 paragraph(step, class, &format!("{} {}", tone.mark(), what.said()));
             }
         }
-        if let Some(error) = &scene.ui.prompt.error {
+        let refusal = scene.ui.remark.as_ref().filter(|remark| !remark.is_good).map(|remark| remark.text.clone());
+        if let Some(error) = scene.ui.prompt.error.as_ref().map(ToString::to_string).or(refusal) {
             paragraph(step, "bad", &format!("{} {error}", Tone::Bad.mark()));
         }
     }

@@ -74,7 +74,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Changes(last) => changes::write(&mut to, scene, *last),
         Page::Copies { key, what } => copies::write(&mut to, scene, key, *what),
         Page::Region(lines) => lines.iter().for_each(|line| {
-            if line.contains("  ") && line.len() <= to.width {
+            if text::width(line) <= to.width {
                 to.line(Line::from(text::clean(line).into_owned()));
             } else {
                 to.text(line);

@@ -29,7 +29,7 @@ async fn sybils_hide_what_is_stored_after_them() {
     let hidden = "acknowledged by 4 of 4 peers, but all 4 are sybils: no other node has it";
     says(&mut network, "put coffee black", true, hidden).await;
     says(&mut network, "be far:1:coffee", true, "").await;
-    says(&mut network, "get coffee", false, "All 4 closest nodes are sybils").await;
+    says(&mut network, "get coffee", false, "All 4 closest nodes found are sybils").await;
     says(&mut network, "sybils off", true, "stopped n120-n123").await;
     says(&mut network, "get coffee", false, "not found").await;
     says(&mut network, "put coffee black", true, "acknowledged by 4 of 4 peers. Stored at 4 of the true 4").await;
@@ -51,6 +51,8 @@ async fn one_honest_copy_is_enough() {
 async fn sybils_are_never_selected() {
     let mut network = network().await;
     says(&mut network, "sybils coffee", true, "started n120-n123").await;
+    let is_listed = |number: usize| network.demo.borrow().nodes[number].matches(number, "sybil");
+    assert!(is_listed(121) && !is_listed(7));
     says(&mut network, "be n121", false, "n121 is a sybil").await;
     says(&mut network, "kill random:120", false, "only 119 other nodes are running").await;
     says(&mut network, "kill closest:119:coffee", true, "stopped n1-n119").await;
@@ -146,9 +148,9 @@ async fn unreachable_nodes_store_but_are_in_no_table() {
 #[tokio::test(flavor = "multi_thread")]
 async fn one_node_gets_disjoint_paths_and_keeps_its_table() {
     let mut network = network().await;
-    says(&mut network, "be n0 --disjoint-paths", false, "not selected").await;
+    says(&mut network, "be n0 --disjoint-paths", false, "`be` another node first").await;
     let entries = network.demo.borrow().nodes[7].table;
-    says(&mut network, "be n7 --disjoint-paths", true, "switched").await;
+    says(&mut network, "be n7 --disjoint-paths", true, "switched to n7, with disjoint paths").await;
     network.until_state(|state| state.session.disjoint_paths && state.buckets.entries() == entries).await;
     says(&mut network, "closest tea", true, "4 of the true 4").await;
 }

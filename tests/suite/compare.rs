@@ -95,3 +95,31 @@ fn crawl_and_census_notice_a_crowded_key() {
     );
     assert!(line("census tea:").ends_with("nothing unusual") && out.contains("224 peers, counted"), "{out}");
 }
+
+#[test]
+fn region_costs_more_requests() {
+    let requests = |put| {
+        objects(&kadscope("compare --demo 200 --runs 1 --json", &["sybils coffee", put]).1)[0]["requests"]
+            .as_f64()
+            .expect("a number")
+    };
+    assert!(requests("put --region coffee x") > 1.5 * requests("put coffee x"));
+}
+
+#[test]
+fn joining_node_sees_no_attack() {
+    let (_, out, errors) = kadscope("run --demo 1000 --seed 1 --latency 150ms", &["restart n7", "be n7", "closest a"]);
+    assert!(out.contains("closest a: ") && !out.contains("Sybil"), "{out}{errors}");
+}
+
+#[test]
+fn nodes_that_joined_become_reachable_again() {
+    let (_, out, errors) = kadscope(
+        "run --demo 8 --k 4 --join --seed 1",
+        &["unreachable 100", "get a", "expect no_peers", "unreachable off", "put a x"],
+    );
+    assert!(
+        out.contains("Stored at 4 of the true 4") && !(out.clone() + &errors).contains("identified"),
+        "{out}{errors}"
+    );
+}

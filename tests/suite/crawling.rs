@@ -2,9 +2,13 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io::{BufRead as _, BufReader},
-    process::{Command, Output, Stdio},
+    process::{Command, Output},
     time::Duration,
+};
+#[cfg(unix)]
+use std::{
+    io::{BufRead as _, BufReader},
+    process::Stdio,
 };
 
 use kadscope_engine::{

@@ -166,3 +166,10 @@ fn page_works_in_browser() {
     let wanted = json!({ "seen": "3 4 3 2 1 1 2 3", "link": "#3", "scripts": 2, "loaded": 0, "said": "Step 3" });
     assert_eq!(serde_json::from_str::<Value>(title).expect(title), wanted);
 }
+
+#[test]
+fn refusals_are_shown_and_results_once() {
+    let page = Lecture::of("census tea\nput --region a x\n").page();
+    assert!(page.contains("its region is not known"));
+    assert!(steps(&page).iter().all(|step| step.matches("✓ put a").count() <= 1) && page.contains(" in the region"));
+}

@@ -79,6 +79,7 @@ async fn inspecting_node_enters_no_routing_table() {
     let mut inspector = Watched::node(config).await;
     let me = inspector.state.session.peer;
     inspector.until_table(2).await;
+    assert!(!inspector.state.is_tapped(), "it gets no advice for authors of programs");
 
     one.until(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == me)).await;
     two.until(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == me)).await;

@@ -13,10 +13,7 @@ use fastrand::Rng;
 use kadscope_engine::{
     command::{Command, node_number, parse},
     demo,
-    dht::{
-        Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning,
-        verdict::Code,
-    },
+    dht::{Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning},
     node,
     recording::{
         Milestone, Player, Replayable,
@@ -28,7 +25,9 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 use tokio::time::{sleep, timeout};
 
-use crate::common::{self, TIME_LIMIT};
+use crate::common::TIME_LIMIT;
+#[cfg(unix)]
+use {crate::common, kadscope_engine::dht::verdict::Code};
 
 /// Commands to choose from at random.
 const LINES: [&str; 20] = [

@@ -2,6 +2,7 @@
 
 #[cfg(unix)]
 mod authors;
+#[cfg(unix)]
 mod mistakes;
 mod slow;
 

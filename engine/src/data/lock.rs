@@ -11,10 +11,9 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    dht::visible,
-    files::{self, PRIVATE, WRITE_TIMEOUT},
-};
+use crate::dht::visible;
+#[cfg(unix)]
+use crate::files::{self, PRIVATE, WRITE_TIMEOUT};
 
 /// How long a process may take to release the folder at its end.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);

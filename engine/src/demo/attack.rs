@@ -128,13 +128,16 @@ impl Network {
 
     /// Lets a node look up on disjoint paths. kad cannot change that, so the node starts anew with its routing table.
     pub(super) async fn give_paths(&mut self, number: usize) -> Result<(), String> {
-        let is_free =
-            number != self.observed.number && !self.is_sybil(number) && self.demo.borrow().nodes[number].holds == 0;
+        let anew = format!("--disjoint-paths starts n{number} anew");
+        if number == self.observed.number {
+            return Err(format!("{anew}: `be` another node first"));
+        }
+        if self.demo.borrow().nodes[number].holds > 0 {
+            return Err(format!("{anew}, so it would lose its records: choose a node that holds nothing"));
+        }
         self.rouse(number);
-        let table = self.supervisor.table(number).await.filter(|_| is_free);
-        let table = table.ok_or(
-            "--disjoint-paths starts a node anew: choose a running one that is not selected, and holds nothing",
-        )?;
+        let table = self.supervisor.table(number).await.filter(|_| !self.is_sybil(number));
+        let table = table.ok_or_else(|| format!("{anew}: choose a running node that is no sybil"))?;
         let known: Vec<usize> = table.iter().filter_map(|peer| self.demo.borrow().number(peer)).collect();
         let table = Some(known.into_iter().map(|at| (self.plan.peer(at), self.plan.address(at))).collect());
         self.supervisor.kill(number).await;

@@ -130,7 +130,8 @@ impl Network {
         }
         self.rouse(number);
         self.sleeping.visited.insert(number);
-        let answer = Answer { detail: Some(Detail::Be(number)), ..Answer::ok(format!("switched to n{number}")) };
+        let how = if self.plan.with_paths.contains(&number) { ", with disjoint paths" } else { "" };
+        let answer = Answer { detail: Some(Detail::Be(number)), ..Answer::ok(format!("switched to n{number}{how}")) };
         self.say(Event::CommandFinished { n, answer });
         self.supervisor.unobserve(self.observed.number).await;
         self.observed.ends.settle().await;

@@ -79,16 +79,12 @@ impl Sleeping {
         Self { tables, since, kept, wanted, postponed: Vec::new(), room: 0, visited, idle, due: since + CHECK_INTERVAL }
     }
 
-    /// Returns the nodes that a node knew at the start of the network, or would have known; none if it joined later.
-    pub(super) fn table_of_start(&self, number: usize, k: usize) -> Vec<usize> {
-        if number < self.tables.len() { self.tables.of(number, k).collect() } else { Vec::new() }
-    }
-
-    /// Calculates all routing tables anew, without these nodes.
-    pub(super) fn leave_out(&mut self, nodes: &HashSet<usize>) {
-        self.tables.leave_out(nodes);
-        let known = self.tables.len();
-        self.kept.iter_mut().filter(|(number, _)| **number < known).for_each(|(_, kept)| kept.table = None);
+    /// Replaces the routing tables that nodes start with, if any sleep.
+    pub(super) fn replace_tables(&mut self, tables: Tables) {
+        if self.tables.len() > 0 {
+            self.tables = tables;
+            self.kept.values_mut().for_each(|kept| kept.table = None);
+        }
     }
 
     /// Waits until a node is dialed, or may sleep; pends forever if no node ever sleeps.

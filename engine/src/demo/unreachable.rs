@@ -3,10 +3,10 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use super::{Network, perform::Done};
+use super::{Network, Tables, perform::Done};
 use crate::{
     command::ModeChoice,
-    dht::{Multiaddr, NodeRoles, PeerId},
+    dht::{NodeRoles, PeerId},
     node::NodeOrder,
     state::demo::{Life, Role},
 };
@@ -33,9 +33,12 @@ impl Network {
         for number in &is_chosen {
             self.supervisor.tell(*number, NodeOrder::BecomeMode(ModeChoice::Client));
         }
-        self.sleeping.leave_out(&is_chosen);
-        let done = self.supervisor.reroute(&gone, |number| self.table_of(number));
+        let (tables, plan) = (self.tables_without(is_chosen), &self.plan);
+        let table_of =
+            |number| tables.of(number, plan.config.node.k).map(|at| (plan.peer(at), plan.address(at))).collect();
+        let done = self.supervisor.reroute(&gone, table_of);
         done.await;
+        self.sleeping.replace_tables(tables);
         self.tell_roles();
         Ok(match count {
             0 => "every node can be dialed".to_owned(),
@@ -45,10 +48,14 @@ impl Network {
         })
     }
 
-    /// Returns the peers that a node of a settled network would know by now.
-    fn table_of(&self, number: usize) -> Arc<[(PeerId, Multiaddr)]> {
-        let table = self.sleeping.table_of_start(number, self.plan.config.node.k);
-        table.into_iter().map(|at| (self.plan.peer(at), self.plan.address(at))).collect()
+    /// Calculates all routing tables anew. Stopped nodes stay in them only if they were there from the start.
+    fn tables_without(&self, mut absent: HashSet<usize>) -> Tables {
+        let nodes = &self.demo.borrow().nodes;
+        let later = self.plan.config.nodes..nodes.len();
+        absent.extend(later.filter(|at| nodes[*at].life != Life::Alive || nodes[*at].role == Role::Sybil));
+        let mut tables = Tables::new(nodes.iter().map(|node| node.position).collect(), self.plan.config.seed);
+        tables.leave_out(&absent);
+        tables
     }
 
     /// Chooses this share of the nodes at random, among those whose role `is_one` accepts, without the observed one and

@@ -50,7 +50,10 @@ impl State {
     /// Returns what a lookup has seen of its key's region, if this node can estimate the size of the network. For that it must
     /// know its neighbors, as after a bootstrap.
     pub(super) fn crowd_of(&self, query: &Query) -> Option<Crowd> {
-        let knows_neighbors = self.has_bootstrapped || self.session.is_demo();
+        let estimate = estimate_nodes(self.buckets.iter(), MAX_K);
+        // Demo nodes bootstrap unseen, or need not. The table of one that is still joining suggests far too few nodes.
+        let knows_neighbors =
+            self.has_bootstrapped || (self.session.is_demo() && 2.0 * estimate >= approximately(self.session.nodes));
         if !knows_neighbors
             || self.session.k != MAX_K
             || self.session.program.is_some()
@@ -61,8 +64,7 @@ impl State {
         let hops = &query.lookup()?.hops;
         let answered = hops.keys().zip(hops.values()).filter(|(_, hop)| hop.stage == Stage::Answered);
         let distances: Vec<_> = answered.map(|(distance, _)| *distance).take(MAX_K).collect();
-        let nodes = estimate_nodes(self.buckets.iter(), MAX_K).max(approximately(hops.len()));
-        Some(Crowd { distances, nodes })
+        Some(Crowd { distances, nodes: estimate.max(approximately(hops.len())) })
     }
 
     /// Returns the alarm for a key of the last commands. Among all places of a large network, some are crowded by chance.

@@ -542,10 +542,21 @@ impl DemoNetwork {
 }
 
 impl DemoNode {
+    /// Returns the word for a node that is no honest server. It says more than that the node runs.
+    #[must_use]
+    pub fn oddity(&self) -> Option<&'static str> {
+        match self.role {
+            Role::Sybil if self.life == Life::Alive => Some("sybil"),
+            Role::Liar if self.life == Life::Alive => Some("liar"),
+            role => (role == Role::Unreachable || self.is_client).then_some("client"),
+        }
+    }
+
     /// Returns whether the filter occurs in its name, ID or status.
     #[must_use]
     pub fn matches(&self, number: usize, filter: &str) -> bool {
-        let texts = [&self.text, &format!("n{number}"), self.life.text(), self.life.word()];
+        let texts =
+            [&self.text, &format!("n{number}"), self.life.text(), self.life.word(), self.oddity().unwrap_or_default()];
         texts.into_iter().any(|text| occurs(filter, text))
     }
 }

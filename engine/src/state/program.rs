@@ -83,16 +83,19 @@ impl State {
         let (all, protocol) = (peers(self.peers.connected_count()), quoted(&self.session.protocol));
         let servers = connected().filter(|peer| report.servers.contains_key(&peer.id)).count();
         let other = connected().find_map(|peer| peer.kademlia().filter(|_| peer.stranger));
+        let none_serves = format!("{all} connected, but none serves {protocol}");
         Some(self.why_servers_are_left_out().unwrap_or_else(|| match other {
-_ if connected().next().is_none() => "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned(),
-_ if servers > 0 => format!("{}, but none is in the table", serve(servers)),
-Some(other) => format!("{all} connected, but none serves {protocol}. One serves another DHT: {}", quoted(other)),
-None if connected().all(|peer| peer.identified.is_none()) => format!(
-"{all} connected, but none has reported a protocol. kad learns from identify who serves {protocol}: is \
-                 `identify::Behaviour` in the behaviour?"),
-None => format!("{all} connected, but none serves {protocol}. A peer serves it in server mode, and with the same protocol \
-                 name"),
-}))
+            _ if connected().next().is_none() => {
+                "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned()
+            }
+            _ if servers > 0 => format!("{}, but none is in the table", serve(servers)),
+            Some(other) => format!("{none_serves}. One serves another DHT: {}", quoted(other)),
+            None if connected().all(|peer| peer.identified.is_none()) => format!(
+                "{all} connected, but none has reported a protocol. kad learns from identify who serves \
+                 {protocol}: is `identify::Behaviour` in the behaviour?"
+            ),
+            None => format!("{none_serves}. A peer serves it in server mode, and with the same protocol name"),
+        }))
     }
 
     /// Returns why connected servers are not in the routing table of another program, if any are not.

@@ -74,16 +74,16 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         Kind::Put | Kind::Republish | Kind::Replicate if is_over => {
             let lying: Vec<HopMark> = query.stored.iter().filter_map(|peer| HopMark::of_liar(scene, peer)).collect();
             let all = query.stored.len() - lying.len();
-            let nodes = closest(all.max(lying.len()), lookup);
+            let nodes = closest(if all == 0 { lying.len() } else { all }, lookup);
             let liars = if lying.contains(&HopMark::Sybil) { "sybils" } else { "liars" };
             match (lying.len(), all) {
                 (0, _) => {}
+                _ if scene.ui.asks_for_number() => {
+                    return Some(format!("{} confirmed it.", closest(query.stored.len(), lookup)));
+                }
                 (_, 0) => return Some(format!("{nodes} confirmed it, but they are {liars} (▲). Only you keep it.")),
-                (n, _) => {
-                    return Some(format!(
-                        "Stored. {nodes} {} it. The other {n} are {liars} (▲), and keep nothing.",
-                        has(all)
-                    ));
+                (_, _) => {
+                    return Some(format!("Stored. {nodes} {} it. The {liars} (▲) keep nothing.", has(all)));
                 }
             }
             let keeps = if query.kind == Kind::Replicate { "" } else { ", since you published it" };

@@ -64,20 +64,16 @@ pub(super) fn draw(
         .draw(canvas, area, scene, Pane::Nodes, rows);
 }
 
-/// Returns a node's state as a glyph and a word. Of a running node that lies, this says more than that it runs.
+/// Returns a node's state as a glyph and a word.
 fn life(scene: &Scene, node: &DemoNode) -> Line<'static> {
     let (theme, life) = (scene.theme, node.life);
-    match node.role {
-        Role::Sybil if life == Life::Alive => return Line::styled("▲ sybil", theme.bad),
-        Role::Liar if life == Life::Alive => return Line::styled("▲ liar", theme.bad),
-        _ if node.role == Role::Unreachable || node.is_client => return Line::styled("◌ client", theme.quiet),
-        _ => {}
-    }
     let (glyph, style) = match life {
+        Life::Alive if matches!(node.role, Role::Sybil | Role::Liar) => ("▲", theme.bad),
+        _ if node.oddity().is_some() => ("◌", theme.quiet),
         Life::Alive => ("●", theme.good),
         Life::Silent => ("◌", theme.mark),
         Life::Dead => ("×", theme.bad),
         Life::Waiting => ("…", theme.quiet),
     };
-    Line::styled(format!("{glyph} {}", life.text()), style)
+    Line::styled(format!("{glyph} {}", node.oddity().unwrap_or(life.text())), style)
 }

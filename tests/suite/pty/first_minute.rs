@@ -99,7 +99,7 @@ fn escape_followed_at_once_by_command_closes_and_runs_it() {
 
 #[test]
 fn steps_end_with_their_query() {
-    let mut session = Session::start(&["demo", "60", "--k", "4", "--latency", "0", "--expert"]);
+    let mut session = Session::start(&["demo", "60", "--k", "4", "--latency", "0", "--expert", "--seed", "1"]);
     session.wait_for("demo network of 60");
     session.type_keys("pause\rclosest coffee\rstep 30\r");
     session.wait_for("closest coffee: ");

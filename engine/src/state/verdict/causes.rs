@@ -26,16 +26,18 @@ pub(super) fn of(query: &Query, verdict: &Verdict, state: &State) -> Vec<String>
 fn region(query: &Query) -> Option<String> {
     let RegionStored { bits, found, acknowledged } = query.region?;
     let region = format!("the region ({})", times(bits.into(), "equal bit"));
+    let caveat = if query.truth.as_ref().is_some_and(|truth| truth.lying.is_some()) { ", honest or not" } else { "" };
     Some(match found {
         0 => format!("No other peer was found in {region}"),
-        _ => format!("Also acknowledged by {acknowledged} of {found} more in {region}"),
+        _ => format!("Also acknowledged by {acknowledged} of {found} more in {region}{caveat}"),
     })
 }
 
 /// Counts the requests of a successful `get` that led nowhere. Other results list their failures.
 fn stale_entries(query: &Query, state: &State) -> Option<String> {
-    (query.kind == Kind::Get && !query.values.is_empty() && query.failed > 0 && state.session.is_demo())
-        .then(|| format!("{} of {} requests went to nodes that are stopped or unreachable", query.failed, query.asked))
+    let in_vain = (query.failed as usize).saturating_sub(query.hops().filter(|hop| hop.is_client()).count());
+    (query.kind == Kind::Get && !query.values.is_empty() && in_vain > 0 && state.session.is_demo())
+        .then(|| format!("{in_vain} of {} requests went to nodes that are stopped or unreachable", query.asked))
 }
 
 fn delay(query: &Query, state: &State) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use super::failures::overtime;
 use crate::{
-    dht::{LAN_PROTOCOL, peers, quoted, uncapitalized},
+    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, peers, quoted, uncapitalized},
     state::{Query, State, Status},
 };
 
@@ -24,7 +24,11 @@ pub(super) fn in_table(state: &State) -> String {
         Some(_) => return "No peers to query".to_owned(),
         None => {}
     }
+    let last_cause = state.changes.newest_first(Timestamp::default(), None).next().and_then(|(_, change)| change.cause);
     match state.peers.len() {
+        _ if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) => {
+            "No peers to query: the others are clients. Run `unreachable off`, or `mode server` on one".to_owned()
+        }
         0 if state.session.mdns => "No peers to query. Start another node on this network, or `dial` one".to_owned(),
         0 => "No peers to query. `dial` one, or start with --peer".to_owned(),
         known => format!("No peers to query: {}", why_none_is_in_table(state, known)),

@@ -84,8 +84,8 @@ pub(super) fn lies(query: &Query, state: &State) -> Option<String> {
         (true, 1) => format!(", but it {are}, and kept nothing"),
         (true, n) if is_anywhere => format!(", but all {n} {are}, and kept nothing"),
         (true, n) => format!(", but all {n} {are}: no other node {knows} it"),
-        (false, n) if n == all && n > 1 => format!(". All {n} closest nodes {are}"),
-        (false, n) => format!(". {n} of the {all} closest nodes {are}"),
+        (false, n) if n == all && n > 1 => format!(". All {n} closest nodes found {are}"),
+        (false, n) => format!(". {n} of the {all} closest nodes found {are}"),
     })
 }
 

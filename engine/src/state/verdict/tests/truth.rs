@@ -186,5 +186,5 @@ fn verdict_says_who_lied() {
     }
     let lookup = |kind| Case::nothing().start(kind, "k", 1..=4).answered(ASK, 1..=4);
     let closest = lookup(Kind::Closest).hear(Event::Truth { query: ID, truth: truth(vec![1, 2], vec![], vec![]) });
-    closest.says(true, "closest k: 4 found, 4 of 4 queried peers responded. 2 of the 4 closest nodes are sybils");
+    closest.says(true, "closest k: 4 found, 4 of 4 queried peers responded. 2 of the 4 closest nodes found are sybils");
 }
