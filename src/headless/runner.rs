@@ -463,7 +463,7 @@ fn help(topic: Option<&str>) -> String {
         return format!("{}: {}, e.g. {}{more}", spec.usage(), spec.about, spec.example);
     }
     let entries = glossary::entries(topic).into_iter();
-    let entries = entries.map(|(section, (term, meaning))| format!("{section}, {term}: {meaning}"));
+    let entries = entries.map(|(section, (term, meaning))| format!("{}, {term}: {meaning}", section.title));
     let commands = explaining(topic).map(|spec| format!("{}: {}", spec.usage(), spec.about));
     entries.chain(commands).collect::<Vec<_>>().join("\n")
 }

@@ -9,12 +9,13 @@ use crate::{
 };
 use kadscope_engine::{
     command::{COMMANDS, Offer, Spec, explaining},
-    glossary::{self, Meaning},
+    glossary::{self, Meaning, Section},
     state::filter::occurs,
 };
 
-/// A title, and what each word means.
-type Words = (&'static str, &'static [Meaning]);
+/// Sections of the glossary that are no [`Topic`].
+const TREE: &str = "picture of what a node knows";
+const LOOKUP: &str = "lookups";
 
 const MOUSE_DOES: &[Meaning] = &[
     ("click", "select; click the selected row again to open it"),
@@ -33,10 +34,9 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
     for (_, (term, meaning)) in &found {
         to.fact(term, meaning);
     }
-    let is_there = |section: &&&(&str, &[Meaning])| found.first().is_some_and(|(title, _)| *title == section.0);
-    if let Some((title, words)) = glossary::GLOSSARY.iter().find(is_there) {
-        to.title(title);
-        let others = words.iter().filter(|word| !found.iter().any(|(_, found)| found == word));
+    if let Some((section, _)) = found.first() {
+        to.title(&section.title);
+        let others = section.meanings.iter().filter(|word| !found.iter().any(|(_, found)| found == word));
         others.for_each(|(term, meaning)| to.fact(term, meaning));
     }
     let mut commands = explaining(topic).peekable();
@@ -80,9 +80,9 @@ fn all(to: &mut PageWriter, scene: &Scene) {
     ];
     for (place, title) in places {
         let bindings = BINDINGS.iter().filter(|binding| binding.place == place);
-        section(to, scene, title, bindings.map(|binding| (binding.keys.to_owned(), binding.about)));
+        section(to, scene, title, bindings.map(|binding| (binding.keys, binding.about)));
     }
-    meanings(to, scene, &("Mouse", MOUSE_DOES));
+    section(to, scene, "Mouse", MOUSE_DOES.iter().copied());
     if !is_search {
         terms(to, scene);
     }
@@ -90,26 +90,26 @@ fn all(to: &mut PageWriter, scene: &Scene) {
 }
 
 fn terms(to: &mut PageWriter, scene: &Scene) {
-    for section in glossary::GLOSSARY {
+    for section in glossary::GLOSSARY.iter() {
         meanings(to, scene, section);
     }
 }
 
 /// Returns the glossary of what is behind the page.
-fn words_behind(scene: &Scene) -> &'static Words {
+fn words_behind(scene: &Scene) -> &'static Section {
     let Scene { ui, state, .. } = *scene;
     match (ui.picture, ui.followed(state)) {
         _ if ui.pane.is_alone() || ui.zoomed => words_of(Topic::Pane(ui.pane)),
-        (_, None) => &glossary::TREE,
-        (LookupPicture::Off, _) => &glossary::QUERIES,
-        (LookupPicture::List, _) => &glossary::LOOKUP,
-        (LookupPicture::Both | LookupPicture::Picture, _) => &glossary::PICTURE,
+        (_, None) => glossary::section(TREE),
+        (LookupPicture::Off, _) => words_of(Topic::Pane(Pane::Queries)),
+        (LookupPicture::List, _) => glossary::section(LOOKUP),
+        (LookupPicture::Both | LookupPicture::Picture, _) => words_of(Topic::Lookup),
     }
 }
 
 /// Returns the title of a topic's glossary.
 pub(super) fn words_title(topic: Topic) -> &'static str {
-    if topic == Topic::Screen { "Help" } else { words_of(topic).0 }
+    if topic == Topic::Screen { "Help" } else { &words_of(topic).title }
 }
 
 /// Writes the glossary of a topic. That of the whole screen begins with the picture, and help on everything follows.
@@ -120,46 +120,51 @@ pub(super) fn write_words(to: &mut PageWriter, scene: &Scene, topic: Topic) {
         }
         return all(to, scene);
     }
-    meanings(to, scene, &("", words_of(topic).1)); // the page has the title
+    section(to, scene, "", words_of(topic).meanings.iter().copied()); // the page has the title
     match topic {
         Topic::Pane(Pane::Queries) => {
-            meanings(to, scene, &glossary::PICTURE);
-            meanings(to, scene, &glossary::LOOKUP); // lookups are shown next to the queries
+            meanings(to, scene, words_of(Topic::Lookup));
+            meanings(to, scene, glossary::section(LOOKUP)); // lookups are shown next to the queries
         }
-        Topic::Lookup => meanings(to, scene, &glossary::LOOKUP),
+        Topic::Lookup => meanings(to, scene, glossary::section(LOOKUP)),
         _ => {}
     }
     say_if_empty(to, scene);
 }
 
-fn words_of(topic: Topic) -> &'static Words {
-    match topic {
-        Topic::Pane(Pane::Peers) => &glossary::PEERS,
-        Topic::Pane(Pane::Buckets) => &glossary::BUCKETS,
-        Topic::Pane(Pane::Queries) => &glossary::QUERIES,
-        Topic::Pane(Pane::Nodes) => &glossary::NODES,
-        Topic::Pane(Pane::Records) => &glossary::RECORDS,
-        Topic::Pane(Pane::Requests) => &glossary::REQUESTS,
-        Topic::Lookup | Topic::Screen => &glossary::PICTURE,
-        Topic::Copies => &glossary::COPIES,
-        Topic::Crawl => &glossary::CRAWL,
-        Topic::Table => &glossary::TABLE,
-    }
+fn words_of(topic: Topic) -> &'static Section {
+    glossary::section(match topic {
+        Topic::Pane(Pane::Peers) => "peers",
+        Topic::Pane(Pane::Buckets) => "routing table",
+        Topic::Pane(Pane::Queries) => "queries",
+        Topic::Pane(Pane::Nodes) => "demo network",
+        Topic::Pane(Pane::Records) => "records",
+        Topic::Pane(Pane::Requests) => "requests",
+        Topic::Lookup | Topic::Screen => "picture of a lookup",
+        Topic::Copies => "copies of a key",
+        Topic::Crawl => "crawl and census",
+        Topic::Table => "routing table of a peer",
+    })
 }
 
-fn meanings(to: &mut PageWriter, scene: &Scene, (title, words): &Words) {
-    section(to, scene, title, words.iter().map(|(word, meaning)| ((*word).to_owned(), *meaning)));
+fn meanings(to: &mut PageWriter, scene: &Scene, words: &Section) {
+    section(to, scene, &words.title, words.meanings.iter().copied());
 }
 
 /// Writes a title, and below it the entries that match the filter; neither if none does.
-fn section<'a>(to: &mut PageWriter, scene: &Scene, title: &str, entries: impl Iterator<Item = (String, &'a str)>) {
+fn section<'a, N: AsRef<str>>(
+    to: &mut PageWriter,
+    scene: &Scene,
+    title: &str,
+    entries: impl Iterator<Item = (N, &'a str)>,
+) {
     let filter = scene.ui.typed_filter();
-    let is_shown = |(name, about): &(String, &str)| occurs(filter, name) || occurs(filter, about);
+    let is_shown = |(name, about): &(N, &str)| occurs(filter, name.as_ref()) || occurs(filter, about);
     let mut entries = entries.filter(is_shown).peekable();
     if entries.peek().is_some() && !title.is_empty() {
         to.title(title);
     }
-    entries.for_each(|(name, about)| to.fact(&name, about));
+    entries.for_each(|(name, about)| to.fact(name.as_ref(), about));
 }
 
 fn say_if_empty(to: &mut PageWriter, scene: &Scene) {
@@ -175,10 +180,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn glossary_of_each_pane_is_in_help() {
-        for pane in Pane::VARIANTS {
-            let words = words_of(Topic::Pane(*pane));
-            assert!(glossary::GLOSSARY.contains(&words), "{pane:?}");
+    fn each_topic_has_a_glossary() {
+        let others = [Topic::Lookup, Topic::Copies, Topic::Crawl, Topic::Table];
+        let topics = Pane::VARIANTS.iter().copied().map(Topic::Pane).chain(others);
+        for words in topics.map(words_of).chain([TREE, LOOKUP].map(glossary::section)) {
+            assert!(!words.meanings.is_empty(), "{}", words.title);
         }
     }
 }
