@@ -210,7 +210,6 @@ fn theme(settings: &Settings) -> Theme {
 }
 
 /// Renders the screen that the explorer would show, for sessions without one.
-#[must_use]
 pub fn picture(state: &State, demo: &DemoNetwork, now: Timestamp, drawing: Drawing) -> String {
     let (ui, theme) = (Ui::default(), Theme::plain());
     view::capture(&Scene { state, demo, ui: &ui, theme: &theme, now }, drawing, USUAL.0, USUAL.1)

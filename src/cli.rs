@@ -389,7 +389,6 @@ impl Subcommands {
 
 impl Arguments {
     /// Returns whether this opens the full-screen explorer.
-    #[must_use]
     pub fn needs_terminal(&self) -> bool {
         self.has_settings()
             && !matches!(
@@ -455,7 +454,6 @@ impl Arguments {
     }
 
     /// Returns the options for colors and symbols as they were typed, for the next lesson.
-    #[must_use]
     pub fn display_options(&self) -> Vec<OsString> {
         let mut options = Vec::new();
         options.extend(self.present.then(|| "--present".into()));
@@ -466,7 +464,6 @@ impl Arguments {
     }
 
     /// Returns the file for libp2p's log, if any.
-    #[must_use]
     pub fn log(&self) -> Option<&PathBuf> {
         self.options.log.as_ref()
     }

@@ -41,7 +41,6 @@ pub struct History {
 
 impl History {
     /// Reads the lines of earlier runs.
-    #[must_use]
     pub fn load() -> Self {
         Self::at(path())
     }
@@ -55,7 +54,6 @@ impl History {
     }
 
     /// Returns the lines of earlier runs, oldest first.
-    #[must_use]
     pub fn lines(&self) -> &[String] {
         &self.lines
     }

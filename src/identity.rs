@@ -64,7 +64,6 @@ fn create(path: &Path) -> io::Result<Keypair> {
 
 /// Returns whether everybody on this machine can read a file, e.g. because its disk has no permissions.
 #[cfg(unix)]
-#[must_use]
 pub fn is_readable_by_others(path: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt as _;
 
@@ -73,7 +72,6 @@ pub fn is_readable_by_others(path: &Path) -> bool {
 
 /// Returns `false`: this system has other permissions.
 #[cfg(not(unix))]
-#[must_use]
 pub fn is_readable_by_others(_: &Path) -> bool {
     false
 }

@@ -117,7 +117,6 @@ pub struct Hint {
 const NOTCH: i32 = 3;
 
 /// Returns the footer's entries for the current state, most useful first.
-#[must_use]
 pub fn hints(ui: &Ui, state: &State) -> Vec<Hint> {
     let mut hints: Vec<Hint> = Vec::new();
     let has_no_effect = |hint: &Hint| match hint.does {
@@ -138,7 +137,6 @@ pub fn hints(ui: &Ui, state: &State) -> Vec<Hint> {
 }
 
 /// Returns the action for a terminal event, if any. `spot` is the click target under the mouse.
-#[must_use]
 pub fn action(event: &Event, ui: &Ui, spot: Option<ClickTarget>) -> Option<Action> {
     match event {
         Event::Key(key) if key.kind != KeyEventKind::Release => key_action(key, ui),
@@ -150,7 +148,6 @@ pub fn action(event: &Event, ui: &Ui, spot: Option<ClickTarget>) -> Option<Actio
 
 /// Returns an event as the keys that were pressed. If Esc and the next key arrive together, as in tmux and over slow lines,
 /// they look like that key with Alt. They are taken for it only where it is bound.
-#[must_use]
 pub fn apart(event: Event, ui: &Ui) -> Vec<Event> {
     match event {
         Event::Key(key) if is_after_escape(&key) && bound_action(&key, ui).is_none() => {
@@ -169,7 +166,6 @@ fn is_after_escape(key: &KeyEvent) -> bool {
 }
 
 /// Returns the scopes that apply now.
-#[must_use]
 pub fn scopes(ui: &Ui) -> &'static [Scope] {
     match ui.focus {
         Focus::Filter => &[Scope::Filter, Scope::Everywhere],

@@ -12,13 +12,11 @@ const LESSONS: [(&str, &str); 7] = [
 ];
 
 /// Returns the names of the lessons.
-#[must_use]
 pub fn names() -> [&'static str; 7] {
     LESSONS.map(|(name, _)| name)
 }
 
 /// Returns the text of a lesson.
-#[must_use]
 pub fn text(name: &str) -> Option<&'static str> {
     LESSONS.iter().find(|(other, _)| other.eq_ignore_ascii_case(name)).map(|(_, text)| *text)
 }
@@ -30,14 +28,12 @@ pub fn aims() -> impl Iterator<Item = (&'static str, &'static str)> {
 }
 
 /// Returns the name of the lesson after the one with this text.
-#[must_use]
 pub fn after(text: &str) -> Option<&'static str> {
     let at = LESSONS.iter().position(|(_, other)| *other == text)?;
     LESSONS.get(at + 1).map(|(name, _)| *name)
 }
 
 /// Lists the lessons.
-#[must_use]
 pub fn list() -> String {
     let lines = aims().map(|(name, aim)| format!("{name:11}{aim}\n"));
     format!("{}\nStart one with `kadscope learn NAME`, e.g. kadscope learn distance\n", lines.collect::<String>())

@@ -44,7 +44,6 @@ pub enum End {
 }
 
 impl End {
-    #[must_use]
     pub fn status(self) -> u8 {
         match self {
             Self::Done | Self::Lesson(_) | Self::Closed | Self::Served(_) => 0,
@@ -100,7 +99,6 @@ pub enum Error {
 }
 
 impl Error {
-    #[must_use]
     pub fn status(&self) -> u8 {
         match self {
             Self::Session(_) => 3,

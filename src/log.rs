@@ -88,7 +88,6 @@ impl Write for &Log {
 }
 
 /// Returns why the log is incomplete, but only once.
-#[must_use]
 pub fn problem() -> Option<String> {
     PROBLEM.get().filter(|_| !IS_REPORTED.swap(true, Relaxed)).cloned()
 }

@@ -119,13 +119,11 @@ pub fn check() -> Result<(), NoTerminal> {
 }
 
 /// Returns whether colors are wanted: not if `NO_COLOR` is set and not empty.
-#[must_use]
 pub fn wants_color() -> bool {
     env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }
 
 /// Returns how many colors the terminal shows.
-#[must_use]
 pub fn color_count() -> u32 {
     color_count_of(|name| env::var(name).ok().filter(|value| !value.is_empty()))
 }
@@ -150,7 +148,6 @@ pub fn force_color() {
 
 /// Returns the columns and rows of the terminal. If it reports none (a serial console, `script`, expect), returns those
 /// of `COLUMNS` and `LINES`, or else 80 and 24.
-#[must_use]
 pub fn size() -> (u16, u16) {
     size_of(terminal::size().unwrap_or_default(), |name| env::var(name).ok())
 }
@@ -175,13 +172,11 @@ fn size_of((columns, rows): (u16, u16), read: impl Fn(&str) -> Option<String>) -
 }
 
 /// Returns whether the terminal has hung up.
-#[must_use]
 pub fn is_gone() -> bool {
     cfg!(unix) && terminal::window_size().is_err()
 }
 
 /// Returns whether the terminal shows more than ASCII, according to the locale. Without a locale, assumes that it does.
-#[must_use]
 pub fn has_utf8() -> bool {
     speaks_utf8(|name| env::var(name).ok())
 }

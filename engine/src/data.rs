@@ -221,13 +221,11 @@ impl Data {
     }
 
     /// Returns the path of the node's private key.
-    #[must_use]
     pub fn identity(&self) -> PathBuf {
         self.folder.join("identity")
     }
 
     /// Returns the path of the file with the records.
-    #[must_use]
     pub fn file(&self) -> PathBuf {
         self.folder.join(RECORDS)
     }
@@ -267,7 +265,6 @@ impl Data {
     }
 
     /// Returns when this peer last sent a record to others, if it did. A time in the future is wrong and ignored.
-    #[must_use]
     pub fn last_sent(&self, kind: CopyKind, key: &Key, by: &PeerId) -> Option<SystemTime> {
         let sent = self.records.0.get(&(kind, key.clone()))?.sent.filter(|sent| sent.by == *by)?;
         let at = UNIX_EPOCH.checked_add(Duration::from_secs(sent.at))?;
@@ -275,14 +272,12 @@ impl Data {
     }
 
     /// Returns whether this peer ever sent a record to others. (Its clock may have been wrong.)
-    #[must_use]
     pub fn was_sent(&self, kind: CopyKind, key: &Key, by: &PeerId) -> bool {
         let record = self.records.0.get(&(kind, key.clone()));
         record.and_then(|record| record.sent).is_some_and(|sent| sent.by == *by)
     }
 
     /// Returns the own value of a key.
-    #[must_use]
     pub fn value(&self, key: &Key) -> Option<&[u8]> {
         self.records.0.get(&(CopyKind::Value, key.clone())).map(|record| &*record.value)
     }

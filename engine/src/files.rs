@@ -25,7 +25,6 @@ const POLL: Duration = Duration::from_millis(5);
 const MAX_LINKS: usize = 40;
 
 /// Returns the path that a user means: `~/` is the home folder, also where no shell has replaced it.
-#[must_use]
 pub fn typed_path(path: impl Into<PathBuf>) -> PathBuf {
     let path = path.into();
     match (path.strip_prefix("~"), env::home_dir()) {
@@ -123,7 +122,6 @@ fn open(path: &Path, _: u32, _: Duration) -> io::Result<File> {
 
 /// Returns whether a file is the terminal of this program.
 #[cfg(unix)]
-#[must_use]
 pub fn is_own_terminal(file: &File) -> bool {
     use std::{io::IsTerminal as _, os::unix::fs::MetadataExt as _};
 
@@ -134,13 +132,11 @@ pub fn is_own_terminal(file: &File) -> bool {
 
 /// Returns `false`: on this system, a terminal has no file name.
 #[cfg(not(unix))]
-#[must_use]
 pub fn is_own_terminal(_: &File) -> bool {
     false
 }
 
 /// Returns whether the explorer is drawing on its terminal, where any other text would garble the screen.
-#[must_use]
 pub fn is_drawn_on() -> bool {
     crossterm::terminal::is_raw_mode_enabled().unwrap_or(false)
 }
@@ -201,7 +197,6 @@ impl Write for Patient {
 }
 
 /// Returns the folder for large temporary files: `TMPDIR`, or one that is on a disk. `/tmp` often is in memory.
-#[must_use]
 pub fn temporary_folder() -> PathBuf {
     let usual = Path::new("/var/tmp");
     if env::var_os("TMPDIR").is_none() && usual.is_dir() { usual.to_owned() } else { env::temp_dir() }
@@ -269,7 +264,6 @@ fn overwrite(path: &Path, text: &[u8]) -> io::Result<()> {
 
 /// Returns what distinguishes a file from another that replaces it.
 #[cfg(unix)]
-#[must_use]
 pub fn identity(file: &Metadata) -> impl PartialEq + use<> {
     use std::os::unix::fs::MetadataExt as _;
     (file.dev(), file.ino())
@@ -277,7 +271,6 @@ pub fn identity(file: &Metadata) -> impl PartialEq + use<> {
 
 /// Returns what distinguishes a file from another that replaces it.
 #[cfg(not(unix))]
-#[must_use]
 pub fn identity(file: &Metadata) -> impl PartialEq + use<> {
     file.created().ok()
 }

@@ -51,13 +51,11 @@ pub fn exact(term: &str) -> impl Iterator<Item = &'static Meaning> {
 }
 
 /// Returns whether this is exactly one of its terms, in either case.
-#[must_use]
 pub fn has_term(term: &str) -> bool {
     exact(term).next().is_some()
 }
 
 /// Returns whether a text contains a word, in either case.
-#[must_use]
 pub fn has_word(text: &str, word: &str) -> bool {
     text.split(|c: char| !c.is_alphanumeric()).any(|other| other.eq_ignore_ascii_case(word))
 }

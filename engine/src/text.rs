@@ -35,7 +35,6 @@ impl Encoding {
 
 /// Returns whether text that begins like this needs no [`CleanReader`]: it is UTF-8, and its first line ends in LF or
 /// CRLF.
-#[must_use]
 pub fn is_clean(start: &[u8]) -> bool {
     let end = start.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
     let ends_in_cr = end.is_some_and(|at| start[at] == b'\r' && start.get(at + 1).is_some_and(|next| *next != b'\n'));
@@ -53,7 +52,6 @@ pub fn read(file: &File, most: u64) -> io::Result<Vec<u8>> {
 }
 
 /// Decodes text, and ends each line with LF; returns `None` if the bytes are not text.
-#[must_use]
 pub fn decode(bytes: &[u8]) -> Option<String> {
     let text = io::read_to_string(CleanReader::new(bytes)).ok()?;
     Some(text.trim_start_matches('\u{feff}').to_owned())

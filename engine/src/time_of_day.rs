@@ -13,7 +13,6 @@ use jiff::{Timestamp, ToSpan as _, Zoned, civil::Date, tz::TimeZone};
 const TEST_VARIABLE: &str = "KADSCOPE_TEST_CLOCK";
 
 /// Returns the current time of day.
-#[must_use]
 pub fn now() -> SystemTime {
     static SET_BY: OnceLock<Option<PathBuf>> = OnceLock::new();
     let now = SystemTime::now();
@@ -24,19 +23,16 @@ pub fn now() -> SystemTime {
 }
 
 /// Returns date, time and zone: `2026-03-01 14:05:09 +01:00`.
-#[must_use]
 pub fn date_and_time(time: SystemTime) -> String {
     local(time).strftime("%Y-%m-%d %H:%M:%S %:z").to_string()
 }
 
 /// Returns only the time: `14:05:09`.
-#[must_use]
 pub fn clock(time: SystemTime) -> String {
     local(time).strftime("%H:%M:%S").to_string()
 }
 
 /// Returns the latest moment up to `end` at which the clock shows this time since midnight.
-#[must_use]
 pub fn latest(since_midnight: Duration, end: SystemTime) -> Option<SystemTime> {
     let day = local(end).date();
     let seconds = i64::try_from(since_midnight.as_secs()).ok()?;
@@ -46,7 +42,6 @@ pub fn latest(since_midnight: Duration, end: SystemTime) -> Option<SystemTime> {
 }
 
 /// Returns whether this machine's zone is unknown, so that all times are in UTC. Small containers have no zone files.
-#[must_use]
 pub fn is_zone_unknown() -> bool {
     TimeZone::system().is_unknown()
 }

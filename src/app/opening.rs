@@ -41,7 +41,6 @@ pub enum Shown {
 
 impl Shown {
     /// Returns what another process shows at a path: a socket or a file.
-    #[must_use]
     pub fn at(path: PathBuf) -> Self {
         let is_socket = is_socket(&path) || !path.exists() && !session::other_instances(&path).is_empty();
         if is_socket { Self::Remote(Place::Socket(path)) } else { Self::Growing(path) }

@@ -109,7 +109,6 @@ pub struct UsualConfig {
 
 impl UsualConfig {
     /// Returns the file of the environment variable, or that of this system; `None` if none is wanted.
-    #[must_use]
     pub fn find() -> Option<Self> {
         match env::var_os(VARIABLE) {
             Some(path) if path.is_empty() => None,

@@ -80,13 +80,11 @@ impl Listener {
     }
 
     /// Returns whether this machine has the address.
-    #[must_use]
     pub fn is_open(&self) -> bool {
         self.port.is_some()
     }
 
     /// Returns the address, with the port that the system chose if none was given.
-    #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }

@@ -49,7 +49,6 @@ impl Drop for Guard {
 }
 
 /// Returns whether this is the second process.
-#[must_use]
 pub fn is_this_process() -> bool {
     cfg!(unix) && env::args_os().skip(1).eq([ARGUMENT])
 }

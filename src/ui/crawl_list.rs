@@ -45,7 +45,6 @@ pub struct CrawlList<'a> {
 
 impl<'a> CrawlList<'a> {
     /// Returns the list with the user's filter and sort order.
-    #[must_use]
     pub fn new(crawl: &'a Crawl, ui: &Ui, state: &State, demo: &DemoNetwork) -> Self {
         let to = ui.nodes.aim(ui.query(), &state.queries).map_or(state.position, |aim| aim.position);
         let mut list = Self { crawl, sort: ui.nodes.crawl_sort, to, ranked: Ranked::default() };
@@ -70,17 +69,14 @@ impl<'a> CrawlList<'a> {
     }
 
     /// Returns the number of listed peers.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.ranked.0.len()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    #[must_use]
     pub fn rows(&self, place: Place) -> Rows<'a, &'a CrawledPeer> {
         let crawl = self.crawl;
         let find = |row| {

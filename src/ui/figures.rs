@@ -16,7 +16,6 @@ const NAMED: usize = 8;
 pub type Held = (Holding, Key);
 
 /// Returns what a command stores or looks for.
-#[must_use]
 pub fn held_by(command: &Command) -> Option<Held> {
     match command {
         Command::Node(NodeCommand::Put { key, .. } | NodeCommand::Get { key }) => Some((Holding::Value, key.clone())),
@@ -31,7 +30,6 @@ pub fn held_by(command: &Command) -> Option<Held> {
 const VERDICT: &str = "{verdict}";
 
 /// Returns a text with current values in place of figures, such as `{holders}`, and of `{verdict}`.
-#[must_use]
 pub fn filled(text: &str, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> String {
     let mut text = text.to_owned();
     for figure in Figure::ALL {
@@ -48,7 +46,6 @@ pub fn filled(text: &str, state: &State, demo: &DemoNetwork, held: Option<&Held>
 }
 
 /// Compares a viewer's number with the value of a figure. Without a number, says the value.
-#[must_use]
 pub fn answer(given: Option<usize>, figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> String {
     let right = value(figure, state, demo, held);
     let why = reason(figure, state, demo, held).map_or(String::new(), |why| format!(" ({why})"));
@@ -61,7 +58,6 @@ pub fn answer(given: Option<usize>, figure: Figure, state: &State, demo: &DemoNe
 }
 
 /// Returns a word in braces that is nearly the name of a figure, and that name.
-#[must_use]
 pub fn mistyped(text: &str) -> Option<(&str, &'static str)> {
     let known = || Figure::ALL.into_iter().map(Figure::word).chain(["verdict"]);
     let in_braces = text.split('{').skip(1).filter_map(|rest| rest.split_once('}')).map(|(word, _)| word);
@@ -79,7 +75,6 @@ fn last_query(state: &State) -> Option<&Query> {
 }
 
 /// Returns why a figure has its value, if that can be said in a few words.
-#[must_use]
 pub fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> Option<String> {
     let me = demo.number(&state.session.peer);
     let sum = |parts: Vec<usize>| {
@@ -106,7 +101,6 @@ pub fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&H
 }
 
 /// Returns the current value of a figure. `held` is what the script's last query stored or looked for.
-#[must_use]
 pub fn value(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> usize {
     match figure {
         Figure::Nodes => {

@@ -95,31 +95,26 @@ impl Guess {
     }
 
     /// Returns whether peers are missing.
-    #[must_use]
     pub fn is_open(&self) -> bool {
         self.peers.len() < self.wanted
     }
 
     /// Returns whether the next step asks a peer.
-    #[must_use]
     pub fn is_right(&self, peer: &PeerId) -> bool {
         self.next.contains(peer)
     }
 
     /// Returns whether the step asked a peer that a complete guess lacks. Of more peers than wanted, any are right.
-    #[must_use]
     pub fn has_missed(&self, peer: &PeerId) -> bool {
         !self.is_open() && self.next.len() <= self.wanted && self.is_right(peer) && !self.peers.contains(peer)
     }
 
     /// Returns whether all guessed peers are right.
-    #[must_use]
     pub fn is_all_right(&self) -> bool {
         self.peers.iter().all(|peer| self.is_right(peer))
     }
 
     /// Returns the result and the rule, or while peers are missing, what to do.
-    #[must_use]
     pub fn said(&self, demo: &DemoNetwork) -> String {
         const HOW: &str = "↑ and ↓ choose, Enter marks";
         let name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| tail(peer));

@@ -14,7 +14,6 @@ use kadscope_engine::{
 
 impl Ui {
     /// Returns the guess whose page is open.
-    #[must_use]
     pub fn guess(&self) -> Option<&Guess> {
         let is_open = |guess: &&Guess| self.pages.iter().any(|open| open.page == Page::Query(guess.query));
         self.guess.as_ref().filter(is_open)
@@ -22,26 +21,22 @@ impl Ui {
 
     /// Returns whether the screen must not show which peers the next step asks, since they are to be guessed. Another
     /// guess may follow, until a step is made without one.
-    #[must_use]
     pub fn hides_next_step(&self) -> bool {
         self.guess.is_some() || self.script.as_ref().is_some_and(Script::wants_guess)
     }
 
     /// Returns whether the result of a guess of the script is shown, after which Enter continues the script.
-    #[must_use]
     pub fn has_guessed_in_script(&self) -> bool {
         let is_asked = self.script.as_ref().is_some_and(Script::is_guessing);
         is_asked && self.guess().is_some_and(|guess| !guess.is_open())
     }
 
     /// Returns whether Enter marks the selected peer.
-    #[must_use]
     pub fn is_guessing_on(&self, page: &Page) -> bool {
         self.guess().is_some_and(|guess| *page == Page::Query(guess.query))
     }
 
     /// Returns whether the page on top is the one of a guess.
-    #[must_use]
     pub fn is_guessing(&self) -> bool {
         self.page().is_some_and(|page| self.is_guessing_on(page))
     }

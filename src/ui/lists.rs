@@ -34,7 +34,6 @@ impl Ui {
         }
     }
 
-    #[must_use]
     pub fn peers<'a>(&'a self, place: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a Peer> {
         let all = &state.peers;
         let row = |peer: &'a Peer| (Row::Peer(peer.id), peer);
@@ -50,7 +49,6 @@ impl Ui {
 
     /// Returns the buckets by their common prefix lengths, including empty ones between others. A filter passes those
     /// with a peer that it passes.
-    #[must_use]
     pub fn buckets<'a>(&'a self, place: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, u16> {
         let has_peer = |cpl: &u16| self.bucket_peers(*cpl, Place::Top, state, demo).below.next().is_some();
         let is_listed = |cpl: &u16| self.filter_of(Pane::Buckets).is_empty() || has_peer(cpl);
@@ -58,7 +56,6 @@ impl Ui {
     }
 
     /// Returns the peers in a bucket.
-    #[must_use]
     pub fn bucket_peers<'a>(
         &'a self,
         cpl: u16,
@@ -75,13 +72,11 @@ impl Ui {
         Rows::of(entries.filter(is_listed).map(|entry| (Row::Peer(entry.peer), entry)), place)
     }
 
-    #[must_use]
     pub fn queries<'a>(&self, place: Place, state: &'a State) -> Rows<'a, &'a Query> {
         let all = state.queries.iter().filter(|query| query.matches(self.filter_of(Pane::Queries)));
         Rows::of(all.map(|query| (Row::Query(query.id), query)), place)
     }
 
-    #[must_use]
     pub fn records<'a>(&'a self, place: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a KeptRecord> {
         let all = &state.records;
         let row = |(id, record)| (Row::Record(id), record);
@@ -95,7 +90,6 @@ impl Ui {
         rows.filter(MAX_FILTERED, move |record| filter.has_record(record))
     }
 
-    #[must_use]
     pub fn requests<'a>(&self, place: Place, state: &'a State, demo: &DemoNetwork) -> Rows<'a, &'a ServedRequest> {
         let filter = StoredFilter::new(self.filter_of(Pane::Requests), demo);
         let all = state.requests.newest_first().filter(|request| filter.has_request(request));
@@ -103,25 +97,21 @@ impl Ui {
     }
 
     /// Returns the text that the rows of a pane must contain; if empty, all are listed.
-    #[must_use]
     pub fn filter_of(&self, pane: Pane) -> &str {
         if self.pane == pane { &self.filter } else { "" }
     }
 
     /// Returns the place of a pane's selection: around it, the view draws the rows.
-    #[must_use]
     pub fn place_in(&self, pane: Pane) -> Place {
         self.selected.get(&pane).copied().into()
     }
 
     /// Returns the selected query.
-    #[must_use]
     pub fn query(&self) -> Option<QueryId> {
         if let Some(Row::Query(id)) = self.selected.get(&Pane::Queries) { Some(*id) } else { None }
     }
 
     /// Returns the open or selected bucket.
-    #[must_use]
     pub fn bucket(&self, state: &State) -> Option<u16> {
         let selected = if let Some(Row::Bucket(cpl)) = self.selected.get(&Pane::Buckets) { Some(*cpl) } else { None };
         self.open_bucket.or(selected).filter(|cpl| *cpl < state.buckets.depth())

@@ -71,7 +71,6 @@ pub enum Focus {
 
 impl Focus {
     /// Returns whether keys go to the command line or the search in its history.
-    #[must_use]
     pub fn is_at_prompt(self) -> bool {
         matches!(self, Self::Prompt | Self::Search)
     }
@@ -256,7 +255,6 @@ impl Ui {
     }
 
     /// Returns whether something will happen without a key, so that ticks are needed.
-    #[must_use]
     pub fn is_waiting(&self) -> bool {
         self.table_after.is_some()
             || self.nodes.kept.is_some()
@@ -265,7 +263,6 @@ impl Ui {
     }
 
     /// Returns whether a script asks for a number, which must not be on the screen.
-    #[must_use]
     pub fn asks_for_number(&self) -> bool {
         self.script.as_ref().is_some_and(|script| script.quiz().is_some())
     }
@@ -322,7 +319,6 @@ impl Ui {
     }
 
     /// Returns whether Esc does anything: something is open, or a pane has the focus.
-    #[must_use]
     pub fn has_way_back(&self) -> bool {
         self.focus != Focus::Prompt || self.innermost().is_some()
     }
@@ -443,7 +439,6 @@ impl Ui {
     }
 
     /// Returns whether a recording is shown: there is no node that takes commands, neither here nor in another process.
-    #[must_use]
     pub fn is_replay(&self) -> bool {
         self.replay.as_ref().is_some_and(|replay| replay.link.is_none())
     }

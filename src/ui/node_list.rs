@@ -104,7 +104,6 @@ impl SortColumn for SortKey {
 
 impl NodeListState {
     /// Returns the chosen sort order, or the default with this target.
-    #[must_use]
     pub fn sorted(&self, aim: Option<&SortTarget>) -> Sort<SortKey> {
         let by = if aim.is_some() { SortKey::Near } else { SortKey::Node };
         self.sort.unwrap_or(Sort { by, is_reversed: false })
@@ -112,7 +111,6 @@ impl NodeListState {
 
     /// Returns the key to which nodes are compared: of the selected query, else of the latest typed one, else the one
     /// kept from another node. With `None`, they are compared to this node, as while a bootstrap is selected.
-    #[must_use]
     pub fn aim(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
         let typed = |query: &&Query| query.is_commanded() && query.kind != Kind::Bootstrap;
         let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(typed));
@@ -156,7 +154,6 @@ pub struct NodeList<'a> {
 
 impl<'a> NodeList<'a> {
     /// Returns the list with the user's filter and sort order.
-    #[must_use]
     pub fn new(ui: &Ui, state: &State, demo: &'a DemoNetwork) -> Self {
         let aim = ui.nodes.aim(ui.query(), &state.queries);
         let holders: HashSet<usize> = aim.iter().flat_map(|aim| demo.holders(aim.what, &aim.key)).collect();
@@ -191,30 +188,25 @@ impl<'a> NodeList<'a> {
     }
 
     /// Returns the number of listed nodes.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.order.as_ref().map_or(self.demo.nodes.len(), |order| order.numbers.len())
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
     /// Returns whether a node holds the key.
-    #[must_use]
     pub fn holds(&self, number: usize) -> bool {
         self.holders.contains(&number)
     }
 
     /// Returns the nodes that hold the key, in no particular order.
-    #[must_use]
     pub fn holders(&self) -> impl ExactSizeIterator<Item = usize> {
         self.holders.iter().copied()
     }
 
     /// Returns the listed nodes by their numbers.
-    #[must_use]
     pub fn rows(&self, place: Place) -> Rows<'a, usize> {
         let demo = self.demo;
         let row = |number: usize| (Row::Peer(demo.nodes[number].peer), number);

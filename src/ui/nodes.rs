@@ -5,7 +5,6 @@ use kadscope_engine::state::{DemoNetwork, State, crawl::Crawl};
 
 impl Ui {
     /// Returns the crawl that the pane shows in place of demo nodes; `Some(None)` if none was made.
-    #[must_use]
     pub fn crawl_shown<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Option<Option<&'a Crawl>> {
         let is_shown = !demo.exists() || self.nodes.view == NodesView::Crawl;
         is_shown.then_some(state.crawls.last.as_deref())

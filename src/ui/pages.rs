@@ -82,19 +82,16 @@ impl From<Page> for OpenPage {
 
 impl Ui {
     /// Returns the top page.
-    #[must_use]
     pub fn page(&self) -> Option<&Page> {
         self.pages.last().map(|open| &open.page)
     }
 
     /// Returns how far the top page is scrolled beyond what the selected row needs.
-    #[must_use]
     pub fn scroll(&self) -> u16 {
         self.pages.last().map_or(0, |open| open.scroll)
     }
 
     /// Returns the filter that `/` edits: that of the top page, or of the pane.
-    #[must_use]
     pub fn typed_filter(&self) -> &str {
         self.pages.last().map_or(&self.filter, |open| &open.filter)
     }
@@ -104,7 +101,6 @@ impl Ui {
     }
 
     /// Returns the selected row of the top page.
-    #[must_use]
     pub fn page_row(&self) -> Option<Row> {
         self.pages.last().and_then(|open| open.row)
     }
@@ -117,7 +113,6 @@ impl Ui {
     }
 
     /// Returns the demo node whose page is open: its state must be fetched.
-    #[must_use]
     pub fn looks_into(&self, state: &State, demo: &DemoNetwork) -> Option<PeerId> {
         let (Some(Page::Peer(peer) | Page::Records(peer)), None) = (self.page(), &self.replay) else { return None };
         let runs = demo.number(peer).is_some_and(|number| demo.nodes[number].life == Life::Alive);
@@ -162,7 +157,6 @@ impl Ui {
     }
 
     /// Returns the glossary topic of what has the focus.
-    #[must_use]
     pub fn topic(&self) -> Option<Topic> {
         match self.page() {
             Some(Page::Words(topic)) => Some(*topic),
@@ -187,7 +181,6 @@ impl Ui {
 
     /// Returns the actions for a peer: switch to it if it is a running demo node, ping it, read its routing table. In a
     /// replay, only a routing table that was read can be shown.
-    #[must_use]
     pub fn offers(&self, peer: &PeerId, state: &State, demo: &DemoNetwork) -> Vec<Row> {
         if self.is_replay() || state.session.program.is_some() {
             return state.tables.of(peer).map(|_| Row::Table(*peer)).into_iter().collect();
@@ -237,7 +230,6 @@ impl Ui {
     }
 
     /// Returns whether Enter opens something.
-    #[must_use]
     pub fn has_something_to_open(&self, state: &State) -> bool {
         match self.page() {
             None => true,

@@ -31,13 +31,11 @@ pub const VIEWS: [Option<Pane>; Pane::VARIANTS.len() + 1] = [
 
 impl Pane {
     /// Returns whether it replaces all other panes.
-    #[must_use]
     pub fn is_alone(self) -> bool {
         self.row().len() == 1
     }
 
     /// Returns the panes that are shown together with this one, including itself, in the order of Tab.
-    #[must_use]
     pub fn row(self) -> &'static [Self] {
         match self {
             Self::Peers | Self::Buckets | Self::Queries => &[Self::Peers, Self::Buckets, Self::Queries],

@@ -28,7 +28,6 @@ impl LookupPicture {
 impl Ui {
     /// Returns the query whose lookup is shown: the selected one, else the newest typed one, else the newest that the
     /// observed program started. Those that Kademlia starts by itself would take the place every few minutes.
-    #[must_use]
     pub fn followed<'a>(&self, state: &'a State) -> Option<&'a Query> {
         let newest = |is_it: fn(&Query) -> bool| {
             let all = state.queries.iter().filter(|query| is_it(query));

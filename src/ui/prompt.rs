@@ -45,24 +45,20 @@ pub struct Prompt {
 
 impl Prompt {
     /// Returns an empty line with this history, oldest first.
-    #[must_use]
     pub fn with_history(mut history: Vec<String>) -> Self {
         history.drain(..history.len().saturating_sub(MAX_HISTORY));
         Self { history, ..Self::default() }
     }
 
-    #[must_use]
     pub fn line(&self) -> &str {
         self.input.value()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.line().is_empty()
     }
 
     /// Returns the cursor's position as a byte index into the line.
-    #[must_use]
     pub fn cursor(&self) -> usize {
         self.line().char_indices().nth(self.input.cursor()).map_or(self.line().len(), |(at, _)| at)
     }

@@ -36,7 +36,6 @@ impl<C: SortColumn> Sort<C> {
     }
 
     /// Returns whether the values of a column ascend from row to row; `None` if the list is not sorted by it.
-    #[must_use]
     pub fn rises(self, column: C) -> Option<bool> {
         (self.by == column).then(|| column.rises() != self.is_reversed)
     }

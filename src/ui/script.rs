@@ -131,7 +131,6 @@ pub(super) struct Playing {
 
 impl Script {
     /// Reads the lines of a script file. Commands that only make sense without a screen are left out.
-    #[must_use]
     pub fn new(lines: &[impl AsRef<str>]) -> Self {
         let (mut cues, mut caption) = (Vec::new(), Vec::new());
         let mut is_after_blank = false;
@@ -155,7 +154,6 @@ impl Script {
     }
 
     /// Returns a lesson. At its end, Enter starts the next one.
-    #[must_use]
     pub fn lesson(text: &'static str) -> Self {
         let (origin, next_lesson) = (Origin::Lesson, lessons::after(text));
         let rests_until = Some(Timestamp::from(REST)); // a second Enter was meant for the lesson before
@@ -163,14 +161,12 @@ impl Script {
     }
 
     /// Returns whether the tour's usual key is far from a node at this position.
-    #[must_use]
     pub fn suits_tour(me: &Position) -> bool {
         Key::new(KEYS[0]).position().common_prefix(me) == 0
     }
 
     /// Returns the guided tour for a node at this position, in a network that keeps `k` copies. At its end, Enter starts
     /// the first lesson.
-    #[must_use]
     pub fn tour(me: &Position, k: usize) -> Self {
         let [usual, other] = KEYS;
         let text = if Self::suits_tour(me) { TOUR.to_owned() } else { TOUR.replace(usual, other) };
@@ -187,13 +183,11 @@ impl Script {
     }
 
     /// Returns the current command with its caption, unless the script was closed.
-    #[must_use]
     pub fn cue(&self) -> Option<&Cue> {
         self.cues.get(self.at).filter(|_| !self.is_closed)
     }
 
     /// Returns the response to the viewer's last guess or number, the current caption, and the question, if any.
-    #[must_use]
     pub fn caption(&self) -> [&str; 3] {
         if let Some(shown) = self.looks_at {
             let Cue { caption, part, .. } = &self.cues[shown];
@@ -208,57 +202,48 @@ impl Script {
     }
 
     /// Returns the key of the last query before the current command, and what it stored or looked for.
-    #[must_use]
     pub fn held(&self) -> Option<Held> {
         self.cues[..self.at].iter().rev().find_map(|cue| held_by(&parse(&cue.line, &|_| NameMatch::None).ok()?))
     }
 
     /// Returns the key of its first query: that of the whole tour.
-    #[must_use]
     pub fn first_key(&self) -> Option<Key> {
         let held = |cue: &Cue| held_by(&parse(&cue.line, &|_| NameMatch::None).ok()?);
         self.cues.iter().find_map(held).map(|(_, key)| key)
     }
 
     /// Returns the number of the current command, counted from 1, and of all commands.
-    #[must_use]
     pub fn place(&self) -> (usize, usize) {
         let all = self.cues.len() - 1;
         ((self.looks_at.unwrap_or(self.at) + 1).min(all), all)
     }
 
     /// Returns whether it is the guided tour before its end.
-    #[must_use]
     pub fn is_tour(&self) -> bool {
         self.origin == Origin::Tour && self.cue().is_some_and(|cue| cue.part != Part::End)
     }
 
     /// Returns whether it is the end of the guided tour, where the panes are introduced until a command is typed.
-    #[must_use]
     pub fn introduces_panes(&self) -> bool {
         self.origin == Origin::Tour && self.is_at_end() && !self.has_panes
     }
 
     /// Returns whether Enter continues it: with a command, a step of its query, or at its end with the next lesson.
-    #[must_use]
     pub fn takes_enter(&self) -> bool {
         self.cue().is_some_and(|cue| cue.part != Part::End || self.next_lesson.is_some())
     }
 
     /// Returns the lesson that Enter starts now.
-    #[must_use]
     pub fn offered_lesson(&self) -> Option<&'static str> {
         self.next_lesson.filter(|_| self.is_at_end() && self.is_ready())
     }
 
     /// Returns whether no command is left.
-    #[must_use]
     pub fn is_at_end(&self) -> bool {
         self.cue().is_some_and(|cue| cue.part == Part::End)
     }
 
     /// Returns whether Enter has nothing more to do.
-    #[must_use]
     pub(super) fn has_ended(&self) -> bool {
         self.is_at_end() && self.is_ready() && self.next_lesson.is_none()
     }
@@ -271,31 +256,26 @@ impl Script {
     }
 
     /// Returns whether its query runs, or is paused.
-    #[must_use]
     pub fn has_query(&self) -> bool {
         !self.is_closed && self.playing.as_ref().is_some_and(|playing| playing.since.is_some())
     }
 
     /// Returns whether its command has run, but its query is not seen yet.
-    #[must_use]
     pub fn awaits_query(&self, state: &State) -> bool {
         self.playing.as_ref().is_some_and(|playing| playing.since.is_some() && playing.query(state).is_none())
     }
 
     /// Returns whether Enter lets the viewer guess the next step.
-    #[must_use]
     pub fn wants_guess(&self) -> bool {
         self.playing.as_ref().is_some_and(|playing| playing.cue < self.at && !playing.has_guessed)
     }
 
     /// Returns whether the page is open on which the viewer guesses the next step.
-    #[must_use]
     pub fn is_guessing(&self) -> bool {
         self.playing.as_ref().is_some_and(|playing| playing.is_guessing)
     }
 
     /// Returns the number that it asks for.
-    #[must_use]
     pub fn quiz(&self) -> Option<Figure> {
         match self.cue()?.part {
             Part::Quiz(figure, _) if self.is_ready() => Some(figure),
@@ -304,14 +284,12 @@ impl Script {
     }
 
     /// Returns whether it has something to do without a key.
-    #[must_use]
     pub fn needs_ticks(&self) -> bool {
         let remaining_wait = self.cue().is_some_and(|cue| matches!(cue.part, Part::Wait(_)));
         remaining_wait || self.playing.is_some() || self.has_paused || self.rests_until.is_some()
     }
 
     /// Returns whether its query is paused between two steps, and has all responses.
-    #[must_use]
     pub fn awaits_step(&self, state: &State, now: Timestamp) -> bool {
         let query =
             self.playing.as_ref().filter(|playing| playing.since.is_some()).and_then(|playing| playing.query(state));
@@ -358,7 +336,6 @@ impl Script {
     }
 
     /// Returns whether an earlier caption is shown.
-    #[must_use]
     pub fn looks_back(&self) -> bool {
         self.looks_at.is_some()
     }
@@ -408,7 +385,6 @@ impl Script {
     }
 
     /// Returns how long it waits before it goes on by itself.
-    #[must_use]
     pub fn remaining_wait(&self, now: Timestamp) -> Option<Duration> {
         self.waits_until.map(|end| end.since(now))
     }

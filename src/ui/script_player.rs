@@ -23,27 +23,23 @@ const LAST_REST: Duration = Duration::from_secs(2);
 
 impl Ui {
     /// Returns the command suggested in the prompt, if that has the focus and is empty.
-    #[must_use]
     pub fn script_line(&self) -> Option<&str> {
         let is_here = self.focus == Focus::Prompt && self.prompt.is_empty();
         self.script.as_ref().filter(|_| is_here)?.offers()
     }
 
     /// Returns the script whose caption is shown.
-    #[must_use]
     pub fn caption(&self) -> Option<&Script> {
         self.script.as_ref().filter(|script| script.cue().is_some())
     }
 
     /// Returns whether one picture is shown instead of the panes: to an audience, and in the guided tour until the viewer
     /// asks for more.
-    #[must_use]
     pub fn has_one_picture(&self) -> bool {
         self.presents || self.is_in_tour()
     }
 
     /// Returns whether the guided tour shows its picture alone.
-    #[must_use]
     pub fn is_in_tour(&self) -> bool {
         self.script.as_ref().is_some_and(|script| script.is_tour() && !script.has_panes)
     }

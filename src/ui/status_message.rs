@@ -14,12 +14,10 @@ pub struct StatusMessage {
 }
 
 impl StatusMessage {
-    #[must_use]
     pub fn good(text: impl Into<String>) -> Self {
         Self { text: text.into(), is_good: true, awaits_network: false }
     }
 
-    #[must_use]
     pub fn bad(text: impl Into<String>) -> Self {
         Self { is_good: false, ..Self::good(text) }
     }

@@ -18,13 +18,11 @@ pub struct StoredFilter<'a> {
 }
 
 impl<'a> StoredFilter<'a> {
-    #[must_use]
     pub fn new(text: &'a str, demo: &'a DemoNetwork) -> Self {
         Self { text, demo, named: RefCell::default() }
     }
 
     /// Returns whether the text occurs in a record's key, value or origin, or in the name of one of its peers.
-    #[must_use]
     pub fn has_record(&self, record: &KeptRecord) -> bool {
         self.text.is_empty()
             || self.is_in_bytes(record.item.key.bytes())
@@ -34,7 +32,6 @@ impl<'a> StoredFilter<'a> {
     }
 
     /// Returns whether the text occurs in a request's kind, key or reply, or in the name of its sender.
-    #[must_use]
     pub fn has_request(&self, request: &ServedRequest) -> bool {
         self.text.is_empty()
             || self.is_in(request.kind.word())

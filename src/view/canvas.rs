@@ -26,7 +26,6 @@ pub struct Drawn {
 
 impl Drawn {
     /// Returns the click target in a cell.
-    #[must_use]
     pub fn spot_at(&self, column: u16, row: u16) -> Option<&ClickTarget> {
         let here = Position::new(column, row);
         self.spots.iter().rev().find_map(|(area, spot)| area.contains(here).then_some(spot))

@@ -15,7 +15,6 @@ use kadscope_engine::command::Drawing;
 const LINES: u16 = 32;
 
 /// Renders the screen as it would look in a window of this size.
-#[must_use]
 pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> String {
     let buffer = |scene: &Scene, is_alone: bool| {
         if !is_alone {
@@ -36,7 +35,6 @@ pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> Stri
 }
 
 /// Renders the screen as text, one line per row.
-#[must_use]
 pub fn text(scene: &Scene, width: u16, height: u16) -> String {
     lines(&whole(scene, width, height))
 }

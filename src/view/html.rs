@@ -104,13 +104,11 @@ impl Page {
         }
     }
 
-    #[must_use]
     pub fn steps(&self) -> usize {
         self.steps.len()
     }
 
     /// Returns the whole document.
-    #[must_use]
     pub fn html(&self, title: &str) -> String {
         let (title, all) = (svg::escaped(&text::clean(title)), self.steps.len());
         let (head, tail) = TEMPLATE.split_once("{steps}").unwrap_or_default();

@@ -18,7 +18,6 @@ const LONGEST: usize = 260;
 const SENTENCE: usize = 2;
 
 /// Returns the caption that is shown, empty if none is: that of the script, or in a replay the recorded one.
-#[must_use]
 pub fn caption(scene: &Scene) -> String {
     if scene.ui.replay.is_some() {
         return text::clean(&scene.demo.caption).into_owned();

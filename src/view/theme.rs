@@ -131,12 +131,10 @@ impl Themes {
         is_new
     }
 
-    #[must_use]
     pub fn get(&self, name: &str) -> Option<Colors> {
         self.0.iter().find(|(other, _)| other.eq_ignore_ascii_case(name)).map(|(_, colors)| *colors)
     }
 
-    #[must_use]
     pub fn names(&self) -> Vec<String> {
         self.0.iter().map(|(name, _)| name.clone()).collect()
     }
@@ -196,12 +194,10 @@ pub struct Theme {
 
 impl Theme {
     /// Returns the theme with the terminal's own colors.
-    #[must_use]
     pub fn color() -> Self {
         Self::of(&Colors::TERMINAL)
     }
 
-    #[must_use]
     pub fn of(colors: &Colors) -> Self {
         let Colors { background, text, quiet, good, bad, mark } = *colors;
         let plain = Self::plain();
@@ -221,7 +217,6 @@ impl Theme {
 
     /// Returns the theme without colors, for `NO_COLOR`. A terminal library that strips colors later would also strip
     /// the reversed video next to them.
-    #[must_use]
     pub fn plain() -> Self {
         let none = Style::new();
         let bold = none.add_modifier(Modifier::BOLD);

@@ -492,7 +492,6 @@ fn clock_time(text: &str) -> Option<Duration> {
 }
 
 /// Returns the number in a demo node's name. Leading zeros are accepted (`n007`).
-#[must_use]
 pub fn node_number(word: &str) -> Option<usize> {
     let digits = word.strip_prefix('n')?;
     digits.bytes().all(|c| c.is_ascii_digit()).then(|| digits.parse().ok())?

@@ -56,7 +56,6 @@ pub struct Completion {
 }
 
 /// Returns the candidates at the cursor, a byte index into the line.
-#[must_use]
 pub fn complete(line: &str, cursor: usize, mut known: Known<'_>) -> Completion {
     let cursor = (0..=cursor.min(line.len())).rev().find(|at| line.is_char_boundary(*at)).unwrap_or(0);
     let command = range_of(line);
@@ -208,7 +207,6 @@ impl Candidates {
 
 impl Offer {
     /// Describes the candidate.
-    #[must_use]
     pub fn about(self) -> &'static str {
         match self {
             Self::Command(spec) => spec.about,

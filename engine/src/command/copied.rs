@@ -18,7 +18,6 @@ const PROMPT_ENDS: [char; 5] = ['$', '>', '%', '❯', '›'];
 const MAX_SEPARATORS: usize = 100;
 
 /// Returns whether a line is more than blank, a comment, or the edge of a block of code.
-#[must_use]
 pub fn has_command(line: &str) -> bool {
     let line = line.trim();
     let is_fence = FENCES.iter().any(|fence| line.strip_prefix(fence).is_some_and(|rest| !rest.contains('`')));
@@ -26,7 +25,6 @@ pub fn has_command(line: &str) -> bool {
 }
 
 /// Returns the command of a line, without the prompt, the bullet or the backticks around it.
-#[must_use]
 pub fn bare_line(line: &str) -> &str {
     line[range_of(line)].trim()
 }
@@ -69,7 +67,6 @@ pub(super) fn second_command(line: &str) -> Option<Range<usize>> {
 }
 
 /// Returns what in the value or text of a line was probably not meant to belong to it: a comment, or another command.
-#[must_use]
 pub fn doubt(line: &str) -> Option<String> {
     let mut words = words_of(line);
     let spec = spec::named(words.next()?.raw)?;

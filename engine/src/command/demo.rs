@@ -74,13 +74,11 @@ pub struct PlainKey(Key);
 
 impl PlainKey {
     /// Returns `None` for a text that stands for more than itself, with or without quotes.
-    #[must_use]
     pub fn of(text: &str) -> Option<Self> {
         let is_name = Name::of(text).is_some() || name::is_nearly_one(text) || name::is_damaged(text);
         (is_plain(text) && !text.starts_with("hash:") && !is_name).then(|| Self(Key::new(text)))
     }
 
-    #[must_use]
     pub fn key(&self) -> &Key {
         &self.0
     }
@@ -122,7 +120,6 @@ pub enum ByKey {
 
 impl Nodes {
     /// Returns whether it selects exactly one node.
-    #[must_use]
     pub fn is_one(&self) -> bool {
         match self {
             Self::Range { first, last } => first == last,

@@ -20,7 +20,6 @@ kadscope_tap::enum_with_words! {
 }
 
 impl Figure {
-    #[must_use]
     pub fn of_word(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|figure| figure.word().eq_ignore_ascii_case(word))
     }

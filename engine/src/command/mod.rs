@@ -109,7 +109,6 @@ pub enum DirectQuery {
 
 impl NodeCommand {
     /// Returns whether it starts a query.
-    #[must_use]
     pub fn is_query(&self) -> bool {
         match self {
             Self::Get { .. }
@@ -148,7 +147,6 @@ pub enum DialTarget {
 
 impl DialTarget {
     /// Returns the peer, if it is known before dialing.
-    #[must_use]
     pub fn peer(&self) -> Option<PeerId> {
         match self {
             Self::Address(address) => peer_of(address),

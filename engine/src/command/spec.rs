@@ -22,14 +22,12 @@ pub struct Spec {
 
 impl Spec {
     /// Returns whether the program around the node runs it, and not the node.
-    #[must_use]
     pub fn is_of_session(&self) -> bool {
         matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
     }
 }
 
 /// Returns the command of a line that is being typed, for the hint on its arguments.
-#[must_use]
 pub fn hint(line: &str) -> Option<&'static Spec> {
     words_of(line).next().and_then(|word| named(word.raw))
 }
@@ -75,7 +73,6 @@ impl fmt::Debug for Spec {
 
 impl Spec {
     /// Returns its name with its arguments.
-    #[must_use]
     pub fn usage(&self) -> String {
         format!("{} {}", self.name, self.arguments).trim_end().to_owned()
     }

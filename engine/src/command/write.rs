@@ -149,7 +149,6 @@ impl fmt::Display for ModeChoice {
 }
 
 /// Returns a key as it is typed: a word, a quoted string, or `0x…` if it is not text.
-#[must_use]
 pub fn typed(key: &Key) -> String {
     let means_more = |text: &str| {
         let separates = text.contains(['&', ';', '|']); // `&h` could be another command

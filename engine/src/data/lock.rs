@@ -31,7 +31,6 @@ pub struct User {
 
 impl User {
     /// Returns this process.
-    #[must_use]
     pub fn this(command: &str, socket: Option<&Path>) -> Self {
         let socket = socket.map(|path| absolute(path).unwrap_or(path.to_owned()).display().to_string());
         Self { process: process::id(), command: command.to_owned(), socket }

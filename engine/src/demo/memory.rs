@@ -40,7 +40,6 @@ pub(super) fn allows(count: usize, each: u64, room: usize) -> Result<(), String>
 }
 
 /// Returns for how many networks of this size there is memory, each in a process that makes a few lookups.
-#[must_use]
 pub fn room_for_networks(nodes: usize, do_all_run: bool) -> usize {
     /// Bytes of a process, and the nodes that its lookups start.
     const PROCESS: u64 = 30_000_000;

@@ -91,7 +91,6 @@ pub struct Config {
 
 impl Config {
     /// Returns a settled network of `nodes` demo nodes, without latency.
-    #[must_use]
     pub fn new(nodes: usize, seed: u64, node: node::Config) -> Self {
         let node = node::Config { policy: Policy::DEMO, records: node::RecordRules::Any, ..node };
         Self { nodes, seed, seeded: false, join: false, latency: Duration::ZERO, tcp: None, node }
@@ -117,14 +116,12 @@ impl Config {
     }
 
     /// Returns the session that n0 will report at its start.
-    #[must_use]
     pub fn session(&self) -> SessionInfo {
         let identity = keys::identity(self.seed, 0);
         node::Config { identity, nodes: self.nodes, ..self.node.clone() }.session()
     }
 
     /// Returns the peer id of a node, which need not exist yet.
-    #[must_use]
     pub fn peer(&self, number: usize) -> PeerId {
         keys::identity(self.seed, number).public().to_peer_id()
     }

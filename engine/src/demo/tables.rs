@@ -23,7 +23,6 @@ pub struct Tables {
 
 impl Tables {
     /// Sorts the positions of nodes 0, 1, ….
-    #[must_use]
     pub fn new(positions: Vec<Position>, seed: u64) -> Self {
         let mut sorted = ByPosition::default();
         sorted.extend(positions.iter().copied().zip(0..));
@@ -38,14 +37,12 @@ impl Tables {
     }
 
     /// Returns the number of nodes.
-    #[must_use]
     #[expect(clippy::len_without_is_empty, reason = "a network has nodes")]
     pub fn len(&self) -> usize {
         self.positions.len()
     }
 
     /// Returns the size of each node's routing table.
-    #[must_use]
     pub fn sizes(&self, k: usize) -> Vec<usize> {
         let mut sizes = vec![0; self.len()];
         let mut open = vec![(self.sorted.all(), 0, 0)]; // nodes that share the first bits, and their entries so far

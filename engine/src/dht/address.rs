@@ -19,7 +19,6 @@ pub enum AddressScope {
 impl AddressScope {
     /// Returns the scope of the IP address or memory port at the start of an address. `None` for DNS names, which may
     /// lead anywhere, and for multicast and unspecified addresses.
-    #[must_use]
     pub fn of(address: &Multiaddr) -> Option<Self> {
         match address.iter().next()? {
             Protocol::Memory(_) => Some(Self::Process),
@@ -76,7 +75,6 @@ fn ip4(high: u16, low: u16) -> Ipv4Addr {
 /// Returns whether to dial `address`, learned from a peer in scope `named_from`. Prevents a remote peer from making
 /// this node probe private networks. DNS names are refused because the remote peer may decide where they lead.
 /// Addresses with a second host or port are refused because transports dial the last one.
-#[must_use]
 pub fn may_dial(address: &Multiaddr, named_from: AddressScope) -> bool {
     is_plain(address) && AddressScope::of(address).is_some_and(|scope| scope >= named_from)
 }
@@ -96,7 +94,6 @@ fn is_plain(address: &Multiaddr) -> bool {
 }
 
 /// Returns the peer ID at the end of an address.
-#[must_use]
 pub fn peer_of(address: &Multiaddr) -> Option<PeerId> {
     match address.iter().last() {
         Some(Protocol::P2p(peer)) => Some(peer),
@@ -105,7 +102,6 @@ pub fn peer_of(address: &Multiaddr) -> Option<PeerId> {
 }
 
 /// Removes the peer ID at the end of an address.
-#[must_use]
 pub fn without_peer(mut address: Multiaddr) -> Multiaddr {
     if peer_of(&address).is_some() {
         address.pop();

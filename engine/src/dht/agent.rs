@@ -27,7 +27,6 @@ pub struct ProgramTraits {
 
 impl ProgramTraits {
     /// Returns the known behavior of the program with this agent name.
-    #[must_use]
     pub fn of(agent: &str) -> Self {
         let is_of = |programs: &[&str]| programs.iter().any(|name| agent.starts_with(name));
         let is_js = is_of(&["js-libp2p", "js-ipfs", "helia/", "@helia/"]);
@@ -46,18 +45,15 @@ impl ProgramTraits {
 
 impl ProgramTraits {
     /// Returns whether it drops providers of this key because the key is not a CID.
-    #[must_use]
     pub fn misses_cid(self, key: &[u8]) -> bool {
         self.needs_cids && !is_binary_cid(key)
     }
 
     /// Returns whether it drops providers of this key because the key is too long.
-    #[must_use]
     pub fn finds_too_long(self, key: &[u8]) -> bool {
         self.needs_short_keys && key.len() > MAX_GO_KEY
     }
 
-    #[must_use]
     pub fn keeps_providers_of(self, key: &[u8]) -> bool {
         !self.misses_cid(key) && !self.finds_too_long(key)
     }

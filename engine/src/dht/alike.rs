@@ -10,13 +10,11 @@ const MAX_EXAMINED: usize = 10_000;
 
 /// Returns whether two texts look the same, but differ. ASCII characters such as `1` and `l` are not mistaken for each
 /// other.
-#[must_use]
 pub fn looks_like(one: &str, other: &str) -> bool {
     one != other && !(one.is_ascii() && other.is_ascii()) && shape(one) == shape(other)
 }
 
 /// Returns the part of a text that begins with what looks like `sought`, if it differs from that.
-#[must_use]
 pub fn find_alike<'a>(sought: &str, text: &'a str) -> Option<&'a str> {
     if sought.is_ascii() && text.is_ascii() || text.contains(sought) {
         return None;
@@ -31,7 +29,6 @@ pub fn find_alike<'a>(sought: &str, text: &'a str) -> Option<&'a str> {
 }
 
 /// Returns where a text that looks like `this` first differs from it: `é (U+00E9) instead of e (U+0065)`.
-#[must_use]
 pub fn difference(this: &str, other: &str) -> String {
     let (mut left, mut right) = (this.chars(), other.chars());
     loop {

@@ -40,23 +40,19 @@ pub enum Detail {
 }
 
 impl Answer {
-    #[must_use]
     pub fn new(code: Code, text: impl Into<String>) -> Self {
         Self { code, text: text.into(), failure: None, detail: None }
     }
 
-    #[must_use]
     pub fn ok(text: impl Into<String>) -> Self {
         Self::new(Code::Ok, text)
     }
 
-    #[must_use]
     pub fn failed(text: impl Into<String>) -> Self {
         Self::new(Code::Failed, text)
     }
 
     /// Returns the answer of a command that found no peer to start from.
-    #[must_use]
     pub fn no_peers(command: &'static str, why: Option<&str>) -> Self {
         let why = why.map_or_else(|| "no peers to query: the routing table is empty".to_owned(), uncapitalized);
         let text = format!("{command}: {why}");
@@ -64,13 +60,11 @@ impl Answer {
     }
 
     /// Returns the answer of a command whose key this node does not have.
-    #[must_use]
     pub fn no_key(key: &Key, text: String) -> Self {
         Self { detail: Some(Detail::NoKey(key.clone())), ..Self::failed(text) }
     }
 
     /// Returns whether the command succeeded.
-    #[must_use]
     pub fn is_ok(&self) -> bool {
         self.code == Code::Ok
     }

@@ -22,7 +22,6 @@ kadscope_tap::enum_with_words! {
 
 impl CopyKind {
     /// Returns the kind of query that asks for it.
-    #[must_use]
     pub fn kind(self) -> Kind {
         match self {
             Self::Value => Kind::Copies,
@@ -69,14 +68,12 @@ pub struct HeldCopy {
 
 impl HeldCopy {
     /// Returns a peer that has nothing.
-    #[must_use]
     pub fn none(peer: PeerId) -> Self {
         let (has, value, expires_in, providers, more_providers, failure) = Default::default();
         Self { peer, has, value, expires_in, providers, more_providers, failure }
     }
 
     /// Returns a peer that did not respond.
-    #[must_use]
     pub fn unknown(peer: PeerId, failure: Failure) -> Self {
         Self { failure: Some(failure), ..Self::none(peer) }
     }
@@ -96,7 +93,6 @@ pub enum CopyMark {
 
 impl CopyMark {
     /// Returns the mark of a peer, given the best value.
-    #[must_use]
     pub fn of(copy: &HeldCopy, common: Option<&[u8]>) -> Self {
         match copy {
             HeldCopy { value: Some(value), .. } if Some(value.as_slice()) != common => Self::HasOther,
@@ -110,13 +106,11 @@ impl CopyMark {
 
 impl Copies {
     /// Returns how many of the closest peers have it.
-    #[must_use]
     pub fn held(&self) -> usize {
         self.closest.iter().filter(|copy| copy.has).count()
     }
 
     /// Returns how many providers were returned: at least this many if not all of them were kept.
-    #[must_use]
     pub fn named_providers(&self) -> usize {
         let kept: BTreeSet<&PeerId> = self.closest.iter().flat_map(|copy| &copy.providers).collect();
         let of_one = self.closest.iter().map(|copy| copy.providers.len() + copy.more_providers).max().unwrap_or(0);
@@ -124,21 +118,18 @@ impl Copies {
     }
 
     /// Returns how many of the closest peers returned all of these providers.
-    #[must_use]
     pub fn knowing_all(&self) -> usize {
         let all = self.named_providers();
         self.closest.iter().filter(|copy| copy.providers.len() + copy.more_providers >= all).count()
     }
 
     /// Returns how many of the closest peers responded.
-    #[must_use]
     pub fn answering(&self) -> usize {
         self.closest.iter().filter(|copy| copy.failure.is_none()).count()
     }
 
     /// Returns the value to compare the others with: the most common one, or the closest peer's if several are. Of IPNS
     /// records, the one that is valid at this time and has the highest sequence. `None` if no peer has a value.
-    #[must_use]
     pub fn best_value(&self, key: &Key, now: Option<SystemTime>) -> Option<&[u8]> {
         let values = || self.closest.iter().filter_map(|copy| copy.value.as_deref());
         let rank = |value: &[u8]| SignedValue::of(key, value).map(|signed| signed.rank(now));
@@ -149,7 +140,6 @@ impl Copies {
 }
 impl CopyMark {
     /// Returns its symbol and its label.
-    #[must_use]
     pub fn word(self, what: CopyKind) -> &'static str {
         match (self, what) {
             (Self::HasOther, _) => "≠ another",

@@ -87,7 +87,6 @@ impl Serialize for Crawled {
 
 impl Crawled {
     /// Returns whether it responded to every request.
-    #[must_use]
     pub fn has_answered(&self) -> bool {
         self.is_reachable && self.failure.is_none()
     }
@@ -116,13 +115,11 @@ impl CrawlCounts {
     }
 
     /// Returns how many peers are finished.
-    #[must_use]
     pub fn done(&self) -> usize {
         self.reachable + self.unreachable
     }
 
     /// Returns how many peers have not been started.
-    #[must_use]
     pub fn waiting(&self) -> usize {
         self.known.saturating_sub(self.done() + self.under_way)
     }
@@ -157,13 +154,11 @@ pub struct CrawlSummary {
 
 impl CrawlSummary {
     /// Returns the summary of a crawl that was stopped.
-    #[must_use]
     pub fn stopped(counts: CrawlCounts, answered: usize, took: Duration) -> Self {
         Self { counts: CrawlCounts { under_way: 0, ..counts }, answered, took, end: CrawlEnd::Stopped }
     }
 
     /// Returns whether it was not cut short, and a peer responded.
-    #[must_use]
     pub fn is_ok(&self) -> bool {
         self.answered > 0 && matches!(self.end, CrawlEnd::Done | CrawlEnd::Limit)
     }

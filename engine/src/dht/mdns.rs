@@ -94,7 +94,6 @@ kadscope_tap::enum_with_words! {
     }
 }
 
-#[must_use]
 pub fn mdns_interface(interface: &Interface) -> String {
     let Interface { asked, heard, answered, answers, .. } = *interface;
     format!(

@@ -66,7 +66,6 @@ pub enum Namespace {
 }
 
 impl Namespace {
-    #[must_use]
     pub fn prefix(self) -> &'static str {
         match self {
             Self::Ipns => "/ipns/",
@@ -77,7 +76,6 @@ impl Namespace {
 
 impl Name {
     /// Parses a word; returns `None` if it is just text.
-    #[must_use]
     pub fn of(word: &str) -> Option<Self> {
         if word.len() > MAX_WORD {
             return None;
@@ -88,7 +86,6 @@ impl Name {
     }
 
     /// Returns the key that it stands for: a multihash, or a prefix and a multihash.
-    #[must_use]
     pub fn key(&self) -> Key {
         match self {
             Self::Content(cid) => Key::new(cid.hash().to_bytes()),
@@ -98,7 +95,6 @@ impl Name {
     }
 
     /// Returns the peer, if it may be one.
-    #[must_use]
     pub fn peer(&self) -> Option<PeerId> {
         match self {
             Self::Peer(peer) | Self::ContentOrPeer(peer) => Some(*peer),
@@ -147,7 +143,6 @@ fn linked_path(word: &str) -> Option<String> {
 }
 
 /// Returns whether a word that is not a valid name can only be a CID or peer ID that was cut or mistyped.
-#[must_use]
 pub fn is_damaged(word: &str) -> bool {
     let linked = linked_path(word);
     let word = linked.as_deref().unwrap_or(word);
@@ -160,13 +155,11 @@ pub fn is_damaged(word: &str) -> bool {
 }
 
 /// Returns whether a word is an IPNS path whose name was cut or mistyped.
-#[must_use]
 pub fn is_damaged_ipns(word: &str) -> bool {
     ipns_path(linked_path(word).as_deref().unwrap_or(word)).is_some() && is_damaged(word)
 }
 
 /// Returns whether a word is an IPNS path with a DNS name, such as `/ipns/docs.ipfs.tech`. A name server has its record.
-#[must_use]
 pub fn is_dns_name(word: &str) -> bool {
     let linked = linked_path(word);
     let name = ipns_path(linked.as_deref().unwrap_or(word)).and_then(|path| path.split(['/', '?', '#']).next());
@@ -184,7 +177,6 @@ fn behind<'a>(word: &'a str, scheme: &str) -> Option<&'a str> {
 
 /// Returns whether a word that is not a valid name looks like one: a mistyped CID or peer ID, a link, an address. Such
 /// words are used as text.
-#[must_use]
 pub fn is_nearly_one(word: &str) -> bool {
     const LINKS: [&str; 9] =
         ["/ipfs/", "ipfs://", "/ipns/", "ipns://", "/pk/", "/p2p/", "dweb:", "http://", "https://"];
@@ -194,7 +186,6 @@ pub fn is_nearly_one(word: &str) -> bool {
 }
 
 /// Returns whether these bytes are a CID and nothing else. Every sha2-256 multihash is one, of version 0.
-#[must_use]
 pub fn is_binary_cid(bytes: &[u8]) -> bool {
     Cid::try_from(bytes).is_ok_and(|cid| cid.to_bytes() == bytes)
 }
@@ -231,7 +222,6 @@ fn is_sha2_256(bytes: &[u8]) -> bool {
 }
 
 /// Parses an address; returns `None` if it is invalid or empty.
-#[must_use]
 pub fn address(word: &str) -> Option<Multiaddr> {
     let word = word.trim_end_matches('/'); // like go-multiaddr
     let parsed = (word.len() <= MAX_WORD).then(|| word.parse().ok().or_else(|| address_of_other_form(word)))?;
@@ -239,7 +229,6 @@ pub fn address(word: &str) -> Option<Multiaddr> {
 }
 
 /// Corrects an address with a DNS name after `/ip4/` or `/ip6/`.
-#[must_use]
 pub fn with_dns(word: &str) -> Option<Multiaddr> {
     let (dns, rest) = [("/ip4/", "/dns4/"), ("/ip6/", "/dns6/")]
         .into_iter()
@@ -262,7 +251,6 @@ fn address_of_other_form(word: &str) -> Option<Multiaddr> {
 pub struct Hash(Multihash<128>);
 
 impl Hash {
-    #[must_use]
     pub fn of(cid: &Cid) -> Self {
         Self(*cid.hash())
     }
@@ -313,7 +301,6 @@ fn function(code: u64) -> Option<&'static str> {
 
 /// Returns a key as users write it: text, a multihash with its function, or a record's prefix and peer. Any other key
 /// as hex digits.
-#[must_use]
 pub fn spoken(key: &Key) -> String {
     for namespace in [Namespace::Ipns, Namespace::Pk] {
         let name = key.bytes().strip_prefix(namespace.prefix().as_bytes());
@@ -333,19 +320,16 @@ fn ipns(peer: &PeerId) -> String {
 }
 
 /// Returns the peer if the key is certainly a peer ID. A sha2-256 multihash may be anything.
-#[must_use]
 pub fn certain_peer(key: &Key) -> Option<PeerId> {
     possible_peer(key).filter(|peer| !is_sha2_256(&peer.to_bytes()))
 }
 
 /// Returns the peer if the key may be a peer ID.
-#[must_use]
 pub fn possible_peer(key: &Key) -> Option<PeerId> {
     PeerId::from_bytes(key.bytes()).ok().filter(|_| key.bytes().len() >= MIN_PEER_ID)
 }
 
 /// Returns whether a key is the text of a CID. Content with a CID has providers, but no record.
-#[must_use]
 pub fn is_text_of_cid(key: &Key) -> bool {
     let name = std::str::from_utf8(key.bytes()).ok().and_then(Name::of);
     matches!(name, Some(Name::Content(_) | Name::ContentOrPeer(_)))

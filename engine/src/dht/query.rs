@@ -88,7 +88,6 @@ pub enum Quorum {
 
 impl Quorum {
     /// Returns the number for this k.
-    #[must_use]
     pub fn of(self, k: NonZeroUsize) -> NonZeroUsize {
         match self {
             Self::One => NonZeroUsize::MIN,

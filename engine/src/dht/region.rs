@@ -27,7 +27,6 @@ pub fn estimate_nodes<'a>(buckets: impl Iterator<Item = &'a Bucket>, k: usize) -
 }
 
 /// Returns the most leading bits that one expects at least `k` of so many nodes to share with a key.
-#[must_use]
 pub fn region_bits(nodes: f64, k: usize) -> u16 {
     (0..=MAX_BITS).rfind(|bits| nodes / f64::from(*bits).exp2() >= approximately(k)).unwrap_or(0)
 }

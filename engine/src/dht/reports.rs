@@ -70,14 +70,12 @@ pub struct KeyReport {
 
 impl KeyReport {
     /// Returns an empty report.
-    #[must_use]
     pub fn of(peer: PeerId, key: Key) -> Self {
         let (value, expires_in, providers, closer, unanswered, failure) = Default::default();
         Self { peer, key, took: Duration::ZERO, value, expires_in, providers, closer, unanswered, failure }
     }
 
     /// Returns whether the peer responded to any request.
-    #[must_use]
     pub fn has_answer(&self) -> bool {
         self.unanswered.len() < ASKED_OF_A_KEY.len()
     }
@@ -126,7 +124,6 @@ pub struct RemoteEntry {
 
 impl RemoteTable {
     /// Returns the table of a peer that did not respond.
-    #[must_use]
     pub fn unread(peer: PeerId, took: Duration, why: Failure) -> Self {
         let (buckets, requests, is_exact, contradictions) = Default::default();
         Self { peer, buckets, requests, took, is_exact, contradictions, failure: Some(why) }
@@ -137,18 +134,15 @@ impl RemoteTable {
     }
 
     /// Returns the number of entries.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.buckets.iter().map(|bucket| bucket.entries.len()).sum()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.buckets.is_empty()
     }
 
     /// Says how many entries the peer returned, and whether these are all.
-    #[must_use]
     pub fn completeness(&self) -> String {
         if let (0, Some(why)) = (self.requests, &self.failure) {
             return format!("no response: {}", no_response(why));
@@ -240,7 +234,6 @@ fn no_response(why: &Failure) -> String {
 }
 
 /// Puts the entries of a peer's table into buckets, farthest first.
-#[must_use]
 pub fn buckets_of(peer: &PeerId, entries: impl IntoIterator<Item = RemoteEntry>) -> Vec<RemoteBucket> {
     let mut buckets = std::collections::BTreeMap::<u16, Vec<RemoteEntry>>::new();
     let owner = Position::of_peer(peer);

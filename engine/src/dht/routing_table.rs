@@ -2,7 +2,6 @@
 
 use super::{Change, ChangeCause, RoutingChange};
 
-#[must_use]
 pub fn table_change(what: &RoutingChange, who: &str, other: Option<&str>) -> String {
     let RoutingChange { cpl, change, cause, .. } = *what;
     let other = other.unwrap_or("the least recently connected peer");

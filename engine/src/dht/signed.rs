@@ -52,7 +52,6 @@ pub(crate) type Rank = (bool, bool, u64, Option<SystemTime>);
 
 impl SignedValue {
     /// Reads a value. Returns `None` if the key is not of such a record.
-    #[must_use]
     pub fn of(key: &Key, value: &[u8]) -> Option<Self> {
         let in_namespace = |namespace: Namespace| {
             let name = key.bytes().strip_prefix(namespace.prefix().as_bytes())?;
@@ -69,7 +68,6 @@ impl SignedValue {
     }
 
     /// Returns why it must not be used at this time. If the time is unknown, an expired one counts as valid.
-    #[must_use]
     pub fn flaw(&self, now: Option<SystemTime>) -> Option<Flaw> {
         match self {
             Self { says: None, .. } => Some(Flaw::Unreadable),
@@ -85,7 +83,6 @@ impl SignedValue {
     }
 
     /// Describes it in a few words, next to a better one.
-    #[must_use]
     pub fn in_short(&self, now: Option<SystemTime>) -> String {
         match (self.flaw(now), self.namespace) {
             (Some(Flaw::Unreadable), _) => "an unreadable one".to_owned(),
@@ -98,7 +95,6 @@ impl SignedValue {
     }
 
     /// Describes it in full.
-    #[must_use]
     pub fn in_words(&self, now: Option<SystemTime>) -> String {
         let flaw = match self.flaw(now) {
             Some(Flaw::Expired) => "expired: ",
@@ -136,7 +132,6 @@ impl fmt::Display for SignedValue {
 }
 
 /// Returns a value in words: what it proves if its key is of such a record, else its text or bytes.
-#[must_use]
 pub fn value_in_words(key: &Key, value: &[u8], now: Option<SystemTime>) -> String {
     match SignedValue::of(key, value) {
         Some(signed) if signed.says.is_none() => format!("{signed}: {}", shown(value)),

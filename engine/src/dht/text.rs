@@ -10,7 +10,6 @@ const MAX_VALUE: usize = 60;
 const MAX_TYPED: usize = 40;
 
 /// Escapes characters that move, hide or reorder others: line breaks and tabs as `\n` and `\t`, the rest as `\u{…}`.
-#[must_use]
 pub fn visible(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for c in text.chars() {
@@ -21,31 +20,26 @@ pub fn visible(text: &str) -> String {
 
 /// Returns a value as escaped text; `None` if it is empty, not UTF-8, or has control characters that text does not
 /// have.
-#[must_use]
 pub fn as_text(value: &[u8]) -> Option<String> {
     let text = std::str::from_utf8(value).ok().filter(|text| !text.is_empty())?;
     let is_text = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t' | '\u{1b}');
     text.chars().all(is_text).then(|| visible(text))
 }
 
-#[must_use]
 pub fn peers(n: usize) -> String {
     if n == 1 { "1 peer".to_owned() } else { format!("{n} peers") }
 }
 
-#[must_use]
 pub fn times(n: usize, what: &str) -> String {
     if n == 1 { format!("1 {what}") } else { format!("{n} {what}s") }
 }
 
 /// Returns a value as text or else as hex. Long values are cut and followed by their size.
-#[must_use]
 pub fn shown(value: &[u8]) -> String {
     shown_in(value, MAX_VALUE)
 }
 
 /// Returns the same with at most this many characters of it.
-#[must_use]
 pub fn shown_in(value: &[u8], most: usize) -> String {
     let text = match as_text(value) {
         Some(text) if text.starts_with("0x") => cut(&format!("\"{text}\""), most), // otherwise it looks like bytes
@@ -61,7 +55,6 @@ pub(crate) fn tails(all: &[PeerId], most: usize, more: usize) -> String {
 }
 
 /// Lists at most `most` of these names, and counts the others and `more`.
-#[must_use]
 pub fn some_names(mut all: impl Iterator<Item = String>, most: usize, more: usize) -> String {
     let mut text = all.by_ref().take(most).collect::<Vec<_>>().join(" ");
     let more = all.count() + more;
@@ -88,7 +81,6 @@ pub(crate) fn uncapitalized(words: &str) -> String {
 }
 
 /// Returns a typed word for a message: cut if it is long, and with unprintable characters escaped.
-#[must_use]
 pub fn printable(word: &str) -> String {
     let mut shown = String::new();
     for (at, c) in word.chars().enumerate() {
@@ -106,7 +98,6 @@ pub fn printable(word: &str) -> String {
 }
 
 /// Returns why a system call failed.
-#[must_use]
 pub fn system(reason: &io::Error) -> String {
     Failure::Other(in_words(reason)).to_string()
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::Timestamp;
 
 /// Returns a moment as time since the session's start: `12:03`, `1:12:03`.
-#[must_use]
 pub fn clock(at: Timestamp) -> String {
     let seconds = at.since(Timestamp::default()).as_secs();
     let (hours, minutes, seconds) = (seconds / 3_600, seconds / 60 % 60, seconds % 60);
@@ -13,7 +12,6 @@ pub fn clock(at: Timestamp) -> String {
 }
 
 /// Returns a duration with two significant digits, in at most six columns.
-#[must_use]
 pub fn duration(lasted: Duration) -> String {
     let ms = lasted.as_secs_f64() * 1e3;
     match ms {
@@ -26,7 +24,6 @@ pub fn duration(lasted: Duration) -> String {
 }
 
 /// Returns a long duration in whole minutes, hours or days.
-#[must_use]
 pub fn long(seconds: u64) -> String {
     match seconds {
         0..3_600 => format!("{} min", seconds / 60),
@@ -36,7 +33,6 @@ pub fn long(seconds: u64) -> String {
 }
 
 /// Returns a count as a number to calculate with.
-#[must_use]
 pub fn approximately(count: usize) -> f64 {
     u32::try_from(count).map_or(f64::MAX, f64::from)
 }

@@ -11,13 +11,11 @@ pub struct Verdict {
 }
 
 impl Verdict {
-    #[must_use]
     pub fn is_ok(&self) -> bool {
         self.code == Code::Ok
     }
 
     /// Returns the whole sentence, which begins with the command and its target.
-    #[must_use]
     pub fn sentence(&self, kind: Kind, target: &str) -> String {
         match kind {
             Kind::Bootstrap => format!("{}: {}", kind.word(), self.text),
@@ -46,7 +44,6 @@ kadscope_tap::enum_with_words! {
 }
 
 impl Code {
-    #[must_use]
     pub fn of_word(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|code| code.word() == word)
     }

@@ -159,7 +159,6 @@ pub enum Warning {
 pub const CONNECTION_LIMIT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8";
 
 /// Returns why an address could not be dialed.
-#[must_use]
 pub fn not_dialed(address: &Multiaddr, failure: &Failure) -> String {
     match (address.iter().next(), failure) {
         (Some(Protocol::Dnsaddr(name)), Failure::NoSuchName) => format!(
@@ -187,7 +186,6 @@ fn paused_by(process: Option<i32>, is_gone: bool) -> String {
 
 impl Warning {
     /// Returns its code in the line format, which never changes.
-    #[must_use]
     pub fn code(&self) -> &'static str {
         if let Self::Data(warning) = self { warning.into() } else { self.into() }
     }
@@ -196,7 +194,6 @@ impl Warning {
     ///
     /// # Panics
     /// Never: the peer ID and the address are constants.
-    #[must_use]
     pub fn samples() -> [Self; 32] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let (file, reason) = (|| "FILE".to_owned(), || "the reason".to_owned());

@@ -86,7 +86,6 @@ impl Config {
 
     /// Returns the configuration of a server with this identity that does not listen and knows no peers; all else is
     /// kad's default.
-    #[must_use]
     pub fn new(identity: Keypair) -> Self {
         Self {
             identity,
@@ -135,7 +134,6 @@ impl Config {
     }
 
     /// Returns the session that the node will report at its start.
-    #[must_use]
     pub fn session(&self) -> SessionInfo {
         SessionInfo {
             peer: self.identity.public().to_peer_id(),

@@ -105,7 +105,6 @@ pub struct PathEnd {
 
 impl Paths {
     /// Returns paths without latency, loss or partition. The seed decides which writes are lost later.
-    #[must_use]
     pub fn new(seed: u64) -> Self {
         let chance = fastrand::Rng::with_seed(seed);
         Self(Arc::new(Shaping {
@@ -141,7 +140,6 @@ impl Paths {
     /// Returns the end for the node that listens at an address. A later call for the same address starts a new run
     /// there: the new node is not muted, but the old connections of a muted predecessor stay so. Call this after the
     /// old node has ended, so that its ports are free.
-    #[must_use]
     pub fn end(&self, address: &Multiaddr) -> PathEnd {
         let mut book = self.0.book.lock();
         let former = book.lives.remove(&without_peer(address.clone()));

@@ -27,7 +27,6 @@ pub fn raise_limit() {
 
 /// Returns how many files this program may open.
 #[cfg(unix)]
-#[must_use]
 pub fn limit() -> u64 {
     use rustix::process::{Resource, getrlimit};
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
@@ -37,7 +36,6 @@ pub fn limit() -> u64 {
 pub fn raise_limit() {}
 
 #[cfg(not(unix))]
-#[must_use]
 pub fn limit() -> u64 {
     u64::MAX
 }

@@ -70,7 +70,6 @@ pub fn append(path: &Path) -> io::Result<Appended> {
 }
 
 /// Returns the name of the file for damaged ends.
-#[must_use]
 pub fn damaged(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".damaged");

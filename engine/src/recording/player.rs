@@ -172,7 +172,6 @@ impl<W: Replayable> Player<W> {
 
     /// Returns the time of the other process, if the file grows: that of the last event, and how long ago it was. The time
     /// of day may be set meanwhile, and does not matter.
-    #[must_use]
     pub fn now(&self) -> Option<Timestamp> {
         self.growing.as_ref()?;
         let index = self.index();
@@ -181,14 +180,12 @@ impl<W: Replayable> Player<W> {
     }
 
     /// Returns whether this is the file that grows.
-    #[must_use]
     pub fn follows(&self, file: &Arc<File>) -> bool {
         self.growing.as_ref().is_some_and(|(growing, _)| Arc::ptr_eq(growing, file))
     }
 
     /// Returns whether the file that grows was replaced by the one at this path, or emptied. Meanwhile it may have more
     /// lines than before.
-    #[must_use]
     pub fn is_replaced_by(&self, path: &Path) -> bool {
         let Some((file, began)) = &self.growing else { return false };
         let Ok((there, here)) = path.metadata().and_then(|there| Ok((there, file.metadata()?))) else { return false };
@@ -203,25 +200,21 @@ impl<W: Replayable> Player<W> {
     }
 
     /// Returns the number of events before the current position, and the time of the last of them.
-    #[must_use]
     pub fn place(&self) -> (u64, Timestamp) {
         (self.cursor.events, self.cursor.at)
     }
 
     /// Returns the time of the next event.
-    #[must_use]
     pub fn next_at(&self) -> Option<Timestamp> {
         self.cursor.next_at()
     }
 
     /// Returns the length and the timeline, as far as they have been read.
-    #[must_use]
     pub fn overview(&self) -> Overview {
         self.index().overview.clone()
     }
 
     /// Waits until the whole recording was read, and returns the time of the last event.
-    #[must_use]
     pub fn end(&self) -> Timestamp {
         self.wait_until(|_| false);
         self.index().overview.end

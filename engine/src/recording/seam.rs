@@ -44,7 +44,6 @@ struct Head {
 
 impl Seam {
     /// Returns the time of the last line.
-    #[must_use]
     pub fn latest(&self) -> Timestamp {
         self.latest
     }

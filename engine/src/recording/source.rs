@@ -219,7 +219,6 @@ fn check_start(from: &mut impl BufRead) -> Result<Vec<u8>, Unreadable> {
 }
 
 /// Returns whether a file is a recording, packed or not.
-#[must_use]
 pub fn is_recorded(path: &Path) -> bool {
     if !path.is_file() {
         return false; // a pipe would be waited for
@@ -255,7 +254,6 @@ pub struct Offset {
 
 impl Offset {
     /// Begins at the start of a file.
-    #[must_use]
     pub fn start(file: Arc<File>) -> Self {
         Self::at(file, 0)
     }

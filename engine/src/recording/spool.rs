@@ -25,13 +25,11 @@ impl Spool {
         Ok(Self { file: Arc::new(file), written: 0 })
     }
 
-    #[must_use]
     pub fn file(&self) -> Arc<File> {
         Arc::clone(&self.file)
     }
 
     /// Returns the number of bytes written.
-    #[must_use]
     pub fn written(&self) -> u64 {
         self.written
     }

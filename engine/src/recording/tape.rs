@@ -144,7 +144,6 @@ impl Tape {
 
     /// Waits until everything is written, but gives up if nothing is written for `time_limit`. Returns the number of
     /// lines, or `None` if some are missing.
-    #[must_use]
     pub fn close(self, time_limit: Duration) -> Option<u64> {
         let Self { entries, count, thread } = self;
         drop(entries);

@@ -39,7 +39,6 @@ pub enum Inbox {
 }
 
 impl Commands {
-    #[must_use]
     pub fn new(inbox: Inbox, hub: Hub) -> Self {
         Self { inbox, given: 0, inside: None, hub }
     }
@@ -71,13 +70,11 @@ impl Commands {
     }
 
     /// Returns the node in another process, if this is a window into one.
-    #[must_use]
     pub fn remote(&self) -> Option<&Remote> {
         if let Inbox::Replay(_, remote) = &self.inbox { remote.as_ref() } else { None }
     }
 
     /// Returns whether events are being recorded.
-    #[must_use]
     pub fn is_recording(&self) -> bool {
         self.hub.recording().is_some() || self.remote().is_some_and(Remote::is_recording)
     }

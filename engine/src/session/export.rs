@@ -50,7 +50,6 @@ pub fn document(
 }
 
 /// Returns the current state as a JSON document, with `lines` of recent events if given.
-#[must_use]
 fn export(state: &State, demo: &DemoNetwork, now: Timestamp, lines: Option<&[String]>) -> String {
     let session = &state.session;
     let name = |peer: &PeerId| demo.name(peer);

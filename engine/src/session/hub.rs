@@ -105,19 +105,16 @@ impl Hub {
     }
 
     /// Returns a hub without a network, for tests.
-    #[must_use]
     pub fn of_nothing() -> Self {
         Self::new(Arc::new(crate::dht::Timestamp::default), watch::channel(DemoNetwork::default()).1)
     }
 
     /// Subscribes to the progress of commands.
-    #[must_use]
     pub fn progress(&self) -> mpsc::UnboundedReceiver<Progress> {
         self.sinks().listeners.progress()
     }
 
     /// Subscribes to warnings.
-    #[must_use]
     pub fn warnings(&self) -> mpsc::UnboundedReceiver<Warning> {
         self.sinks().listeners.warnings()
     }
@@ -156,7 +153,6 @@ impl Hub {
 
     /// Ends the printed lines and the recording, both after the same event, and waits until they are written. Gives
     /// up on the printed lines if none is written for `time_limit`.
-    #[must_use]
     pub fn finish(&self, time_limit: Duration) -> Finish {
         self.end_crawl();
         let (lines, file, ending) = {

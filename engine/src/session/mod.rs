@@ -66,7 +66,6 @@ pub enum Config {
 
 impl Config {
     /// Returns what the observed node will report at its start.
-    #[must_use]
     pub fn session(&self) -> SessionInfo {
         match self {
             Self::Node(config) => config.session(),
@@ -75,7 +74,6 @@ impl Config {
     }
 
     /// Returns the peer ID of the demo node with this name, even before it starts.
-    #[must_use]
     pub fn peer(&self, name: &str) -> Option<PeerId> {
         let number = node_number(name).filter(|number| *number < demo::MAX_NODES)?;
         match self {

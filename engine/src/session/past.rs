@@ -65,13 +65,11 @@ pub struct Past {
 
 impl Past {
     /// Judges all lookups by these rules.
-    #[must_use]
     pub fn judged_by(rule_set: Option<RuleSet>) -> Self {
         Self { rule_set, ..Self::default() }
     }
 
     /// Returns the state of the observed node; `None` before the first line.
-    #[must_use]
     pub fn state(&self) -> Option<&State> {
         self.visited.last().map(|(_, state)| &**state)
     }
@@ -81,7 +79,6 @@ impl Past {
         self.visited.last().map(|(_, state)| Arc::clone(state))
     }
 
-    #[must_use]
     pub fn demo(&self) -> &DemoNetwork {
         &self.demo
     }

@@ -42,7 +42,6 @@ pub struct Replay {
 
 impl Replay {
     /// Returns the moment at a time of day; between two runs, the start of the later one. `None` if it is before all.
-    #[must_use]
     pub fn moment_at(&self, time: SystemTime) -> Option<Timestamp> {
         let run = self.clocks.iter().rposition(|(_, began)| *began <= time)?;
         let (at, began) = self.clocks[run];
@@ -51,7 +50,6 @@ impl Replay {
     }
 
     /// Returns whether the present would be shown if there were a connection.
-    #[must_use]
     pub fn has_lost_node(&self) -> bool {
         self.is_live && self.link == Some(Link::Lost)
     }

@@ -51,7 +51,6 @@ pub enum Place {
 
 impl Place {
     /// Returns the place as it is typed.
-    #[must_use]
     pub fn name(&self) -> String {
         match self {
             Self::Socket(path) => path.display().to_string(),
@@ -139,7 +138,6 @@ impl Remote {
         self.0.place.name()
     }
 
-    #[must_use]
     pub fn is_connected(&self) -> bool {
         self.0.is_connected.load(Relaxed)
     }
@@ -193,7 +191,6 @@ impl Remote {
     }
 
     /// Ends the recording and the connection. Returns why the recording is incomplete, if it is.
-    #[must_use]
     pub fn end(&self) -> Option<String> {
         self.0.is_over.store(true, Relaxed);
         self.0.to.lock().take();

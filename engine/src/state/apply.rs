@@ -183,7 +183,6 @@ impl State {
 
     /// Returns the rules that a query of another program has broken. The tap does not know the program's k and α: there,
     /// only `kadscope check` judges, to which the user can give them.
-    #[must_use]
     pub fn broken_by<'a>(&self, query: &'a Query) -> &'a [BrokenRule] {
         let is_tapped = self.snapshot_at.is_some();
         let is_other = self.session.program.is_some() || own_name(&self.session.peer).is_some();
@@ -191,7 +190,6 @@ impl State {
     }
 
     /// Returns the rules that this node's lookups have to follow.
-    #[must_use]
     pub fn rules(&self) -> RuleSet {
         /// Programs with other rules than libp2p-kad, by the names that the manual gives them.
         const OTHERS: [&str; 2] = ["js-libp2p", "go-libp2p"];

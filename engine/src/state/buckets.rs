@@ -15,12 +15,10 @@ impl Buckets {
     }
 
     /// Returns the bucket with this common prefix length, unless it is empty.
-    #[must_use]
     pub fn get(&self, cpl: u16) -> Option<&Bucket> {
         self.known.binary_search_by_key(&cpl, |bucket| bucket.cpl).ok().map(|at| &self.known[at])
     }
 
-    #[must_use]
     pub fn bucket_of(&self, peer: &PeerId) -> Option<&Bucket> {
         self.known.iter().find(|bucket| bucket.entries.iter().any(|entry| entry.peer == *peer))
     }
@@ -32,19 +30,16 @@ impl Buckets {
 
     /// Returns how many common prefix lengths matter, from 1 to 256: up to the deepest non-empty bucket. Deeper buckets
     /// are closer to this node than any known peer.
-    #[must_use]
     pub fn depth(&self) -> u16 {
         self.known.last().map_or(1, |deepest| (deepest.cpl + 1).min(KEY_BITS))
     }
 
     /// Returns the number of peers in the table.
-    #[must_use]
     pub fn entries(&self) -> usize {
         self.known.iter().map(|bucket| bucket.entries.len()).sum()
     }
 
     /// Returns the number of connected peers in the table.
-    #[must_use]
     pub fn connected(&self) -> usize {
         self.known.iter().flat_map(|bucket| &bucket.entries).filter(|entry| entry.connected).count()
     }

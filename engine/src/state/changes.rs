@@ -39,7 +39,6 @@ impl Changes {
         self.last.iter().rev().take_while(move |(at, _)| within.is_none_or(|within| now.since(*at) <= within))
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.last.is_empty()
     }

@@ -53,7 +53,6 @@ impl<T: Default> Columns<T> {
 }
 
 impl<T> Columns<T> {
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.columns.is_empty()
     }
@@ -68,7 +67,6 @@ impl<T> Columns<T> {
     }
 
     /// Returns the newest entry before the latest `columns` columns.
-    #[must_use]
     pub fn before(&self, now: Timestamp, columns: usize) -> Option<&T> {
         let first = (number(now) + 1).saturating_sub(u64::try_from(columns).unwrap_or(u64::MAX));
         self.columns.iter().rev().find(|(number, _)| *number < first).map(|(_, of)| of)

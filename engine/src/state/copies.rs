@@ -52,7 +52,6 @@ impl RoundMarks {
     }
 
     /// Returns what a peer held, if it was queried.
-    #[must_use]
     pub fn get(&self, peer: &PeerId) -> Option<CopyMark> {
         self.marks.iter().find(|(asked, _)| asked == peer).map(|(_, mark)| *mark)
     }
@@ -64,7 +63,6 @@ impl RoundMarks {
 }
 
 impl CopyHistory {
-    #[must_use]
     pub fn of(&self, key: &Key, what: CopyKind) -> Option<&CopyRounds> {
         self.keys.iter().find(|rounds| rounds.key == *key && rounds.what == what)
     }

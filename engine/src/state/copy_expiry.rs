@@ -18,7 +18,6 @@ pub struct KnownCopies {
 
 impl KnownCopies {
     /// Returns how many copies have expired, and how long ago the last of them did; `None` if none has.
-    #[must_use]
     pub fn expired(&self, now: Timestamp) -> Option<String> {
         let last = self.expires.values().flatten().filter(|at| **at <= now).max()?;
         let copies = match (self.expires.len(), self.unexpired(now)) {
@@ -36,13 +35,11 @@ impl KnownCopies {
     }
 
     /// Returns the number of copies that have not expired, as far as known.
-    #[must_use]
     pub fn unexpired(&self, now: Timestamp) -> usize {
         self.expires.values().filter(|at| at.is_none_or(|at| at > now)).count()
     }
 
     /// Returns whether there were copies, and all have expired.
-    #[must_use]
     pub fn are_all_expired(&self, now: Timestamp) -> bool {
         !self.expires.is_empty() && self.unexpired(now) == 0
     }
@@ -62,7 +59,6 @@ impl KnownCopies {
 
 impl State {
     /// Returns the copies of a value that this node sent to other peers or found there.
-    #[must_use]
     pub fn known_copies(&self, key: &Key) -> KnownCopies {
         let mut known = KnownCopies::default();
         for query in self.queries.iter().rev().filter(|query| query.key == *key && !self.is_outdated(query)) {

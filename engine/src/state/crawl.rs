@@ -70,7 +70,6 @@ pub struct CrawledPeer {
 
 impl CrawledPeer {
     /// Returns the peer ID as text.
-    #[must_use]
     pub fn id(&self) -> &str {
         self.id.get_or_init(|| self.peer.to_base58().into())
     }
@@ -89,7 +88,6 @@ kadscope_tap::enum_with_words! {
 }
 
 impl PeerReach {
-    #[must_use]
     pub fn is_reached(self) -> bool {
         matches!(self, Self::Answered | Self::Reached)
     }
@@ -147,13 +145,11 @@ impl Crawls {
     }
 
     /// Returns when the finished crawl before the latest one ended.
-    #[must_use]
     pub fn ended_before(&self) -> Option<Timestamp> {
         self.before.as_ref().and_then(|before| before.finished.as_ref()).map(|(at, _)| *at)
     }
 
     /// Returns the latest finished crawl.
-    #[must_use]
     pub fn ended(&self) -> Option<&Crawl> {
         self.newest(|crawl| crawl.finished.is_some())
     }
@@ -164,19 +160,16 @@ impl Crawls {
         all.map(|crawl| &**crawl).find(|crawl| is_wanted(crawl))
     }
 
-    #[must_use]
     pub fn running(&self) -> Option<&Crawl> {
         self.last.as_deref().filter(|last| last.finished.is_none())
     }
 
-    #[must_use]
     pub fn is_running(&self) -> bool {
         self.running().is_some()
     }
 
     /// Returns the peers closest to a position that responded to the latest complete crawl: at most `k`, without the
     /// crawling node.
-    #[must_use]
     pub fn closest(&self, to: &Position, k: usize) -> Option<KnownClosest> {
         let crawl = self.newest(Crawl::is_whole)?;
         let (at, summary) = crawl.finished.as_ref()?;
@@ -193,18 +186,15 @@ impl Crawl {
     }
 
     /// Returns whether it ran to completion.
-    #[must_use]
     pub fn is_whole(&self) -> bool {
         self.finished.as_ref().is_some_and(|(_, summary)| summary.end == CrawlEnd::Done)
     }
 
-    #[must_use]
     pub fn get(&self, peer: &PeerId) -> Option<&CrawledPeer> {
         self.number(peer).and_then(|number| self.peers.get(number))
     }
 
     /// Returns a peer's index in [`Crawl::peers`].
-    #[must_use]
     pub fn number(&self, peer: &PeerId) -> Option<usize> {
         self.numbers.get(peer).map(|number| *number as usize)
     }
@@ -214,7 +204,6 @@ impl Crawl {
     }
 
     /// Returns the peers closest to a position that responded, closest first: at most `k`, without the crawling node.
-    #[must_use]
     pub fn closest(&self, to: &Position, k: usize) -> Vec<PeerId> {
         let mut near: BinaryHeap<(Distance, PeerId)> = BinaryHeap::new(); // the farthest first
         for found in self.answered() {
@@ -227,14 +216,12 @@ impl Crawl {
     }
 
     /// Returns the number of known peers, including those that were only counted, without the crawling node.
-    #[must_use]
     pub fn known(&self) -> usize {
         let listed = self.peers.len() - usize::from(self.number(&self.me).is_some());
         listed.max(self.counts.known)
     }
 
     /// Returns how many of those were not queried, or have not responded yet.
-    #[must_use]
     pub fn waiting(&self) -> usize {
         self.known().saturating_sub(self.counts.done())
     }
@@ -247,7 +234,6 @@ impl Crawl {
 
     /// Estimates the remaining time from the pace so far. Returns `None` if there is no pace yet, if only the last
     /// responses are pending, or after the end.
-    #[must_use]
     pub fn time_left(&self, now: Timestamp) -> Option<Duration> {
         let (done, left) = (self.counts.done(), self.counts.known.saturating_sub(self.counts.done()));
         if self.finished.is_some() || done == 0 || self.counts.waiting() == 0 {
@@ -258,7 +244,6 @@ impl Crawl {
     }
 
     /// Returns its summary if it were stopped now.
-    #[must_use]
     pub fn stopped(&self, now: Timestamp) -> CrawlSummary {
         CrawlSummary::stopped(self.counts, self.answered().count(), now.since(self.started))
     }
@@ -330,7 +315,6 @@ impl Crawl {
     }
 }
 
-#[must_use]
 pub fn crawl_title(began: &str, ended: Option<&str>, listed: Option<usize>, all: usize) -> String {
     let what = match ended {
         Some(ended) => format!("Crawl of {ended}"),

@@ -112,13 +112,11 @@ impl Extend<DemoNode> for DemoNetwork {
 
 impl DemoNode {
     /// Returns whether lookups should find it, and what it stores.
-    #[must_use]
     pub fn is_honest_server(&self) -> bool {
         self.role == Role::Honest && !self.is_client
     }
 
     /// Returns a node that waits to be started.
-    #[must_use]
     pub fn of(peer: PeerId) -> Self {
         Self {
             peer,
@@ -170,7 +168,6 @@ pub enum Holding {
 
 impl Holding {
     /// Returns what other nodes can hold for the key of such a query.
-    #[must_use]
     pub fn of(kind: Kind) -> Self {
         match kind {
             Kind::Provide | Kind::Providers | Kind::ProviderCopies | Kind::Reprovide => Self::Provider,
@@ -200,7 +197,6 @@ pub struct Conditions {
 
 impl DemoNetwork {
     /// Returns a demo network of `wanted` nodes, none of them started yet.
-    #[must_use]
     pub fn of(wanted: usize) -> Self {
         Self { wanted, ..Self::default() }
     }
@@ -232,7 +228,6 @@ impl DemoNetwork {
     }
 
     /// Returns which nodes lie.
-    #[must_use]
     pub fn roles(&self) -> &Arc<NodeRoles> {
         &self.roles
     }
@@ -360,7 +355,6 @@ impl DemoNetwork {
     }
 
     /// Returns the numbers of the running nodes that publish a value for a key, the first one first.
-    #[must_use]
     pub fn publishers(&self, key: &Key) -> &[usize] {
         self.publishers.get(key).map_or(&[], Vec::as_slice)
     }
@@ -371,7 +365,6 @@ impl DemoNetwork {
     }
 
     /// Returns the only publisher of a value, and the running node whose own value it has replaced.
-    #[must_use]
     pub fn replaced(&self, key: &Key) -> Option<(usize, usize)> {
         let (publisher, former) = (self.publishers(key), *self.replaced.get(key)?);
         let is_running = self.nodes.get(former).is_some_and(|node| node.life == Life::Alive);
@@ -389,7 +382,6 @@ impl DemoNetwork {
     }
 
     /// Returns whether nodes held something for a key, and all of them have stopped.
-    #[must_use]
     pub fn is_lost(&self, what: Holding, key: &Key) -> bool {
         self.lost.contains(&(what, key.clone()))
     }
@@ -413,7 +405,6 @@ impl DemoNetwork {
     }
 
     /// Returns whether a recording reported the holders of a key.
-    #[must_use]
     pub fn knows_holders(&self, what: Holding, key: &Key) -> bool {
         self.reported.contains(&(what, key.clone()))
     }
@@ -425,7 +416,6 @@ impl DemoNetwork {
     }
 
     /// Returns whether a node started after the first of the current holders got the key.
-    #[must_use]
     pub fn began_later(&self, number: usize, what: Holding, key: &Key) -> bool {
         let held = self.held.get(&(what, key.clone()));
         held.is_some_and(|holders| self.nodes.get(number).is_some_and(|node| node.began > holders.since))
@@ -433,7 +423,6 @@ impl DemoNetwork {
 
     /// Returns the numbers of the running honest servers closest to a position, closest first: at most `most`, and not
     /// `without`.
-    #[must_use]
     pub fn closest(&self, to: &Position, most: usize, without: Option<&PeerId>) -> Vec<usize> {
         let is_one = |number: &usize| {
             let node = &self.nodes[*number];
@@ -449,13 +438,11 @@ impl DemoNetwork {
     }
 
     /// Returns the number of nodes in a state.
-    #[must_use]
     pub fn count(&self, life: Life) -> usize {
         self.lives[life as usize]
     }
 
     /// Returns how many running nodes share exactly `cpl` bits with a position.
-    #[must_use]
     pub fn count_beside(&self, position: &Position, cpl: u16) -> usize {
         let there = self.by_position.beside(position, cpl);
         let bits = |place| self.nodes[self.by_position.number(place)].position.leading(COUNTED_BITS).into();
@@ -499,26 +486,22 @@ impl DemoNetwork {
     }
 
     /// Returns the running nodes with their numbers.
-    #[must_use]
     pub fn living(&self) -> impl DoubleEndedIterator<Item = (usize, &DemoNode)> {
         self.nodes.iter().enumerate().filter(|(_, node)| node.life == Life::Alive)
     }
 
     /// Returns a peer's node number, if it is a demo node.
-    #[must_use]
     pub fn number(&self, peer: &PeerId) -> Option<usize> {
         let number = self.by_position.number_at(&Position::of_peer(peer))?;
         (self.nodes[number].peer == *peer).then_some(number)
     }
 
     /// Returns a peer's node name, such as `n17`, if it is a demo node.
-    #[must_use]
     pub fn name(&self, peer: &PeerId) -> Option<String> {
         self.number(peer).map(|number| format!("n{number}"))
     }
 
     /// Returns the node with this name; leading zeros are accepted (`n007`).
-    #[must_use]
     pub fn node(&self, name: &str) -> Option<PeerId> {
         self.nodes.get(node_number(name)?).map(|node| node.peer)
     }
@@ -529,13 +512,11 @@ impl DemoNetwork {
     }
 
     /// Returns whether there is a demo network.
-    #[must_use]
     pub fn exists(&self) -> bool {
         self.wanted > 0
     }
 
     /// Returns whether some of the initial nodes have not been started yet.
-    #[must_use]
     pub fn is_building(&self) -> bool {
         self.started < self.wanted
     }
@@ -543,7 +524,6 @@ impl DemoNetwork {
 
 impl DemoNode {
     /// Returns the word for a node that is no honest server. It says more than that the node runs.
-    #[must_use]
     pub fn oddity(&self) -> Option<&'static str> {
         match self.role {
             Role::Sybil if self.life == Life::Alive => Some("sybil"),
@@ -553,7 +533,6 @@ impl DemoNode {
     }
 
     /// Returns whether the filter occurs in its name, ID or status.
-    #[must_use]
     pub fn matches(&self, number: usize, filter: &str) -> bool {
         let texts =
             [&self.text, &format!("n{number}"), self.life.text(), self.life.word(), self.oddity().unwrap_or_default()];

@@ -3,7 +3,6 @@
 use crate::dht::alike;
 
 /// Returns whether the filter, or what looks the same, occurs in `text`.
-#[must_use]
 pub fn occurs(filter: &str, text: &str) -> bool {
     if filter.chars().any(char::is_uppercase) {
         return text.contains(filter) || alike::find_alike(filter, text).is_some();

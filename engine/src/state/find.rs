@@ -11,7 +11,6 @@ use crate::{
 
 /// Finds a peer by its node name, its ID or the end of its ID (at least four characters), among known peers, demo nodes
 /// and this node.
-#[must_use]
 pub fn find(state: &State, demo: &DemoNetwork, word: &str) -> NameMatch {
     if let Some(peer) = demo.node(word) {
         return NameMatch::One(peer);

@@ -106,12 +106,10 @@ impl Guests {
         self.by_id.iter().filter(move |(_, guest)| serves(guest)).map(|(peer, _)| peer)
     }
 
-    #[must_use]
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&PeerId, &Guest)> {
         self.by_id.iter()
     }
 
-    #[must_use]
     pub fn contains(&self, peer: &PeerId) -> bool {
         self.by_id.contains_key(peer)
     }

@@ -20,12 +20,10 @@ pub struct Keys {
 }
 
 impl Keys {
-    #[must_use]
     pub fn len(&self) -> usize {
         self.sorted.len()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.sorted.is_empty()
     }
@@ -35,7 +33,6 @@ impl Keys {
         self.sorted.iter().map(AsRef::as_ref)
     }
 
-    #[must_use]
     pub fn contains(&self, key: &Key) -> bool {
         self.sorted.contains(key)
     }

@@ -117,7 +117,6 @@ pub struct Lookup {
 
 impl Lookup {
     /// Returns a lookup that starts from these peers of the routing table.
-    #[must_use]
     pub fn new(key: Key, peers: &Peers, known: &[PeerId], wanted: usize, alpha: usize, now: Timestamp) -> Self {
         let target = key.position();
         let mut lookup = Self {
@@ -144,26 +143,22 @@ impl Lookup {
     }
 
     /// Returns a peer's part in the lookup.
-    #[must_use]
     pub fn hop(&self, peer: &PeerId) -> Option<&Hop> {
         self.hops.get(&Position::of_peer(peer).distance(&self.target))
     }
 
     /// Returns how many responses in a row contained no closer peer, and how many must before the closest are all asked.
-    #[must_use]
     pub fn without_progress(&self) -> (usize, usize) {
         (self.no_progress, self.alpha)
     }
 
     /// Returns whether it sent a peer a request in this step of the node.
-    #[must_use]
     pub fn has_asked_in(&self, step: u64, peer: &PeerId) -> bool {
         let is_now = self.steps.of_node == Some(step);
         self.hop(peer).is_some_and(|hop| hop.store.is_some() || is_now && hop.step == self.steps.last)
     }
 
     /// Returns whether it makes no progress, so that more than α requests may be pending.
-    #[must_use]
     pub fn is_stalled(&self) -> bool {
         self.stalled
     }
@@ -174,32 +169,27 @@ impl Lookup {
     }
 
     /// Returns the number of those peers.
-    #[must_use]
     pub fn waiting_at(&self, now: Timestamp) -> usize {
         self.waiting_for(now).count()
     }
 
     /// Returns how many responses the next step waits for, which it does for a few seconds only.
-    #[must_use]
     pub fn awaited_at(&self, now: Timestamp) -> usize {
         let is_recent = |hop: &&Hop| hop.asked.is_some_and(|asked| now.since(asked) < STEP_TIMEOUT);
         self.hops.values().filter(|hop| hop.is_waiting(now)).filter(is_recent).count()
     }
 
     /// Returns the number of responses after its end.
-    #[must_use]
     pub fn late(&self) -> usize {
         self.hops.values().filter(|hop| hop.late && hop.failure.is_none()).count()
     }
 
     /// Returns the number of requests that failed after its end.
-    #[must_use]
     pub fn failed_late(&self) -> usize {
         self.hops.values().filter(|hop| hop.late && hop.stage == Stage::Failed).count()
     }
 
     /// Returns the number of requests without any result, for which kad no longer waits.
-    #[must_use]
     pub fn silent_at(&self, now: Timestamp) -> usize {
         let until = self.ended.unwrap_or(now);
         let is_open = |hop: &&Hop| matches!(hop.stage, Stage::Dialing | Stage::Asked) && !hop.late;
@@ -207,7 +197,6 @@ impl Lookup {
     }
 
     /// Returns the number of rounds: the highest hop that was queried, plus one.
-    #[must_use]
     pub fn rounds(&self) -> u16 {
         self.hops.values().filter(|hop| hop.asked.is_some()).map(|hop| hop.hop + 1).max().unwrap_or(0)
     }
@@ -223,7 +212,6 @@ impl Lookup {
     }
 
     /// Returns the peers that kad queries next, closest first; empty while it waits, or if no peer is left.
-    #[must_use]
     pub fn next(&self, now: Timestamp) -> Vec<PeerId> {
         let mut next: Vec<PeerId> = Vec::new();
         let mut waiting = self.waiting_at(now);
@@ -257,7 +245,6 @@ impl Lookup {
     }
 
     /// Returns which rule ends it now, if any.
-    #[must_use]
     pub fn ends(&self, now: Timestamp) -> Option<HopEnd> {
         if self.missing(now).next().is_some() {
             return None;

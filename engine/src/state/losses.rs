@@ -38,7 +38,6 @@ impl State {
     }
 
     /// Returns whether the loss of a peer was reported at this time.
-    #[must_use]
     pub fn has_lost(&self, peer: &PeerId, at: Timestamp) -> bool {
         self.reports_losses() && self.peers.get(peer).is_some_and(|known| known.lost == Some(at))
     }

@@ -52,7 +52,6 @@ impl Mdns {
     }
 
     /// Returns a report with everything known now.
-    #[must_use]
     pub fn report(&self, now: Timestamp) -> MdnsReport {
         let announcement = |(peer, heard): (&PeerId, &Heard)| Announcement {
             peer: *peer,

@@ -111,7 +111,6 @@ pub struct State {
 
 impl State {
     /// Returns the state of a node that has just started.
-    #[must_use]
     pub fn new(session: SessionInfo) -> Self {
         let position = Position::of_peer(&session.peer);
         Self {
@@ -146,21 +145,18 @@ impl State {
     }
 
     /// Returns the time of day at a moment of the session, if it is known.
-    #[must_use]
     pub fn time_of_day(&self, at: Timestamp) -> Option<SystemTime> {
         let (then, time) = self.clock.or(self.session.started.map(|started| (Timestamp::default(), started)))?;
         if at >= then { time.checked_add(at.since(then)) } else { time.checked_sub(then.since(at)) }
     }
 
     /// Returns how many equal values or acknowledgments a success needs now.
-    #[must_use]
     pub fn needed(&self) -> usize {
         self.quorum.of(NonZeroUsize::new(self.session.k).unwrap_or(NonZeroUsize::MIN)).get()
     }
 
     /// Returns the peer that does not add this node to its routing table, because this node's table contains no other
     /// peer.
-    #[must_use]
     pub fn rejected_by(&self) -> Option<PeerId> {
         self.checked_by.filter(|by| self.contains_only(by) && self.peers.program_traits(by).checks_newcomers)
     }
@@ -172,7 +168,6 @@ impl State {
 
     /// Returns the peers that the next step will query, per query. They cannot be predicted with disjoint paths, or
     /// when a bootstrap starts its next lookup.
-    #[must_use]
     pub fn next_asks(&self, now: Timestamp) -> Vec<(QueryId, Vec<PeerId>)> {
         if self.session.disjoint_paths {
             return Vec::new();

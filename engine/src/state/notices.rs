@@ -92,7 +92,6 @@ pub enum Tone {
 
 impl Tone {
     /// Returns the mark before such a notice.
-    #[must_use]
     pub fn mark(self) -> &'static str {
         match self {
             Self::Typed => ">",
@@ -104,7 +103,6 @@ impl Tone {
 
 impl What {
     /// Returns the notice as a sentence, or the typed line.
-    #[must_use]
     pub fn said(&self) -> String {
         let said = match self {
             Self::Typed(line) => return line.clone(),
@@ -141,7 +139,6 @@ impl What {
     }
 
     /// Returns whether it is a result for an audience: of a query, or of a command that is about the network.
-    #[must_use]
     pub fn is_result(&self) -> bool {
         match self {
             Self::Answered(answer) => answer.detail != Some(Detail::Aside),
@@ -150,7 +147,6 @@ impl What {
         }
     }
 
-    #[must_use]
     pub fn tells(&self) -> Tone {
         let is_good = match self {
             Self::Typed(_) => return Tone::Typed,
@@ -263,13 +259,11 @@ impl Notices {
         true
     }
 
-    #[must_use]
     pub fn last(&self) -> Option<&Notice> {
         self.all.back()
     }
 
     /// Returns the notice with this number, if it is kept.
-    #[must_use]
     pub fn get(&self, number: u64) -> Option<&Notice> {
         let first = self.all.front()?.number;
         self.all.get(usize::try_from(number.checked_sub(first)?).ok()?)

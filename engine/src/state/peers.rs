@@ -53,7 +53,6 @@ pub struct Peers {
 
 impl Peers {
     /// Returns an empty list for this node.
-    #[must_use]
     pub fn new(me: PeerId) -> Self {
         Self {
             me,
@@ -70,64 +69,53 @@ impl Peers {
     }
 
     /// Returns this node's ID, which is never in the list.
-    #[must_use]
     pub fn me(&self) -> PeerId {
         self.me
     }
 
     /// Returns a peer's position; the peer need not be known.
-    #[must_use]
     pub fn position(&self, peer: &PeerId) -> Position {
         self.get(peer).map_or_else(|| Position::of_peer(peer), |known| known.position)
     }
 
-    #[must_use]
     pub fn get(&self, peer: &PeerId) -> Option<&Peer> {
         self.by_id.get(peer)
     }
 
     /// Returns how a peer's program behaves; the default if it is not identified.
-    #[must_use]
     pub fn program_traits(&self, peer: &PeerId) -> ProgramTraits {
         self.get(peer).and_then(|peer| peer.agent.as_deref()).map(ProgramTraits::of).unwrap_or_default()
     }
 
-    #[must_use]
     pub fn len(&self) -> usize {
         self.by_id.len()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.by_id.is_empty()
     }
 
     /// Returns the number of connected peers.
-    #[must_use]
     pub fn connected_count(&self) -> usize {
         self.connected
     }
 
     /// Returns the number of peers currently announced by mDNS.
-    #[must_use]
     pub fn announced_count(&self) -> usize {
         self.announced
     }
 
     /// Returns the number of peers that serve this DHT.
-    #[must_use]
     pub fn servers(&self) -> usize {
         self.servers
     }
 
     /// Returns the number of peers that serve no DHT: clients, and programs without Kademlia.
-    #[must_use]
     pub fn clients(&self) -> usize {
         self.clients
     }
 
     /// Returns the number of peers that serve only another DHT.
-    #[must_use]
     pub fn strangers(&self) -> usize {
         self.strangers
     }
@@ -144,7 +132,6 @@ impl Peers {
     }
 
     /// Returns the peers in the order of the list.
-    #[must_use]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Peer> {
         self.order.iter().filter_map(|(.., id)| self.by_id.get(id))
     }

@@ -38,7 +38,6 @@ impl ProgramReport {
     }
 
     /// Returns why a peer is not in the routing table.
-    #[must_use]
     pub fn obstacle(&self, peer: &PeerId) -> Option<Obstacle> {
         self.servers.get(peer).copied().flatten()
     }
@@ -49,7 +48,6 @@ impl ProgramReport {
     }
 
     /// Returns whether nothing is known of the node yet, because the program has not polled its swarm.
-    #[must_use]
     pub fn has_yet_to_respond(&self) -> bool {
         self.silent_since.is_some() && !self.has_table
     }
@@ -69,7 +67,6 @@ impl State {
     }
 
     /// Returns why the routing table of another program is empty, and what to write; `None` for a node of kadscope.
-    #[must_use]
     pub fn why_program_has_no_peers(&self) -> Option<String> {
         self.session.program.as_ref()?;
         let report = &self.program;
@@ -99,7 +96,6 @@ impl State {
     }
 
     /// Returns why connected servers are not in the routing table of another program, if any are not.
-    #[must_use]
     pub fn why_servers_are_left_out(&self) -> Option<String> {
         let connected = || self.peers.iter().take_while(|peer| peer.status == Status::Connected);
         let count = |obstacle| connected().filter(|peer| self.program.obstacle(&peer.id) == Some(obstacle)).count();
@@ -117,13 +113,11 @@ impl State {
     }
 
     /// Returns whether this is a window into a program with the tap.
-    #[must_use]
     pub fn is_tapped(&self) -> bool {
         self.session.program.is_some() && self.program.has_table
     }
 
     /// Returns what a peer has to change if a program with other addresses knows only loopback addresses of it.
-    #[must_use]
     pub fn loopback_only(&self, peer: &PeerId) -> Option<&'static str> {
         let is_loopback = |address: &Multiaddr| AddressScope::of(address) == Some(AddressScope::Machine);
         let theirs = &self.peers.get(peer).filter(|peer| self.is_tapped() && !peer.addresses.is_empty())?.addresses;
@@ -139,19 +133,16 @@ fn serve(count: usize) -> String {
 
 impl Query {
     /// Returns whether it had ended before the window opened: nothing is known of its requests.
-    #[must_use]
     pub fn is_past(&self) -> bool {
         self.outcome.unseen && self.returned.as_ref().is_some_and(|returned| returned.took.is_some())
     }
 
     /// Returns whether it ran when the window opened: its earlier requests are not known.
-    #[must_use]
     pub fn began_before_window(&self) -> bool {
         self.call.as_ref().is_some_and(|call| call.ran.is_some())
     }
 
     /// Returns whether it began before the window opened, and what was seen since does not show its result.
-    #[must_use]
     pub fn is_partly_seen(&self) -> bool {
         let has_result = match self.kind {
             Kind::Get => !self.values.is_empty(),

@@ -21,23 +21,19 @@ pub struct Queries {
 }
 
 impl Queries {
-    #[must_use]
     pub fn get(&self, id: QueryId) -> Option<&Query> {
         self.in_flight.get(&id).or_else(|| self.finished.iter().find(|query| query.id == id).map(|query| &**query))
     }
 
-    #[must_use]
     pub fn in_flight(&self) -> usize {
         self.in_flight.len()
     }
 
     /// Returns the number of queries kept, running or finished.
-    #[must_use]
     pub fn len(&self) -> usize {
         self.in_flight.len() + self.finished.len()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -48,7 +44,6 @@ impl Queries {
     }
 
     /// Returns the running queries, newest first, then the finished ones, the latest to end first.
-    #[must_use]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Query> {
         self.in_flight.values().rev().chain(self.finished.iter().map(|query| &**query))
     }

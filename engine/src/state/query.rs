@@ -93,7 +93,6 @@ pub struct Query {
 }
 
 impl Query {
-    #[must_use]
     pub fn new(
         id: QueryId,
         kind: Kind,
@@ -142,7 +141,6 @@ impl Query {
     }
 
     /// Returns the running lookup, or the latest one.
-    #[must_use]
     pub fn lookup(&self) -> Option<&Lookup> {
         self.lookups.last()
     }
@@ -158,13 +156,11 @@ impl Query {
     }
 
     /// Returns whether it has stored its record, or failed to: nothing is left but its end.
-    #[must_use]
     pub fn has_stored(&self) -> bool {
         self.stores > 0 && self.open_stores() == 0
     }
 
     /// Returns the peers that the next step will query for it, as far as its lookup shows.
-    #[must_use]
     pub fn next_asks(&self, now: Timestamp) -> Vec<PeerId> {
         let Some(lookup) = self.lookup() else { return Vec::new() };
         match (self.kind, lookup.ends(now)) {
@@ -175,7 +171,6 @@ impl Query {
     }
 
     /// Returns its requests by result, without store requests.
-    #[must_use]
     pub fn counts(&self, now: Timestamp) -> LookupCounts {
         let stored = u32::try_from(self.stored.len()).unwrap_or(u32::MAX);
         let asked = self.asked.saturating_sub(self.stores);
@@ -194,19 +189,16 @@ impl Query {
     }
 
     /// Returns whether a command started it, so that its end is worth a notice.
-    #[must_use]
     pub fn is_commanded(&self) -> bool {
         matches!(self.cause, Cause::Command(_))
     }
 
     /// Returns whether single peers are still being asked about its key.
-    #[must_use]
     pub fn is_being_checked(&self) -> bool {
         !self.outcome.unconfirmed.is_empty() && self.held.is_none() && self.copies.is_none()
     }
 
     /// Returns whether the filter is its number, or occurs in its kind, target or result.
-    #[must_use]
     pub fn matches(&self, filter: &str) -> bool {
         filter.is_empty()
             || self.id.to_string() == filter
@@ -216,19 +208,16 @@ impl Query {
     }
 
     /// Returns its target for users: a key, or the end of a peer's ID.
-    #[must_use]
     pub fn target(&self) -> String {
         self.peer.map_or_else(|| name::spoken(&self.key), |peer| format!("peer {}", tail(&peer)))
     }
 
     /// Returns its target for sentences: it is cut, since a key may have 64 KiB.
-    #[must_use]
     pub fn called(&self) -> String {
         cut(&self.target(), MAX_CALLED)
     }
 
     /// Returns its result as a notice.
-    #[must_use]
     pub fn ended(&self) -> Option<What> {
         self.verdict.as_ref().map(|verdict| self.ended_with(verdict))
     }
@@ -239,13 +228,11 @@ impl Query {
     }
 
     /// Returns its result as a sentence.
-    #[must_use]
     pub fn said(&self) -> Option<String> {
         self.ended().map(|what| what.said() + &self.late_text())
     }
 
     /// Returns a sentence about responses that arrived after it had failed; empty if there are none.
-    #[must_use]
     pub fn late_text(&self) -> String {
         let has_failed = self.finished.is_some() && self.verdict.as_ref().is_some_and(|verdict| !verdict.is_ok());
         match self.late {
@@ -256,13 +243,11 @@ impl Query {
     }
 
     /// Returns how long it ran, or has been running.
-    #[must_use]
     pub fn lasted(&self, now: Timestamp) -> Duration {
         self.finished.unwrap_or(now).since(self.started)
     }
 
     /// Returns the value that most peers have, and how many have it. Of IPNS records, the latest valid one.
-    #[must_use]
     pub fn best_value(&self) -> Option<(&[u8], usize)> {
         let rank = |value: &[u8]| SignedValue::of(&self.key, value).map(|signed| signed.rank(self.started_at));
         let (value, holders) = self.values.iter().rev().max_by_key(|(value, holders)| (rank(value), holders.len()))?;

@@ -47,13 +47,11 @@ pub struct Item {
 
 impl Item {
     /// Returns the item of a value, or of the provider record of a peer.
-    #[must_use]
     pub fn new(key: Key, provider: Option<PeerId>) -> Self {
         Self { key, provider: provider.map(Box::new) }
     }
 
     /// Returns the provider; `None` for a value.
-    #[must_use]
     pub fn provider(&self) -> Option<PeerId> {
         self.provider.as_deref().copied()
     }
@@ -131,37 +129,31 @@ pub struct Records {
 
 impl KeptRecord {
     /// Returns whether it has expired by this node's clock.
-    #[must_use]
     pub fn is_expired(&self, now: Timestamp) -> bool {
         self.expires.is_some_and(|at| at <= now)
     }
 
     /// Returns the origin of its latest arrival.
-    #[must_use]
     pub fn how(&self) -> RecordOrigin {
         self.comings.last().map_or(RecordOrigin::Typed, |coming| coming.how)
     }
 
     /// Returns its latest sender; `None` if it was typed here.
-    #[must_use]
     pub fn from(&self) -> Option<PeerId> {
         self.comings.last().and_then(|coming| coming.from)
     }
 
     /// Returns when it was last observed to arrive.
-    #[must_use]
     pub fn came(&self) -> Option<Timestamp> {
         self.comings.iter().rev().find(|coming| coming.was_seen).map(|coming| coming.at)
     }
 
     /// Returns whether it has just arrived.
-    #[must_use]
     pub fn is_lit(&self, now: Timestamp) -> bool {
         self.came().is_some_and(|at| now.since(at) < LIT)
     }
 
     /// Returns whether this node published it.
-    #[must_use]
     pub fn is_own(&self, me: &PeerId) -> bool {
         self.item.provider().or(self.publisher).as_ref() == Some(me)
     }
@@ -197,17 +189,14 @@ impl KeptRecord {
 }
 
 impl Records {
-    #[must_use]
     pub fn len(&self) -> usize {
         self.kept.len()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.kept.is_empty()
     }
 
-    #[must_use]
     pub fn get(&self, id: RecordId) -> Option<&KeptRecord> {
         self.kept.get(&id)
     }
@@ -220,18 +209,15 @@ impl Records {
         self.value_of(key).or_else(|| Some(&gone()?.record))?.expires
     }
 
-    #[must_use]
     pub fn value_of(&self, key: &Key) -> Option<&KeptRecord> {
         self.ids.get(&Item::new(key.clone(), None)).and_then(|id| self.kept.get(id))
     }
 
-    #[must_use]
     pub fn past(&self, id: RecordId) -> Option<&PastRecord> {
         self.gone.iter().rev().find(|past| past.id == id)
     }
 
     /// Returns all records, the latest first.
-    #[must_use]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (RecordId, &KeptRecord)> {
         self.kept.iter().rev().map(|(id, record)| (*id, record))
     }
@@ -247,7 +233,6 @@ impl Records {
     }
 
     /// Returns the number of values and the number of provider records.
-    #[must_use]
     pub fn counts(&self) -> [usize; 2] {
         [self.values, self.kept.len() - self.values]
     }
@@ -356,7 +341,6 @@ impl Records {
     }
 
     /// Returns the arrival that replaced a removed record, if it is still known.
-    #[must_use]
     pub fn after(&self, past: &PastRecord) -> Option<&RecordArrival> {
         let kept = self.ids.get(&past.record.item).and_then(|id| self.kept.get(id))?;
         kept.comings.iter().find(|coming| coming.at >= past.at)
@@ -380,12 +364,10 @@ fn push<T>(to: &mut VecDeque<T>, what: T) {
     to.push_back(what);
 }
 
-#[must_use]
 pub fn records_counts(values: usize, providers: usize) -> String {
     format!("{} · {}", times(values, "value"), times(providers, "provider record"))
 }
 
-#[must_use]
 pub fn record_came(how: RecordOrigin, from: Option<&str>) -> String {
     let from = from.map(|from| format!(" by {from}")).unwrap_or_default();
     match how {
@@ -396,7 +378,6 @@ pub fn record_came(how: RecordOrigin, from: Option<&str>) -> String {
     }
 }
 
-#[must_use]
 pub fn record_called(key: &str, provider: Option<&str>) -> String {
     match provider {
         Some(provider) => format!("{key} (provider {provider})"),

@@ -27,7 +27,6 @@ impl PeerReports {
     }
 
     /// Returns the latest ping of a peer.
-    #[must_use]
     pub fn ping_of(&self, peer: &PeerId) -> Option<&(Timestamp, Pinged)> {
         self.pings.iter().rev().find(|(_, pinged)| pinged.peer == Some(*peer))
     }

@@ -178,7 +178,6 @@ impl RequestLog {
     }
 
     /// Returns the totals and the latest requests in the form in which the node reports them.
-    #[must_use]
     pub fn summary(&self, now: Timestamp) -> Requests<Duration> {
         let skipped = self.last.len().saturating_sub(MAX_LAST);
         let last = self.last.iter().skip(skipped).map(|request| Request {
@@ -192,31 +191,26 @@ impl RequestLog {
     }
 
     /// Returns the number of requests of a kind in one direction.
-    #[must_use]
     pub fn total(&self, direction: Direction, kind: RpcKind) -> u64 {
         self.totals[usize::from(direction == Direction::Out)][kind as usize]
     }
 
     /// Returns the number of requests of a kind that were sent, or would have been if their peer could have been dialed.
-    #[must_use]
     pub fn attempts(&self, kind: RpcKind) -> u64 {
         self.total(Direction::Out, kind).saturating_add(self.undialed[kind as usize])
     }
 
     /// Returns the number of requests received.
-    #[must_use]
     pub fn served(&self) -> u64 {
         sum(&self.totals[0])
     }
 
     /// Returns the number of requests sent.
-    #[must_use]
     pub fn sent(&self) -> u64 {
         sum(&self.totals[1])
     }
 
     /// Returns the number of requests sent that failed.
-    #[must_use]
     pub fn failed(&self) -> u64 {
         self.failures.values().fold(0, |sum, count| sum.saturating_add(*count))
     }
@@ -227,51 +221,43 @@ impl RequestLog {
     }
 
     /// Returns how long all answered requests of a kind took.
-    #[must_use]
     pub fn round_trips(&self, kind: RpcKind) -> &Histogram {
         &self.round_trips[kind as usize]
     }
 
     /// Returns the listed requests, newest first.
-    #[must_use]
     pub fn newest_first(&self) -> impl DoubleEndedIterator<Item = &ServedRequest> + ExactSizeIterator {
         self.last.iter().rev()
     }
 
     /// Returns the request with this number, if it is listed.
-    #[must_use]
     pub fn get(&self, number: u64) -> Option<&ServedRequest> {
         let at = self.last.partition_point(|request| request.number < number);
         self.last.get(at).filter(|request| request.number == number)
     }
 
     /// Returns the peers that sent most of the listed requests, and how many each.
-    #[must_use]
     pub fn top_askers(&self, most: usize) -> Vec<(PeerId, usize)> {
         top(self.last.iter().map(|request| request.peer), most)
     }
 
     /// Returns the keys that occur most often in the listed requests, and how often.
-    #[must_use]
     pub fn top_keys(&self, most: usize) -> Vec<(Key, usize)> {
         let keys = top(self.last.iter().filter_map(|request| request.key.as_ref()), most);
         keys.into_iter().map(|(key, times)| (key.clone(), times)).collect()
     }
 
     /// Returns how long the latest answered requests of a kind took, oldest first: at most a thousand.
-    #[must_use]
     pub fn took(&self, kind: RpcKind) -> impl ExactSizeIterator<Item = Took> {
         self.took[kind as usize].iter().copied()
     }
 
     /// Returns the 50th, 90th and 99th percentile of the time to a response, for the latest requests of a kind.
-    #[must_use]
     pub fn quantiles(&self, kind: RpcKind) -> [Option<Duration>; 3] {
         quantiles(self.took(kind).map(|took| took.request))
     }
 
     /// Returns how long the latest peers took to identify themselves: at most a thousand.
-    #[must_use]
     pub fn identify(&self) -> impl ExactSizeIterator<Item = Duration> {
         self.identify.iter().copied()
     }
@@ -306,7 +292,6 @@ fn top<T: Eq + Hash + Ord>(all: impl Iterator<Item = T>, most: usize) -> Vec<(T,
 }
 
 /// Returns the 50th, 90th and 99th percentile.
-#[must_use]
 pub fn quantiles(of: impl Iterator<Item = Duration>) -> [Option<Duration>; 3] {
     let mut sorted: Vec<Duration> = of.collect();
     sorted.sort_unstable();
@@ -322,7 +307,6 @@ fn percentile(sorted: &[Duration], percent: usize) -> Option<Duration> {
 }
 
 /// Returns the mean; `None` if there are no values.
-#[must_use]
 pub fn mean(of: impl ExactSizeIterator<Item = Duration>) -> Option<Duration> {
     let many = u32::try_from(of.len()).ok().filter(|many| *many > 0)?;
     Some(of.sum::<Duration>() / many)

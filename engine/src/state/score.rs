@@ -31,13 +31,11 @@ pub struct Score<'a> {
 
 impl Score<'_> {
     /// Returns among which nodes they are the closest.
-    #[must_use]
     pub fn among(&self) -> &'static str {
         if self.has_guests { " demo nodes" } else { " nodes" }
     }
 
     /// Returns how many other nodes hold a copy, out of how many, and whether this node does.
-    #[must_use]
     pub fn copies_text(&self) -> String {
         let others = times(self.holders, if self.has_guests { "other demo node" } else { "other" });
         format!("{others} (k = {}){}", self.copies, if self.here { ", and this node" } else { "" })
@@ -71,7 +69,6 @@ impl Why<'_> {
 }
 
 /// Returns the score of a finished query; `None` if the truth is not known, or the query ended unobserved.
-#[must_use]
 pub fn score<'a>(query: &'a Query, state: &State) -> Option<Score<'a>> {
     let (truth, lookup) = (query.truth.as_ref()?, query.lookup()?);
     if query.finished.is_none() || query.outcome.unseen {

@@ -33,13 +33,11 @@ pub struct ReadTable {
 
 impl Tables {
     /// Returns the table that a peer reported last.
-    #[must_use]
     pub fn of(&self, peer: &PeerId) -> Option<&ReadTable> {
         self.read.iter().find(|read| read.table.peer == *peer)
     }
 
     /// Returns when and why a peer did not respond, if it did not when last asked.
-    #[must_use]
     pub fn unread(&self, peer: &PeerId) -> Option<&(Timestamp, Failure)> {
         self.unread.get(peer)
     }
@@ -84,7 +82,6 @@ impl Tables {
 
 impl ReadTable {
     /// Returns the peers added and removed since the report before; empty without one.
-    #[must_use]
     pub fn changes(&self) -> (Vec<PeerId>, Vec<PeerId>) {
         let Some((_, before)) = &self.before else { return (Vec::new(), Vec::new()) };
         differences(&before.entries().map(|entry| entry.peer).collect(), &self.peers())
@@ -92,19 +89,16 @@ impl ReadTable {
 
     /// Returns the true entries that were not reported, and the reported peers that are not in the table; `None` if the
     /// truth is not known.
-    #[must_use]
     pub fn against_truth(&self) -> Option<(Vec<PeerId>, Vec<PeerId>)> {
         self.truth.as_ref().map(|truth| differences(&self.peers(), truth))
     }
 
-    #[must_use]
     pub fn peers(&self) -> BTreeSet<PeerId> {
         self.table.entries().map(|entry| entry.peer).collect()
     }
 }
 
 /// Returns the peers that are only in the second set, and those only in the first.
-#[must_use]
 pub fn differences(first: &BTreeSet<PeerId>, second: &BTreeSet<PeerId>) -> (Vec<PeerId>, Vec<PeerId>) {
     (second.difference(first).copied().collect(), first.difference(second).copied().collect())
 }

@@ -32,13 +32,11 @@ const MAX_ALIKE: usize = 100;
 
 impl State {
     /// Returns why there is no peer to query, if the routing table is empty.
-    #[must_use]
     pub fn no_peers(&self) -> Option<String> {
         (self.buckets.entries() == 0).then(|| no_peers::in_table(self))
     }
 
     /// Adds to an event what only the state knows.
-    #[must_use]
     pub fn complete(&self, event: Event) -> Event {
         match event {
             Event::CommandFinished { n, answer: Answer { detail: Some(Detail::NoPeers(command)), .. } } => {

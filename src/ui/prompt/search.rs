@@ -29,7 +29,6 @@ impl Search {
     }
 
     /// Returns the line found.
-    #[must_use]
     pub fn found<'a>(&self, history: &'a [String]) -> Option<&'a str> {
         self.matching(history).nth(self.newer)
     }

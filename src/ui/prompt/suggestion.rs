@@ -6,7 +6,6 @@ use kadscope_engine::command::{Known, complete, hint};
 impl Prompt {
     /// Returns what would complete the line: the latest line of the history that begins with it, or else the word at the
     /// cursor as the commands have it.
-    #[must_use]
     pub fn suggestion(&self) -> Option<String> {
         let line = self.line();
         let is_typing = self.cursor() == line.len() && self.recalled.is_none();

@@ -86,7 +86,6 @@ impl Paths {
     }
 
     /// Holds back new dials to a node that may fall asleep. Returns false if one is under way.
-    #[must_use]
     pub fn hold_dials(&self, number: usize) -> bool {
         let Some(sleepers) = self.0.sleepers.get() else { return false };
         let mut awake = sleepers.awake.lock();

@@ -50,7 +50,6 @@ pub(super) struct Recording {
 
 impl Hub {
     /// Returns the events within `last`, as far as they are kept, as lines of a recording.
-    #[must_use]
     pub fn lines_of_last(&self, last: Duration) -> Vec<String> {
         let (before, running) = {
             let sinks = self.sinks();
@@ -146,7 +145,6 @@ impl Hub {
     }
 
     /// Returns the file that is being recorded to, if any.
-    #[must_use]
     pub fn recording(&self) -> Option<PathBuf> {
         self.sinks().file.as_ref().map(|recording| recording.path.clone())
     }

@@ -9,7 +9,6 @@ use crate::files;
 
 /// Returns the sockets of the further copies that run now.
 #[cfg(unix)]
-#[must_use]
 pub fn other_instances(path: &Path) -> Vec<PathBuf> {
     beside(path, |file| std::os::unix::net::UnixStream::connect(file).is_ok())
 }
@@ -37,7 +36,6 @@ fn beside(path: &Path, is_used: impl Fn(&PathBuf) -> bool) -> Vec<PathBuf> {
 }
 
 #[cfg(not(unix))]
-#[must_use]
 pub fn other_instances(_: &Path) -> Vec<PathBuf> {
     Vec::new()
 }

@@ -41,7 +41,6 @@ pub struct Census {
 
 impl Census {
     /// Computes the statistics, with the density around a position.
-    #[must_use]
     pub fn of(crawl: &Crawl, around: &Position) -> Self {
         let mut census = Self { waiting: crawl.waiting(), ..Self::default() };
         let (mut agents, mut protocols) = (BTreeMap::<Option<u32>, usize>::new(), BTreeMap::<u32, usize>::new());
@@ -145,12 +144,10 @@ fn counted<T: Ord>(all: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
     counts
 }
 
-#[must_use]
 pub fn estimated_size(n: f64) -> String {
     format!("about {n:.0} peers, ± 25 %, estimated from the distance of the {NEAREST} closest peers to this node")
 }
 
-#[must_use]
 pub fn census_tables(tables: usize, entries: usize, dead: usize) -> String {
     format!("{} read: {}, {dead} of them for peers that were not reached", times(tables, "table"), entries_of(entries))
 }

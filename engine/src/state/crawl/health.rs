@@ -5,7 +5,6 @@ use crate::dht::Position;
 
 impl Crawl {
     /// Returns how many nodes know their `k` closest, and how many entries lead nowhere; `None` unless all tables were read.
-    #[must_use]
     pub fn health(&self, k: usize) -> Option<String> {
         let peers =
             || (0_u32..).zip(&self.peers).filter(|(_, peer)| peer.reach == PeerReach::Answered && peer.peer != self.me);

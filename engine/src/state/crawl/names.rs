@@ -15,7 +15,6 @@ pub struct Names {
 
 impl Names {
     /// Returns the text with this number.
-    #[must_use]
     pub fn get(&self, number: u32) -> &str {
         self.texts.get(number as usize).map_or("", String::as_str)
     }

@@ -41,19 +41,16 @@ impl ByPosition {
     }
 
     /// Returns the number of the node at this position.
-    #[must_use]
     pub fn number_at(&self, position: &Position) -> Option<usize> {
         self.find(position).ok().map(|at| self.number(at))
     }
 
     /// Returns the places of all nodes.
-    #[must_use]
     pub fn all(&self) -> Range<usize> {
         0..self.0.len()
     }
 
     /// Returns the number of the node at a place.
-    #[must_use]
     pub fn number(&self, place: usize) -> usize {
         self.0[place].1 as usize
     }
@@ -64,21 +61,18 @@ impl ByPosition {
     }
 
     /// Divides places whose nodes share all bits before this one: into those without the bit, and those with it.
-    #[must_use]
     pub fn halves(&self, range: Range<usize>, bit: u16) -> [Range<usize>; 2] {
         let ones = self.first_after(&range, |position| has_bit(position, bit));
         [range.start..ones, ones..range.end]
     }
 
     /// Does the same, with those first that share the bit with a position.
-    #[must_use]
     pub fn nearer_half(&self, range: Range<usize>, bit: u16, to: &Position) -> [Range<usize>; 2] {
         let [zeros, ones] = self.halves(range, bit);
         if has_bit(to, bit) { [ones, zeros] } else { [zeros, ones] }
     }
 
     /// Returns the places of the nodes that share exactly this many bits with a position.
-    #[must_use]
     pub fn beside(&self, position: &Position, cpl: u16) -> Range<usize> {
         let near = (0..cpl).fold(self.all(), |near, bit| {
             if near.is_empty() { near } else { self.nearer_half(near, bit, position)[0].clone() }

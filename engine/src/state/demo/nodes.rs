@@ -26,17 +26,14 @@ impl Nodes {
         Arc::make_mut(last).push(node);
     }
 
-    #[must_use]
     pub fn len(&self) -> usize {
         self.parts.last().map_or(0, |last| (self.parts.len() - 1) * PART + last.len())
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.parts.is_empty()
     }
 
-    #[must_use]
     pub fn get(&self, number: usize) -> Option<&DemoNode> {
         self.parts.get(number / PART)?.get(number % PART)
     }
@@ -45,7 +42,6 @@ impl Nodes {
         self.parts.get_mut(number / PART).and_then(|part| Arc::make_mut(part).get_mut(number % PART))
     }
 
-    #[must_use]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &DemoNode> + ExactSizeIterator {
         (0..self.len()).map(|number| &self[number])
     }

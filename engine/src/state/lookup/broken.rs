@@ -65,7 +65,6 @@ pub enum BrokenRule {
 
 impl BrokenRule {
     /// Returns its code for programs.
-    #[must_use]
     pub fn code(&self) -> &'static str {
         match self {
             Self::NotNamed(_) => "not_named",
@@ -80,7 +79,6 @@ impl BrokenRule {
     }
 
     /// Returns the peer that should not have been asked; `None` for a wrong end.
-    #[must_use]
     pub fn peer(&self) -> Option<PeerId> {
         match *self {
             Self::NotNamed(peer)
@@ -95,7 +93,6 @@ impl BrokenRule {
     }
 
     /// Returns the peers that should have been asked, closest first.
-    #[must_use]
     pub fn better(&self) -> &[PeerId] {
         match self {
             Self::CloserKnown { closer: peers, .. } | Self::EndedEarly { missing: peers } => peers,
@@ -106,7 +103,6 @@ impl BrokenRule {
 
 impl BrokenRule {
     /// Returns a sentence without its subject, the lookup.
-    #[must_use]
     pub fn text(&self, name: impl Fn(&PeerId) -> String) -> String {
         let some = |peers: &[PeerId]| {
             let more = if peers.len() > MAX_NAMED { " …" } else { "" };
@@ -187,7 +183,6 @@ impl Lookup {
         self
     }
 
-    #[must_use]
     pub fn rules(&self) -> RuleSet {
         self.judge.rules
     }

@@ -116,13 +116,11 @@ impl Hop {
     }
 
     /// Returns whether it is a DHT client, which does not respond: that is not a failure.
-    #[must_use]
     pub fn is_client(&self) -> bool {
         self.stage == Stage::Failed && self.failure == Some(Failure::NoProtocol)
     }
 
     /// Returns whether kad still waits for it, which it does for ten seconds.
-    #[must_use]
     pub fn is_waiting(&self, now: Timestamp) -> bool {
         matches!(self.stage, Stage::Dialing | Stage::Asked)
             && self.asked.is_some_and(|asked| now.since(asked) < PEER_TIMEOUT)

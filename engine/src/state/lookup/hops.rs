@@ -11,35 +11,29 @@ pub struct Hops {
 }
 
 impl Hops {
-    #[must_use]
     pub fn len(&self) -> usize {
         self.closest_first.len()
     }
 
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.closest_first.is_empty()
     }
 
     /// Returns the peers with their distances, closest first.
-    #[must_use]
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&Distance, &Hop)> {
         self.closest_first.iter().map(|(place, hop)| (place, hop.as_ref()))
     }
 
     /// Returns the peers, closest first.
-    #[must_use]
     pub fn values(&self) -> impl DoubleEndedIterator<Item = &Hop> {
         self.iter().map(|(_, hop)| hop)
     }
 
     /// Returns the distances, closest first.
-    #[must_use]
     pub fn keys(&self) -> impl DoubleEndedIterator<Item = &Distance> {
         self.iter().map(|(place, _)| place)
     }
 
-    #[must_use]
     pub fn get(&self, place: &Distance) -> Option<&Hop> {
         self.find(place).ok().map(|at| self.closest_first[at].1.as_ref())
     }

@@ -22,7 +22,6 @@ pub enum Rule {
 
 impl Lookup {
     /// Returns why the next step asks the peers in [`next`](Self::next).
-    #[must_use]
     pub fn rule(&self, now: Timestamp) -> Rule {
         if let Some(end) = self.end.or_else(|| self.ends(now)) {
             return Rule::Over(end);

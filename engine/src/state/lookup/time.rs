@@ -24,7 +24,6 @@ pub struct TimeSpent {
 
 impl Lookup {
     /// Returns where its time went, once it has ended. Pauses without an open request count for nothing.
-    #[must_use]
     pub fn time_spent(&self) -> Option<TimeSpent> {
         let (end, mut responses, mut requests, mut in_vain) = (self.ended?, Vec::new(), Vec::new(), Vec::new());
         for (hop, asked) in self.hops.values().filter_map(|hop| Some((hop, hop.asked?))) {

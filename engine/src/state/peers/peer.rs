@@ -12,7 +12,6 @@ use crate::{
 const MAX_ADDRESSES: usize = 16;
 
 /// Returns the word in the panes. The tap's own is older than the name of the demo network.
-#[must_use]
 pub fn via_word(via: Via) -> &'static str {
     if via == Via::SameProcess { "demo" } else { via.word() }
 }
@@ -118,7 +117,6 @@ impl Peer {
     }
 
     /// Returns whether it is connected, but has sent nothing since an unanswered ping.
-    #[must_use]
     pub fn is_silent(&self) -> bool {
         self.status == Status::Connected && self.unanswered.is_some_and(|at| self.seen.is_none_or(|seen| seen < at))
     }
@@ -133,13 +131,11 @@ impl Peer {
     }
 
     /// Returns the first Kademlia protocol that it supports.
-    #[must_use]
     pub fn kademlia(&self) -> Option<&str> {
         self.protocols.iter().map(String::as_str).find(|protocol| is_kademlia(protocol))
     }
 
     /// Returns the transport of its first address, if this program supports none of its addresses.
-    #[must_use]
     pub fn only_by(&self) -> Option<Way> {
         let mut ways = self.addresses.iter().map(Way::of);
         let first = ways.next().filter(|way| *way != Way::Spoken)?;
@@ -148,7 +144,6 @@ impl Peer {
 
     /// Returns whether the filter occurs in what the list shows of the peer: node name, ID, agent, status or how it was
     /// found.
-    #[must_use]
     pub fn matches(&self, filter: &str, demo: &DemoNetwork) -> bool {
         filter.is_empty()
             || demo.name(&self.id).is_some_and(|name| occurs(filter, &name))
@@ -163,7 +158,6 @@ impl Peer {
     }
 
     /// Returns the most informative way in which it was found: mDNS first.
-    #[must_use]
     pub fn first_via(&self) -> Option<Via> {
         self.via.first().copied()
     }

@@ -29,7 +29,6 @@ pub struct Stores {
 
 impl Stores {
     /// Returns the state of a node that started at `start`.
-    #[must_use]
     pub fn since(start: Timestamp) -> Self {
         Self { start, ..Self::default() }
     }
@@ -52,7 +51,6 @@ impl Stores {
     }
 
     /// Returns when a record is sent again; never if it expires before, because kad then drops it.
-    #[must_use]
     pub fn again(&self, record: &KeptRecord, session: &SessionInfo, now: Timestamp) -> Again {
         match self.next_round(record, session, now) {
             Some(at) if record.expires.is_none_or(|expires| expires > at) => Again::At(at),

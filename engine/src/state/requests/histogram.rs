@@ -20,13 +20,11 @@ impl Histogram {
     }
 
     /// Returns the number of durations.
-    #[must_use]
     pub fn count(&self) -> u64 {
         super::sum(&self.counts)
     }
 
     /// Returns the sum of all durations.
-    #[must_use]
     pub fn sum(&self) -> Duration {
         self.sum
     }
