@@ -1,6 +1,7 @@
 //! Converts command-line arguments to a configuration, and reports mistakes before anything starts.
 
 mod again;
+mod certificate;
 mod check;
 mod compare;
 mod complete;
@@ -311,6 +312,7 @@ where
         return Err(Arguments::command().error(ErrorKind::InvalidValue, why));
     }
     arguments.options.find_network(&arguments.configured.networks)?;
+    arguments.options.read_certificate()?;
     arguments.check()?;
     Ok(arguments)
 }

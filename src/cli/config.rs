@@ -50,7 +50,7 @@ const NOT_IN_SECTIONS: [&str; 8] = ["help", "version", "lang", "config", "theme"
 const OF_NETWORK: [&str; 5] = ["network", "protocol", "bootstrap", "mode", "peer"];
 
 /// Options whose values are paths. In others, a path follows an `@`.
-const PATHS: [&str; 4] = ["data", "identity", "log", "record"];
+const PATHS: [&str; 5] = ["certificate", "data", "identity", "log", "record"];
 
 /// The number of demo nodes, which has no option.
 const NODES: &str = "nodes";

@@ -12,11 +12,11 @@ use clap::{
     builder::{PossibleValuesParser, TypedValueParser},
     error::ErrorKind,
 };
-use libp2p::identity::Keypair;
+use libp2p::{identity::Keypair, websocket::tls};
 use parking_lot::Mutex;
 
 use super::{
-    Arguments,
+    Arguments, certificate,
     contradiction::here,
     networks::NamedNetwork,
     peers::{Peers, peers},
@@ -54,6 +54,12 @@ pub(super) struct Options {
     /// Announce this address to other peers, e.g. one that a router forwards here; may be repeated
     #[arg(long, value_name = "MULTIADDR", value_parser = dialable)]
     pub(super) external: Vec<Multiaddr>,
+    /// Trust the certificate in this PEM file for secure WebSocket; if its private key is there too, --listen takes /wss
+    #[arg(long, value_name = "FILE", value_parser = path())]
+    certificate: Option<PathBuf>,
+    /// What that file has.
+    #[arg(skip)]
+    tls: Option<tls::Config>,
     /// Join a named network: ipfs, filecoin, or one of the configuration file; without NAME, list them
     #[arg(long, value_name = "NAME", num_args = 0..=1)]
     #[expect(clippy::option_option, reason = "a question, where the value is left out")]
@@ -166,6 +172,8 @@ impl Options {
             listen: self.listen,
             peer: self.peer,
             external: self.external,
+            certificate: later.certificate.or(self.certificate),
+            tls: later.tls.or(self.tls),
             network: later.network.or(self.network),
             joined: later.joined.or(self.joined),
             bootstrap: self.bootstrap,
@@ -193,6 +201,14 @@ impl Options {
         let has_name =
             self.network.is_some() || self.protocol.is_some() || self.identity.is_some() || self.data.is_some();
         has_addresses || has_name || self.no_mdns
+    }
+
+    pub(super) fn read_certificate(&mut self) -> Result<(), clap::Error> {
+        let Some(file) = &self.certificate else { return Ok(()) };
+        let name = visible(&file.display().to_string());
+        let refused = |why| Arguments::command().error(ErrorKind::Io, format!("--certificate {name}: {why}"));
+        self.tls = Some(certificate::read(file).map_err(refused)?);
+        Ok(())
     }
 
     /// Finds the network that is to be joined by its name.
@@ -280,6 +296,7 @@ impl Options {
             listen: if self.listen.is_empty() { anywhere() } else { self.listen },
             peers,
             external: self.external,
+            tls: self.tls,
             records: network.as_ref().map_or(usual.records, |network| network.records),
             mode: self.mode.or(network.as_ref().map(|network| network.mode)).unwrap_or(usual.mode),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(usual.protocol),

@@ -339,8 +339,8 @@ fn listening_on_dns_name_is_refused() {
     let output = run(&["--no-mdns", "--listen", "/dns4/localhost/tcp/0", "-c", "bootstrap"]);
     assert_eq!(
         text(&output.stderr),
-        "kadscope: cannot listen on /dns4/localhost/tcp/0: kadscope listens on IP addresses, over TCP, QUIC or WebSocket without TLS \
-         (examples: /ip4/0.0.0.0/tcp/4001, /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws)\n"
+        "kadscope: cannot listen on /dns4/localhost/tcp/0: kadscope listens on IP addresses, over TCP, QUIC or WebSocket \
+         (examples: /ip4/0.0.0.0/tcp/4001, /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs --certificate, with a private key\n"
     );
 }
 

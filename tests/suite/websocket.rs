@@ -36,6 +36,39 @@ async fn values_are_exchanged_over_websocket() {
     assert!(said.contains("hello"), "{said}");
 }
 
+#[test]
+fn secure_websocket_needs_a_trusted_certificate() {
+    const CERTIFICATE: [&str; 2] = ["--certificate", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/localhost.pem")];
+    let run = |options: &[&str], lines: &[&str]| {
+        let mut run = Command::new(env!("CARGO_BIN_EXE_kadscope"));
+        run.args(["run", "--no-mdns"]).args(options).args(lines.iter().flat_map(|line| ["-c", line]));
+        run.env("KADSCOPE_CONFIG", "");
+        run
+    };
+    let said = |mut run: Command| {
+        let output = run.output().expect("it starts");
+        (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
+    };
+    for form in ["wss", "tls/ws"] {
+        let listen = ["--listen", &format!("/ip4/127.0.0.1/tcp/0/{form}")];
+        let (is_ok, text) = said(run(&listen, &["peers"]));
+        assert!(!is_ok && text.contains("/wss needs --certificate"), "{text}");
+        let mut server = run(&[&listen[..], &CERTIFICATE, &["--json", "-"]].concat(), &[]);
+        let mut server = Running(server.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts"));
+        let mut lines = BufReader::new(server.0.stdout.take().expect("piped")).lines().map_while(Result::ok);
+        let listening = lines.find(|line| line.contains(r#""event":"listening""#)).expect("it listens");
+        std::thread::spawn(move || lines.count());
+        let listening: serde_json::Value = serde_json::from_str(&listening).expect("is JSON");
+        let address = listening["address"].as_str().expect("an address");
+        let plain = ["--listen", "/ip4/127.0.0.1/tcp/0"];
+        let (is_ok, text) = said(run(&plain, &[&format!("dial {address}")]));
+        assert!(!is_ok && text.contains("the TLS handshake failed"), "{text}");
+        let options = [&plain[..], &CERTIFICATE, &["--peer", address]].concat();
+        let (is_ok, text) = said(run(&options, &["put a b", "crawl", &format!("ask {address} a")]));
+        assert!(is_ok && text.contains("1 reached") && text.contains("value b"), "{text}");
+    }
+}
+
 /// A program that ends with the test.
 struct Running(Child);
 

@@ -83,7 +83,8 @@ pub fn may_dial(address: &Multiaddr, named_from: AddressScope) -> bool {
 fn is_plain(address: &Multiaddr) -> bool {
     use Protocol as P;
     let address = without_peer(address.clone());
-    let is_web_socket = |part: &P| matches!(part, P::Ws(path) | P::Wss(path) if path == "/");
+    let is_web_socket =
+        |part: &P| matches!(part, P::Tls | P::Sni(_)) || matches!(part, P::Ws(path) | P::Wss(path) if path == "/");
     let mut parts = address.iter().filter(|part| !is_web_socket(part));
     matches!(
         [parts.next(), parts.next(), parts.next(), parts.next()],
@@ -162,6 +163,8 @@ mod tests {
         for (address, is_dialed) in [
             ("/ip4/8.8.8.8/tcp/1", true),
             ("/ip6/2a00::1/udp/1/quic-v1", true),
+            ("/ip4/8.8.8.8/tcp/1/tls/sni/example.com/ws", true),
+            ("/ip4/8.8.8.8/tcp/1/tls/ws/ip4/127.0.0.1/tcp/22/ws", false),
             ("/ip4/8.8.8.8/tcp/1/p2p/12D3KooWKSjQwXJfnhxsjEbKLmbnxnL6qPZzNezfncM9nMstmPS7", true),
             ("/ip4/8.8.8.8/tcp/1/ip4/127.0.0.1/tcp/22", false),
             ("/ip4/8.8.8.8/dns4/example.com/tcp/1", false),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use libp2p::{Multiaddr, identity::Keypair};
+use libp2p::{Multiaddr, identity::Keypair, websocket::tls};
 
 use super::{Counter, Policy, Slept, StatisticsSink, link::PathEnd, transport};
 use crate::{
@@ -34,6 +34,8 @@ pub struct Config {
     pub peers: Vec<Multiaddr>,
     /// Further addresses that are declared external, wherever it listens.
     pub external: Vec<Multiaddr>,
+    /// Its certificate for secure WebSocket, and those that it trusts besides the public ones.
+    pub tls: Option<tls::Config>,
     pub protocol: String,
     /// Whether it is a server or a client.
     pub mode: ModeChoice,
@@ -92,6 +94,7 @@ impl Config {
             listen: Vec::new(),
             peers: Vec::new(),
             external: Vec::new(),
+            tls: None,
             protocol: PROTOCOL.to_owned(),
             mode: ModeChoice::Server,
             mdns: false,

@@ -137,6 +137,7 @@ impl Node {
             identity,
             listen: self.config.listen.clone(),
             link: self.config.link.clone(),
+            tls: self.config.tls.clone(),
             protocol: self.config.protocol.clone(),
             lender: self.loans.lender.clone(),
             transport: Arc::default(),

@@ -148,8 +148,8 @@ pub enum CannotListen {
     #[error("the port is in use by another program. Choose another, or 0 for any free port")]
     Taken,
     #[error(
-        "kadscope listens on IP addresses, over TCP, QUIC or WebSocket without TLS (examples: /ip4/0.0.0.0/tcp/4001, \
-         /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws)"
+        "kadscope listens on IP addresses, over TCP, QUIC or WebSocket (examples: /ip4/0.0.0.0/tcp/4001, \
+         /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs --certificate, with a private key"
     )]
     NotSpoken,
     /// The system's message.
@@ -249,7 +249,7 @@ impl Node {
     fn new(mut config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
         let slept = config.slept.take().unwrap_or_default();
         let me = config.identity.public().to_peer_id();
-        let transport = transport::new(&config.identity, &config.listen, config.link.as_ref())?;
+        let transport = transport::new(&config.identity, &config.listen, config.link.as_ref(), config.tls.as_ref())?;
         let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle);
         let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, me, settings);
         let mode = kadscope_tap::mode(swarm.behaviour_mut().kad.kad().mode());

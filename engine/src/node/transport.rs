@@ -21,7 +21,9 @@ use libp2p::{
     multiaddr::Protocol,
     noise, quic,
     swarm::derive_prelude::Either,
-    tcp, websocket, yamux,
+    tcp,
+    websocket::{self, tls},
+    yamux,
 };
 use socket2::{Domain, Socket, Type};
 
@@ -45,14 +47,19 @@ pub(super) type Transport = Boxed<Connection>;
 
 /// Returns the transport that these listening addresses need: memory alone, or all. In a demo network,
 /// all but QUIC use its links.
-pub(super) fn new(identity: &Keypair, listen: &[Multiaddr], link: Option<&PathEnd>) -> io::Result<Transport> {
+pub(super) fn new(
+    identity: &Keypair,
+    listen: &[Multiaddr],
+    link: Option<&PathEnd>,
+    tls: Option<&tls::Config>,
+) -> io::Result<Transport> {
     let end = link.cloned().unwrap_or_else(PathEnd::alone);
     let memory = upgraded(Linked::new(MemoryTransport::new(), end.clone()), identity)?;
     if is_memory_alone(listen) {
         return Ok(TransportTimeout::new(memory, HANDSHAKE_TIMEOUT).boxed());
     }
     let named = Names::new(ip(identity, &end)?).map_err(io::Error::other).boxed();
-    let ip = OrTransport::new(web_socket(identity, &end)?, named);
+    let ip = OrTransport::new(web_socket(identity, &end, tls)?, named);
     let ip = ip.map(|either, _| either.into_inner()).map_err(Either::into_inner).boxed();
     let all = OrTransport::new(memory, ip).map(|either, _| either.into_inner()).map_err(Either::into_inner);
     Ok(TransportTimeout::new(Dialing::new(all.boxed(), identity.public().to_peer_id()), HANDSHAKE_TIMEOUT).boxed())
@@ -77,11 +84,14 @@ fn tcp() -> Boxed<tcp::tokio::TcpStream> {
 }
 
 /// Returns WebSocket, plain and secure. It resolves names by itself, since a certificate is for a name.
-fn web_socket(identity: &Keypair, end: &PathEnd) -> io::Result<Transport> {
+fn web_socket(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> io::Result<Transport> {
     let mut web_socket = websocket::Config::new(Names::new(tcp()));
     web_socket.set_max_data_size(MAX_WEB_SOCKET_FRAME);
+    if let Some(tls) = tls {
+        web_socket.set_tls_config(tls.clone());
+    }
     let web_socket = web_socket.map_err(|error| match error {
-        websocket::error::Error::Tls(websocket::tls::Error::Io(error)) => {
+        websocket::error::Error::Tls(tls::Error::Io(error)) => {
             io::Error::other(format!("the TLS handshake failed: {error}"))
         }
         websocket::error::Error::Handshake(error) => io::Error::new(io::ErrorKind::InvalidData, error),

@@ -58,6 +58,7 @@ pub(in crate::node) struct Setup {
     pub(in crate::node) listen: Vec<Multiaddr>,
     /// The main node's link in a demo network.
     pub(in crate::node) link: Option<PathEnd>,
+    pub(in crate::node) tls: Option<libp2p::websocket::tls::Config>,
     /// The name of the Kademlia protocol.
     pub(in crate::node) protocol: String,
     pub(in crate::node) lender: Lender,
@@ -268,9 +269,9 @@ impl Target {
 }
 
 fn swarm(setup: &Setup, pings: bool) -> Result<Swarm<Behaviour>, Failure> {
-    let Setup { identity, listen, link, protocol, transport, .. } = setup;
+    let Setup { identity, listen, link, tls, protocol, transport, .. } = setup;
     let failure = |error: io::Error| reason::of_chain(&error);
-    let new = || transport::new(identity, listen, link.as_ref()).map(Shared::from).map_err(failure);
+    let new = || transport::new(identity, listen, link.as_ref(), tls.as_ref()).map(Shared::from).map_err(failure);
     let ping = || ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(ROUND_TRIP));
     let behaviour = Behaviour {
         dht: wire::behaviour(protocol).map_err(failure)?,

@@ -90,13 +90,13 @@ async fn open_connections_stay_within_limit() {
         let (identity, listen) = (Keypair::generate_ed25519(), vec!["/memory/0".parse().expect("a multiaddr")]);
         let (token, most) = (Arc::new(()), Arc::new(AtomicUsize::new(0)));
         let (tokens, noted) = (Arc::downgrade(&token), Arc::clone(&most));
-        let plain = transport::new(&identity, &listen, None).expect("a transport");
+        let plain = transport::new(&identity, &listen, None, None).expect("a transport");
         let counted = Transport::map(plain, move |(peer, connection), _| {
             noted.fetch_max(tokens.strong_count(), Relaxed); // the test's own token stands for this connection
             (peer, StreamMuxerBox::new(Counted { connection, _token: tokens.upgrade().expect("the test runs") }))
         });
         let (protocol, transport) = (crate::dht::PROTOCOL.to_owned(), Arc::new(Ok(counted.boxed().into()).into()));
-        let setup = Setup { identity, listen, link: None, protocol, lender: Loans::new().lender, transport };
+        let setup = Setup { identity, listen, link: None, tls: None, protocol, lender: Loans::new().lender, transport };
         let (events, (_stop, is_stopped)) = (Mutex::new(Vec::new()), oneshot::channel());
         let visits = Visits::new(setup, CrawlPlan { parallel, ..CrawlPlan::default() }, walk);
         visits.run(is_stopped, |event| events.lock().push(event)).await;
