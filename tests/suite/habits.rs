@@ -106,9 +106,9 @@ async fn ttl_of_program_that_ignores_it_is_no_expiry() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn peer_behind_router_is_not_called_silent() {
-    let (mut node, peer, (_socket, port)) = (Watched::lonely(|_| {}).await, PeerId::random(), refusing_port());
+/// Returns a node that knows a peer at this port, which has connected from another IP address before.
+async fn called_from_elsewhere(port: u16) -> Watched {
+    let (mut node, peer) = (Watched::lonely(|_| {}).await, PeerId::random());
     let address = "/ip4/192.168.1.7/tcp/50000".parse().expect("is valid"); // that of its router
     let direction = kadscope_engine::dht::Direction::In;
     for event in [
@@ -118,5 +118,19 @@ async fn peer_behind_router_is_not_called_silent() {
         node.state.apply(&event.into(), node.now());
     }
     says(&mut node, &format!("add {peer} /ip4/127.0.0.1/tcp/{port}"), true, "in the routing table").await;
+    node
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn peer_behind_router_is_not_called_silent() {
+    let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port");
+    let mut node = called_from_elsewhere(silent.local_addr().expect("it listens").port()).await;
     says(&mut node, "put a b", false, "can connect to others, but cannot be dialed").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stopped_peer_is_not_said_to_be_behind_router() {
+    let (_socket, port) = refusing_port();
+    let (_, said) = called_from_elsewhere(port).await.line("put a b").await;
+    assert!(said.contains("connection refused") && !said.contains("router"), "{said}");
 }

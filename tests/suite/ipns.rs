@@ -4,9 +4,12 @@
 
 use std::time::SystemTime;
 
-use kadscope_engine::{dht::hex, node::RecordRules};
+use kadscope_engine::{
+    dht::{Event, NodeEvent, hex},
+    node::RecordRules,
+};
 
-use crate::common::Watched;
+use crate::common::{Watched, key, says};
 
 /// The name that has signed all records but the forged one.
 const NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
@@ -113,6 +116,25 @@ async fn older_record_is_not_republished() {
     assert!(said.contains("sequence 7") && !said.contains("0x"), "{said}");
     let (_, held) = holders[0].line(&format!("get {NAME}")).await;
     assert!(held.contains("sequence 8"), "{held}");
+}
+
+#[tokio::test]
+async fn copy_of_older_record_is_not_replicated() {
+    let (_, mut newer) = node_among(&[SEQUENCE_8]).await;
+    let mut holder = Watched::lonely(|config| config.republish = std::time::Duration::from_secs(1)).await;
+    let mut publisher = Watched::lonely(|_| {}).await;
+    says(&mut publisher, &format!("dial {}", holder.address()), true, "connected").await;
+    publisher.until_table(1).await;
+    says(&mut publisher, &format!("put {NAME} {}", hex(SEQUENCE_7)), true, "1 of 1").await;
+    says(&mut publisher, "put other value", true, "1 of 1").await;
+    says(&mut holder, &format!("dial {}", newer[0].address()), true, "connected").await;
+    for _ in 0..2 {
+        newer[0].until(|event| matches!(event, Event::Node(NodeEvent::RecordStored(_)))).await;
+    }
+    let records = &newer[0].state.records;
+    assert!(records.value_of(&key("other")).is_some(), "other values are replicated");
+    says(&mut newer[0], &format!("copies {NAME}"), true, "this node has another value: /ipfs/bafkreigh2").await;
+    assert!(newer[0].state.notices.last().is_some_and(|last| last.what.said().contains("the peers' value: /ipfs/")));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -107,7 +107,7 @@ fn kademlia(config: &Config) -> io::Result<kad::Behaviour<Store>> {
         max_provided_keys: config.max_records,
         ..MemoryStoreConfig::default()
     };
-    let mut store = Store::new(me, config.k, store);
+    let mut store = Store::new(me, config.k, config.records, store);
     if let Some(data) = &config.data {
         store.keep_in(data).map_err(io::Error::other)?;
     }

@@ -3,7 +3,7 @@
 
 use libp2p::kad::store::RecordStore as _;
 
-use super::{Config, Node, RecordRules, perform::record_key, queries::FollowUp};
+use super::{Node, RecordRules, perform::record_key, queries::FollowUp};
 use crate::{
     dht::{
         Answer, Event, Key, SignedValue, Warning,
@@ -36,10 +36,10 @@ fn is_newer(key: &Key, one: &[u8], other: &[u8]) -> bool {
     rank(one) > rank(other)
 }
 
-impl Config {
+impl RecordRules {
     /// Returns whether the records of this key are compared before one is sent.
-    pub(super) fn is_compared(&self, key: &Key) -> bool {
-        self.records != RecordRules::Any && key.bytes().starts_with(Namespace::Ipns.prefix().as_bytes())
+    pub(super) fn compares(self, key: &[u8]) -> bool {
+        self != Self::Any && key.starts_with(Namespace::Ipns.prefix().as_bytes())
     }
 }
 

@@ -81,7 +81,8 @@ impl Overdue {
             let interval = if kind == CopyKind::Value { config.republish } else { config.reprovide() };
             let due = data.last_sent(kind, key, &me).and_then(|sent| sent.checked_add(interval));
             let due = due.unwrap_or(SystemTime::UNIX_EPOCH);
-            let is_checked = kind == CopyKind::Value && data.was_sent(kind, key, &me) && !config.is_compared(key);
+            let is_checked =
+                kind == CopyKind::Value && data.was_sent(kind, key, &me) && !config.records.compares(key.bytes());
             let check = is_checked.then(Check::default);
             Waiting { kind, key: key.clone(), due, check, rests_until: None }
         };
@@ -149,7 +150,7 @@ impl Node {
         let comparisons = self.follow_ups.values().filter(|it| matches!(it, FollowUp::Comparison(_))).count();
         for waiting in self.overdue.take_due(comparisons) {
             let key = record_key(&waiting.key);
-            if waiting.kind == CopyKind::Value && self.config.is_compared(&waiting.key) {
+            if waiting.kind == CopyKind::Value && self.config.records.compares(waiting.key.bytes()) {
                 if let Some(value) = self.kad().store_mut().own_value(&key) {
                     self.compare(waiting.key, value, None);
                 }
@@ -240,7 +241,7 @@ impl Node {
             let is_other = |waiting: &Waiting| (waiting.kind, &waiting.key) != (kind, &key);
             self.overdue.records.retain(is_other);
             self.overdue.running.retain(|(_, waiting)| is_other(waiting));
-            if kind == CopyKind::Value && self.config.is_compared(&key) {
+            if kind == CopyKind::Value && self.config.records.compares(key.bytes()) {
                 self.overdue.republish_after(self.config.republish, key);
             } else if kind == CopyKind::Value {
                 self.kad().store_mut().confirm(&record_key(&key)); // stored again, whatever a check has found

@@ -94,7 +94,9 @@ impl Node {
         let has_room = self.swarm.behaviour().kad.in_flight() < MAX_QUERIES; // else `store` refuses it
         match self.refusal(key, &value) {
             Some(answer) => self.done(n, answer),
-            None if has_room && self.config.is_compared(key) => self.compare(key.clone(), value, Some((n, in_region))),
+            None if has_room && self.config.records.compares(key.bytes()) => {
+                self.compare(key.clone(), value, Some((n, in_region)));
+            }
             None => {
                 if let Some(signed) = SignedValue::of(key, &value).filter(|_| self.config.is_demo()) {
                     self.say(Event::Notice {
@@ -125,7 +127,7 @@ impl Node {
             put.map_err(|_| not_written(kad, "put").map_or_else(full, Box::new))
         });
         if let Some(id) = put {
-            if self.config.is_compared(key) {
+            if self.config.records.compares(key.bytes()) {
                 self.kad().store_mut().hold_back(&record_key(key));
                 self.overdue.republish_after(self.config.republish, key.clone()); // also if no peer gets it now
             }

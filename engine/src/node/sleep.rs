@@ -34,7 +34,7 @@ impl Node {
         let is_needed = self.observer.is_some()
             || self.swarm.network_info().connection_counters().num_connections() > 0
             || self.kad().iter_queries().next().is_some()
-            || !self.kad().store_mut().kept().is_empty();
+            || !self.kad().store_mut().is_empty();
         if is_needed {
             return None;
         }

@@ -5,6 +5,7 @@ use std::{
     borrow::Cow,
     collections::{HashMap, HashSet},
     io,
+    time::Instant,
 };
 
 use libp2p::{
@@ -15,6 +16,7 @@ use libp2p::{
     },
 };
 
+use super::RecordRules;
 use crate::{
     data::{Data, SharedData},
     dht::{CopyKind, Failure, Key, RemovalReason},
@@ -48,6 +50,8 @@ pub(super) struct Store {
     me: PeerId,
     /// The most providers per key, not counting this node.
     most_others: usize,
+    /// Copies of records that must be compared are not replicated: kad would not look for a newer one first.
+    rules: RecordRules,
     memory: MemoryStore,
     news: Vec<News>,
     /// The sender of the message that kad is processing.
@@ -65,11 +69,23 @@ pub(super) struct Store {
 
 impl Store {
     /// Returns an empty store. It keeps up to `most_others` providers per key, and this node in addition.
-    pub(super) fn new(me: PeerId, most_others: usize, mut config: MemoryStoreConfig) -> Self {
+    pub(super) fn new(me: PeerId, most_others: usize, rules: RecordRules, mut config: MemoryStoreConfig) -> Self {
         config.max_providers_per_key = most_others + 1;
         let (news, sender, senders, provided, held_back) = Default::default();
         let memory = MemoryStore::with_config(me, config);
-        Self { me, most_others, memory, news, sender, senders, provided, held_back, data: None, not_written: None }
+        Self {
+            me,
+            most_others,
+            rules,
+            memory,
+            news,
+            sender,
+            senders,
+            provided,
+            held_back,
+            data: None,
+            not_written: None,
+        }
     }
 
     /// Adds this node's own records from its data folder, and keeps them there from now on. Values that were sent earlier
@@ -175,6 +191,13 @@ impl Store {
         values.chain(providers.map(|(from, record)| News::Provider(record, from))).collect()
     }
 
+    /// Returns whether all records have expired. kad drops a provider record only when it is requested.
+    pub(super) fn is_empty(&self) -> bool {
+        let mut providers = self.provided.iter().flat_map(|key| self.memory.providers(key));
+        let now = Instant::now();
+        self.memory.records().all(|record| record.is_expired(now)) && providers.all(|record| record.is_expired(now))
+    }
+
     /// Returns the sender of a provider record: kad accepts them only from the provider itself.
     fn sender_of(&self, record: &ProviderRecord) -> Option<PeerId> {
         (record.provider != self.me).then_some(record.provider)
@@ -251,7 +274,7 @@ impl RecordStore for Store {
 
     fn remove(&mut self, key: &RecordKey) {
         let Some(record) = self.memory.get(key) else { return };
-        let why = why(record.is_expired(std::time::Instant::now()));
+        let why = why(record.is_expired(Instant::now()));
         // An expired copy from another peer says nothing about this node's own value.
         if why == RemovalReason::Removed && !self.is_kept(|data| data.remove(CopyKind::Value, &our(key))) {
             return;
@@ -262,9 +285,17 @@ impl RecordStore for Store {
         self.news.push(News::NoValue(key.clone(), why));
     }
 
-    /// Returns what kad may send to other peers.
+    /// Returns what kad may send to other peers, and what it drops because it has expired.
     fn records(&self) -> Self::RecordsIter<'_> {
-        Box::new(self.memory.records().filter(|record| !self.held_back.contains_key(&record.key)))
+        let may_be_older = |record: &Record| {
+            let is_copy = record.publisher != Some(self.me) && !record.is_expired(Instant::now());
+            is_copy && self.rules.compares(record.key.as_ref())
+        };
+        Box::new(
+            self.memory
+                .records()
+                .filter(move |record| !self.held_back.contains_key(&record.key) && !may_be_older(record)),
+        )
     }
 
     fn add_provider(&mut self, record: ProviderRecord) -> Result<()> {
@@ -309,7 +340,7 @@ impl RecordStore for Store {
         if self.memory.providers(key).is_empty() {
             self.provided.remove(key);
         }
-        let why = why(record.is_expired(std::time::Instant::now()));
+        let why = why(record.is_expired(Instant::now()));
         self.news.push(News::NoProvider(key.clone(), *provider, why));
     }
 }

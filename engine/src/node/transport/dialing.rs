@@ -44,8 +44,9 @@ const FILE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often it tries to open one.
 const FILE_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long it is remembered which peer responds at an address: about as long as a lookup takes.
-const REMEMBERED: Duration = Duration::from_secs(10);
+/// How long it is remembered which peer responds at an address: long enough for the requests of a lookup, and less than
+/// it takes to start another peer there and dial it.
+const REMEMBERED: Duration = Duration::from_secs(3);
 /// The most addresses for which that is remembered.
 const MAX_REMEMBERED: usize = 1_000;
 

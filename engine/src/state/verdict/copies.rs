@@ -104,6 +104,9 @@ fn exceptions(query: &Query, copies: &Copies, state: &State) -> String {
             (CopyKind::Value, Some(own)) => {
                 let own = value_in_words(&query.key, own, query.started_at);
                 let _ = write!(text, "; this node has another value: {own}");
+                if let Some(theirs) = best.and_then(|best| SignedValue::of(&query.key, best)) {
+                    let _ = write!(text, "; the peers' value: {}", theirs.in_words(query.started_at));
+                }
             }
             (CopyKind::Provider, _) => text.push_str("; this node knows a provider"),
         }

@@ -125,10 +125,11 @@ pub(super) fn no_response(query: &Query, state: &State) -> (Code, String) {
     (Code::NoAnswer, format!("{text}. {advice}"))
 }
 
-/// Names a peer whose dial failed because it is behind a router.
+/// Names a peer whose dial failed because it is behind a router. A peer that refuses the connection was reached: it has stopped.
 pub(super) fn not_dialable(query: &Query, state: &State) -> Option<String> {
     let has_failed = |hop: &&Hop| {
-        hop.sent.is_none() && hop.asked.is_some() && query.finished.is_some_and(|end| !hop.is_waiting(end))
+        let is_lost = matches!(hop.failure, None | Some(Failure::TimedOut | Failure::Unreachable));
+        is_lost && hop.sent.is_none() && hop.asked.is_some() && query.finished.is_some_and(|end| !hop.is_waiting(end))
     };
     let peer = query
         .hops()
