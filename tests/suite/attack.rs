@@ -2,7 +2,8 @@
 
 use std::collections::HashSet;
 
-use crate::common::{Watched, says};
+use crate::common::{Watched, refusing_port, says};
+use cid::multibase::Base;
 use kadscope_engine::{demo, dht::PeerId, node::Config, state::demo::Role};
 use libp2p::identity::Keypair;
 
@@ -55,11 +56,37 @@ async fn sybils_are_never_selected() {
     assert!(is_listed(121) && !is_listed(7));
     says(&mut network, "be n121", false, "n121 is a sybil").await;
     says(&mut network, "kill random:120", false, "only 119 other nodes are running").await;
-    says(&mut network, "kill closest:119:coffee", true, "stopped n1-n119").await;
+    says(&mut network, "put coffee black", true, "all 4 are sybils").await;
+    says(&mut network, "kill holders:1", false, "hold").await;
+    says(&mut network, "kill closest:118:coffee", true, "stopped").await;
+    says(&mut network, "kill far:1:coffee", true, "stopped").await;
+    says(&mut network, "kill far:1:coffee", false, "").await;
+    assert_eq!(network.demo.borrow().sybils().count(), 4);
     says(&mut network, "sybils off", true, "stopped n120-n123").await;
     says(&mut network, "restart n120", false, "n120 was a sybil").await;
     says(&mut network, "restart random:120", false, "only 119 nodes are stopped").await;
     says(&mut network, "sybils off", false, "no sybil is running").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn churn_stops_no_sybil() {
+    let mut network =
+        Watched::demo_with(demo::Config { nodes: 4, ..config(Config::new(Keypair::generate_ed25519())) }).await;
+    says(&mut network, "sybils coffee 30", true, "started n4-n33").await;
+    says(&mut network, "churn 600", true, "").await;
+    network.until_demo(|demo| demo.nodes.len() >= 40).await;
+    assert_eq!(network.demo.borrow().sybils().count(), 30);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn killed_sybils_leave_the_tables_too() {
+    let mut network =
+        Watched::demo_with(demo::Config { nodes: 2, ..config(Config::new(Keypair::generate_ed25519())) }).await;
+    says(&mut network, "sybils coffee 2", true, "started n2-n3").await;
+    network.until_table(3).await;
+    says(&mut network, "kill n2-n3", true, "stopped").await;
+    says(&mut network, "sybils off", false, "no sybil is running").await;
+    network.until_state(|state| state.buckets.entries() == 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -90,13 +117,46 @@ async fn keys_of_sybils_do_not_follow_from_seed() {
     }
 }
 
+/// Any 32 bytes are a private key. None in what kadscope prints or saves may be that of a sybil.
+#[test]
+fn keys_of_sybils_are_never_written() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_kadscope"));
+    run.args("run --demo 3 --seed 8 --json --record all.jsonl --log all.log".split(' ')).current_dir(&folder);
+    run.args(
+        ["sybils coffee 1", "put coffee black", "table n3", "export all.json"].iter().flat_map(|line| ["-c", line]),
+    );
+    let output = run.env("KADSCOPE_CONFIG", "").env("KADSCOPE_LOG", "debug").output().expect("it starts");
+    assert!(output.status.success(), "{output:?}");
+    let files = std::fs::read_dir(&folder).expect("is there").map(|file| std::fs::read(file?.path()));
+    let all = files.collect::<Result<Vec<_>, _>>().expect("can be read").concat();
+    let all = String::from_utf8([all, output.stdout, output.stderr].concat()).expect("is text");
+    let words: HashSet<&str> = all.split(|c: char| !c.is_ascii_alphanumeric() && c != '+').collect();
+    let peers: HashSet<PeerId> = words.iter().filter_map(|word| word.parse().ok()).collect();
+    assert!(all.contains(r#""sybils":[3]"#) && peers.len() >= 4, "{peers:?}");
+    let texts = words.into_iter().chain(all.split(|c: char| !c.is_ascii_alphanumeric() && !"+/".contains(c)));
+    let decoded = texts.collect::<HashSet<_>>().into_iter().flat_map(|word| {
+        let word = word.trim_start_matches("0x");
+        [Base::Base16Lower, Base::Base58Btc, Base::Base64].into_iter().filter_map(move |base| base.decode(word).ok())
+    });
+    for bytes in decoded {
+        for secret in bytes.windows(32) {
+            let key = Keypair::ed25519_from_bytes(secret.to_vec()).expect("32 bytes are a key");
+            assert!(!peers.contains(&key.public().to_peer_id()));
+        }
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn network_that_reaches_out_has_no_liars() {
     let node = Config::new(Keypair::generate_ed25519());
     let local = "/ip4/127.0.0.1/tcp/0".parse().expect("a multiaddr");
     let open = Config { listen: vec![local], ..node.clone() };
+    let (_socket, port) = refusing_port();
+    let peer = format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("a multiaddr");
+    let dialing = Config { peers: vec![peer], ..node.clone() };
     let with_tcp = demo::Config { tcp: Some([127, 0, 0, 1].into()), nodes: 5, ..config(node) };
-    for config in [demo::Config { nodes: 5, ..config(open) }, with_tcp] {
+    for config in [demo::Config { nodes: 5, ..config(open) }, demo::Config { nodes: 5, ..config(dialing) }, with_tcp] {
         let mut network = Watched::demo_with(config).await;
         for line in ["sybils coffee", "liars 50"] {
             says(&mut network, line, false, "refused: nodes may lie only in a network that nobody outside can reach")
@@ -116,7 +176,10 @@ async fn value_in_whole_region_is_found_and_crowd_is_noticed() {
     assert!(network.state.census_of(&crate::common::key("tea")).expect_err("is not known").contains("`closest tea`"));
     says(&mut network, "sybils coffee 25", true, "closer to coffee than all").await;
     says(&mut network, "put coffee black", true, "no other node has it").await;
-    says(&mut network, "closest coffee", true, "to be: possibly a Sybil attack").await;
+    for line in ["closest coffee", "put coffee black", "get coffee"] {
+        let (is_ok, said) = network.line(line).await;
+        assert!(is_ok && said.starts_with(&line[..10]) && said.ends_with("to be: possibly a Sybil attack"), "{said}");
+    }
     network.type_line("put --region coffee black").await;
     network.until_state(|state| state.queries.iter().any(|query| query.region.is_some())).await;
     let said = network
@@ -143,6 +206,27 @@ async fn unreachable_nodes_store_but_are_in_no_table() {
     says(&mut network, "put tea green", true, "Stored at 4 of the true 4 closest").await;
     says(&mut network, "kill closest:2", true, "stopped").await;
     says(&mut network, "get tea", true, "requests went to nodes that are stopped or unreachable").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn crowd_is_noticed_although_most_nodes_are_unreachable() {
+    let mut network =
+        Watched::demo_with(demo::Config::new(1_000, SEED, Config::new(Keypair::generate_ed25519()))).await;
+    says(&mut network, "unreachable 70", true, "700 of 1000").await;
+    says(&mut network, "sybils coffee 25", true, "started").await;
+    says(&mut network, "closest coffee", true, "possibly a Sybil attack").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn client_is_no_true_closest_node() {
+    let mut network = network().await;
+    says(&mut network, "be closest:1:tea", true, "switched").await;
+    let client = network.state.session.peer;
+    says(&mut network, "mode client", true, "client").await;
+    says(&mut network, "be n0", true, "switched").await;
+    says(&mut network, "closest tea", true, "true 4 closest").await;
+    let truth = network.state.queries.iter().find_map(|query| query.truth.as_ref()).expect("it is known");
+    assert!(truth.closest.len() == 4 && !truth.closest.contains(&client));
 }
 
 #[tokio::test(flavor = "multi_thread")]

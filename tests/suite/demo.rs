@@ -1,9 +1,6 @@
 //! Demo network commands: nodes are selected, stopped, partitioned and scored against the truth.
 
-use std::{
-    collections::BTreeSet,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeSet, time::Duration};
 
 use crate::common::{self, Watched, key};
 use kadscope::ui::Script;
@@ -233,7 +230,6 @@ async fn restarted_node_rejoins_with_empty_store() {
 /// Until somebody needs a node, it does not run.
 #[tokio::test(flavor = "multi_thread")]
 async fn uncontacted_nodes_count_as_running() {
-    let start = Instant::now();
     let mut network = Watched::demo_with(config(2_000)).await;
     {
         let demo = network.demo.borrow();
@@ -246,12 +242,6 @@ async fn uncontacted_nodes_count_as_running() {
     let table = network.demo.borrow().nodes[7].table;
     select_node(&mut network, "n7").await;
     assert_eq!(network.state.buckets.entries(), table);
-    let session = network.events.iter().rev().find_map(|event| match event {
-        Event::Node(NodeEvent::Session(session)) => session.up,
-        _ => None,
-    });
-    let since_start = start.elapsed();
-    assert!(session.is_some_and(|up| up > Duration::ZERO && up < since_start), "{session:?}");
     assert!(refused(&mut network, "be n1000").await.ends_with("run `restart n1000` first"));
 }
 

@@ -99,15 +99,15 @@ impl Network {
     /// Stops all sybils, and removes them from the routing tables.
     pub(super) async fn end_sybils(&mut self) -> Done {
         let sybils: Vec<usize> = self.demo.borrow().sybils().collect();
-        if sybils.is_empty() {
-            return Err("no sybil is running".to_owned());
-        }
         for number in &sybils {
             self.stop(*number, Life::Dead).await;
         }
-        let peers = Arc::new(sybils.iter().map(|number| self.plan.peer(*number)).collect());
-        self.supervisor.reroute(&peers, |_| Arc::default()).await;
         let roles = NodeRoles::clone(self.demo.borrow().roles());
+        let peers = Arc::new(roles.sybils.iter().map(|number| self.plan.peer(*number)).collect()); // also those killed
+        self.supervisor.reroute(&peers, |_| Arc::default()).await;
+        if sybils.is_empty() {
+            return Err("no sybil is running".to_owned());
+        }
         self.set_roles(roles);
         self.tell_roles();
         Ok(format!("stopped {}, and removed them from all routing tables", names(&sybils)))

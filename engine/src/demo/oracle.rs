@@ -231,6 +231,7 @@ fn truth(demo: &DemoNetwork, asker: PeerId, kind: Kind, key: &Key, k: usize) -> 
         replaced: replaced.map(|(publisher, former)| (format!("n{publisher}"), format!("n{former}"))),
         stopped,
         is_lost: demo.is_lost(what, key),
+        unreachable: u32::try_from(demo.roles().unreachable.len()).unwrap_or(u32::MAX),
         ..Truth::default()
     }
 }

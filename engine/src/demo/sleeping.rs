@@ -242,3 +242,6 @@ pub(super) fn on_all_cores<T: Send>(numbers: Range<usize>, compute: impl Fn(Rang
         threads.into_iter().flat_map(|thread| thread.join().expect("keys are derived without a panic")).collect()
     })
 }
+
+#[cfg(test)]
+mod tests;

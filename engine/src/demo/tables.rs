@@ -17,6 +17,8 @@ use crate::{
 
 pub struct Tables {
     positions: Vec<Position>,
+    all: ByPosition,
+    /// Those that are in tables.
     sorted: ByPosition,
     seed: u64,
 }
@@ -26,7 +28,7 @@ impl Tables {
     pub fn new(positions: Vec<Position>, seed: u64) -> Self {
         let mut sorted = ByPosition::default();
         sorted.extend(positions.iter().copied().zip(0..));
-        Self { positions, sorted, seed }
+        Self { positions, all: sorted.clone(), sorted, seed }
     }
 
     /// Leaves these nodes out of all tables from now on, and no others. They still have tables of their own.
@@ -45,16 +47,17 @@ impl Tables {
     /// Returns the size of each node's routing table.
     pub fn sizes(&self, k: usize) -> Vec<usize> {
         let mut sizes = vec![0; self.len()];
-        let mut open = vec![(self.sorted.all(), 0, 0)]; // nodes that share the first bits, and their entries so far
-        while let Some((near, bit, size)) = open.pop() {
-            if near.len() <= 1 || bit == KEY_BITS {
-                near.for_each(|place| sizes[self.sorted.number(place)] = size);
+        // nodes that share the first bits, those of them that are in tables, and their entries so far
+        let mut open = vec![(self.all.all(), self.sorted.all(), 0, 0)];
+        while let Some((near, listed, bit, size)) = open.pop() {
+            if near.len() <= 1 || listed.is_empty() || bit == KEY_BITS {
+                near.for_each(|place| sizes[self.all.number(place)] = size);
                 continue;
             }
-            let [zeros, ones] = self.sorted.halves(near, bit);
-            let (beside_zeros, beside_ones) = (ones.len().min(k), zeros.len().min(k));
-            open.push((zeros, bit + 1, size + beside_zeros));
-            open.push((ones, bit + 1, size + beside_ones));
+            let ([near_zeros, near_ones], [zeros, ones]) =
+                (self.all.halves(near, bit), self.sorted.halves(listed, bit));
+            open.push((near_zeros, zeros.clone(), bit + 1, size + ones.len().min(k)));
+            open.push((near_ones, ones, bit + 1, size + zeros.len().min(k)));
         }
         sizes
     }
@@ -118,6 +121,13 @@ mod tests {
             }
             assert!(!table.contains(&number));
         }
+    }
+
+    #[test]
+    fn sizes_leave_out_absent_nodes() {
+        let mut tables = Tables::new(positions(300), 7);
+        tables.leave_out(&(0..270).collect());
+        assert_eq!(tables.sizes(4), (0..300).map(|number| tables.of(number, 4).count()).collect::<Vec<_>>());
     }
 
     #[test]

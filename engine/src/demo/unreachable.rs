@@ -22,8 +22,9 @@ impl Network {
         let (chosen, all) = self.share(percent, |_| true);
         let former = Arc::clone(self.demo.borrow().roles());
         let is_chosen: HashSet<usize> = chosen.iter().copied().collect();
-        let liars = former.liars.iter().copied().filter(|number| !is_chosen.contains(number)).collect();
-        let count = chosen.len();
+        let liars: Vec<_> = former.liars.iter().copied().filter(|number| !is_chosen.contains(number)).collect();
+        let (count, quiet) = (chosen.len(), former.liars.len() - liars.len());
+        let quiet = if quiet > 0 { format!(". {quiet} of them lied, and no longer can") } else { String::new() };
         self.plan.paths.hide(chosen.iter().map(|number| self.plan.address(*number)).collect());
         let gone: Arc<HashSet<PeerId>> = Arc::new(chosen.iter().map(|number| self.plan.peer(*number)).collect());
         self.set_roles(NodeRoles { sybils: former.sybils.clone(), liars, unreachable: chosen });
@@ -38,12 +39,19 @@ impl Network {
             |number| tables.of(number, plan.config.node.k).map(|at| (plan.peer(at), plan.address(at))).collect();
         let done = self.supervisor.reroute(&gone, table_of);
         done.await;
+        self.demo.send_modify(|demo| {
+            for (number, size) in tables.sizes(plan.config.node.k).into_iter().enumerate() {
+                if demo.nodes[number].life == Life::Alive && !self.supervisor.runs(number) {
+                    demo.nodes[number].table = size;
+                }
+            }
+        });
         self.sleeping.replace_tables(tables);
         self.tell_roles();
         Ok(match count {
             0 => "every node can be dialed".to_owned(),
             _ => format!(
-                "{count} of {all} nodes cannot be dialed, as behind a router. They are clients: no table has them"
+                "{count} of {all} nodes cannot be dialed, as behind a router. They are clients: no table has them{quiet}"
             ),
         })
     }

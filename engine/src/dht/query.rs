@@ -57,6 +57,9 @@ pub struct Truth {
     /// Whether nodes held the record, and all of them have stopped.
     #[serde(rename = "lost", default, skip_serializing_if = "field::is_default")]
     pub is_lost: bool,
+    /// The number of nodes that cannot be dialed, so that no table has them.
+    #[serde(default, skip_serializing_if = "field::is_default")]
+    pub unreachable: u32,
     /// The peers that responded to the query, and lied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lying: Option<Box<LyingPeers>>,

@@ -52,8 +52,9 @@ impl State {
     pub(super) fn crowd_of(&self, query: &Query) -> Option<Crowd> {
         let estimate = estimate_nodes(self.buckets.iter(), MAX_K);
         // Demo nodes bootstrap unseen, or need not. The table of one that is still joining suggests far too few nodes.
-        let knows_neighbors =
-            self.has_bootstrapped || (self.session.is_demo() && 2.0 * estimate >= approximately(self.session.nodes));
+        let unreachable = query.truth.as_ref().map_or(0, |truth| truth.unreachable);
+        let servers = approximately(self.session.nodes) - f64::from(unreachable);
+        let knows_neighbors = self.has_bootstrapped || (self.session.is_demo() && 2.0 * estimate >= servers);
         if !knows_neighbors
             || self.session.k != MAX_K
             || self.session.program.is_some()

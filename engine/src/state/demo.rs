@@ -208,6 +208,7 @@ impl DemoNetwork {
         let mut set = |numbers: &[usize], role| {
             for number in numbers {
                 if let Some(node) = nodes.get_mut(*number) {
+                    node.is_client &= node.role != Role::Unreachable; // if it sleeps, it cannot report that
                     node.role = role;
                 }
             }

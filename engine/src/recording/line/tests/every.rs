@@ -27,6 +27,8 @@ const FIRST_WARNINGS: usize = 18;
 
 /// The warnings whose lines stand before those of rare fields.
 const EARLIER_WARNINGS: usize = 28;
+/// Those that stand before the last sample of `truth`.
+const LATER_WARNINGS: usize = 32;
 const SHORT: Duration = Duration::from_nanos(1_250_001);
 const LONG: Duration = Duration::from_secs(48 * 60 * 60);
 
@@ -67,7 +69,9 @@ pub(super) fn events() -> Vec<(Event, Derived)> {
     all.push((NodeEvent::CopyExpired { key: key(), ago: LONG }.into(), Derived::Nothing));
     let region = crate::dht::RegionStored { bits: 5, found: 31, acknowledged: 30 };
     all.push((Event::RegionStored { query: QUERY, region }, Derived::Nothing));
-    all.extend(notices().skip(EARLIER_WARNINGS).map(|event| (event, Derived::Nothing)));
+    all.extend(notices().take(LATER_WARNINGS).skip(EARLIER_WARNINGS).map(|event| (event, Derived::Nothing)));
+    all.push((Event::Truth { query: QUERY, truth: Truth { unreachable: 180, ..Truth::default() } }, Derived::Nothing));
+    all.extend(notices().skip(LATER_WARNINGS).map(|event| (event, Derived::Nothing)));
     all
 }
 
