@@ -70,7 +70,9 @@ mod tests {
 
     #[test]
     fn error_message_is_reduced_to_plain_words() {
+        #[cfg(unix)]
         assert_eq!(in_words(&io::Error::from_raw_os_error(2)), "No such file or directory");
+        assert_eq!(in_words(&io::Error::other("Path not found. (os error 3)")), "Path not found");
         assert_eq!(in_words(&io::Error::other("a line\n - and another")), "a line - and another");
         assert_eq!(in_words(&io::Error::other("Query { name: x }")), "");
         assert_eq!(in_words(&io::Error::other("core::num::ParseIntError")), "");

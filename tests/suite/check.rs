@@ -370,5 +370,5 @@ fn exit_status_tells_graders_the_result() {
     );
     let (status, _, said) = run(&["no-such-file.jsonl"], b"");
     assert_eq!(status, Some(2));
-    assert!(said.contains("No such file"), "{said}");
+    assert!(said.contains(&crate::common::no_such_file()), "{said}");
 }

@@ -630,7 +630,7 @@ fn other_files_are_refused_with_reason() {
         Err(error) => error.to_string(),
     };
     assert_eq!(said(folder.path()), "this is a folder");
-    assert_eq!(said(&path), "cannot read the file: No such file or directory");
+    assert_eq!(said(&path), format!("cannot read the file: {}", crate::common::no_such_file()));
     fs::write(&path, "").expect("can be written");
     assert_eq!(said(&path), "the file is empty");
     fs::write(&path, [0x7f, b'E', b'L', b'F', 0, 1, 2, b'\n']).expect("can be written");

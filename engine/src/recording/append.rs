@@ -194,7 +194,6 @@ mod tests {
         }
     }
 
-    #[cfg(unix)]
     #[test]
     fn file_takes_one_recording_at_once() {
         let folder = tempfile::tempdir().expect("a folder");
@@ -203,7 +202,7 @@ mod tests {
         assert_eq!(refused(&path), "a recording is being written to this file");
         drop(first);
         append(&path).expect("it is free again");
-        append(Path::new("/dev/null")).expect("a device takes all");
-        append(Path::new("/dev/null")).expect("a device takes all");
+        #[cfg(unix)]
+        let _both = [(); 2].map(|()| append(Path::new("/dev/null")).expect("a device takes all"));
     }
 }

@@ -228,7 +228,8 @@ fn file_is_read_with_any_encoding_but_must_exist_if_named() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("config.toml");
     assert!(ConfigFile::open(&path, false).is_ok());
-    assert!(ConfigFile::open(&path, true).expect_err("missing").contains("config.toml: No such file"));
+    let missing = format!("config.toml: {}", in_words(&std::io::Error::from_raw_os_error(2)));
+    assert!(ConfigFile::open(&path, true).expect_err("missing").contains(&missing));
     let utf16: Vec<u8> = "\u{feff}theme = 'dark'\r\nmouse = false".encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [utf16, b"\xef\xbb\xbftheme = 'dark'\r\nmouse = false\r\n".to_vec()] {
         fs::write(&path, bytes).expect("can be written");

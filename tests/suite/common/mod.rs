@@ -40,6 +40,11 @@ pub(crate) fn key(text: &str) -> Key {
     Key::new(text)
 }
 
+/// Returns what this system says of a file that does not exist.
+pub(crate) fn no_such_file() -> String {
+    kadscope_engine::dht::in_words(&std::io::Error::from_raw_os_error(2))
+}
+
 /// Reports that a test lacks what it needs.
 pub(crate) fn skip(reason: &str) {
     let _ = writeln!(std::io::stderr(), "SKIPPED: {reason}");
