@@ -74,13 +74,21 @@ struct Measured {
     failed: u32,
     rounds: u16,
     ms: f64,
+    /// When it ended.
+    #[serde(skip_serializing)]
+    t: f64,
+    /// The rounds that further queries have added.
+    #[serde(skip)]
+    further: u16,
 }
 
 impl Measured {
-    /// Adds a further query of the same command, as of `put --region`.
+    /// Adds a further query of the same command, as of `put --region`. Their lookups run side by side.
     fn followed_by(self, more: Self) -> Self {
         let (asked, failed) = (self.asked + more.asked, self.failed + more.failed);
-        Self { asked, failed, rounds: self.rounds + more.rounds, ms: self.ms + more.ms, ..self }
+        let further = self.further.max(more.rounds);
+        let (rounds, ms) = (self.rounds - self.further + further, self.ms + more.t - self.t);
+        Self { asked, failed, rounds, ms, t: more.t, further, ..self }
     }
 }
 

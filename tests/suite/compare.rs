@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use kadscope_engine::state::{Lookup, demo::Life};
 use serde_json::Value;
 
 /// Returns the exit status, standard output and standard error.
@@ -76,6 +77,20 @@ fn crawl_of_tables_says_how_healthy_they_are() {
     assert!(out.contains("know their 7 closest. 20 % of all entries are unreachable"), "{out}");
 }
 
+/// While it waits for the two, the lookup asks others. Their time is not what held it up.
+#[tokio::test(flavor = "multi_thread")]
+async fn time_of_lookup_goes_to_the_silent_nodes_that_it_waits_for() {
+    let mut network = crate::common::Watched::demo(200, |node| node.k = 4).await;
+    for line in ["latency 150ms", "kill --silent closest:2:a", "be far:1:a", "closest a"] {
+        crate::common::says(&mut network, line, true, "").await;
+    }
+    let query = network.state.queries.iter().find(|query| query.is_commanded()).expect("it ran");
+    let spent = query.lookup().and_then(Lookup::time_spent).expect("it has ended");
+    let demo = network.demo.borrow();
+    let is_silent = |peer| demo.number(peer).is_some_and(|number| demo.nodes[number].life == Life::Silent);
+    assert!(!spent.silent.is_empty() && spent.silent.iter().all(is_silent), "{spent:?}");
+}
+
 #[test]
 fn script_waits_for_the_whole_region() {
     let commands =
@@ -104,6 +119,36 @@ fn region_costs_more_requests() {
             .expect("a number")
     };
     assert!(requests("put --region coffee x") > 1.5 * requests("put coffee x"));
+}
+
+#[test]
+fn lookups_of_a_region_count_once_for_time_and_steps() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let record = format!("record '{}'", folder.path().join("run.jsonl").display());
+    let out = kadscope("compare --demo 200 --k 4 --latency 20ms --runs 1 --json", &[&record, "put --region a x"]).1;
+    let lines = objects(&std::fs::read_to_string(folder.path().join("run.jsonl")).expect("is recorded"));
+    let ends: Vec<_> = lines.iter().filter(|line| line["event"] == "query_finished").collect();
+    let number = |line: &Value, field: &str| line[field].as_f64().expect("a number");
+    let (run, last) = (&objects(&out)[0]["each"][0], ends[ends.len() - 1]);
+    let further = ends[1..].iter().map(|end| number(end, "rounds")).fold(0.0, f64::max);
+    let lasted = number(ends[0], "ms") + number(last, "t") - number(ends[0], "t");
+    assert!(ends.len() >= 4 && (number(run, "ms") - lasted).abs() < 1.0, "{run} {ends:?}");
+    assert!((number(run, "rounds") - number(ends[0], "rounds") - further).abs() < 0.5, "{run} {ends:?}");
+}
+
+#[cfg(unix)]
+#[test]
+fn terminal_shows_progress_and_after_ctrl_c_table_and_chart() {
+    let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
+    command.args(["compare", "--demo", "5", "--runs", "1000", "-c", "closest {word}"]);
+    for (name, value) in [("KADSCOPE_CONFIG", ""), ("LC_ALL", "C.UTF-8"), ("TERM", "xterm")] {
+        command.env(name, value);
+    }
+    let mut terminal = crate::common::terminal::Terminal::start(command, 100, 24);
+    terminal.wait_until("progress", |screen| screen.contains(" of 1000 runs") && !screen.contains("] 0 of"));
+    terminal.press("\x03");
+    terminal.wait_for("likely rate");
+    terminal.wait_for("■■■■■■■■■■■■■■■■■■■■");
 }
 
 #[test]

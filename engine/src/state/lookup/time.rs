@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use super::{Lookup, Stage, hop::PEER_TIMEOUT};
+use super::{HopEnd, Lookup, Stage, hop::PEER_TIMEOUT};
 use crate::dht::{PeerId, Timestamp, duration, peers};
 
 /// The most peers without a response that are looked at: more than a lookup waits for in its 60 s.
@@ -26,12 +26,16 @@ impl Lookup {
     /// Returns where its time went, once it has ended. Pauses without an open request count for nothing.
     pub fn time_spent(&self) -> Option<TimeSpent> {
         let (end, mut responses, mut requests, mut in_vain) = (self.ended?, Vec::new(), Vec::new(), Vec::new());
+        // After the last response of the closest, it only asks others because it still waits for a closer one.
+        let is_complete = self.end == Some(HopEnd::ClosestAnswered);
+        let needed = self.closest().filter_map(|hop| hop.ended).max().filter(|_| is_complete).unwrap_or(end).min(end);
         for (hop, asked) in self.hops.values().filter_map(|hop| Some((hop, hop.asked?))) {
             let until = hop.ended.unwrap_or(end).min(end);
+            let is_needless = is_complete && hop.stage != Stage::Failed && end.since(asked) < PEER_TIMEOUT / 2;
             if hop.stage == Stage::Answered {
-                responses.push((hop.sent.unwrap_or(asked), until));
-                requests.push((asked, until));
-            } else {
+                responses.push((hop.sent.unwrap_or(asked), until.min(needed)));
+                requests.push((asked, until.min(needed)));
+            } else if !is_needless {
                 in_vain.push((hop.peer, (asked, until.min(asked.after(PEER_TIMEOUT)))));
             }
         }
