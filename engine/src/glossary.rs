@@ -2,6 +2,9 @@
 
 use std::sync::LazyLock;
 
+/// What stands between a term and its meaning.
+const SEPARATOR: &str = " = ";
+
 /// A word and its meaning, in a line or two.
 pub type Meaning = (&'static str, &'static str);
 
@@ -16,7 +19,7 @@ pub struct Section {
 pub static GLOSSARY: LazyLock<Vec<Section>> = LazyLock::new(|| {
     let section = |text: &'static str| {
         let (topic, lines) = text.split_once(']').expect("a topic stands in brackets");
-        let meanings = lines.trim().lines().map(|line| line.split_once(" = ").expect("each line has a meaning"));
+        let meanings = lines.trim().lines().map(|line| line.split_once(SEPARATOR).expect("each line has a meaning"));
         Section { topic, title: format!("Glossary: {topic}"), meanings: meanings.collect() }
     };
     include_str!("glossary.txt").split("\n[").skip(1).map(section).collect()

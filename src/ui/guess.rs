@@ -117,13 +117,17 @@ impl Guess {
     /// Returns the result and the rule, or while peers are missing, what to do.
     pub fn said(&self, demo: &DemoNetwork) -> String {
         const HOW: &str = "↑ and ↓ choose, Enter marks";
+        match self.peers.len() {
+            0 if self.is_open() => format!("{QUESTION} {HOW}"),
+            marked if self.is_open() => format!("{marked} marked. Which else? {HOW}"),
+            _ => self.answer(demo),
+        }
+    }
+
+    /// Returns which peers the step asks and why, and how many of the marked ones are right.
+    pub(super) fn answer(&self, demo: &DemoNetwork) -> String {
         let name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| tail(peer));
         let names = |peers: &mut dyn Iterator<Item = &PeerId>| some_names(peers.map(name), LISTED, 0);
-        match self.peers.len() {
-            0 if self.is_open() => return format!("{QUESTION} {HOW}"),
-            marked if self.is_open() => return format!("{marked} marked. Which else? {HOW}"),
-            _ => {}
-        }
         let rule = match (self.rule, self.next.len()) {
             (Rule::Over(_), _) => "the closest that answered: they get the record".to_owned(),
             (Rule::Stalled, n) => {

@@ -43,10 +43,10 @@ use std::{collections::HashMap, time::Duration};
 use action::{Action, Effect};
 use guess::Guess;
 use kadscope_engine::{
-    command::{Command, NodeCommand},
+    command::{Command, NodeCommand, meaning},
     dht::Timestamp,
     session::playback::Replay,
-    state::{DemoNetwork, Notice, State, notices::What},
+    state::{DemoNetwork, Notice, State, find, notices::What},
 };
 use node_list::NodeListState;
 use selection::Step;
@@ -170,6 +170,10 @@ impl Ui {
         self.now = now;
         let effect = self.act(action, state, demo);
         self.keep_node_order(state, demo);
+        let line = self.prompt.line();
+        if self.prompt.understood.0 != line {
+            self.prompt.understood = (line.to_owned(), meaning(line, &|word| find(state, demo, word)));
+        }
         effect
     }
 
@@ -309,11 +313,13 @@ impl Ui {
     }
 
     /// Returns the notices that are shown, newest first. An audience sees only results. In the tour, those of queries are in
-    /// the picture.
+    /// the picture. A question for a number hides them, since they may have its answer.
     pub fn notices<'a>(&self, state: &'a State) -> impl Iterator<Item = &'a Notice> {
         let (cleared, has_one_picture, is_in_tour) = (self.cleared, self.has_one_picture(), self.is_in_tour());
+        let hides_queries = is_in_tour || self.asks_for_number();
         let is_shown = move |notice: &&Notice| {
-            !has_one_picture || notice.what.is_result() && !(is_in_tour && matches!(notice.what, What::Ended { .. }))
+            (!has_one_picture || notice.what.is_result())
+                && !(hides_queries && matches!(notice.what, What::Ended { .. }))
         };
         state.notices.newest_first().take_while(move |notice| cleared.is_none_or(|at| notice.at > at)).filter(is_shown)
     }

@@ -9,7 +9,7 @@ use std::{collections::VecDeque, ops::Range};
 
 use tui_input::{Input, InputRequest};
 
-use kadscope_engine::command::{Candidate, Known, ParseError, complete, has_command};
+use kadscope_engine::command::{Candidate, Known, Meaning, ParseError, complete, has_command};
 
 /// Maximum bytes of a line. Values of kad's limit, 65 KiB, are hardly ever typed, and each key press costs time in
 /// proportion to the line's length.
@@ -22,6 +22,8 @@ pub struct Prompt {
     pub input: Input,
     /// What was wrong with the line when it was submitted; cleared by the next change.
     pub error: Option<ParseError>,
+    /// The line that was last looked at, and how its word was understood. That may take a look at a million nodes.
+    pub understood: (String, Option<Meaning>),
     /// Whether the line was rejected, and nothing was typed since.
     refused: bool,
     /// The candidates that Tab offered last.

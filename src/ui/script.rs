@@ -24,7 +24,7 @@ const STOPPED: usize = 2;
 const SURVIVES: &str = "Found again: the others still have it. That is why {k} nodes keep a value.";
 const MAY_BE_LOST: &str = "{verdict}. More copies would be safer: 20 are usual.";
 /// The caption while a query runs on after the last guess.
-const NO_GUESS_LEFT: &str = "No further guess here: the lookup continues step by step.";
+const NO_GUESS_LEFT: &str = "The lookup goes on, step by step.";
 /// How long nothing is offered after a query has ended: Enter may have been meant for a further step.
 pub(super) const REST: Duration = Duration::from_millis(400);
 /// A command that has started no query by then never will.

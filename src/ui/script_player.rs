@@ -179,7 +179,7 @@ impl Ui {
     fn end_guess(&mut self, demo: &DemoNetwork) -> Option<Effect> {
         let guess = self.guess.take()?;
         let script = self.script.as_mut()?;
-        script.answer = if guess.is_open() { String::new() } else { guess.said(demo) + "." };
+        script.answer = guess.answer(demo) + ".";
         script.playing.as_mut()?.is_guessing = false;
         script.next_guess();
         guess.is_open().then(|| run(NodeCommand::Step { steps: 1 }))

@@ -2,8 +2,13 @@
 
 use ratatui::buffer::Buffer;
 
-/// Replaces lines and marks, and unless `keeps_texts` all other characters that are not ASCII.
-pub(super) fn replace(buffer: &mut Buffer, keeps_texts: bool) {
+use super::Charset;
+
+/// Replaces lines and marks, and all other characters that the terminal cannot show.
+pub(super) fn replace(buffer: &mut Buffer, charset: Charset) {
+    if charset == Charset::Unicode {
+        return;
+    }
     for at in 0..buffer.content.len() {
         let mut characters = buffer.content[at].symbol().chars();
         let plain = match (characters.next(), characters.next()) {
@@ -11,7 +16,7 @@ pub(super) fn replace(buffer: &mut Buffer, keeps_texts: bool) {
             (Some(_), Some(_)) => None, // of several code points, like a flag
             _ => continue,
         };
-        if keeps_texts && (plain.is_none() || is_in_word(buffer, at)) {
+        if charset == Charset::Texts && (plain.is_none() || is_in_word(buffer, at)) {
             continue;
         }
         buffer.content[at].set_char(plain.unwrap_or('?'));
@@ -63,7 +68,7 @@ mod tests {
     fn replaced(keeps_texts: bool) -> String {
         let mut buffer = Buffer::empty(Rect::new(0, 0, 24, 1));
         buffer.set_string(0, 0, "┌─●✓ grün 漢 α αβ…▶⠿│", ratatui::style::Style::new());
-        replace(&mut buffer, keeps_texts);
+        replace(&mut buffer, if keeps_texts { Charset::Texts } else { Charset::Ascii });
         buffer.content.iter().map(ratatui::buffer::Cell::symbol).collect()
     }
 

@@ -8,7 +8,7 @@ use ratatui::{
     text::Line,
 };
 
-use super::{Palette, Scene, Theme, canvas::Canvas, draw, lookup, map, svg};
+use super::{Palette, Scene, Theme, ascii, canvas::Canvas, draw, lookup, map, svg};
 use kadscope_engine::command::Drawing;
 
 /// The most lines of a picture without the screen around it.
@@ -20,10 +20,12 @@ pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> Stri
         if !is_alone {
             return whole(scene, width, height);
         }
-        cut_out(width, |canvas, area| {
+        let mut picture = cut_out(width, |canvas, area| {
             let legend = draw_picture(canvas, Rect { height: area.height - 1, ..area }, scene);
             canvas.render_widget(legend, Rect { y: area.height - 1, height: 1, ..area });
-        })
+        });
+        ascii::replace(&mut picture, scene.theme.charset);
+        picture
     };
     match drawing {
         Drawing::Text { is_alone } => lines(&buffer(scene, is_alone)),

@@ -15,8 +15,8 @@ use kadscope_engine::{
 const TEMPLATE: &str = include_str!("../../assets/page.html");
 /// The most steps: some megabytes, and more than anybody clicks through.
 pub const MAX_STEPS: usize = 2_000;
-/// Columns of a picture. A phone shows about 60 of them, and most pictures need no more.
-const COLUMNS: u16 = 80;
+/// Columns of a picture. More could not be read on a phone.
+const COLUMNS: u16 = 66;
 /// Columns of a text at most: a value may have kilobytes.
 const MAX_TEXT: usize = 2_000;
 
@@ -64,7 +64,9 @@ impl Page {
         let (picture, legend) = (svg::inline(&picture), svg::escaped(legend.to_string().trim()));
         let _ =
             writeln!(step, "<figure aria-label=Picture><div>{picture}</div><figcaption>{legend}</figcaption></figure>");
-        self.add_results(&mut step, scene);
+        if !ui.asks_for_number() {
+            self.add_results(&mut step, scene); // they may have the answer
+        }
         if self.steps.last().is_none_or(|last| !last.starts_with(&step)) {
             self.steps.push(step);
         }

@@ -101,9 +101,7 @@ pub fn draw(frame: &mut Frame, scene: &Scene) -> Drawn {
     let last_line = draw_all(&mut canvas, scene);
     let drawn = canvas.drawn(last_line);
     scene.theme.paint(frame.buffer_mut());
-    if scene.theme.charset != Charset::Unicode {
-        ascii::replace(frame.buffer_mut(), scene.theme.charset == Charset::Texts);
-    }
+    ascii::replace(frame.buffer_mut(), scene.theme.charset);
     drawn
 }
 

@@ -11,7 +11,7 @@ use unicode_segmentation::UnicodeSegmentation;
 
 use super::{Scene, canvas::Canvas, script, text};
 use crate::ui::{Focus, Script};
-use kadscope_engine::{command, dht::Mode, state::find};
+use kadscope_engine::{command, dht::Mode};
 
 /// Draws the line, and places the terminal's cursor where the next letter appears, whatever has the focus: input methods
 /// open their candidates there.
@@ -126,8 +126,7 @@ fn hint(scene: &Scene, line: &str, room: usize) -> Option<Span<'static>> {
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
         (_, true) => "type a command, e.g. put greeting hello".to_owned(),
         (_, false) => {
-            let find = |word: &str| find(scene.state, scene.demo, word);
-            if let Some(meaning) = command::meaning(line, &find) {
+            if let Some(meaning) = &scene.ui.prompt.understood.1 {
                 format!("  {meaning}")
             } else {
                 let spec = command::hint(line)?;

@@ -80,7 +80,18 @@ fn answers_come_with_next_press() {
     let question = page.find("Which nodes does the next step ask?</p>").expect("it asks");
     let end = question + page[question..].find("</section>").expect("it ends");
     assert!(!page[..end].contains("asked next") && !page[..end].contains('▸'), "{}", &page[..end]);
+    let next = page[end..].split("</section>").nth(1).expect("a step follows");
+    assert!(next.contains("The step asked n"), "{next}");
     assert!(page[end..].contains("✓ closest tea: 4 found"), "{steps:#?}");
+}
+
+#[test]
+fn result_waits_for_the_answer_and_later_liars_change_no_picture() {
+    let page = Lecture::of("put a b\nquiz holders How many?\n# Now all lie.\nliars 100\n# The end.\n").page();
+    let steps = steps(&page);
+    let asked = steps.iter().position(|step| step.contains("How many?")).expect("it asks");
+    assert!(!steps[asked].contains("✓ put a") && steps[asked + 1].contains("✓ put a"), "{steps:#?}");
+    assert!(page.contains("nodes lie") && !page.contains('▲'), "{steps:#?}");
 }
 
 #[test]
@@ -97,6 +108,21 @@ fn script_is_not_overwritten_by_its_page() {
     let (status, said) = lecture.kadscope("run lecture.kad --html lecture.kad");
     assert_eq!((status, &*said), (Some(2), "kadscope: lecture.kad not saved: use a name that ends in .html\n"));
     assert!(lecture.read("lecture.kad").ends_with("put a b\n"));
+}
+
+#[test]
+fn sybils_are_marked_in_picture_header_and_network() {
+    let lecture =
+        Lecture::of("sybils milk\nput milk green\nscreen put.txt\nnetwork\nscreen network.txt\nput --region milk green\n");
+    let page = lecture.page();
+    assert!(page.contains("confirmed it, but they are sybils (▲). Only you keep it."), "{page}");
+    assert!(
+        steps(&page).last().is_some_and(|last| last.contains("in the region confirmed") && !last.contains("Only you"))
+    );
+    assert_eq!(lecture.kadscope("run lecture.kad").0, Some(0)); // with the whole screen
+    let (put, network) = (lecture.read("put.txt"), lecture.read("network.txt"));
+    assert!(put.contains("▲n60") && put.lines().take(2).any(|line| line.contains("4 sybils")), "{put}");
+    assert!(network.lines().any(|line| line.contains("n60") && line.contains("sybil")), "{network}");
 }
 
 #[test]

@@ -72,10 +72,14 @@ pub fn doubt(line: &str) -> Option<String> {
     let spec = spec::named(words.next()?.raw)?;
     let is_text = |argument: &str| argument == "VALUE" || argument.starts_with("TEXT");
     let before = spec.arguments.split_whitespace().position(is_text)?;
-    words.by_ref().take(before).for_each(drop);
+    let option = usize::from(words.clone().next().is_some_and(|word| word.raw == "--region"));
+    words.by_ref().take(before + option).for_each(drop);
     let text = words.rest()?;
     if text.form != Form::Bare {
         return None;
+    }
+    if spec.name == "put" && Words::of(text.raw).any(|word| word.raw == "--region") {
+        return Some("put: `--region` is a part of the value: the option stands before the key".to_owned());
     }
     let comment = Words::of(text.raw).find(|word| word.raw == "#").map(|word| word.at.start);
     let (at, what) = match (comment, second_command(text.raw)) {
@@ -93,6 +97,12 @@ pub fn doubt(line: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn option_after_the_key_is_doubted() {
+        assert!(doubt("put a --region b").is_some_and(|said| said.contains("before the key")));
+        assert_eq!([doubt("put --region a b"), doubt("put a '--region b'")], [None, None]);
+    }
 
     #[test]
     fn command_is_found_in_copied_line() {

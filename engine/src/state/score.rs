@@ -15,6 +15,8 @@ pub struct Score<'a> {
     pub copies: usize,
     /// Whether there are guests. The truth covers only demo nodes, and guests may hold copies too.
     pub has_guests: bool,
+    /// Among which nodes they are the closest.
+    pub among: &'static str,
     /// How many of the closest nodes responded.
     pub found: usize,
     /// The other closest nodes, closest first.
@@ -30,11 +32,6 @@ pub struct Score<'a> {
 }
 
 impl Score<'_> {
-    /// Returns among which nodes they are the closest.
-    pub fn among(&self) -> &'static str {
-        if self.has_guests { " demo nodes" } else { " nodes" }
-    }
-
     /// Returns how many other nodes hold a copy, out of how many, and whether this node does.
     pub fn copies_text(&self) -> String {
         let others = times(self.holders, if self.has_guests { "other demo node" } else { "other" });
@@ -85,6 +82,11 @@ pub fn score<'a>(query: &'a Query, state: &State) -> Option<Score<'a>> {
         of: closest.len(),
         copies: truth.closest.len(),
         has_guests: !truth.guests.is_empty(),
+        among: match truth {
+            Truth { guests, .. } if !guests.is_empty() => " demo nodes",
+            Truth { lying: Some(_), .. } => " honest nodes",
+            _ => " nodes",
+        },
         found: closest.len() - missed.len(),
         missed,
         stored: closest.iter().filter(|peer| query.stored.contains(peer)).count(),

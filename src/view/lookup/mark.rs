@@ -6,7 +6,7 @@ use crate::view::{Scene, theme::Theme};
 use kadscope_engine::{
     dht::PeerId,
     state::{
-        Lookup,
+        Lookup, Query,
         demo::Role,
         lookup::{Hop, HopEnd, Stage},
     },
@@ -61,12 +61,12 @@ pub(super) enum HopMark {
 
 impl HopMark {
     /// Returns the state of a peer. `is_next` tells whether the next step asks it.
-    pub(super) fn of(scene: &Scene, lookup: &Lookup, hop: &Hop, is_next: bool) -> Self {
+    pub(super) fn of(scene: &Scene, query: &Query, lookup: &Lookup, hop: &Hop, is_next: bool) -> Self {
         let now = scene.now;
         match hop.stage {
             Stage::Heard if is_next => Self::Next,
             Stage::Heard => Self::Heard,
-            Stage::Answered => Self::of_liar(scene, &hop.peer).unwrap_or(Self::Answered),
+            Stage::Answered => Self::of_liar(scene, query, &hop.peer).unwrap_or(Self::Answered),
             Stage::Failed if hop.is_client() && scene.state.peers.get(&hop.peer).is_some_and(|peer| peer.stranger) => {
                 Self::Stranger
             }
@@ -81,8 +81,16 @@ impl HopMark {
         }
     }
 
-    /// Returns the mark of a demo node that lies.
-    pub(super) fn of_liar(scene: &Scene, peer: &PeerId) -> Option<Self> {
+    /// Returns the mark of a demo node that lies, or that lied to a query which has ended.
+    pub(super) fn of_liar(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Self> {
+        if let Some(truth) = &query.truth {
+            let lying = truth.lying.as_ref()?;
+            return lying
+                .sybils
+                .contains(peer)
+                .then_some(Self::Sybil)
+                .or(lying.liars.contains(peer).then_some(Self::Liar));
+        }
         match scene.demo.nodes[scene.demo.number(peer)?].role {
             Role::Sybil => Some(Self::Sybil),
             Role::Liar => Some(Self::Liar),

@@ -268,7 +268,7 @@ fn grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid {
     let broken = scene.state.broken_by(query);
     let mark = |hop: &Hop| {
         let is_broken = broken.iter().any(|broken| broken.peer() == Some(hop.peer));
-        if is_broken { HopMark::BreaksRule } else { HopMark::of(scene, lookup, hop, false) }
+        if is_broken { HopMark::BreaksRule } else { HopMark::of(scene, query, lookup, hop, false) }
     };
     marks.extend(asked.map(|hop| (hop.step.into(), hop.peer, mark(hop))));
     let guess = scene.ui.guess().filter(|guess| guess.query == query.id);
@@ -361,7 +361,7 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, HopMar
     for (peer, mark) in &mut all {
         if *mark == HopMark::Holder {
             let gone = is_gone(scene, peer).then_some(HopMark::Gone);
-            *mark = HopMark::of_liar(scene, peer).or(gone).unwrap_or(*mark);
+            *mark = HopMark::of_liar(scene, query, peer).or(gone).unwrap_or(*mark);
         }
     }
     all.into_iter().collect()

@@ -19,6 +19,7 @@ const ROOMY: u16 = 84;
 
 pub(super) struct HopTable<'a> {
     scene: &'a Scene<'a>,
+    query: &'a Query,
     lookup: &'a Lookup,
     next: HashSet<PeerId>,
     columns: Columns<'a, HopRow<'a>>,
@@ -37,7 +38,7 @@ impl<'a> HopTable<'a> {
     pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, width: u16) -> Self {
         let next: HashSet<PeerId> = next(scene, query).into_iter().collect();
         let columns = columns(scene, query, lookup, &next, width);
-        Self { scene, lookup, next, columns, width }
+        Self { scene, query, lookup, next, columns, width }
     }
 
     /// Returns the number of rows, visible or not.
@@ -70,7 +71,7 @@ impl<'a> HopTable<'a> {
     pub(super) fn rows(&self, from: usize, height: usize) -> Vec<Line<'static>> {
         let row = |(nth, hop): (usize, &'a Hop)| {
             let is_next = self.next.contains(&hop.peer);
-            let mark = HopMark::of(self.scene, self.lookup, hop, is_next);
+            let mark = HopMark::of(self.scene, self.query, self.lookup, hop, is_next);
             self.columns.line(self.width, &HopRow { nth, hop, mark, is_next })
         };
         self.lookup.hops.values().enumerate().skip(from).take(height).map(row).collect()

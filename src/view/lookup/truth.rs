@@ -22,7 +22,7 @@ const NAMES: usize = 6;
 /// Returns the lines; none if the truth is not known.
 pub(super) fn lines(scene: &Scene, query: &Query, width: usize) -> Vec<Line<'static>> {
     let Some(score) = score(query, scene.state) else { return Vec::new() };
-    let mut words = vec![format!("true closest{}: {} of {} found", score.among(), score.found, score.of)];
+    let mut words = vec![format!("true closest{}: {} of {} found", score.among, score.found, score.of)];
     words.extend(copies(query, &score));
     if score.is_near {
         words.push("this node is itself among the closest, but responses never include the requester".to_owned());

@@ -71,28 +71,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
             let words = if SignedValue::of(&query.key, value).is_some() { words } else { format!("“{words}”") };
             Some(format!("Found: {words}. {}{disagree}", who(scene, &named, had, "it")))
         }
-        Kind::Put | Kind::Republish | Kind::Replicate if is_over => {
-            let lying: Vec<HopMark> = query.stored.iter().filter_map(|peer| HopMark::of_liar(scene, peer)).collect();
-            let all = query.stored.len() - lying.len();
-            let nodes = closest(if all == 0 { lying.len() } else { all }, lookup);
-            let liars = if lying.contains(&HopMark::Sybil) { "sybils" } else { "liars" };
-            match (lying.len(), all) {
-                (0, _) => {}
-                _ if scene.ui.asks_for_number() => {
-                    return Some(format!("{} confirmed it.", closest(query.stored.len(), lookup)));
-                }
-                (_, 0) => return Some(format!("{nodes} confirmed it, but they are {liars} (▲). Only you keep it.")),
-                (_, _) => {
-                    return Some(format!("Stored. {nodes} {} it. The {liars} (▲) keep nothing.", has(all)));
-                }
-            }
-            let keeps = if query.kind == Kind::Replicate { "" } else { ", since you published it" };
-            Some(match stopped(scene, &query.stored) {
-                0 => format!("Stored. {nodes} {} it, and you keep a copy{keeps}.", has(all)),
-                some if some == all => format!("{nodes} had the value. All have stopped."),
-                some => format!("{nodes} had the value. {some} {} stopped.", has(some)),
-            })
-        }
+        Kind::Put | Kind::Republish | Kind::Replicate if is_over => Some(stored(scene, query, lookup)),
         Kind::Provide | Kind::Reprovide if is_over => Some(format!(
             "{} {} now that you have it.",
             closest(query.stored.len(), lookup),
@@ -121,6 +100,29 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Returns which nodes have the value that was stored.
+fn stored(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
+    let lying: Vec<HopMark> = query.stored.iter().filter_map(|peer| HopMark::of_liar(scene, query, peer)).collect();
+    let all = query.stored.len() - lying.len();
+    let nodes = closest(if all == 0 { lying.len() } else { all }, lookup);
+    let liars = if lying.contains(&HopMark::Sybil) { "sybils" } else { "liars" };
+    let more = query.region.map(|region| region.acknowledged).filter(|more| *more > 0);
+    let more = more.map(|more| format!(" {more} more in the region confirmed it."));
+    let keeps = if query.kind == Kind::Replicate { "" } else { ", since you published it" };
+    let said = match (lying.len(), all, stopped(scene, &query.stored)) {
+        (1.., ..) if scene.ui.asks_for_number() => format!("{} confirmed it.", closest(query.stored.len(), lookup)),
+        (1.., 0, _) => {
+            let alone = if more.is_none() { " Only you keep it." } else { "" };
+            format!("{nodes} confirmed it, but they are {liars} (▲).{alone}")
+        }
+        (1.., ..) => format!("Stored. {nodes} {} it. The {liars} (▲) keep nothing.", has(all)),
+        (.., 0) => format!("Stored. {nodes} {} it, and you keep a copy{keeps}.", has(all)),
+        (.., some) if some == all => format!("{nodes} had the value. All have stopped."),
+        (.., some) => format!("{nodes} had the value. {some} {} stopped.", has(some)),
+    };
+    said + &more.unwrap_or_default()
 }
 
 fn has(count: usize) -> &'static str {

@@ -166,7 +166,7 @@ fn known_from_crawl(query: &Query) -> Option<String> {
 /// Returns the text for `n` of the true closest nodes; `is_near` means that this node is closer than the last of them.
 fn closest(score: &Score, n: usize, is_near: bool) -> String {
     let near = if is_near { " (this node is as close, but not counted)" } else { "" };
-    format!("{n} of the true {} closest{}{near}", score.of, score.among())
+    format!("{n} of the true {} closest{}{near}", score.of, score.among)
 }
 
 /// Returns how many running nodes hold what was not found, and how close the lookup came; or that none does.
