@@ -111,18 +111,16 @@ fn script_is_not_overwritten_by_its_page() {
 }
 
 #[test]
-fn sybils_are_marked_in_picture_header_and_network() {
-    let lecture =
-        Lecture::of("sybils milk\nput milk green\nscreen put.txt\nnetwork\nscreen network.txt\nput --region milk green\n");
+fn sybils_are_marked_in_picture_and_header() {
+    let lecture = Lecture::of("sybils milk\nput milk green\nscreen put.txt\nput --region milk green\n");
     let page = lecture.page();
     assert!(page.contains("confirmed it, but they are sybils (▲). Only you keep it."), "{page}");
     assert!(
         steps(&page).last().is_some_and(|last| last.contains("in the region confirmed") && !last.contains("Only you"))
     );
     assert_eq!(lecture.kadscope("run lecture.kad").0, Some(0)); // with the whole screen
-    let (put, network) = (lecture.read("put.txt"), lecture.read("network.txt"));
+    let put = lecture.read("put.txt");
     assert!(put.contains("▲n60") && put.lines().take(2).any(|line| line.contains("4 sybils")), "{put}");
-    assert!(network.lines().any(|line| line.contains("n60") && line.contains("sybil")), "{network}");
 }
 
 #[test]

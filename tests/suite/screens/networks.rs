@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
-use kadscope::ui::{Sort, node_list::SortKey};
-use kadscope_engine::state::demo::Holding;
+use kadscope::{
+    ui::{Sort, node_list::SortKey},
+    view::Charset,
+};
+use kadscope_engine::{dht::NodeRoles, state::demo::Holding};
 
 use super::*;
 
@@ -171,4 +174,15 @@ fn large_network_shows_nodes_around_selection() {
     });
     let screen = text_of(&world.draw(160, 48, &Theme::plain()).0);
     assert!(screen.contains("n1") && screen.contains("of 10000"), "{screen}");
+}
+
+#[test]
+fn nodes_that_lie_are_marked_also_in_ascii() {
+    let mut world = at_first().with(|ui| "sybil".clone_into(&mut ui.filter));
+    world.demo.set_roles(&Arc::new(NodeRoles { sybils: vec![198, 199], ..NodeRoles::default() }));
+    for (charset, mark) in [(Charset::Unicode, '▲'), (Charset::Ascii, '^')] {
+        let screen = text_of(&world.draw(120, 40, &Theme::color().with_charset(charset)).0);
+        let is_marked = |line: &&str| line.contains(&format!("{mark} sybil")) && line.contains(" n19");
+        assert_eq!(screen.lines().filter(is_marked).count(), 2, "{screen}");
+    }
 }
