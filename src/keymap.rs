@@ -166,7 +166,7 @@ fn is_after_escape(key: &KeyEvent) -> bool {
 }
 
 /// Returns the scopes that apply now.
-pub fn scopes(ui: &Ui) -> &'static [Scope] {
+fn scopes(ui: &Ui) -> &'static [Scope] {
     match ui.focus {
         Focus::Filter => &[Scope::Filter, Scope::Everywhere],
         Focus::Search => &[Scope::Search, Scope::Everywhere],
@@ -241,7 +241,7 @@ fn current_label(does: Does, ui: &Ui) -> Does {
         Does::Panes if ui.pane == Pane::Nodes && ui.focus == Focus::Prompt => Does::Network,
         Does::Panes if ui.pane.is_alone() && ui.pages.is_empty() => Does::Prompt,
         Does::Open if ui.has_guessed_in_script() => Does::Next,
-        Does::Open if ui.page().is_some_and(|page| ui.is_guessing_on(page)) => Does::Mark,
+        Does::Open if ui.is_guessing() => Does::Mark,
         Does::Open if matches!(ui.page_row(), Some(Row::SwitchTo(_))) => Does::SwitchTo,
         Does::Scroll if matches!(ui.page(), Some(Page::Query(_) | Page::Notices)) => Does::Select,
         Does::Words if ui.topic().is_none() => Does::Help,

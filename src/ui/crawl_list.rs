@@ -1,11 +1,13 @@
-//! The peers found by a crawl as a sorted and filtered list.
+//! The peers found by a crawl as a sorted and filtered list. Only the rows that are read get sorted: showing a
+//! screenful of ten thousand takes one pass, not a full sort.
+
+use std::{cmp::Reverse, collections::BinaryHeap, iter};
 
 use strum::VariantArray;
 
 use super::{
-    Pane, Row, Sort, Ui,
-    ranked::{Ranked, SortColumn, leading},
-    rows::{Place, Rows},
+    Pane, Place, Row, Rows, Sort, Ui,
+    sort::{SortColumn, leading},
 };
 use kadscope_engine::{
     dht::Position,
@@ -35,24 +37,26 @@ impl SortColumn for CrawlColumn {
     }
 }
 
-/// The peers that match the filter; rows are sorted only when they are read.
+/// The peers that match the filter.
 pub struct CrawlList<'a> {
     crawl: &'a Crawl,
     sort: Sort<CrawlColumn>,
-    to: Position,
-    ranked: Ranked,
+    /// The position of the key, or else of this node.
+    pub to: Position,
+    /// Sort value and number of each: the lowest value comes first, and among equals the lowest number.
+    ranked: Vec<(u128, usize)>,
 }
 
 impl<'a> CrawlList<'a> {
     /// Returns the list with the user's filter and sort order.
     pub fn new(crawl: &'a Crawl, ui: &Ui, state: &State, demo: &DemoNetwork) -> Self {
-        let to = ui.nodes.aim(ui.query(), &state.queries).map_or(state.position, |aim| aim.position);
-        let mut list = Self { crawl, sort: ui.nodes.crawl_sort, to, ranked: Ranked::default() };
+        let to = ui.aim(state).map_or(state.position, |aim| aim.position);
+        let mut list = Self { crawl, sort: ui.nodes.crawl_sort, to, ranked: Vec::new() };
         let filter = ui.filter_of(Pane::Nodes);
         let all = crawl.peers.iter().enumerate().filter(|(_, found)| list.matches(found, filter, demo));
         let mut ranked = Vec::with_capacity(crawl.peers.len());
         ranked.extend(all.map(|(number, found)| (list.rank(found), number)));
-        list.ranked = Ranked(ranked);
+        list.ranked = ranked;
         list
     }
 
@@ -70,7 +74,7 @@ impl<'a> CrawlList<'a> {
 
     /// Returns the number of listed peers.
     pub fn len(&self) -> usize {
-        self.ranked.0.len()
+        self.ranked.len()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -78,12 +82,19 @@ impl<'a> CrawlList<'a> {
     }
 
     pub fn rows(&self, place: Place) -> Rows<'a, &'a CrawledPeer> {
-        let crawl = self.crawl;
-        let find = |row| {
-            let Row::Peer(peer) = row else { return None };
-            crawl.number(&peer).map(|number| (self.rank(&crawl.peers[number]), number))
-        };
-        self.ranked.rows(place, find, |number| (Row::Peer(crawl.peers[number].peer), &crawl.peers[number]))
+        let peers = &self.crawl.peers;
+        let row = move |(_, number): (u128, usize)| (Row::Peer(peers[number].peer), &peers[number]);
+        let at = if let Place::Row(Row::Peer(peer)) = place { self.crawl.number(&peer) } else { None };
+        let at = at.map(|number| (self.rank(&peers[number]), number)).filter(|at| self.ranked.contains(at));
+        let from = if place == Place::Bottom { Some((u128::MAX, usize::MAX)) } else { at }; // `None` is less than any row
+
+        // With room for all: a vector that grows would copy its megabytes several times per frame.
+        let (mut above, mut below) = (Vec::with_capacity(self.len()), Vec::with_capacity(self.len()));
+        above.extend(self.ranked.iter().copied().filter(|row| Some(*row) < from));
+        below.extend(self.ranked.iter().copied().filter(|row| Some(*row) > from).map(Reverse));
+        let (mut above, mut below) = (BinaryHeap::from(above), BinaryHeap::from(below));
+        let below = iter::from_fn(move || below.pop()).map(move |Reverse(next)| row(next));
+        Rows::new(iter::from_fn(move || above.pop()).map(row), at.map(row), below)
     }
 
     /// Returns a peer's sort value: lower comes first, and ties are in the order of discovery.

@@ -75,7 +75,7 @@ fn last_query(state: &State) -> Option<&Query> {
 }
 
 /// Returns why a figure has its value, if that can be said in a few words.
-pub fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> Option<String> {
+fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> Option<String> {
     let me = demo.number(&state.session.peer);
     let sum = |parts: Vec<usize>| {
         (parts.len() > 1).then(|| parts.iter().map(ToString::to_string).collect::<Vec<_>>().join(" + "))
@@ -103,13 +103,8 @@ pub fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&H
 /// Returns the current value of a figure. `held` is what the script's last query stored or looked for.
 pub fn value(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> usize {
     match figure {
-        Figure::Nodes => {
-            if demo.is_building() {
-                demo.wanted
-            } else {
-                demo.count(Life::Alive)
-            }
-        }
+        Figure::Nodes if demo.is_building() => demo.wanted,
+        Figure::Nodes => demo.count(Life::Alive),
         Figure::K => state.session.k,
         Figure::Holders => held.map_or(0, |(what, key)| demo.holders(*what, key).count()),
         Figure::Peers => state.buckets.entries(),

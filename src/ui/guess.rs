@@ -1,9 +1,12 @@
 //! A guess which peers the next step of a lookup asks. The picture offers a few to choose from, and does not say how many
-//! are right: that is a part of the question.
+//! are right: that is a part of the question. On the page of the query, Enter marks a peer, and the last mark makes the
+//! step.
 
 use std::collections::BTreeMap;
 
+use super::{Page, Script, Ui, action::Effect, run};
 use kadscope_engine::{
+    command::NodeCommand,
     dht::{PeerId, QueryId, Timestamp, some_names, tail, times},
     state::{
         DemoNetwork, Lookup, Query, State,
@@ -58,9 +61,8 @@ impl Guess {
         if state.session.disjoint_paths {
             return Err(NoGuess::DisjointPaths);
         }
-        match lookup.awaited_at(now) {
-            0 => {}
-            open => return Err(NoGuess::Waits(open)),
+        if let open @ 1.. = lookup.awaited_at(now) {
+            return Err(NoGuess::Waits(open));
         }
         let next = query.next_asks(now);
         if next.is_empty() {
@@ -81,17 +83,6 @@ impl Guess {
         }
         self.wanted = self.peers.len();
         self
-    }
-
-    /// Adds a peer, or removes it again. Does nothing once the guess is complete. Returns whether it was removed.
-    pub fn mark(&mut self, peer: PeerId) -> bool {
-        let is_marked = self.is_open() && self.peers.contains(&peer);
-        if is_marked {
-            self.peers.retain(|marked| *marked != peer);
-        } else if self.is_open() {
-            self.peers.push(peer);
-        }
-        is_marked
     }
 
     /// Returns whether peers are missing.
@@ -165,4 +156,74 @@ fn choices(lookup: &Lookup, next: &[PeerId], wanted: usize, rule: Rule) -> Vec<P
     let mut all: Vec<&Hop> = right.into_iter().take(wanted).chain(others).take(CHOICES).collect();
     all.sort_by_key(|hop| hop.cpl);
     all.into_iter().map(|hop| hop.peer).collect()
+}
+
+impl Ui {
+    /// Returns the guess whose page is open.
+    pub fn guess(&self) -> Option<&Guess> {
+        let is_open = |guess: &&Guess| self.pages.iter().any(|open| open.page == Page::Query(guess.query));
+        self.guess.as_ref().filter(is_open)
+    }
+
+    /// Returns whether the screen must not show which peers the next step asks, since they are to be guessed. Another
+    /// guess may follow, until a step is made without one.
+    pub fn hides_next_step(&self) -> bool {
+        self.guess.is_some() || self.script.as_ref().is_some_and(Script::wants_guess)
+    }
+
+    /// Returns whether the result of a guess of the script is shown, after which Enter continues the script.
+    pub fn has_guessed_in_script(&self) -> bool {
+        let is_asked = self.script.as_ref().is_some_and(Script::is_guessing);
+        is_asked && self.guess().is_some_and(|guess| !guess.is_open())
+    }
+
+    /// Returns whether the page on top is the one of a guess: then Enter marks the selected peer.
+    pub fn is_guessing(&self) -> bool {
+        self.guess.as_ref().is_some_and(|guess| self.page() == Some(&Page::Query(guess.query)))
+    }
+
+    /// Closes the page of a guess. If peers are missing, makes the step; a script does this by itself.
+    pub(super) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
+        let is_open = self.guess().is_some_and(Guess::is_open);
+        self.close_page();
+        let is_of_script = self.script.as_ref().is_some_and(Script::is_guessing);
+        if is_open && !is_of_script { self.step_on(state) } else { None }
+    }
+
+    /// Starts a guess for the followed query, with the typed peers if there are any.
+    pub(super) fn start_guess(&mut self, peers: &[PeerId], state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        let guess = self.new_guess(self.followed(state).map(|query| query.id), state)?;
+        self.show(Page::Query(guess.query), state, demo);
+        if peers.is_empty() {
+            self.guess = Some(guess);
+            return None;
+        }
+        self.guess = Some(guess.with(peers));
+        Some(run(NodeCommand::Step { steps: 1 }))
+    }
+
+    /// Marks a peer, or removes its mark. After a complete guess, starts the next one instead.
+    pub(super) fn mark(&mut self, peer: PeerId, state: &State) -> Option<Effect> {
+        let guess = self.guess.as_mut()?;
+        if !guess.is_open() {
+            let query = guess.query;
+            self.guess = Some(self.new_guess(Some(query), state)?);
+            self.pages.last_mut()?.row = None;
+            return None;
+        }
+        if !guess.choices.contains(&peer) {
+            return self.refuse(NoGuess::CannotBeNext.to_string());
+        }
+        if guess.peers.contains(&peer) {
+            guess.peers.retain(|marked| *marked != peer);
+            return self.refuse("no longer marked: ↑ and ↓ choose another one");
+        }
+        guess.peers.push(peer);
+        (!guess.is_open()).then(|| run(NodeCommand::Step { steps: 1 }))
+    }
+
+    pub(super) fn new_guess(&mut self, query: Option<QueryId>, state: &State) -> Option<Guess> {
+        let query: Option<&Query> = query.and_then(|id| state.queries.get(id));
+        Guess::new(state, query, self.now).map_err(|why| self.refuse(why.to_string())).ok()
+    }
 }

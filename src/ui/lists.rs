@@ -1,20 +1,18 @@
 //! What each pane lists. The selection moves among these rows, and the view draws those around it.
 
-use std::iter;
+use std::{cell::RefCell, collections::HashMap, iter};
 
-use super::{
-    MAX_FILTERED, Pane, Row, StoredFilter, Ui,
-    crawl_list::CrawlList,
-    node_list::NodeList,
-    rows::{Place, Rows},
-};
+use super::{Pane, Place, Row, Rows, Ui, crawl_list::CrawlList, node_list::NodeList};
 use kadscope_engine::{
-    dht::{Entry, QueryId},
+    dht::{Entry, PeerId, QueryId, hex, tail},
     state::{
         DemoNetwork, Peer, Query, State, filter::occurs, peers::MAX_SEARCHED, records::KeptRecord,
         requests::ServedRequest,
     },
 };
+
+/// Records that a filter checks on each side of the selection, so that a frame stays within a millisecond.
+pub const MAX_FILTERED: usize = 2_000;
 
 impl Ui {
     /// Returns the rows among which the selection moves.
@@ -111,9 +109,67 @@ impl Ui {
         if let Some(Row::Query(id)) = self.selected.get(&Pane::Queries) { Some(*id) } else { None }
     }
 
+    /// Returns the query whose lookup is shown: the selected one, else the newest typed one, else the newest that the
+    /// observed program started. Those that Kademlia starts by itself would take the place every few minutes.
+    pub fn followed<'a>(&self, state: &'a State) -> Option<&'a Query> {
+        let newest = |is_it: fn(&Query) -> bool| {
+            let all = state.queries.iter().filter(|query| is_it(query));
+            all.max_by_key(|query| query.id)
+        };
+        let selected = self.query().and_then(|id| state.queries.get(id));
+        selected.or_else(|| newest(Query::is_commanded)).or_else(|| newest(|query| !query.kind.is_automatic()))
+    }
+
     /// Returns the open or selected bucket.
     pub fn bucket(&self, state: &State) -> Option<u16> {
         let selected = if let Some(Row::Bucket(cpl)) = self.selected.get(&Pane::Buckets) { Some(*cpl) } else { None };
         self.open_bucket.or(selected).filter(|cpl| *cpl < state.buckets.depth())
+    }
+}
+
+/// Filters records and requests. Whether a peer matches is checked once per peer, since few peers send much.
+struct StoredFilter<'a> {
+    text: &'a str,
+    demo: &'a DemoNetwork,
+    named: RefCell<HashMap<PeerId, bool>>,
+}
+
+impl<'a> StoredFilter<'a> {
+    fn new(text: &'a str, demo: &'a DemoNetwork) -> Self {
+        Self { text, demo, named: RefCell::default() }
+    }
+
+    /// Returns whether the text occurs in a record's key, value or origin, or in the name of one of its peers.
+    fn has_record(&self, record: &KeptRecord) -> bool {
+        self.text.is_empty()
+            || self.is_in_bytes(record.item.key.bytes())
+            || self.is_in(record.how().word())
+            || record.value.as_deref().is_some_and(|value| self.is_in_bytes(value))
+            || [record.item.provider(), record.publisher, record.from()].iter().flatten().any(|peer| self.names(peer))
+    }
+
+    /// Returns whether the text occurs in a request's kind, key or reply, or in the name of its sender.
+    fn has_request(&self, request: &ServedRequest) -> bool {
+        self.text.is_empty()
+            || self.is_in(request.kind.word())
+            || request.reply.is_some_and(|reply| self.is_in(reply.word()))
+            || request.key.as_ref().is_some_and(|key| self.is_in_bytes(key.bytes()))
+            || self.names(&request.peer)
+    }
+
+    fn is_in(&self, text: &str) -> bool {
+        occurs(self.text, text)
+    }
+
+    fn is_in_bytes(&self, bytes: &[u8]) -> bool {
+        match std::str::from_utf8(bytes) {
+            Ok(text) => self.is_in(text),
+            Err(_) => self.is_in(&hex(bytes)),
+        }
+    }
+
+    fn names(&self, peer: &PeerId) -> bool {
+        let is_named = || self.is_in(&tail(peer)) || self.demo.name(peer).is_some_and(|name| self.is_in(&name));
+        *self.named.borrow_mut().entry(*peer).or_insert_with(is_named)
     }
 }

@@ -6,37 +6,31 @@
 //! the selection there.
 
 pub mod action;
-mod click_target;
 pub mod crawl_list;
 pub mod figures;
 pub mod guess;
-mod guessing;
 mod lists;
 mod mouse;
 pub mod node_list;
-mod nodes;
 mod pages;
 mod panes;
-mod picture;
 pub mod prompt;
-mod ranked;
 mod rows;
 mod script;
 mod script_player;
 mod selection;
+mod sort;
 pub mod status_message;
-mod stored;
 mod typing;
 
-pub use click_target::{ClickTarget, Row};
+pub use lists::MAX_FILTERED;
+pub use mouse::ClickTarget;
 pub use pages::{MAX_CHANGED, OpenPage, Page, Topic};
-pub use panes::{Pane, VIEWS};
-pub use picture::LookupPicture;
+pub use panes::{LookupPicture, Pane, VIEWS};
 pub use prompt::Prompt;
-pub use ranked::{Sort, SortColumn};
-pub use rows::{Place, Rows};
+pub use rows::{Place, Row, Rows};
 pub use script::Script;
-pub use stored::{MAX_FILTERED, StoredFilter};
+pub use sort::Sort;
 
 use std::{collections::HashMap, time::Duration};
 
@@ -184,7 +178,7 @@ impl Ui {
         }
         self.table_after = None;
         self.remark = None;
-        self.nodes.aim = self.nodes.aim(self.query(), &state.queries);
+        self.nodes.aim = self.aim(state);
         let asked = std::mem::take(&mut self.quit_asked);
         let ends_script = std::mem::take(&mut self.script_end_asked);
         let pause = self.doubtful_pause.take();
@@ -204,8 +198,8 @@ impl Ui {
             Action::TakeScriptLine => self.take_script_line(),
             Action::Tick => {}
             Action::ToPane => self.focus = Focus::Pane,
-            Action::NextPane => self.next_pane(),
-            Action::PreviousPane => self.previous_pane(),
+            Action::NextPane => self.next_pane(self.pane.row().iter()),
+            Action::PreviousPane => self.next_pane(self.pane.row().iter().rev()),
             Action::Move(rows) => self.step(Step::By(rows), state, demo),
             Action::MovePage(pages) if self.presents && self.focus.is_at_prompt() => {
                 return self.turn(pages > 0, state, demo);
@@ -221,7 +215,7 @@ impl Ui {
                 self.nodes.view = self.nodes.view.next(state.crawls.last.is_some());
             }
             Action::NextPicture if self.followed(state).is_none() => {} // there is no lookup to show
-            Action::NextPicture => self.picture = self.picture.next(),
+            Action::NextPicture => self.picture = sort::next_variant(self.picture),
             Action::Filter => self.focus = Focus::Filter,
             Action::Search => self.search(),
             Action::Copy => return self.copy(state, demo),
@@ -334,35 +328,16 @@ impl Ui {
         self.focus != Focus::Prompt || self.innermost().is_some_and(|open| open != Opened::Script)
     }
 
-    fn enter_prompt(&mut self) {
-        self.pages.clear();
-        self.focus = Focus::Prompt;
-    }
-
-    /// Focuses the next pane; from the prompt the first, and after the last the prompt.
-    fn next_pane(&mut self) {
+    /// Focuses the next of these panes; from the prompt the first, and after the last the prompt.
+    fn next_pane(&mut self, panes: impl Iterator<Item = &'static Pane>) {
         self.end_picture_alone();
-        let row = self.pane.row();
-        match self.focus {
-            Focus::Prompt => self.go(row[0]),
-            _ => self.go_or_leave(row.iter().skip_while(|pane| **pane != self.pane).nth(1)),
-        }
-    }
-
-    /// Focuses the previous pane, in the opposite order.
-    fn previous_pane(&mut self) {
-        self.end_picture_alone();
-        let row = self.pane.row();
-        match self.focus {
-            Focus::Prompt => self.go(row[row.len() - 1]),
-            _ => self.go_or_leave(row.iter().take_while(|pane| **pane != self.pane).last()),
-        }
-    }
-
-    fn go_or_leave(&mut self, pane: Option<&Pane>) {
-        match pane {
-            Some(pane) => self.go(*pane),
-            None => self.enter_prompt(),
+        let next = match self.focus {
+            Focus::Prompt => panes.copied().next(),
+            _ => panes.copied().skip_while(|pane| *pane != self.pane).nth(1),
+        };
+        self.go(next.unwrap_or(self.pane));
+        if next.is_none() {
+            self.focus = Focus::Prompt;
         }
     }
 
@@ -372,25 +347,22 @@ impl Ui {
             self.filter.clear();
             self.line = None;
         }
+        if !self.pane.is_alone() {
+            self.former = self.pane;
+        }
         self.pane = pane;
         self.pages.clear();
         self.focus = Focus::Pane;
     }
 
-    /// Focuses a pane. If it has the focus already, zooms it, or shows all panes again.
-    fn go_or_zoom(&mut self, pane: Pane) {
-        if self.pane == pane && self.focus == Focus::Pane && self.pages.is_empty() {
-            self.zoomed = !self.zoomed;
-        } else {
-            self.go(pane);
-        }
-    }
-
+    /// Shows what a function key stands for. If its pane has the focus already, zooms it, or shows all panes again.
     fn view(&mut self, number: u8, state: &State, demo: &DemoNetwork) {
         self.end_picture_alone();
-        match usize::from(number).checked_sub(1).and_then(|at| VIEWS.get(at)) {
-            Some(Some(pane)) if pane.is_alone() => self.toggle_alone(*pane),
-            Some(Some(pane)) => self.go_or_zoom(*pane),
+        let focused = Some(self.pane).filter(|_| self.pages.is_empty() && !self.focus.is_at_prompt());
+        match usize::from(number).checked_sub(1).and_then(|at| VIEWS.get(at).copied()) {
+            Some(Some(pane)) if focused == Some(pane) && pane.is_alone() => self.go(self.former),
+            Some(Some(pane)) if focused == Some(pane) && self.focus == Focus::Pane => self.zoomed = !self.zoomed,
+            Some(Some(pane)) => self.go(pane),
             Some(None) => self.toggle(Page::Notices, state, demo),
             None => {} // no key sends another number
         }
@@ -400,7 +372,7 @@ impl Ui {
     fn back(&mut self, ends_script: bool) {
         let focus = self.focus;
         match self.innermost() {
-            Some(Opened::Candidates) => _ = self.prompt.settle(),
+            Some(Opened::Candidates) => self.prompt.settle(),
             Some(Opened::TypedFilter) => {
                 self.typed_filter_mut().clear();
                 self.focus = Focus::Pane;
@@ -410,7 +382,7 @@ impl Ui {
             Some(Opened::Bucket) => self.close_bucket(),
             Some(Opened::Filter) => self.filter.clear(),
             Some(Opened::Alone) => {
-                self.leave_alone();
+                self.go(self.former);
                 self.focus = focus;
             }
             Some(Opened::Zoom) => self.zoomed = false,
@@ -418,7 +390,7 @@ impl Ui {
             Some(Opened::Script) if ends_script => self.close_script(),
             Some(Opened::Script) => {
                 self.script_end_asked = true;
-                let what = self.script.as_ref().map_or("script", |script| script.origin.word());
+                let what = self.script.as_ref().map_or("script", |script| script.origin.into());
                 self.refuse(format!("press Esc again to end the {what}"));
             }
             Some(Opened::Search) | None => self.focus = Focus::Prompt,
@@ -462,9 +434,9 @@ impl Ui {
     }
 }
 
-#[cfg(test)]
-mod tests;
-
 fn run(command: NodeCommand) -> Effect {
     Effect::typed(Command::Node(command))
 }
+
+#[cfg(test)]
+mod tests;

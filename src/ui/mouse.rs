@@ -1,11 +1,38 @@
 //! Mouse input: a click focuses and selects, a click on the selection opens it, the wheel scrolls. Typed text stays.
 
-use super::{ClickTarget, Focus, Page, Pane, Row, Ui, action::Effect, selection::Step};
+use super::{Focus, Page, Pane, Row, Ui, action::Effect, selection::Step};
 use kadscope_engine::{
-    dht::Timestamp,
+    dht::{PeerId, QueryId, Timestamp},
     session::playback::PlayerCommand,
     state::{DemoNetwork, State},
 };
+
+/// What a place on the screen stands for: the view records it while drawing, and a click looks it up.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum ClickTarget {
+    Prompt,
+    /// A candidate for completion, by its index.
+    Candidate(usize),
+    /// The menu of candidates, outside of any.
+    Menu,
+    Notices,
+    /// An entry of the bar with the function keys, by the number of its view.
+    View(u8),
+    /// A hint in the footer, by its key.
+    Key(&'static str),
+    /// A moment on the timeline of a recording.
+    Moment(Timestamp),
+    /// A pane, outside of any row.
+    Pane(Pane),
+    /// A row of a pane, and its line if it is in a list.
+    Row(Pane, Row, Option<u16>),
+    /// The picture of a query's lookup, or a peer in it; a click opens the query's page, with that peer selected.
+    Lookup(QueryId, Option<PeerId>),
+    /// The open page, outside of any row.
+    Page,
+    /// A row of the open page, and its line if it is in a list.
+    PageRow(Row, Option<u16>),
+}
 
 impl Ui {
     pub(super) fn click(&mut self, spot: ClickTarget, state: &State, demo: &DemoNetwork) -> Option<Effect> {

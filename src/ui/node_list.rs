@@ -1,18 +1,17 @@
 //! The demo network as a sorted and filtered list.
 
-use std::{collections::HashSet, sync::Arc, time::Duration};
+use std::{collections::HashSet, iter, sync::Arc, time::Duration};
 
 use strum::VariantArray;
 
 use super::{
-    Pane, Row, Sort, Ui,
+    Pane, Place, Row, Rows, Sort, Ui,
     crawl_list::CrawlColumn,
-    ranked::{SortColumn, leading},
-    rows::{Place, Rows},
+    sort::{SortColumn, leading},
 };
 use kadscope_engine::{
     dht::{Key, Kind, Position, QueryId, Timestamp},
-    state::{DemoNetwork, Queries, Query, State, demo::Holding, filter::occurs},
+    state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::Holding, filter::occurs},
 };
 
 /// Filter word that finds the nodes holding the key.
@@ -104,32 +103,43 @@ impl SortColumn for SortKey {
 
 impl NodeListState {
     /// Returns the chosen sort order, or the default with this target.
-    pub fn sorted(&self, aim: Option<&SortTarget>) -> Sort<SortKey> {
+    fn sorted(&self, aim: Option<&SortTarget>) -> Sort<SortKey> {
         let by = if aim.is_some() { SortKey::Near } else { SortKey::Node };
         self.sort.unwrap_or(Sort { by, is_reversed: false })
     }
 
     /// Returns the key to which nodes are compared: of the selected query, else of the latest typed one, else the one
     /// kept from another node. With `None`, they are compared to this node, as while a bootstrap is selected.
-    pub fn aim(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
+    fn aim(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
         let typed = |query: &&Query| query.is_commanded() && query.kind != Kind::Bootstrap;
         let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(typed));
-        match query {
-            None => self.aim.clone(),
-            Some(query) if query.kind == Kind::Bootstrap => None,
-            Some(query) => Some(SortTarget::of(query)),
-        }
-    }
-}
-
-impl SortTarget {
-    fn of(query: &Query) -> Self {
+        let Some(query) = query else { return self.aim.clone() };
         let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
-        Self { key: query.key.clone(), position, what: Holding::of(query.kind) }
+        let what = Holding::of(query.kind);
+        (query.kind != Kind::Bootstrap).then(|| SortTarget { key: query.key.clone(), position, what })
     }
 }
 
 impl Ui {
+    /// Returns the crawl that the pane shows in place of demo nodes; `Some(None)` if none was made.
+    pub fn crawl_shown<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Option<Option<&'a Crawl>> {
+        let is_shown = !demo.exists() || self.nodes.view == NodesView::Crawl;
+        is_shown.then_some(state.crawls.last.as_deref())
+    }
+
+    /// Returns the key to which nodes are compared, if any.
+    pub fn aim(&self, state: &State) -> Option<SortTarget> {
+        self.nodes.aim(self.query(), &state.queries)
+    }
+
+    /// Sorts the list by the next column, or reverses its order.
+    pub(super) fn sort(&mut self, reverse: bool, state: &State, demo: &DemoNetwork) {
+        match self.crawl_shown(state, demo) {
+            Some(_) => self.nodes.crawl_sort = self.nodes.crawl_sort.changed(reverse),
+            None => self.nodes.sort = Some(self.nodes.sorted(self.aim(state).as_ref()).changed(reverse)),
+        }
+    }
+
     /// Filters and sorts the nodes of a large network if that is due, so that no frame has to.
     pub(super) fn keep_node_order(&mut self, state: &State, demo: &DemoNetwork) {
         let is_needed = demo.nodes.len() > MAX_LIVE && self.pane == Pane::Nodes;
@@ -145,9 +155,13 @@ impl Ui {
 /// The nodes that match the filter.
 pub struct NodeList<'a> {
     demo: &'a DemoNetwork,
-    sort: Sort<SortKey>,
-    to: Position,
-    holders: HashSet<usize>,
+    pub sort: Sort<SortKey>,
+    /// The key to which nodes are compared.
+    pub aim: Option<SortTarget>,
+    /// Its position, or else that of this node.
+    pub to: Position,
+    /// The nodes that hold it.
+    pub holders: HashSet<usize>,
     /// None if all nodes are listed in an order that the demo network has: then only the rows that are read are looked at.
     order: Option<Arc<Order>>,
 }
@@ -155,11 +169,11 @@ pub struct NodeList<'a> {
 impl<'a> NodeList<'a> {
     /// Returns the list with the user's filter and sort order.
     pub fn new(ui: &Ui, state: &State, demo: &'a DemoNetwork) -> Self {
-        let aim = ui.nodes.aim(ui.query(), &state.queries);
+        let aim = ui.aim(state);
         let holders: HashSet<usize> = aim.iter().flat_map(|aim| demo.holders(aim.what, &aim.key)).collect();
         let sort = ui.nodes.sorted(aim.as_ref());
-        let to = aim.map_or(state.position, |aim| aim.position);
-        let mut list = Self { demo, sort, to, holders, order: None };
+        let to = aim.as_ref().map_or(state.position, |aim| aim.position);
+        let mut list = Self { demo, sort, aim, to, holders, order: None };
         let filter = ui.filter_of(Pane::Nodes);
         if filter.is_empty() && matches!(sort.by, SortKey::Node | SortKey::Near) {
             return list;
@@ -201,23 +215,17 @@ impl<'a> NodeList<'a> {
         self.holders.contains(&number)
     }
 
-    /// Returns the nodes that hold the key, in no particular order.
-    pub fn holders(&self) -> impl ExactSizeIterator<Item = usize> {
-        self.holders.iter().copied()
-    }
-
     /// Returns the listed nodes by their numbers.
     pub fn rows(&self, place: Place) -> Rows<'a, usize> {
         let demo = self.demo;
         let row = |number: usize| (Row::Peer(demo.nodes[number].peer), number);
         let at = if let Place::Row(Row::Peer(peer)) = place { demo.number(&peer) } else { None };
         let at = at.filter(|at| self.order.as_ref().is_none_or(|order| matches!(order.places.get(*at), Some(Some(_)))));
-        let (above, below) = match (place, at) {
-            (Place::Bottom, _) => (Some(self.walk(None, false)), None),
-            (_, Some(_)) => (Some(self.walk(at, false)), Some(self.walk(at, true))),
-            (_, None) => (None, Some(self.walk(None, true))),
-        };
-        Rows::new(above.into_iter().flatten().map(row), at.map(row), below.into_iter().flatten().map(row))
+        match (place, at) {
+            (Place::Bottom, _) => Rows::new(self.walk(None, false).map(row), None, iter::empty()),
+            (_, Some(_)) => Rows::new(self.walk(at, false).map(row), at.map(row), self.walk(at, true).map(row)),
+            (_, None) => Rows::new(iter::empty(), None, self.walk(None, true).map(row)),
+        }
     }
 
     /// Returns all nodes downwards or upwards from one of them, or from the end of the list.

@@ -120,13 +120,13 @@ impl Ui {
     }
 
     /// Opens and focuses a page; typed text still goes to the prompt. If the page is already open below, it moves to
-    /// the top.
+    /// the top. On the page of a peer, the first action is selected.
     pub(super) fn show(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
         if self.pages.is_empty() {
             self.before_page = if self.focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };
         }
         self.pages.retain(|open| open.page != page);
-        let row = self.first_row(&page, state, demo);
+        let row = if let Page::Peer(peer) = &page { self.offers(peer, state, demo).first().copied() } else { None };
         self.pages.push(OpenPage { row, ..OpenPage::from(page) });
         self.focus = Focus::Pane;
     }
@@ -171,12 +171,6 @@ impl Ui {
             None if self.focus.is_at_prompt() => None,
             None => Some(Topic::Pane(self.pane)),
         }
-    }
-
-    /// Returns the row selected at first: on a peer's page, its first action.
-    fn first_row(&self, page: &Page, state: &State, demo: &DemoNetwork) -> Option<Row> {
-        let Page::Peer(peer) = page else { return None };
-        self.offers(peer, state, demo).first().copied()
     }
 
     /// Returns the actions for a peer: switch to it if it is a running demo node, ping it, read its routing table. In a
@@ -226,6 +220,7 @@ impl Ui {
 
     /// Returns the selected row of the page, if it still exists.
     pub(super) fn selected_on_page(&self, state: &State) -> Option<Row> {
+        let is_offer = |row: &Row| matches!(row, Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_));
         self.page_row().filter(|row| is_offer(row) || self.listed_rows(state).contains(row))
     }
 
@@ -254,7 +249,7 @@ impl Ui {
                 let read = state.tables.of(peer);
                 read.into_iter().flat_map(|read| read.table.entries()).map(|entry| Row::Peer(entry.peer)).collect()
             }
-            Some(page @ Page::Query(_)) if self.is_guessing_on(page) => {
+            Some(Page::Query(_)) if self.is_guessing() => {
                 self.guess().into_iter().flat_map(|guess| &guess.choices).map(|peer| Row::Peer(*peer)).collect()
             }
             Some(Page::Query(id)) => {
@@ -262,8 +257,7 @@ impl Ui {
                 lookup.into_iter().flat_map(|lookup| lookup.hops.values()).map(|hop| Row::Peer(hop.peer)).collect()
             }
             Some(Page::Record(id)) => {
-                let past = || state.records.past(*id).map(|past| &past.record);
-                let key = state.records.get(*id).or_else(past).map(|record| &record.item.key);
+                let key = record_key(*id, state);
                 let queries = state.queries.iter().filter(|query| Some(&query.key) == key);
                 queries.map(|query| Row::Query(query.id)).collect()
             }
@@ -275,25 +269,12 @@ impl Ui {
             }
             Some(Page::Census) => {
                 let changes = state.crawls.last.as_ref().and_then(|last| last.changes.as_ref());
-                changes
-                    .into_iter()
-                    .flatten()
-                    .flat_map(|peers| peers.iter().take(MAX_CHANGED))
-                    .map(|peer| Row::Peer(*peer))
-                    .collect()
+                let listed = changes.into_iter().flatten().flat_map(|peers| peers.iter().take(MAX_CHANGED));
+                listed.map(|peer| Row::Peer(*peer)).collect()
             }
             Some(Page::Mdns) => state.mdns.peers.keys().map(|peer| Row::Peer(*peer)).collect(),
             Some(Page::Notices) => self.notices(state).map(|notice| Row::Notice(notice.number)).collect(),
-            Some(
-                Page::Help { .. }
-                | Page::Words(_)
-                | Page::Peer(_)
-                | Page::Notice(_)
-                | Page::Changes(_)
-                | Page::Region(_)
-                | Page::Records(_),
-            )
-            | None => Vec::new(),
+            _ => Vec::new(),
         }
     }
 
@@ -305,10 +286,10 @@ impl Ui {
                 self.show(Page::Query(query), state, demo);
             }
             _ if self.has_guessed_in_script() => self.close_page(),
-            (page, Some(Row::Peer(peer))) if self.is_guessing_on(page) => return self.mark(peer, state),
+            (_, Some(Row::Peer(peer))) if self.is_guessing() => return self.mark(peer, state),
             (_, Some(row)) => return self.open_row(row, state, demo),
-            (page, None) if !self.listed_rows(state).is_empty() => {
-                let first = if self.is_guessing_on(page) { Step::By(1) } else { Step::First };
+            (_, None) if !self.listed_rows(state).is_empty() => {
+                let first = if self.is_guessing() { Step::By(1) } else { Step::First };
                 self.step_on_page(first, state, demo); // the next Enter opens it
             }
             _ => {}
@@ -320,24 +301,18 @@ impl Ui {
     pub(super) fn leave_node(&mut self) {
         self.selected.retain(|pane, _| !matches!(pane, Pane::Records | Pane::Requests));
         self.pages.retain(|open| {
-            !matches!(
+            matches!(
                 open.page,
-                Page::Notice(_)
-                    | Page::Query(_)
-                    | Page::Mdns
-                    | Page::Table(_)
-                    | Page::Record(_)
-                    | Page::Changes(_)
-                    | Page::Copies { .. }
-                    | Page::Census
+                Page::Help { .. } | Page::Words(_) | Page::Peer(_) | Page::Records(_) | Page::Region(_) | Page::Notices
             )
         });
     }
 }
 
-/// Returns whether a row is an action on a peer's page.
-fn is_offer(row: &Row) -> bool {
-    matches!(row, Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_))
+/// Returns the key of a record, also if that has left the store lately.
+pub(super) fn record_key(id: RecordId, state: &State) -> Option<&Key> {
+    let past = || state.records.past(id).map(|past| &past.record);
+    state.records.get(id).or_else(past).map(|record| &record.item.key)
 }
 
 /// Returns the query whose result a notice reports.

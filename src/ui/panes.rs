@@ -1,4 +1,4 @@
-//! The panes, their order for Tab, and their function keys.
+//! The panes, their order for Tab, their function keys, and the views of a lookup.
 
 use strum::VariantArray;
 
@@ -44,4 +44,17 @@ impl Pane {
             Self::Requests => &[Self::Requests],
         }
     }
+}
+
+/// How the followed lookup is shown.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, VariantArray)]
+pub enum LookupPicture {
+    /// Its picture, and the list of its peers if there is room.
+    #[default]
+    Both,
+    /// Only the list of its peers, the closest first.
+    List,
+    Picture,
+    /// Not at all, to leave the room to the queries.
+    Off,
 }

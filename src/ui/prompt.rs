@@ -1,7 +1,6 @@
-//! The command line: editing (tui-input), history, completion and errors. It reads and writes no files.
+//! The command line: editing (tui-input), history, completion, suggestions and errors. It reads and writes no files.
 
 mod search;
-mod suggestion;
 
 pub use search::Search;
 
@@ -9,7 +8,7 @@ use std::{collections::VecDeque, ops::Range};
 
 use tui_input::{Input, InputRequest};
 
-use kadscope_engine::command::{Candidate, Known, Meaning, ParseError, complete, has_command};
+use kadscope_engine::command::{Candidate, Known, Meaning, ParseError, complete, has_command, hint};
 
 /// Maximum bytes of a line. Values of kad's limit, 65 KiB, are hardly ever typed, and each key press costs time in
 /// proportion to the line's length.
@@ -170,10 +169,7 @@ impl Prompt {
     /// Replaces the line by the one that the search found.
     pub fn take_found(&mut self) {
         if let Some(line) = self.search.found(&self.history).map(str::to_owned) {
-            self.set(&line);
-            self.settle();
-            self.changed();
-            self.refused = false;
+            self.replace_line(&line);
         }
     }
 
@@ -207,11 +203,29 @@ impl Prompt {
         self.recalled = shown;
     }
 
+    /// Returns what would complete the line: the latest line of the history that begins with it, or else the word at the
+    /// cursor as the commands have it. It is shown behind the cursor until a key takes it.
+    pub fn suggestion(&self) -> Option<String> {
+        let line = self.line();
+        let is_typing = self.cursor() == line.len() && self.recalled.is_none();
+        if line.trim().is_empty() || !is_typing || self.error.is_some() || !self.candidates.is_empty() {
+            return None;
+        }
+        self.earlier_rest(line).or_else(|| command_rest(line))
+    }
+
+    /// Returns the rest of an earlier line, unless its first word was mistyped.
+    fn earlier_rest(&self, line: &str) -> Option<String> {
+        let mut rests = self.history.iter().rev().filter_map(|earlier| Some((earlier, earlier.strip_prefix(line)?)));
+        let (_, rest) = rests.find(|(earlier, rest)| !rest.is_empty() && hint(earlier).is_some())?;
+        Some(rest.to_owned())
+    }
+
     /// Completes the word under the cursor as far as it is unambiguous. Called again, it inserts one candidate after
     /// another.
     pub fn complete(&mut self, known: Known<'_>) {
         if !self.candidates.is_empty() {
-            return self.choose(|chosen, all| chosen.map_or(0, |chosen| (chosen + 1) % all));
+            return self.put_candidate(self.candidate.map_or(0, |chosen| (chosen + 1) % self.candidates.len()));
         }
         let found = complete(self.line(), self.cursor(), known);
         self.completing = found.at.clone();
@@ -233,32 +247,24 @@ impl Prompt {
         }
     }
 
-    /// Hides the candidates. Returns whether there were any.
-    pub fn settle(&mut self) -> bool {
+    /// Hides the candidates.
+    pub fn settle(&mut self) {
         self.candidate = None;
-        !std::mem::take(&mut self.candidates).is_empty()
+        self.candidates.clear();
     }
 
     /// Inserts the previous candidate.
     pub fn complete_back(&mut self) {
-        if !self.candidates.is_empty() {
-            self.choose(|chosen, all| chosen.unwrap_or(0).checked_sub(1).unwrap_or(all - 1));
-        }
+        let last = self.candidates.len().saturating_sub(1);
+        self.put_candidate(self.candidate.and_then(|chosen| chosen.checked_sub(1)).unwrap_or(last));
     }
 
     /// Inserts this candidate, if it is offered.
     pub fn put_candidate(&mut self, nth: usize) {
-        if nth < self.candidates.len() {
-            self.choose(|_, _| nth);
+        if let Some(word) = self.candidates.get(nth).map(|candidate| candidate.word.clone()) {
+            self.put(&word);
+            self.candidate = Some(nth);
         }
-    }
-
-    /// Inserts the candidate that `which` picks, from the current one and the number of candidates.
-    fn choose(&mut self, which: impl FnOnce(Option<usize>, usize) -> usize) {
-        let next = which(self.candidate, self.candidates.len());
-        let word = self.candidates[next].word.clone();
-        self.put(&word);
-        self.candidate = Some(next);
     }
 
     /// Replaces the word that is being completed.
@@ -291,6 +297,15 @@ impl Prompt {
         self.error = None;
         self.recalled = None;
     }
+}
+
+/// Returns the rest of a command's name, or of a word that its argument may be.
+fn command_rest(line: &str) -> Option<String> {
+    let known = Known { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() };
+    let found = complete(line, line.len(), known);
+    let typed = line.get(found.at).filter(|typed| !typed.is_empty())?;
+    let mut rests = found.candidates.iter().filter_map(|candidate| candidate.word.strip_prefix(typed));
+    rests.next().filter(|rest| !rest.is_empty()).map(str::to_owned)
 }
 
 fn common_start<'a>(a: &'a str, b: &str) -> &'a str {

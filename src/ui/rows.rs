@@ -3,7 +3,31 @@
 
 use std::{iter, rc::Rc};
 
-use super::Row;
+use kadscope_engine::{
+    dht::{PeerId, QueryId},
+    state::records::RecordId,
+};
+
+/// A selectable row, identified by what it shows: the selection follows it when the list moves.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Row {
+    /// A peer in any list.
+    Peer(PeerId),
+    /// The bucket with this common prefix length.
+    Bucket(u16),
+    Query(QueryId),
+    Record(RecordId),
+    /// The received request with this number.
+    Request(u64),
+    /// The notice with this number.
+    Notice(u64),
+    /// On the page of a demo node: switch to it.
+    SwitchTo(PeerId),
+    /// On the page of a peer: ping it.
+    Ping(PeerId),
+    /// On the page of a peer: read its routing table.
+    Table(PeerId),
+}
 
 /// A place in a list.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

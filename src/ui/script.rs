@@ -43,6 +43,11 @@ pub struct Cue {
 }
 
 impl Cue {
+    /// Returns what its command stores or looks for.
+    fn held(&self) -> Option<Held> {
+        held_by(&parse(&self.line, &|_| NameMatch::None).ok()?)
+    }
+
     fn says_something(&self) -> bool {
         !self.caption.is_empty() || matches!(self.part, Part::Quiz(..))
     }
@@ -63,22 +68,14 @@ pub enum Part {
 }
 
 /// Where a script comes from.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub(super) enum Origin {
     #[default]
+    #[strum(serialize = "script")]
     File,
     Lesson,
     Tour,
-}
-
-impl Origin {
-    pub(super) fn word(self) -> &'static str {
-        match self {
-            Self::File => "script",
-            Self::Lesson => "lesson",
-            Self::Tour => "tour",
-        }
-    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -109,14 +106,14 @@ pub struct Script {
 }
 
 /// A query of a script.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Playing {
     /// The place of its command in the script.
     cue: usize,
     /// When its command ran; `None` while it waits for the pause.
     pub(super) since: Option<Timestamp>,
     /// The node that runs it, and its newest query before.
-    pub(super) me: PeerId,
+    pub(super) me: Option<PeerId>,
     pub(super) newest: Option<QueryId>,
     /// The number of steps made when Enter last requested one.
     pub(super) step_after: Option<u64>,
@@ -203,13 +200,12 @@ impl Script {
 
     /// Returns the key of the last query before the current command, and what it stored or looked for.
     pub fn held(&self) -> Option<Held> {
-        self.cues[..self.at].iter().rev().find_map(|cue| held_by(&parse(&cue.line, &|_| NameMatch::None).ok()?))
+        self.cues[..self.at].iter().rev().find_map(Cue::held)
     }
 
     /// Returns the key of its first query: that of the whole tour.
     pub fn first_key(&self) -> Option<Key> {
-        let held = |cue: &Cue| held_by(&parse(&cue.line, &|_| NameMatch::None).ok()?);
-        self.cues.iter().find_map(held).map(|(_, key)| key)
+        self.cues.iter().find_map(Cue::held).map(|(_, key)| key)
     }
 
     /// Returns the number of the current command, counted from 1, and of all commands.
@@ -221,11 +217,6 @@ impl Script {
     /// Returns whether it is the guided tour before its end.
     pub fn is_tour(&self) -> bool {
         self.origin == Origin::Tour && self.cue().is_some_and(|cue| cue.part != Part::End)
-    }
-
-    /// Returns whether it is the end of the guided tour, where the panes are introduced until a command is typed.
-    pub fn introduces_panes(&self) -> bool {
-        self.origin == Origin::Tour && self.is_at_end() && !self.has_panes
     }
 
     /// Returns whether Enter continues it: with a command, a step of its query, or at its end with the next lesson.
@@ -250,7 +241,7 @@ impl Script {
 
     /// Returns what the viewer can do after the end.
     pub(super) fn says_end(&self) -> StatusMessage {
-        let what = self.origin.word();
+        let what: &str = self.origin.into();
         let again = if self.origin == Origin::Tour { "tour" } else { "script again" };
         StatusMessage::bad(format!("the {what} has ended: `{again}` starts it over, `help` lists all commands"))
     }
@@ -291,8 +282,7 @@ impl Script {
 
     /// Returns whether its query is paused between two steps, and has all responses.
     pub fn awaits_step(&self, state: &State, now: Timestamp) -> bool {
-        let query =
-            self.playing.as_ref().filter(|playing| playing.since.is_some()).and_then(|playing| playing.query(state));
+        let query = self.playing.as_ref().and_then(|playing| playing.query(state));
         let lookup = query.filter(|query| query.finished.is_none() && query.stores == 0).and_then(Query::lookup);
         state.paused.is_some() && lookup.is_some_and(|lookup| lookup.awaited_at(now) == 0)
     }
@@ -341,17 +331,8 @@ impl Script {
     }
 
     /// Starts the query of the current command.
-    pub(super) fn begin_query(&mut self, me: PeerId) {
-        self.playing = Some(Playing {
-            cue: self.at,
-            since: None,
-            me,
-            newest: None,
-            step_after: None,
-            is_offered_again: false,
-            is_guessing: false,
-            has_guessed: false,
-        });
+    pub(super) fn begin_query(&mut self) {
+        self.playing = Some(Playing { cue: self.at, ..Playing::default() });
     }
 
     /// Ends its query: goes on to the next command, or offers the same again.
@@ -418,9 +399,10 @@ impl Playing {
 
     pub(super) fn has_ended(&self, state: &State, now: Timestamp) -> bool {
         let Some(since) = self.since else { return false };
+        let is_same_node = self.me == Some(state.session.peer);
         match self.query(state) {
-            Some(query) if state.session.peer == self.me => query.finished.is_some(),
-            _ => state.session.peer != self.me || now.since(since) > NO_QUERY,
+            Some(query) if is_same_node => query.finished.is_some(),
+            _ => !is_same_node || now.since(since) > NO_QUERY,
         }
     }
 }

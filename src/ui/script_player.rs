@@ -9,7 +9,7 @@ use super::{
     figures,
     guess::{Guess, NoGuess},
     run,
-    script::REST,
+    script::{Origin, REST},
     status_message::StatusMessage,
 };
 use kadscope_engine::{
@@ -44,6 +44,13 @@ impl Ui {
         self.script.as_ref().is_some_and(|script| script.is_tour() && !script.has_panes)
     }
 
+    /// Returns whether it is the end of the guided tour, where the panes are introduced until a command is typed.
+    pub fn introduces_panes(&self) -> bool {
+        self.script
+            .as_ref()
+            .is_some_and(|script| script.origin == Origin::Tour && script.is_at_end() && !script.has_panes)
+    }
+
     /// Shows the panes from now on, beside the tour.
     pub(super) fn end_picture_alone(&mut self) {
         if let Some(script) = self.script.as_mut().filter(|script| !script.is_at_end()) {
@@ -63,7 +70,7 @@ impl Ui {
     pub(super) fn show_queries(&mut self) {
         self.pages.clear();
         if self.pane.is_alone() {
-            self.leave_alone();
+            self.go(self.former);
         }
         self.zoomed &= self.pane == Pane::Queries;
         self.pane = Pane::Queries;
@@ -85,7 +92,7 @@ impl Ui {
         if !is_read && !self.is_guessing() {
             self.focus = Focus::Prompt;
         }
-        self.zoomed |= shows_pane && !self.script.as_ref().is_some_and(Script::introduces_panes);
+        self.zoomed |= shows_pane && !self.introduces_panes();
         effect
     }
 
@@ -117,8 +124,7 @@ impl Ui {
             if state.paused.is_none_or(|made| playing.step_after.replace(made) == Some(made)) {
                 return self.refuse("waiting for responses"); // it runs by itself, or the step before is not over
             }
-            self.guess = None;
-            return Some(run(NodeCommand::Step { steps: 1 }));
+            return self.step_on(state);
         }
         if script.has_ended() {
             self.remark = Some(script.says_end());
@@ -247,7 +253,7 @@ impl Ui {
             self.focus = Focus::Prompt; // also on pages to read: Enter belongs to the script
             return effect;
         }
-        script.begin_query(state.session.peer);
+        script.begin_query();
         if script.is_tour() && (is_typed || script.place().0 > 1) {
             self.resumes_first = std::mem::take(&mut script.has_paused);
             return self.start_query(line, command, state, demo);
@@ -267,7 +273,7 @@ impl Ui {
         let script = self.script.as_mut()?;
         let playing = script.playing.as_mut()?;
         let newest = state.queries.iter().map(|query| query.id).max();
-        (playing.since, playing.me, playing.newest) = (Some(self.now), state.session.peer, newest);
+        (playing.since, playing.me, playing.newest) = (Some(self.now), Some(state.session.peer), newest);
         script.answer.clear();
         script.next_guess(); // its first step can be guessed
         self.perform_large(line, command, state, demo)

@@ -1,10 +1,10 @@
 //! The selection: moving, opening and copying it. A list is never walked further than the selection moves.
 
-use super::{Page, Pane, Place, Row, Rows, Ui, action::Effect, status_message::StatusMessage};
+use super::{Page, Pane, Place, Row, Rows, Ui, action::Effect, pages::record_key, status_message::StatusMessage};
 use kadscope_engine::{
     command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, Nodes, typed},
-    dht::{PeerId, tail},
-    state::{DemoNetwork, Query, State, records::RecordId},
+    dht::{Key, PeerId, hex, tail},
+    state::{DemoNetwork, Query, State},
 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,32 +79,14 @@ impl Ui {
 
     /// Copies the selection, or what the page shows.
     pub(super) fn copy(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let copied = match self.page() {
-            Some(Page::Peer(peer) | Page::Records(peer)) => Some(peer_id(*peer)),
-            Some(Page::Query(query)) => match self.selected_on_page(state) {
-                Some(Row::Peer(peer)) => Some(peer_id(peer)),
-                _ => state.queries.get(*query).map(value_or_target),
-            },
-            Some(Page::Record(id)) => key_of(*id, state),
-            Some(Page::Copies { key, .. }) => match self.selected_on_page(state) {
-                Some(Row::Peer(peer)) => Some(peer_id(peer)),
-                _ => Some(("key of the record".to_owned(), typed(key))),
-            },
-            Some(Page::Mdns | Page::Table(_) | Page::Census) => match self.selected_on_page(state) {
-                Some(Row::Peer(peer)) => Some(peer_id(peer)),
-                _ => None,
-            },
-            Some(
-                Page::Help { .. }
-                | Page::Words(_)
-                | Page::Notices
-                | Page::Notice(_)
-                | Page::Changes(_)
-                | Page::Region(_),
-            ) => {
-                return self.refuse("nothing to copy here");
-            }
-            None => self.selected_row(state, demo).and_then(|row| copied(row, state)),
+        let copied = match (self.page(), self.selected_on_page(state)) {
+            (Some(&(Page::Peer(peer) | Page::Records(peer))), _) | (_, Some(Row::Peer(peer))) => Some(peer_id(peer)),
+            (Some(Page::Query(query)), _) => state.queries.get(*query).map(value_or_target),
+            (Some(Page::Record(id)), _) => record_key(*id, state).map(key_of_record),
+            (Some(Page::Copies { key, .. }), _) => Some(key_of_record(key)),
+            (Some(Page::Mdns | Page::Table(_) | Page::Census), _) => None,
+            (Some(_), _) => return self.refuse("nothing to copy here"),
+            (None, _) => self.selected_row(state, demo).and_then(|row| copied(row, state)),
         };
         let Some((what, text)) = copied else {
             let is_bucket = self.pages.is_empty() && matches!(self.selected.get(&self.pane), Some(Row::Bucket(_)));
@@ -162,7 +144,7 @@ fn copied(row: Row, state: &State) -> Option<(String, String)> {
     match row {
         Row::Peer(peer) => Some(peer_id(peer)),
         Row::Query(query) => state.queries.get(query).map(target),
-        Row::Record(record) => key_of(record, state),
+        Row::Record(record) => record_key(record, state).map(key_of_record),
         Row::Request(number) => state.requests.get(number).map(|request| peer_id(request.peer)),
         Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_) => None,
     }
@@ -173,10 +155,8 @@ fn peer_id(peer: PeerId) -> (String, String) {
     (format!("ID of peer {}", tail(&peer)), peer.to_base58())
 }
 
-fn key_of(id: RecordId, state: &State) -> Option<(String, String)> {
-    let past = || state.records.past(id).map(|past| &past.record);
-    let record = state.records.get(id).or_else(past)?;
-    Some(("key of the record".to_owned(), typed(&record.item.key)))
+fn key_of_record(key: &Key) -> (String, String) {
+    ("key of the record".to_owned(), typed(key))
 }
 
 /// Returns the target of a query: a key, or a peer.
@@ -187,6 +167,6 @@ fn target(query: &Query) -> (String, String) {
 /// Returns the value that a query found, or else its target.
 fn value_or_target(query: &Query) -> (String, String) {
     let Some((value, _)) = query.best_value() else { return target(query) };
-    let text = std::str::from_utf8(value).map_or_else(|_| kadscope_engine::dht::hex(value), str::to_owned);
+    let text = std::str::from_utf8(value).map_or_else(|_| hex(value), str::to_owned);
     (format!("value that query {} found", query.id), text)
 }

@@ -6,6 +6,7 @@ use unicode_segmentation::UnicodeSegmentation;
 use super::{
     Focus, Page, Pane, Script, Ui,
     action::Effect,
+    node_list::NodesView,
     prompt::{MAX_LINE, Prompt, Search},
     status_message::{ONLY_IN_RECORDINGS, StatusMessage},
 };
@@ -14,7 +15,7 @@ use kadscope_engine::{
         Command, DemoCommand, DirectQuery, Known, Moment, NodeCommand, SessionCommand, bare_line, doubt, has_command,
         hint, parse,
     },
-    dht::{Detail, Timestamp, tail},
+    dht::{Answer, Detail, Timestamp, tail},
     session::{IS_RECORDING, NEEDS_DEMO, playback::PlayerCommand},
     state::{DemoNetwork, State, find, notices::What},
     time_of_day,
@@ -107,23 +108,17 @@ impl Ui {
         }
     }
 
-    /// Returns whether a single word was typed that is no command, while a script asks for a number.
-    fn is_wrong_answer(&self) -> bool {
-        let line = self.prompt.line();
-        let is_asked = self.script.as_ref().and_then(Script::quiz).is_some();
-        is_asked && line.split_whitespace().count() == 1 && hint(line).is_none()
-    }
-
     fn run(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        if let (Ok(number), Some(_)) = (self.prompt.line().trim().parse(), self.script.as_ref().and_then(Script::quiz))
-        {
+        let typed = self.prompt.line();
+        if let (Ok(number), true) = (typed.trim().parse(), self.asks_for_number()) {
             self.prompt.clear();
             self.answer_quiz(Some(number), state, demo);
             return None;
         }
-        let command = match parse(self.prompt.line(), &|word| find(state, demo, word)) {
+        let command = match parse(typed, &|word| find(state, demo, word)) {
             Ok(command) => command,
-            Err(_) if self.is_wrong_answer() => {
+            // a single word that is no command
+            Err(_) if self.asks_for_number() && typed.split_whitespace().count() == 1 && hint(typed).is_none() => {
                 self.prompt.clear();
                 return self.refuse("type a number, such as 12; Enter alone shows the answer");
             }
@@ -191,12 +186,12 @@ impl Ui {
             SessionCommand::Records { node: Some(node) } if node != state.session.peer => {
                 self.show(Page::Records(node), state, demo);
             }
-            SessionCommand::Records { .. } => self.show_pane(Pane::Records),
-            SessionCommand::Peers => self.show_pane(Pane::Peers),
-            SessionCommand::Buckets => self.show_pane(Pane::Buckets),
-            SessionCommand::Queries => self.show_pane(Pane::Queries),
-            SessionCommand::Network => self.show_pane(Pane::Nodes),
-            SessionCommand::Requests => self.show_pane(Pane::Requests),
+            SessionCommand::Records { .. } => self.go(Pane::Records),
+            SessionCommand::Peers => self.go(Pane::Peers),
+            SessionCommand::Buckets => self.go(Pane::Buckets),
+            SessionCommand::Queries => self.go(Pane::Queries),
+            SessionCommand::Network => self.go(Pane::Nodes),
+            SessionCommand::Requests => self.go(Pane::Requests),
             SessionCommand::Log => self.show(Page::Notices, state, demo),
             SessionCommand::Changes { last } => self.show(Page::Changes(last), state, demo),
             SessionCommand::Census { key: Some(key) } => match state.census_of(&key) {
@@ -223,7 +218,10 @@ impl Ui {
             Command::Node(NodeCommand::Copies { key, what, .. }) => {
                 self.show(Page::Copies { key: key.clone(), what: *what }, state, demo);
             }
-            Command::Node(NodeCommand::Crawl(_)) => self.show_crawl(),
+            Command::Node(NodeCommand::Crawl(_)) => {
+                self.nodes.view = NodesView::Crawl;
+                self.go(Pane::Nodes);
+            }
             Command::Demo(DemoCommand::Be { .. }) => self.leave_node(),
             _ => {}
         }
@@ -234,11 +232,6 @@ impl Ui {
             self.remark = Some(StatusMessage::awaits_network());
         }
         Effect::Run { line, command }
-    }
-
-    /// Shows a pane as its function key does, but never hides it.
-    fn show_pane(&mut self, pane: Pane) {
-        if pane.is_alone() { self.show_alone(pane) } else { self.go(pane) }
     }
 
     /// Returns where to go in a recording.
@@ -258,10 +251,8 @@ impl Ui {
                     .checked_add(replay.end.since(*at))
                     .and_then(|end| replay.moment_at(time_of_day::latest(time, end)?));
                 if then.is_none() {
-                    self.refuse(format!(
-                        "nothing is recorded before {}: this is the start",
-                        time_of_day::clock(*start)
-                    ));
+                    let start = time_of_day::clock(*start);
+                    self.refuse(format!("nothing is recorded before {start}: this is the start"));
                 }
                 PlayerCommand::To(then.unwrap_or_default().since(Timestamp::default()))
             }
@@ -299,11 +290,8 @@ impl Ui {
         let before = self.table_after?;
         let since = state.notices.newest_first().take_while(|notice| notice.number > before);
         let ends = since.filter_map(|notice| match &notice.what {
-            What::Answered(answer) => match answer.detail {
-                Some(Detail::TableRead(peer)) => Some(Some(peer)),
-                Some(Detail::NotReached(_)) => Some(None),
-                _ => None,
-            },
+            What::Answered(Answer { detail: Some(Detail::TableRead(peer)), .. }) => Some(Some(*peer)),
+            What::Answered(Answer { detail: Some(Detail::NotReached(_)), .. }) => Some(None),
             _ => None,
         });
         let peer = ends.last()?;

@@ -10,14 +10,13 @@ use ratatui::{
     layout::Rect,
     style::Style,
     text::{Line, Span},
-    widgets::Paragraph,
 };
 
 use super::{Scene, canvas::Canvas, cells::Window, pane, peers};
 use crate::ui::{ClickTarget, Pane, Row};
 use kadscope_engine::{
-    dht::{Bucket, Entry, PeerId, Position},
-    state::{Buckets, Status, demo::Life},
+    dht::{Bucket, Entry, Position},
+    state::{Buckets, Status},
 };
 
 /// Columns at the left (equal bits) and at the right (number of known peers).
@@ -91,7 +90,7 @@ impl<'a> BucketTree<'a> {
             let spot = Rect { y: area.y.saturating_add(1 + line), height: 1, ..area }.intersection(area);
             canvas.mark(spot, ClickTarget::Row(Pane::Buckets, *row, Some(line)));
         }
-        canvas.render_widget(Paragraph::new(lines), area);
+        canvas.write(area, lines);
     }
 
     /// Returns the selected bucket.
@@ -181,7 +180,7 @@ impl<'a> BucketTree<'a> {
 
     fn mark(&self, entry: &Entry) -> Mark {
         if self.owner.is_us {
-            return match (self.is_dead(&entry.peer), entry.connected) {
+            return match (self.scene.is_stopped(&entry.peer), entry.connected) {
                 (true, _) => Mark::Dead,
                 (false, true) => Mark::Connected,
                 (false, false) => Mark::Known,
@@ -195,11 +194,6 @@ impl<'a> BucketTree<'a> {
         }
     }
 
-    fn is_dead(&self, peer: &PeerId) -> bool {
-        let demo = self.scene.demo;
-        demo.number(peer).is_some_and(|number| demo.nodes[number].life == Life::Dead)
-    }
-
     /// Returns how many nodes are known, and in a demo network of how many running ones.
     fn known(&self, cpl: u16, bucket: Option<&Bucket>) -> String {
         let Scene { demo, .. } = *self.scene;
@@ -207,8 +201,7 @@ impl<'a> BucketTree<'a> {
         if !demo.exists() {
             return entries.len().to_string();
         }
-        let is_dead = |entry: &&Entry| self.is_dead(&entry.peer);
-        let dead = entries.iter().filter(is_dead).count();
+        let dead = entries.iter().filter(|entry| self.scene.is_stopped(&entry.peer)).count();
         let (known, running) = (entries.len() - dead, demo.count_beside(&self.owner.position, cpl));
         format!("{known} of {running}")
     }

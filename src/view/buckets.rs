@@ -12,7 +12,7 @@ use super::{
     canvas::Canvas,
     changes,
     columns::Columns,
-    line::{Part, part},
+    line::{self, Part, part},
     list::RowWindow,
     names, pane,
     peers::{self, PeerRow},
@@ -107,7 +107,7 @@ pub(super) fn draw_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &B
         let rest = Rect { y: above.y + 3, height: above.height.saturating_sub(3), ..above }.intersection(above);
         pane::say(canvas, rest, Style::new(), &ending(scene, area.width));
     }
-    [window.above, window.below]
+    window.more
 }
 
 /// Splits off an area for the latest changes, if there is room for them: the peers of the listed bucket come first.
@@ -127,14 +127,14 @@ fn title(scene: &Scene) -> Vec<Part> {
         title.push(part(2, format!("{} connected", state.buckets.connected()), theme.good));
     }
     if let Some((_, last)) = state.changes.newest_first(scene.now, None).next() {
-        let who = super::names::of(scene, &last.peer);
+        let who = names::of(scene, &last.peer);
         title.push(part(3, buckets_changed(&who, last.change, last.cpl), theme.quiet));
     }
     title
 }
 
 /// Returns the bucket whose peers are listed: the selected one, or the closest that is not empty.
-pub(super) fn listed(scene: &Scene) -> Option<u16> {
+fn listed(scene: &Scene) -> Option<u16> {
     scene.ui.bucket(scene.state).or_else(|| scene.state.buckets.iter().last().map(|bucket| bucket.cpl))
 }
 
@@ -143,7 +143,6 @@ pub(super) fn listed(scene: &Scene) -> Option<u16> {
 pub(super) fn draw_buckets(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [bool; 2] {
     let state = scene.state;
     let window = visible(scene, area);
-    let more = [window.above, window.below];
     let used = u16::try_from(window.rows.len()).unwrap_or(u16::MAX).saturating_add(1).min(area.height);
     let k = state.session.k;
     let counts = 2 * (k.max(1).ilog10() as usize + 1) + 2;
@@ -161,16 +160,12 @@ pub(super) fn draw_buckets(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [b
             format!("{entries}/{k}{}", if pending { "+" } else { " " })
         })
         .draw(canvas, area, scene, Pane::Buckets, window.rows);
-    if !more[1] {
+    if !window.more[1] {
         let rest = Rect { y: area.y + used, height: area.height - used, ..area };
-        pane::say(
-            canvas,
-            rest,
-            if state.buckets.entries() > 0 { scene.theme.quiet } else { Style::new() },
-            &ending(scene, area.width),
-        );
+        let style = if state.buckets.entries() > 0 { scene.theme.quiet } else { Style::new() };
+        pane::say(canvas, rest, style, &ending(scene, area.width));
     }
-    more
+    window.more
 }
 
 /// Returns the buckets around the selected one.
@@ -190,13 +185,14 @@ fn ending(scene: &Scene, room: u16) -> String {
     }
     match (state.buckets.entries(), state.peers.len()) {
         (0, 0) => "The routing table is empty: no peers known yet.".to_owned(),
-        (0, known) if state.peers.servers() > 0 => buckets_unreachable(known, state.peers.servers()),
-        (0, known) => text::clean(&format!(
-            "The routing table is empty: {} known, but no peer is identified as a server for {}.",
-            times(known, "peer"),
-            state.session.protocol
-        ))
-        .into_owned(),
+        (0, known) => {
+            let why = match state.peers.servers() {
+                0 => format!("no peer is identified as a server for {}", text::clean(&state.session.protocol)),
+                1 => "the only server among them has no address that can be dialed".to_owned(),
+                n => format!("the {n} servers among them have no address that can be dialed"),
+            };
+            format!("The routing table is empty: {} known, but {why}.", times(known, "peer"))
+        }
         _ if depth >= KEY_BITS => String::new(),
         _ => match state.rejected_by() {
             Some(by) => format!(
@@ -256,24 +252,19 @@ fn draw_peers(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> [bool
         part(2, format!("{} of the keyspace", text::share(cpl)), theme.quiet),
         part(4, "least recently connected first", theme.quiet),
     ];
-    canvas.render_widget(super::line::fit(words, " · ", title.width.into()), title);
+    canvas.render_widget(line::fit(words, " · ", title.width.into()), title);
     if entries.is_empty() {
-        pane::say(
-            canvas,
-            area,
-            theme.quiet,
-            "No known peer shares exactly this many leading bits with this node. Lookups and `bootstrap` can find such \
-             peers.",
-        );
+        let words = "No known peer shares exactly this many leading bits with this node. Lookups and `bootstrap` can find \
+                     such peers.";
+        pane::say(canvas, area, theme.quiet, words);
         return [false, false];
     }
     let rows = ui.bucket_peers(cpl, ui.place_in(Pane::Buckets), state, scene.demo);
     let window = pane::visible(scene, Pane::Buckets, area, rows);
-    let more = [window.above, window.below];
     let rows = window.rows.into_iter();
     let rows = rows.map(|(row, entry)| (row, PeerRow::in_bucket(entry, cpl, state.peers.get(&entry.peer))));
     peers::table(canvas, area, scene, Pane::Buckets, rows.collect());
-    more
+    window.more
 }
 
 fn buckets_changed(who: &str, change: Change, cpl: u16) -> String {
@@ -288,12 +279,4 @@ fn buckets_changed(who: &str, change: Change, cpl: u16) -> String {
         Change::Updated => "updated in",
     };
     format!("{who} {what} bucket {cpl}")
-}
-
-fn buckets_unreachable(known: usize, servers: usize) -> String {
-    let servers = match servers {
-        1 => "the only server among them has".to_owned(),
-        n => format!("the {n} servers among them have"),
-    };
-    format!("The routing table is empty: {} known, but {servers} no address that can be dialed.", times(known, "peer"))
 }

@@ -5,14 +5,15 @@ use ratatui::{
     layout::{Constraint, Layout, Position, Rect},
     style::Style,
     text::Line,
-    widgets::{Paragraph, StatefulWidget, Widget},
+    widgets::{Paragraph, Widget},
 };
 
 use crate::ui::ClickTarget;
 
 pub(super) struct Canvas<'a, 'b> {
-    frame: &'a mut Frame<'b>,
-    spots: Vec<(Rect, ClickTarget)>,
+    pub(super) frame: &'a mut Frame<'b>,
+    /// Click targets, the one on top last.
+    pub(super) spots: Vec<(Rect, ClickTarget)>,
 }
 
 /// What drawing a frame returns.
@@ -37,24 +38,20 @@ impl<'a, 'b> Canvas<'a, 'b> {
         Self { frame, spots: Vec::new() }
     }
 
-    pub(super) fn area(&self) -> Rect {
-        self.frame.area()
-    }
-
     pub(super) fn render_widget(&mut self, widget: impl Widget, area: Rect) {
         self.frame.render_widget(widget, area);
+    }
+
+    pub(super) fn write(&mut self, area: Rect, lines: Vec<Line>) {
+        self.render_widget(Paragraph::new(lines), area);
     }
 
     /// Writes lines at the top of an area. Returns the area below them.
     pub(super) fn write_above(&mut self, area: Rect, lines: Vec<Line>) -> Rect {
         let height = u16::try_from(lines.len()).unwrap_or(u16::MAX);
         let [above, below] = Layout::vertical([Constraint::Length(height), Constraint::Fill(1)]).areas(area);
-        self.render_widget(Paragraph::new(lines), above);
+        self.write(above, lines);
         below
-    }
-
-    pub(super) fn render_stateful_widget<W: StatefulWidget>(&mut self, widget: W, area: Rect, state: &mut W::State) {
-        self.frame.render_stateful_widget(widget, area, state);
     }
 
     /// Gives an area one style in place of those it has: reversed colors would make stripes.
@@ -62,16 +59,8 @@ impl<'a, 'b> Canvas<'a, 'b> {
         self.frame.buffer_mut().set_style(area, Style::reset().patch(style));
     }
 
-    pub(super) fn set_cursor_position(&mut self, position: Position) {
-        self.frame.set_cursor_position(position);
-    }
-
     /// Adds a click target, on top of earlier ones.
     pub(super) fn mark(&mut self, area: Rect, spot: ClickTarget) {
         self.spots.push((area, spot));
-    }
-
-    pub(super) fn drawn(self, last_line: u16) -> Drawn {
-        Drawn { last_line, spots: self.spots }
     }
 }

@@ -18,7 +18,7 @@ const LINES: u16 = 32;
 pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> String {
     let buffer = |scene: &Scene, is_alone: bool| {
         if !is_alone {
-            return whole(scene, width, height);
+            return drawn(width, height, |frame| _ = draw(frame, scene));
         }
         let mut picture = cut_out(width, |canvas, area| {
             let legend = draw_picture(canvas, Rect { height: area.height - 1, ..area }, scene);
@@ -36,11 +36,6 @@ pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> Stri
     }
 }
 
-/// Renders the screen as text, one line per row.
-pub fn text(scene: &Scene, width: u16, height: u16) -> String {
-    lines(&whole(scene, width, height))
-}
-
 fn lines(buffer: &Buffer) -> String {
     let mut text = String::new();
     for row in buffer.content.chunks(usize::from(buffer.area.width.max(1))) {
@@ -49,10 +44,6 @@ fn lines(buffer: &Buffer) -> String {
         text.push('\n');
     }
     text
-}
-
-fn whole(scene: &Scene, width: u16, height: u16) -> Buffer {
-    drawn(width, height, |frame| _ = draw(frame, scene))
 }
 
 fn drawn(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {

@@ -53,13 +53,9 @@ fn cell_of(part: u32, cells: usize) -> usize {
     usize::try_from(cell).unwrap_or(0)
 }
 
-fn bits_from(position: &Position, from: u16) -> u32 {
-    bits_of(position.bytes(), from)
-}
-
 /// Returns the 32 bits from bit `from` on, with zeros beyond the end.
-fn bits_of(bytes: &[u8; 32], from: u16) -> u32 {
-    let byte = |at: usize| u64::from(bytes.get(at).copied().unwrap_or(0));
+fn bits_from(position: &Position, from: u16) -> u32 {
+    let byte = |at: usize| u64::from(position.bytes().get(at).copied().unwrap_or(0));
     let first = usize::from(from / 8);
     let five = (0..5).fold(0, |bits, nth| (bits << 8) | byte(first + nth));
     u32::try_from((five >> (8 - from % 8)) & u64::from(u32::MAX)).unwrap_or(u32::MAX)

@@ -2,15 +2,17 @@
 
 use ratatui::text::{Line, Span};
 
-use super::{Scene, names, text, writer::PageWriter};
-use crate::{
-    ui::{MAX_CHANGED, Row},
-    view::nodes::crawl::crawl_progress,
+use super::{
+    Scene, names,
+    nodes::crawl::{crawl_progress, reach},
+    text,
+    writer::PageWriter,
 };
+use crate::ui::{MAX_CHANGED, Row};
 use kadscope_engine::{
-    dht::PeerId,
+    dht::{PeerId, approximately},
     state::crawl::{
-        Crawl, CrawledPeer,
+        Crawl,
         census::{Census, NO_CRAWL, PARTIAL, census_tables, estimated_size},
         crawl_title,
     },
@@ -51,19 +53,14 @@ fn summary(to: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &Census) {
     let ended = crawl.finished.as_ref().map(|(at, _)| text::clock(*at));
     let title = crawl_title(&text::clock(crawl.started), ended.as_deref(), None, crawl.known());
     to.fact("crawl", &title);
-    to.fact(
-        "peers",
-        &match &crawl.finished {
-            Some((_, summary)) => summary.to_string(),
-            None => crawl_progress(&crawl.counts, crawl.time_left(scene.now)),
-        },
-    );
+    match &crawl.finished {
+        Some((_, summary)) => to.fact("peers", &summary.to_string()),
+        None => to.fact("peers", &crawl_progress(crawl, scene.now)),
+    }
     if !crawl.is_whole() {
         to.fact("", PARTIAL);
     }
-    if let Some(estimate) = census.estimate {
-        to.fact("estimate", &estimated_size(estimate));
-    }
+    to.known_fact("estimate", census.estimate.map(estimated_size));
     let [entries, dead] = census.entries;
     let tables = census_tables(census.tables, entries, dead);
     to.fact("tables", if crawl.plan.has_tables { &tables } else { "not read: use `crawl --tables`" });
@@ -97,15 +94,11 @@ fn changes(to: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
     }
 }
 
+/// Writes counts with bars, the longest for the highest count.
 fn counts(to: &mut PageWriter, scene: &Scene, title: &str, all: &[(String, usize)]) {
     if !all.is_empty() {
         to.title(title);
-        bars(to, scene, all);
     }
-}
-
-/// Writes counts with bars, the longest for the highest count.
-fn bars(to: &mut PageWriter, scene: &Scene, all: &[(String, usize)]) {
     let most = all.iter().map(|(_, count)| *count).max().unwrap_or(1).max(1);
     let room = to.width.saturating_sub(COUNT + BAR + 4);
     for (name, count) in all.iter().take(MAX_LINES) {
@@ -113,7 +106,7 @@ fn bars(to: &mut PageWriter, scene: &Scene, all: &[(String, usize)]) {
         to.line(Line::from(vec![
             Span::raw(format!("{count:>COUNT$}  ")),
             Span::styled(format!("{bar:<BAR$}  "), scene.theme.good),
-            Span::raw(text::cut(&text::clean(name), room).into_owned()),
+            Span::raw(text::clean_cut(name, room)),
         ]));
     }
     if let Some(more) = all.len().checked_sub(MAX_LINES).filter(|more| *more > 0) {
@@ -131,15 +124,13 @@ fn density(to: &mut PageWriter, scene: &Scene, census: &Census) {
         "Columns: number of leading bits, peers that share at least that many with this node, and such peers expected \
          by chance.",
     );
-    let most = f64::from(u32::try_from(census.reached.max(1)).unwrap_or(u32::MAX)).log2() + 1.0;
+    let most = approximately(census.reached.max(1)).log2() + 1.0;
     let length = |count: f64| {
         let part = if count < 1.0 { 0.0 } else { (count.log2() + 1.0) / most };
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "columns of a bar")]
-        let length = (part * 30.0).round() as usize;
-        length.min(30)
+        text::bar_columns((part * 30.0).round()).min(30)
     };
     for (bits, count, expected) in &census.density {
-        let (have, wanted) = (length(f64::from(u32::try_from(*count).unwrap_or(u32::MAX))), length(*expected));
+        let (have, wanted) = (length(approximately(*count)), length(*expected));
         let mut spans = vec![
             Span::raw(format!("{:>4}  {:>6}  {:>8.1}  ", *bits, *count, *expected)),
             Span::styled("━".repeat(have), scene.theme.good),
@@ -154,12 +145,15 @@ fn density(to: &mut PageWriter, scene: &Scene, census: &Census) {
 /// Writes what the last crawl found about a peer, for that peer's page.
 pub(super) fn write_of(to: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     let Scene { state, .. } = *scene;
-    let Some(crawl) = state.crawls.last.as_deref().filter(|crawl| crawl.get(peer).is_some()) else { return };
+    let Some(crawl) = state.crawls.last.as_deref() else { return };
     let (Some(found), Some(number)) = (crawl.get(peer), crawl.number(peer)) else { return };
     let at = crawl.finished.as_ref().map_or(crawl.started, |(at, _)| *at);
     to.title(&format!("In the crawl of {}", text::clock(at)));
-    to.facts("reached", vec![super::nodes::reach(scene, crawl, found)]);
-    said(to, crawl, found);
+    to.facts("reached", vec![reach(scene, crawl, found)]);
+    to.known_fact("why not connected", found.failure.as_ref());
+    to.known_fact("address", found.address.as_ref());
+    to.known_fact("agent", found.agent.map(|agent| crawl.agents.get(agent)));
+    to.known_fact("protocols", found.protocols.map(|protocols| crawl.protocols.get(protocols).replace('\n', ", ")));
     if let Some(table) = &found.table {
         let entries: Vec<PeerId> = table.iter().map(|number| crawl.peers[*number as usize].peer).collect();
         to.fact("routing table", &names::several(scene, &entries, MAX_NAMED));
@@ -171,20 +165,5 @@ pub(super) fn write_of(to: &mut PageWriter, scene: &Scene, peer: &PeerId) {
             peers => format!(": {}", names::several(scene, peers, MAX_NAMED)),
         };
         to.fact("known by", &format!("{} of the tables read{whose}", found.named_by));
-    }
-}
-
-fn said(to: &mut PageWriter, crawl: &Crawl, found: &CrawledPeer) {
-    if let Some(failure) = &found.failure {
-        to.fact("why not connected", &failure.to_string());
-    }
-    if let Some(address) = &found.address {
-        to.fact("address", &address.to_string());
-    }
-    if let Some(agent) = found.agent {
-        to.fact("agent", crawl.agents.get(agent));
-    }
-    if let Some(protocols) = found.protocols {
-        to.fact("protocols", &crawl.protocols.get(protocols).replace('\n', ", "));
     }
 }

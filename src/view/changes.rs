@@ -2,13 +2,9 @@
 
 use std::time::Duration;
 
-use ratatui::{
-    layout::Rect,
-    text::{Line, Span},
-    widgets::Paragraph,
-};
+use ratatui::{layout::Rect, text::Line};
 
-use super::{Scene, canvas::Canvas, names, text, writer::PageWriter};
+use super::{Scene, canvas::Canvas, line, names, text, writer::PageWriter};
 use kadscope_engine::{
     dht::{ChangeCause, RoutingChange, Timestamp, table_change},
     state::changes::NO_CHANGES,
@@ -24,16 +20,12 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene, within: Option<Duration>
         to.text(&why);
         to.blank();
     } else if listed.peek().is_none() {
-        return to.text(
-            &state.why_program_has_no_peers().filter(|_| state.buckets.entries() == 0).unwrap_or(NO_CHANGES.to_owned()),
-        );
+        let why = state.why_program_has_no_peers().filter(|_| state.buckets.entries() == 0);
+        return to.text(why.as_deref().unwrap_or(NO_CHANGES));
     }
     for (at, change) in listed {
-        let lines = text::wrap(&said(scene, change), to.width.saturating_sub(9));
-        for (nth, line) in lines.into_iter().enumerate() {
-            let time = if nth == 0 { text::clock(*at) } else { String::new() };
-            to.line(Line::from(vec![Span::styled(format!("{time:>7}  "), scene.theme.quiet), Span::raw(line)]));
-        }
+        let lines = said(scene, change, to.width.saturating_sub(9));
+        to.lines.extend(line::hanging(&format!("{:>7}  ", text::clock(*at)), 9, scene.theme.quiet, lines));
     }
     let is_inferred = |what: &RoutingChange| matches!(what.cause, Some(ChangeCause::Answered(_)));
     if state.changes.newest_first(now, within).take(MAX_LISTED).any(|(_, what)| is_inferred(what)) {
@@ -52,20 +44,16 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let title = Line::styled(" Routing table changes", scene.theme.strong);
     let width = usize::from(area.width).saturating_sub(10);
     let lines = |(at, change): &(Timestamp, RoutingChange)| {
-        let mut time = Some(text::clock(*at));
-        let line = move |words: String| {
-            let time = time.take().unwrap_or_default();
-            Line::from(vec![Span::styled(format!(" {time:>6}  "), scene.theme.quiet), Span::raw(words)])
-        };
-        text::wrap(&said(scene, change), width).into_iter().map(line).collect::<Vec<_>>()
+        line::hanging(&format!(" {:>6}  ", text::clock(*at)), 9, scene.theme.quiet, said(scene, change, width))
     };
     let most = usize::from(area.height);
     let all = scene.state.changes.newest_first(scene.now, None).take(most).flat_map(lines);
     let lines: Vec<Line> = std::iter::once(title).chain(all).take(most).collect();
-    canvas.render_widget(Paragraph::new(lines), area);
+    canvas.write(area, lines);
 }
 
-fn said(scene: &Scene, what: &RoutingChange) -> String {
+fn said(scene: &Scene, what: &RoutingChange, room: usize) -> Vec<Line<'static>> {
     let other = what.other().map(|peer| names::short(scene, &peer));
-    table_change(what, &names::short(scene, &what.peer), other.as_deref())
+    let words = table_change(what, &names::short(scene, &what.peer), other.as_deref());
+    text::wrap(&words, room).into_iter().map(Line::from).collect()
 }

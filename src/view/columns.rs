@@ -4,7 +4,7 @@ use ratatui::{
     layout::{Alignment, Constraint, Layout, Rect},
     style::Style,
     text::{Line, Span, Text},
-    widgets::{self, Paragraph, Table},
+    widgets::{self, Table},
 };
 
 use super::{Scene, canvas::Canvas, line, pane, text};
@@ -59,7 +59,7 @@ pub(super) trait Cell {
 
 impl Cell for String {
     fn in_row(self, style: Style, width: usize) -> Text<'static> {
-        Text::styled(text::cut(&text::clean(&self), width).into_owned(), style)
+        Text::styled(text::clean_cut(&self, width), style)
     }
 }
 
@@ -93,7 +93,7 @@ pub(super) struct KeyText(pub(super) String);
 
 impl Cell for KeyText {
     fn in_row(self, style: Style, width: usize) -> Text<'static> {
-        Text::styled(text::cut_middle(&text::clean(&self.0), width).into_owned(), style)
+        Text::styled(text::clean_key(&self.0, width), style)
     }
 }
 
@@ -208,7 +208,7 @@ impl<'a, T> Columns<'a, T> {
             widgets::Row::new(cells).height(height).style(selection.unwrap_or_default())
         });
         let rows: Vec<_> = rows.collect();
-        canvas.render_widget(Paragraph::new(pointer), pointers);
+        canvas.write(pointers, pointer);
         let constraints = shown().map(|at| Constraint::Length(widths[at]));
         canvas.render_widget(Table::new(rows, constraints).column_spacing(1).header(header), table);
     }

@@ -6,7 +6,7 @@ use super::{Scene, columns::Columns, names, records, text, writer::PageWriter};
 use crate::ui::Row;
 use kadscope_engine::{
     command::typed,
-    dht::{CopyKind, CopyMark, HeldCopy, Key, PeerId, SignedValue, Timestamp, shown_in},
+    dht::{CopyKind, CopyMark, HeldCopy, Key, SignedValue, Timestamp, shown_in},
     state::{
         Peer, Query,
         copies::{CopyRounds, Round, RoundMarks},
@@ -38,30 +38,24 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene, key: &Key, what: CopyKin
         return;
     };
     let last = &rounds.last;
-    if let Some(said) = scene.state.queries.get(last.query).and_then(Query::said) {
-        to.fact("last round", &format!("{} · {said}", text::clock(last.at)));
+    let said = scene.state.queries.get(last.query).and_then(Query::said);
+    to.known_fact("last round", said.map(|said| format!("{} · {said}", text::clock(last.at))));
+    if what == CopyKind::Value && last.copies.held() > 0 {
+        to.known_fact("since then", scene.state.known_copies(key).expired(scene.now));
     }
-    if what == CopyKind::Value
-        && last.copies.held() > 0
-        && let Some(expired) = scene.state.known_copies(key).expired(scene.now)
-    {
-        to.fact("since then", &expired);
-    }
-    if let Some(since) = under_way(scene, key, what) {
-        to.fact("new round", &since);
-    }
+    to.known_fact("new round", under_way(scene, key, what));
     history(to, rounds);
     if what == CopyKind::Provider {
         providers(to, scene, last);
     }
     let clock = scene.state.time_of_day(last.at);
-    let best = last.copies.best_value(key, clock).map(<[u8]>::to_vec);
-    if let Some(value) = &best {
+    let best = last.copies.best_value(key, clock);
+    if let Some(value) = best {
         let signed = SignedValue::of(key, value).map(|signed| signed.in_words(clock));
         to.fact("value", &signed.unwrap_or_else(|| shown_in(value, MAX_VALUE)));
     }
     to.blank();
-    let columns = columns(scene, rounds, best.as_deref(), to.width);
+    let columns = columns(scene, rounds, best, to.width);
     let room = u16::try_from(to.width).unwrap_or(u16::MAX).saturating_sub(1);
     let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
     to.line(indented(columns.titles(room, scene.theme.quiet, 0)));
@@ -161,24 +155,22 @@ fn drawn(scene: &Scene, mark: CopyMark) -> Span<'static> {
 /// Returns the details of a result: a value that differs from most, the known providers, or why there is no value.
 fn why(scene: &Scene, rounds: &CopyRounds, copy: &HeldCopy, is_other: bool) -> String {
     let round = &rounds.last;
+    let truth = scene.state.queries.get(round.query).and_then(|query| query.truth.as_ref());
     match copy {
         HeldCopy { value: Some(value), .. } if is_other => SignedValue::of(&rounds.key, value)
             .map_or_else(|| shown_in(value, MAX_VALUE), |signed| signed.in_short(scene.state.time_of_day(round.at))),
         HeldCopy { failure: Some(failure), .. } => failure.to_string(),
         HeldCopy { has: true, value: None, providers, .. } => names::several(scene, providers, 5),
         HeldCopy { has: true, .. } => String::new(),
-        _ if is_later(scene, round, &copy.peer) => "started after the key was stored".to_owned(),
+        _ if truth.is_some_and(|truth| truth.later.contains(&copy.peer)) => {
+            "started after the key was stored".to_owned()
+        }
         _ => {
             let is_newcomer = |peer: &&Peer| peer.since > FIRST_MINUTE && scene.demo.number(&copy.peer).is_none();
             let known = scene.state.peers.get(&copy.peer).filter(is_newcomer);
             known.map_or_else(String::new, |peer| format!("first seen at {}", text::clock(peer.since)))
         }
     }
-}
-
-fn is_later(scene: &Scene, round: &Round, peer: &PeerId) -> bool {
-    let truth = scene.state.queries.get(round.query).and_then(|query| query.truth.as_ref());
-    truth.is_some_and(|truth| truth.later.contains(peer))
 }
 
 fn providers(to: &mut PageWriter, scene: &Scene, round: &Round) {

@@ -14,9 +14,7 @@ use super::{
     Scene,
     canvas::Canvas,
     line::{self, Part, part},
-    nodes,
-    panes::view_of,
-    queries, replay, text,
+    nodes, panes, queries, replay, text,
 };
 use crate::ui::{ClickTarget, Pane, Script};
 use kadscope_engine::{
@@ -86,18 +84,15 @@ fn first_line(scene: &Scene) -> Vec<Part> {
         parts.push(badge(scene, 0, "PAUSED"));
         let is_stepping = ui.script.as_ref().is_some_and(Script::has_query);
         let key = if is_stepping { "Enter" } else { "Space" };
-        let keys = if ui.page().is_some_and(|page| ui.is_guessing_on(page)) {
+        let keys = if ui.is_guessing() {
             "guess the next step".to_owned()
         } else {
             format!("{key}: next step · resume: continue")
         };
         parts.extend(ui.replay.is_none().then(|| part(3, keys, theme.strong)));
     }
-    let me = match demo.name(&session.peer) {
-        Some(name) => format!("{name} …{}", tail(&session.peer)),
-        None => format!("…{}", tail(&session.peer)),
-    };
-    parts.push(part(1, me, theme.strong));
+    let name = demo.name(&session.peer).map(|name| name + " ").unwrap_or_default();
+    parts.push(part(1, format!("{name}…{}", tail(&session.peer)), theme.strong));
     let mode = match session.mode {
         Mode::Server => "server",
         Mode::Client if state.is_tapped() => "client: set_mode(Some(Mode::Server)) makes it answer requests",
@@ -106,11 +101,8 @@ fn first_line(scene: &Scene) -> Vec<Part> {
     parts.push(part(2, mode, plain));
     parts.extend((!ui.presents).then(|| part(5, text::clean(&session.protocol), plain)));
     if let Some(external) = &state.program.external {
-        let words = match external.first() {
-            Some(address) => format!("external {}", text::clean(&address.to_string())),
-            None => "no external address".to_owned(),
-        };
-        parts.push(part(6, words, theme.quiet));
+        let first = external.first().map(|address| format!("external {}", text::clean(&address.to_string())));
+        parts.push(part(6, first.as_deref().unwrap_or("no external address"), theme.quiet));
     }
     if session.program.is_none() {
         // of another program they are not known
@@ -127,12 +119,13 @@ fn badge(scene: &Scene, priority: u8, words: &str) -> Part {
 
 fn which_network(scene: &Scene) -> String {
     let Scene { state, demo, .. } = scene;
-    match (state.session.nodes, state.session.mdns) {
-        _ if demo.exists() && demo.is_building() => text::building(demo),
-        (0, true) => "local network".to_owned(),
-        (0, false) => "no mDNS".to_owned(),
-        (nodes, _) if demo.nodes.len() < nodes => format!("demo network of {nodes}"), // not all are known so far
-        _ => format!("demo network of {}", demo.count(Life::Alive)),
+    let session = &state.session;
+    match session.is_demo() {
+        _ if demo.is_building() => text::building(demo),
+        true if demo.nodes.len() < session.nodes => format!("demo network of {}", session.nodes), // not all are known so far
+        true => format!("demo network of {}", demo.count(Life::Alive)),
+        false if session.mdns => "local network".to_owned(),
+        false => "no mDNS".to_owned(),
     }
 }
 
@@ -217,10 +210,10 @@ pub(super) fn tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { ui, theme, .. } = scene;
     let counted = area.width >= if ui.pane.is_alone() { 56 } else { 40 };
     let panes = || Pane::VARIANTS.iter().filter(|pane| !pane.is_alone() || ui.pane == **pane);
-    let titles = panes().map(|pane| match (view_of(*pane).tab, counted) {
-        ([title, _], true) if ui.asks_for_number() => format!(" {title} "),
-        ([title, _], true) => format!(" {title} {} ", (view_of(*pane).count)(scene)),
-        ([_, short], false) => short.to_owned(),
+    let titles = panes().map(|pane| match panes::tab(scene, *pane) {
+        (_, short, _) if !counted => short.to_owned(),
+        (title, ..) if ui.asks_for_number() => format!(" {title} "),
+        (title, _, count) => format!(" {title} {count} "),
     });
     let titles: Vec<String> = titles.collect();
     let mut x = area.x;

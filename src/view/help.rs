@@ -168,7 +168,7 @@ fn section<'a, N: AsRef<str>>(
 }
 
 fn say_if_empty(to: &mut PageWriter, scene: &Scene) {
-    if to.is_empty() {
+    if to.lines.is_empty() {
         to.text(&format!("Nothing here contains “{}”. Press Esc to clear the search.", scene.ui.typed_filter()));
     }
 }

@@ -35,11 +35,8 @@ impl Page {
         let mut step = String::new();
         let caption = caption(scene);
         // without its place in the script, such as `2 of 5`
-        paragraph(
-            &mut step,
-            "caption",
-            caption.splitn(4, ' ').nth(3).filter(|_| caption.starts_with(char::is_numeric)).unwrap_or(&caption).trim(),
-        );
+        let words = caption.splitn(4, ' ').nth(3).filter(|_| caption.starts_with(char::is_numeric));
+        paragraph(&mut step, "caption", words.unwrap_or(&caption).trim());
         let is_opened = shows_one(ui) && !ui.is_guessing() && (ui.page().is_some() || ui.pane != Pane::Queries);
         match ui.followed(state).and_then(|query| Some((query, query.lookup()?))) {
             _ if is_opened => {}
@@ -84,11 +81,10 @@ impl Page {
             let is_told = match what {
                 What::Typed(line) => !matches!(&line[..], "pause" | "step" | "resume"),
                 // its progress is in the sentence above the picture
-                What::Ended { query, .. } => scene
-                    .state
-                    .queries
-                    .get(*query)
-                    .is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at)),
+                What::Ended { query, .. } => {
+                    let query = scene.state.queries.get(*query);
+                    query.is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at))
+                }
                 _ => what.is_result(),
             };
             if is_told {
@@ -125,6 +121,6 @@ impl Page {
 
 fn paragraph(html: &mut String, class: &str, words: &str) {
     if !words.trim().is_empty() {
-        let _ = writeln!(html, "<p class={class}>{}</p>", svg::escaped(&text::cut(&text::clean(words), MAX_TEXT)));
+        let _ = writeln!(html, "<p class={class}>{}</p>", svg::escaped(&text::clean_cut(words, MAX_TEXT)));
     }
 }

@@ -1,6 +1,6 @@
 //! The layout of a window: pure geometry.
 
-use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::layout::{Constraint, Layout, Margin, Rect};
 
 /// Minimum size for showing all panes at once.
 const WIDE: (u16, u16) = (80, 20);
@@ -71,7 +71,7 @@ fn wide(area: Rect, wants: Wants) -> Rooms {
         Constraint::Length(1),
     ])
     .areas(area);
-    let [notices, prompt] = lines_of(if framed { inside(console) } else { console });
+    let [notices, prompt] = lines_of(if framed { console.inner(Margin::new(1, 1)) } else { console });
     let console = if framed { console } else { Rect::default() };
     let below = match wants {
         Wants::Nothing | Wants::Panes => body.height * 11 / 20, // the largest area, since lookups are shown there
@@ -85,17 +85,8 @@ fn wide(area: Rect, wants: Wants) -> Rooms {
     let [above, queries] = Layout::vertical([Constraint::Fill(1), Constraint::Length(below)]).areas(body);
     let right = (area.width * 21 / 50).clamp(TABLE, 72);
     let [peers, buckets] = Layout::horizontal([Constraint::Fill(1), Constraint::Length(right)]).areas(above);
-    Rooms {
-        header,
-        tabs: Rect::default(),
-        pages,
-        body,
-        panes: Some([peers, buckets, queries]),
-        console,
-        notices,
-        prompt,
-        footer,
-    }
+    let all = [peers, buckets, queries];
+    Rooms { header, tabs: Rect::default(), pages, body, panes: Some(all), console, notices, prompt, footer }
 }
 
 fn narrow(area: Rect) -> Rooms {
@@ -110,17 +101,11 @@ fn narrow(area: Rect) -> Rooms {
     ])
     .areas(area);
     let [notices, prompt] = lines_of(console);
-    let pages = Rect::default();
-    Rooms { header, tabs, pages, body, panes: None, console: Rect::default(), notices, prompt, footer }
+    Rooms { header, tabs, body, notices, prompt, footer, ..Rooms::default() }
 }
 
 fn lines_of(console: Rect) -> [Rect; 2] {
     Layout::vertical([Constraint::Fill(1), Constraint::Length(1)]).areas(console)
-}
-
-/// Returns the area within a border.
-fn inside(area: Rect) -> Rect {
-    area.inner(ratatui::layout::Margin::new(1, 1))
 }
 
 #[cfg(test)]

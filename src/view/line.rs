@@ -1,6 +1,9 @@
-//! A line of several parts, of which the least important are left out if there is no room.
+//! A line of several parts, of which the least important are left out if there is no room; lines with a label.
 
-use ratatui::text::{Line, Span};
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
 
 use super::text;
 
@@ -11,7 +14,7 @@ pub(super) struct Part {
 }
 
 /// Returns a part with one style.
-pub(super) fn part(priority: u8, text: impl Into<String>, style: ratatui::style::Style) -> Part {
+pub(super) fn part(priority: u8, text: impl Into<String>, style: Style) -> Part {
     Part { priority, spans: vec![Span::styled(text.into(), style)] }
 }
 
@@ -43,6 +46,14 @@ pub(super) fn cut(line: Line<'static>, room: usize) -> Line<'static> {
     Line::styled(text::cut(&whole, room).into_owned(), style)
 }
 
+/// Puts a label before the first of these lines, and `indent` blanks before the others.
+pub(super) fn hanging(label: &str, indent: usize, style: Style, mut lines: Vec<Line<'static>>) -> Vec<Line<'static>> {
+    for (nth, line) in lines.iter_mut().enumerate() {
+        line.spans.insert(0, Span::styled(if nth == 0 { label.to_owned() } else { " ".repeat(indent) }, style));
+    }
+    lines
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -50,7 +61,7 @@ mod tests {
     #[test]
     fn least_important_part_is_left_out() {
         let parts = || {
-            let style = ratatui::style::Style::new();
+            let style = Style::new();
             vec![part(1, "who", style), part(2, "time", style), part(0, "FROZEN", style)]
         };
         let fitted = |room| fit(parts(), "  ", room).to_string();

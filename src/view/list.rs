@@ -3,13 +3,13 @@
 
 use std::collections::VecDeque;
 
-/// The visible rows, and whether there are more above and below.
+/// The visible rows.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct RowWindow<T> {
     /// From top to bottom.
     pub(super) rows: Vec<T>,
-    pub(super) above: bool,
-    pub(super) below: bool,
+    /// Whether there are more above, and below.
+    pub(super) more: [bool; 2],
 }
 
 /// Returns the visible rows. Up to `lead` lines come from before the selected row, by default half the height, and the
@@ -44,7 +44,7 @@ pub(super) fn window<T>(
         left -= lines(&row);
         rows.push_front(row);
     }
-    RowWindow { rows: rows.into(), above: before.peek().is_some(), below: after.peek().is_some() }
+    RowWindow { rows: rows.into(), more: [before.peek().is_some(), after.peek().is_some()] }
 }
 
 #[cfg(test)]
@@ -55,7 +55,7 @@ mod tests {
     fn of(n: i32, selected: Option<i32>, height: usize) -> (Vec<i32>, bool, bool) {
         let at = selected.unwrap_or(-1);
         let window = window((0..at.max(0)).rev(), selected, at + 1..n, (height, None), |_| 1);
-        (window.rows, window.above, window.below)
+        (window.rows, window.more[0], window.more[1])
     }
 
     #[test]

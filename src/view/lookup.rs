@@ -21,10 +21,10 @@ pub(super) mod why;
 use ratatui::{
     layout::{Constraint, Layout, Margin, Rect},
     text::{Line, Span},
-    widgets::{Block, Borders, Padding, Paragraph},
+    widgets::{Block, Borders, Padding},
 };
 
-use super::{Scene, canvas::Canvas, line::part, pane, script, scroll::Scrolled, text};
+use super::{Scene, canvas::Canvas, pane, script, scroll::Scrolled, text};
 use crate::ui::{ClickTarget, LookupPicture, Row};
 use kadscope_engine::{
     dht::{MAX_K, QueryId, peers},
@@ -92,11 +92,8 @@ pub(super) fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene, query
     picture.legend(area.width)
 }
 
-/// Draws the page of a query. Returns how many lines it can be scrolled.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, id: QueryId) -> u16 {
-    let theme = scene.theme;
-    let title = vec![part(0, format!("Query {id}"), theme.strong), part(1, "Esc goes back", theme.quiet)];
-    let inside = pane::boxed(canvas, area, scene, !scene.ui.focus.is_at_prompt(), title);
+/// Draws the page of a query into the frame around `inside`. Returns how many lines it can be scrolled.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, inside: Rect, scene: &Scene, id: QueryId) -> u16 {
     let room = inside.inner(Margin::new(1, 0));
     let query = scene.state.queries.get(id);
     let Some((query, lookup)) = query.and_then(|query| Some((query, query.lookup()?))) else {
@@ -140,16 +137,16 @@ fn draw_column(canvas: &mut Canvas, room: Rect, scene: &Scene, query: &Query, lo
     let [titles, rows] = Layout::vertical([Constraint::Length(1), Constraint::Fill(1)]).areas(room);
     let height = usize::from(rows.height);
     let selected = match scene.ui.page_row() {
-        Some(Row::Peer(peer)) => table.row_of(&peer),
+        Some(Row::Peer(peer)) => table.peers().position(|other| other == peer),
         _ => None,
     };
-    let at = Scrolled::new(scene, table.len() + below.len(), selected, rows.height);
+    let at = Scrolled::new(scene, lookup.hops.len() + below.len(), selected, rows.height);
     let mut lines = table.rows(at.from, height);
-    let skip = at.from.saturating_sub(table.len());
+    let skip = at.from.saturating_sub(lookup.hops.len());
     lines.extend(below.into_iter().skip(skip).take(height - lines.len()));
-    write(canvas, rows, lines);
-    if at.from < table.len() {
-        write(canvas, titles, vec![table.titles(0)]);
+    canvas.write(rows, lines);
+    if at.from < lookup.hops.len() {
+        canvas.write(titles, vec![table.titles(0)]);
     }
     for (nth, peer) in table.peers().enumerate().skip(at.from).take(height) {
         at.mark(canvas, rows, scene, Row::Peer(peer), nth..nth + 1);
@@ -163,7 +160,7 @@ fn draw_list(canvas: &mut Canvas, room: Rect, scene: &Scene, query: &Query, look
     let table = HopTable::new(scene, query, lookup, room.width);
     let height = usize::from(room.height).saturating_sub(1);
     let start = table.start(height);
-    write(canvas, room, std::iter::once(table.titles(start)).chain(table.rows(start, height)).collect());
+    canvas.write(room, std::iter::once(table.titles(start)).chain(table.rows(start, height)).collect());
 }
 
 /// Returns the sentences about a lookup, the most important first: in one line if they fit, else in at most `most`.
@@ -187,11 +184,7 @@ fn sentences(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, most: u1
     lines
 }
 
-fn write(canvas: &mut Canvas, room: Rect, lines: Vec<Line<'static>>) {
-    canvas.render_widget(Paragraph::new(lines), room);
-}
-
-pub(crate) fn oddities(all: &[Oddity]) -> String {
+fn oddities(all: &[Oddity]) -> String {
     let said = all.iter().map(|odd| match odd {
         Oddity::TooMany(returned) => format!("returned {returned} peers, more than {MAX_K}"),
         Oddity::Itself => "incl. itself".to_owned(),

@@ -15,7 +15,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, is_alone: boo
     let has_tree = scene.state.buckets.entries() > 0 && BucketTree::new(scene, area.width).is_some();
     let words = match is_alone {
         true => invitation(scene),
-        false if scene.demo.exists() && scene.demo.is_building() => text::building(scene.demo),
+        false if scene.demo.is_building() => text::building(scene.demo),
         false if has_tree && area.height >= TALL => COMPARED.to_owned(),
         false => String::new(),
     };
@@ -53,11 +53,9 @@ fn invitation(scene: &Scene) -> String {
     } else {
         "Type `put greeting hello`, then `get greeting`."
     };
-    let known = if scene.state.buckets.entries() == 0 {
+    if scene.state.buckets.entries() == 0 {
         let why = scene.state.why_program_has_no_peers().filter(|_| scene.state.program.has_table);
         return why.map_or_else(|| words.to_owned(), |why| text::clean(&format!("{words} {why}.")).into_owned());
-    } else {
-        " Below is what this node (@) knows: few of the nodes far away, and nearly all that are close."
-    };
-    format!("{words}{known}")
+    }
+    format!("{words} Below is what this node (@) knows: few of the nodes far away, and nearly all that are close.")
 }

@@ -1,8 +1,8 @@
 //! The mDNS page: interfaces, announced peers and ignored messages.
 
-use ratatui::text::{Line, Span};
+use ratatui::text::Line;
 
-use super::{Scene, names, text, writer::PageWriter};
+use super::{Scene, line, names, text, writer::PageWriter};
 use crate::ui::Row;
 use kadscope_engine::{
     dht::{PeerId, mdns_interface},
@@ -69,10 +69,5 @@ fn announced(to: &PageWriter, scene: &Scene, peer: &PeerId, heard: &Heard) -> Ve
     let agent = scene.state.peers.get(peer).filter(|_| !scene.ui.presents).and_then(|peer| peer.agent.as_deref());
     let agent = agent.unwrap_or_default();
     let words = format!("{}  {}  {agent}", names::of(scene, peer), announcement(scene, heard));
-    let lines = text::wrap(&text::clean(&words), to.width.saturating_sub(4));
-    let indented = |(nth, line): (usize, String)| {
-        let mark = if nth == 0 { format!("  {glyph} ") } else { "    ".to_owned() };
-        Line::from(vec![Span::styled(mark, scene.theme.mark), Span::raw(line)])
-    };
-    lines.into_iter().enumerate().map(indented).collect()
+    line::hanging(&format!("  {glyph} "), 4, scene.theme.mark, text::lines(&words, to.width.saturating_sub(4)))
 }

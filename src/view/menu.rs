@@ -19,14 +19,14 @@ const MAX_WORD: usize = 30;
 /// Draws the menu above the typed line, over whatever is there.
 pub(super) fn draw(canvas: &mut Canvas, line: Rect, scene: &Scene) {
     let all = &scene.ui.prompt.candidates;
-    let high = usize::from(line.y.saturating_sub(canvas.area().y)).saturating_sub(2);
+    let high = usize::from(line.y.saturating_sub(canvas.frame.area().y)).saturating_sub(2);
     let seen = all.len().min(SEEN).min(high);
     if all.len() < 2 || seen == 0 || line.height == 0 {
         return;
     }
     let chosen = scene.ui.prompt.candidate;
     let from = chosen.unwrap_or(0).saturating_sub(seen / 2).min(all.len() - seen);
-    let word = |candidate: &Candidate| text::cut(&text::clean(&candidate.word), MAX_WORD).into_owned();
+    let word = |candidate: &Candidate| text::clean_cut(&candidate.word, MAX_WORD);
     let names = all.iter().map(|candidate| text::width(&word(candidate))).max().unwrap_or(0);
     let rows = all.iter().enumerate().skip(from).take(seen).map(|(nth, candidate)| {
         let word = word(candidate);

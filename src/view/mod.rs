@@ -50,7 +50,6 @@ mod names;
 mod nodes;
 mod notices;
 mod page;
-mod pages_bar;
 mod pane;
 mod panes;
 mod peers;
@@ -70,7 +69,7 @@ mod theme;
 mod writer;
 
 pub use canvas::Drawn;
-pub use capture::{capture, text};
+pub use capture::capture;
 pub use script::caption;
 pub use svg::Palette;
 pub use theme::{Charset, Colors, Theme, Themes};
@@ -80,8 +79,8 @@ use ratatui::{Frame, layout::Rect};
 use crate::ui::{ClickTarget, LookupPicture, Pane, Ui};
 use canvas::Canvas;
 use kadscope_engine::{
-    dht::Timestamp,
-    state::{DemoNetwork, State},
+    dht::{PeerId, Timestamp},
+    state::{DemoNetwork, State, demo::Life},
 };
 use layout::{Rooms, Wants};
 
@@ -95,18 +94,25 @@ pub struct Scene<'a> {
     pub now: Timestamp,
 }
 
+impl Scene<'_> {
+    /// Returns whether a peer is a stopped demo node.
+    fn is_stopped(&self, peer: &PeerId) -> bool {
+        self.demo.number(peer).is_some_and(|number| self.demo.nodes[number].life == Life::Dead)
+    }
+}
+
 /// Draws the whole screen. Returns its click targets, and how far an open page can be scrolled.
 pub fn draw(frame: &mut Frame, scene: &Scene) -> Drawn {
     let mut canvas = Canvas::new(frame);
     let last_line = draw_all(&mut canvas, scene);
-    let drawn = canvas.drawn(last_line);
+    let drawn = Drawn { last_line, spots: canvas.spots };
     scene.theme.paint(frame.buffer_mut());
     ascii::replace(frame.buffer_mut(), scene.theme.charset);
     drawn
 }
 
 fn draw_all(canvas: &mut Canvas, scene: &Scene) -> u16 {
-    let area = canvas.area();
+    let area = canvas.frame.area();
     if area.is_empty() {
         return 0;
     }
@@ -119,21 +125,25 @@ fn draw_all(canvas: &mut Canvas, scene: &Scene) -> u16 {
     }
     header::draw(canvas, rooms.header, scene);
     header::tabs(canvas, rooms.tabs, scene);
-    if !rooms.pages.is_empty() {
-        pages_bar::draw(canvas, rooms.pages, scene);
-    }
+    panes::draw_keys(canvas, rooms.pages, scene);
     let last_line = draw_body(canvas, &rooms, scene);
     if !rooms.console.is_empty() {
-        pane::plain(canvas, rooms.console, scene, scene.ui.focus.is_at_prompt(), "Command");
+        let title = vec![line::part(0, "Command", scene.theme.strong)];
+        pane::boxed(canvas, rooms.console, scene, scene.ui.focus.is_at_prompt(), title);
         canvas.mark(rooms.console, ClickTarget::Prompt);
     }
-    canvas.mark(rooms.notices, ClickTarget::Notices);
-    canvas.mark(rooms.prompt, ClickTarget::Prompt);
-    notices::draw(canvas, rooms.notices, scene);
-    prompt::draw(canvas, rooms.prompt, scene);
-    menu::draw(canvas, rooms.prompt, scene);
+    draw_console(canvas, rooms.notices, rooms.prompt, scene);
     footer::draw(canvas, rooms.footer, scene);
     last_line
+}
+
+/// Draws the latest notices, and the prompt with its menu.
+fn draw_console(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene) {
+    canvas.mark(notices, ClickTarget::Notices);
+    canvas.mark(prompt, ClickTarget::Prompt);
+    notices::draw(canvas, notices, scene);
+    prompt::draw(canvas, prompt, scene);
+    menu::draw(canvas, prompt, scene);
 }
 
 /// Returns what gets more room.
@@ -142,13 +152,8 @@ fn wants(scene: &Scene) -> Wants {
     let is_above = [Pane::Peers, Pane::Buckets].into_iter().any(|pane| pane::has_focus(scene, pane));
     match (ui.presents, !caption(scene).is_empty()) {
         (true, _) if ui.followed(state).is_some() && ui.picture != LookupPicture::Off => Wants::Lookup,
-        (_, true) => {
-            if is_above || script::introduces_panes(scene.ui) {
-                Wants::Nothing
-            } else {
-                Wants::Caption
-            }
-        }
+        (_, true) if is_above || ui.introduces_panes() => Wants::Nothing,
+        (_, true) => Wants::Caption,
         (true, false) => Wants::Panes,
         (false, false) if ui.picture != LookupPicture::Off => Wants::Picture,
         (false, false) => Wants::Nothing,
@@ -163,7 +168,7 @@ fn draw_body(canvas: &mut Canvas, rooms: &Rooms, scene: &Scene) -> u16 {
         if area.height == 1 {
             panes::draw_title(canvas, area, scene, *pane);
         } else {
-            (panes::view_of(*pane).draw)(canvas, area, scene);
+            panes::draw(canvas, area, scene, *pane);
         }
     }
     0
@@ -187,7 +192,7 @@ fn draw_one(canvas: &mut Canvas, area: Rect, scene: &Scene) -> u16 {
 /// Draws the open page, or else the pane. Returns how far the page can be scrolled.
 fn draw_opened(canvas: &mut Canvas, area: Rect, scene: &Scene) -> u16 {
     let Some(page) = scene.ui.page() else {
-        (panes::view_of(scene.ui.pane).draw)(canvas, area, scene);
+        panes::draw(canvas, area, scene, scene.ui.pane);
         return 0;
     };
     canvas.mark(area, ClickTarget::Page);

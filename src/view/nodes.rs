@@ -3,57 +3,37 @@
 
 pub(super) mod crawl;
 mod guests;
-mod table;
 
-use ratatui::{layout::Rect, text::Line};
+use ratatui::{layout::Rect, style::Style, text::Line};
 
 use super::{
     Scene,
     bucket_tree::BucketTree,
     buckets,
     canvas::Canvas,
+    columns::{Columns, title},
     line::{Part, part},
-    pane, text,
+    names, pane, text,
 };
-use crate::{
-    ui::{
-        Pane,
-        node_list::{NodeList, NodesView, SortTarget},
-    },
-    view::names,
+use crate::ui::{
+    Pane, Row,
+    node_list::{NodeList, NodesView, SortKey, SortTarget},
 };
 use kadscope_engine::{
-    dht::times,
-    state::demo::{Holding, Life},
+    dht::{TAIL, tail, times},
+    state::demo::{DemoNode, Holding, Life, Role},
 };
-
-pub(super) use crawl::reach;
 
 /// Columns of a key in the title, but at most a fifth of its width.
 const MAX_KEY: u16 = 32;
-
-/// What nodes are measured against.
-struct Measured {
-    /// The key; `None` for this node's own position.
-    aim: Option<SortTarget>,
-    /// The running nodes that are closest to it, the closest first.
-    closest: Vec<usize>,
-}
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
     if let Some(shown) = ui.crawl_shown(state, demo) {
         return crawl::draw(canvas, area, scene, shown);
     }
-    let aim = ui.nodes.aim(ui.query(), &state.queries);
-    let place = aim.as_ref().map_or(state.position, |aim| aim.position);
-    // Measured against its own position, this node would be the closest itself. For a key, every node has its rank,
-    // whichever node is selected.
-    let without = aim.is_none().then_some(&state.session.peer);
-    let measured = Measured { closest: demo.closest(&place, state.session.k, without), aim };
     let node_list = NodeList::new(ui, state, demo);
-    let inside =
-        pane::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list, measured.aim.as_ref(), area.width));
+    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list, area.width));
     if demo.nodes.is_empty() {
         pane::say(canvas, inside, scene.theme.quiet, &text::building(demo));
         return;
@@ -69,13 +49,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return pane::say_unmatched(canvas, list, scene, "node", false);
     }
     let window = pane::visible(scene, Pane::Nodes, list, node_list.rows(ui.place_in(Pane::Nodes)));
-    let more = [window.above, window.below];
-    table::draw(canvas, list, scene, &node_list, &measured, window.rows);
-    pane::foot(canvas, area, scene, Line::default(), more);
+    draw_table(canvas, list, scene, &node_list, window.rows);
+    pane::foot(canvas, area, scene, Line::default(), window.more);
 }
 
-fn title(scene: &Scene, node_list: &NodeList, aim: Option<&SortTarget>, width: u16) -> Vec<Part> {
+fn title(scene: &Scene, node_list: &NodeList, width: u16) -> Vec<Part> {
     let Scene { demo, theme, .. } = scene;
+    let aim = node_list.aim.as_ref();
     let said = |life: Life| format!("{} {}", demo.count(life), life.text());
     let all = demo.nodes.len().max(demo.wanted);
     let listed = node_list.len();
@@ -103,7 +83,7 @@ fn title(scene: &Scene, node_list: &NodeList, aim: Option<&SortTarget>, width: u
 /// Returns what the nodes are measured against, for the title: a key, or the position of this node.
 fn near(scene: &Scene, priority: u8, aim: Option<&SortTarget>, width: u16) -> Part {
     let near = match aim {
-        Some(aim) => text::cut(&text::clean(&aim.key.to_string()), MAX_KEY.min(width / 5).into()).into_owned(),
+        Some(aim) => text::clean_cut(&aim.key.to_string(), MAX_KEY.min(width / 5).into()),
         None => names::short(scene, &scene.state.session.peer),
     };
     part(priority, format!("near {near}"), scene.theme.strong)
@@ -143,7 +123,7 @@ fn holders(scene: &Scene, node_list: &NodeList, aim: &SortTarget) -> String {
 fn count_holders(scene: &Scene, node_list: &NodeList) -> (usize, bool) {
     let me = scene.demo.number(&scene.state.session.peer);
     let here = me.is_some_and(|number| node_list.holds(number));
-    (node_list.holders().len() - usize::from(here), here)
+    (node_list.holders.len() - usize::from(here), here)
 }
 
 /// Returns how many copies have expired. `None` if none has, or if more nodes hold the value than this node knows: then
@@ -170,10 +150,8 @@ pub(super) fn conditions(scene: &Scene) -> Option<String> {
     if lines.sides > 0 {
         said.push(format!("partitioned into {}", lines.sides));
     }
-    match scene.demo.sybils().count() {
-        0 => {}
-        1 => said.push("1 sybil".to_owned()),
-        n => said.push(format!("{n} sybils")),
+    if let sybils @ 1.. = scene.demo.sybils().count() {
+        said.push(times(sybils, "sybil"));
     }
     let roles = scene.demo.roles();
     let all = scene.demo.nodes.len().saturating_sub(roles.sybils.len()).max(1);
@@ -183,4 +161,59 @@ pub(super) fn conditions(scene: &Scene) -> Option<String> {
         }
     }
     (!said.is_empty()).then(|| said.join(" · "))
+}
+
+/// Draws nodes, given by their numbers.
+fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeList, rows: Vec<(Row, usize)>) {
+    let Scene { state, demo, theme, .. } = *scene;
+    let NodeList { sort, aim, to, .. } = node_list;
+    // Measured against its own position, this node would be the closest itself. For a key, every node has its rank,
+    // whichever node is selected.
+    let closest = demo.closest(to, state.session.k, aim.is_none().then_some(&state.session.peer));
+    let name = (2 + demo.nodes.len().saturating_sub(1).max(100).ilog10() as usize).max(5);
+    let side = if demo.conditions.sides > 0 { 4 } else { 0 };
+    let holds = if aim.as_ref().is_some_and(|aim| are_holders_known(scene, aim)) { 7 } else { 0 };
+    let count = |width| if are_stats_known(scene) { [width, width] } else { [0, 0] };
+
+    let node = |number: &usize| &demo.nodes[*number];
+    let is_me = |number: &usize| node(number).peer == state.session.peer;
+    let style = |number: &usize| match node(number).life {
+        _ if is_me(number) => theme.strong,
+        Life::Alive => Style::new(),
+        Life::Silent | Life::Dead | Life::Waiting => theme.quiet,
+    };
+    let runs = |n: &usize, count: usize| if node(n).life == Life::Alive { count.to_string() } else { "–".to_owned() };
+    Columns::<usize>::styled(style)
+        .text(title!(sort, SortKey::Node, "node"), [name, name], 0, |n, _| format!("n{n}"))
+        .text("peer", [TAIL, TAIL], 1, |n, _| tail(&node(n).peer))
+        .text(title!(sort, SortKey::Life, "state"), [9, 9], 2, |n, _| life(scene, node(n)))
+        .text("", [3, 3], 3, |n, _| Line::styled(if is_me(n) { "you" } else { "" }, theme.strong))
+        .number("side", [side, side], 5, |n, _| match node(n).side {
+            0 => Line::default(),
+            side => Line::styled(side.to_string(), theme.mark),
+        })
+        .number(title!(sort, SortKey::Near, "bits"), [5, 5], 6, |n, _| node(n).position.common_prefix(to).to_string())
+        .number("closest", [7, 7], 7, |n, _| rank(scene, &closest, n))
+        .text(title!(sort, SortKey::Holder, "key"), [holds, holds], 4, |n, _| {
+            Line::styled(if node_list.holds(*n) { "■ holds" } else { "" }, theme.mark)
+        })
+        .number(title!(sort, SortKey::Table, "table"), count(6), 8, |n, _| runs(n, node(n).table))
+        .number(title!(sort, SortKey::Connections, "conns"), count(6), 10, |n, _| runs(n, node(n).connections))
+        .number(title!(sort, SortKey::Keys, "keys"), count(5), 9, |n, _| runs(n, node(n).holds))
+        .number(title!(sort, SortKey::Served, "asked"), count(6), 11, |n, _| node(n).served.to_string())
+        .draw(canvas, area, scene, Pane::Nodes, rows);
+}
+
+/// Returns a node's state as a glyph and a word.
+fn life(scene: &Scene, node: &DemoNode) -> Line<'static> {
+    let (theme, life) = (scene.theme, node.life);
+    let (glyph, style) = match life {
+        Life::Alive if matches!(node.role, Role::Sybil | Role::Liar) => ("▲", theme.bad),
+        _ if node.oddity().is_some() => ("◌", theme.quiet),
+        Life::Alive => ("●", theme.good),
+        Life::Silent => ("◌", theme.mark),
+        Life::Dead => ("×", theme.bad),
+        Life::Waiting => ("…", theme.quiet),
+    };
+    Line::styled(format!("{glyph} {}", node.oddity().unwrap_or(life.text())), style)
 }

@@ -1,24 +1,18 @@
 //! The pages that cover the panes: a peer, a query, notices, help and others. A page is a list of lines that can be
 //! scrolled.
 
-use std::fmt::Write as _;
-
 use ratatui::{
     layout::{Margin, Rect},
-    text::{Line, Span},
-    widgets::Paragraph,
+    text::Line,
 };
 
 use super::{
-    Scene, canvas::Canvas, census, changes, copies, help, line::part, lookup, mdns, names, notices, pane, peers,
-    records, remote_table, requests, scroll::Scrolled, text, writer::PageWriter,
+    Scene, canvas::Canvas, census, changes, copies, help, line, lookup, mdns, names, notices, pane, peers, records,
+    remote_table, requests, scroll::Scrolled, text, writer::PageWriter,
 };
-use crate::{
-    ui::{Page, Row},
-    view::peers::peers_only_by,
-};
+use crate::ui::{Page, Row};
 use kadscope_engine::{
-    dht::{CopyKind, PeerId, hex, kad_index, name::spoken, tail, times},
+    dht::{CopyKind, Direction, PeerId, Position, hex, kad_index, name::spoken, tail, times},
     state::{Peer, State, Status, notices::What, peers::via_word},
     time_of_day,
 };
@@ -31,7 +25,7 @@ const MAX_KEY: usize = 60;
 /// Draws a page. Returns how many lines it can be scrolled beyond what its selected row needs.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) -> u16 {
     let title = match page {
-        Page::Query(query) => return lookup::draw(canvas, area, scene, *query),
+        Page::Query(query) => format!("Query {query}"),
         Page::Help { topic: None } => "Help".to_owned(),
         Page::Help { topic: Some(topic) } => format!("Help on {}", text::clean(topic)),
         Page::Words(topic) => help::words_title(*topic).to_owned(),
@@ -41,7 +35,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Records(peer) => format!("Records of {}", names::of(scene, peer)),
         Page::Copies { key, what } => {
             let what = if *what == CopyKind::Value { "Copies of" } else { "Peers that know providers of" };
-            format!("{what} {}", text::cut(&text::clean(&spoken(key)), MAX_KEY))
+            format!("{what} {}", text::clean_cut(&spoken(key), MAX_KEY))
         }
         Page::Census | Page::Region(_) => "Census".to_owned(),
         Page::Changes(None) => "Routing table changes".to_owned(),
@@ -50,7 +44,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Notices => "Log of notices, newest first".to_owned(),
         Page::Notice(_) => "Notice".to_owned(),
     };
-    let title = vec![part(0, title, scene.theme.strong), part(1, "Esc goes back", scene.theme.quiet)];
+    let title = vec![line::part(0, title, scene.theme.strong), line::part(1, "Esc goes back", scene.theme.quiet)];
     let inside = pane::boxed(canvas, area, scene, !scene.ui.focus.is_at_prompt(), title);
     let room = inside.inner(Margin::new(1, 0));
     let mut to = PageWriter::new(scene, room.width);
@@ -58,7 +52,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Help { topic } => help::write(&mut to, scene, topic.as_deref()),
         Page::Words(topic) => help::write_words(&mut to, scene, *topic),
         Page::Peer(peer) => peer_page(&mut to, scene, *peer),
-        Page::Query(_) => {}
+        Page::Query(query) => return lookup::draw(canvas, area, inside, scene, *query),
         Page::Mdns => mdns::write(&mut to, scene),
         Page::Record(id) => records::write(&mut to, scene, *id),
         Page::Records(peer) => {
@@ -90,14 +84,14 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
 
 /// Draws the lines from the scroll position on, never past the last one.
 fn show(canvas: &mut Canvas, inside: Rect, room: Rect, scene: &Scene, page: PageWriter) -> u16 {
-    let (lines, rows) = page.rows();
+    let PageWriter { lines, rows, .. } = page;
     let selected = scene.ui.page_row().and_then(|row| rows.iter().find(|(other, _)| *other == row));
     let at = Scrolled::new(scene, lines.len(), selected.map(|(_, lines)| lines.start), room.height);
     if inside.width > 2 {
         at.draw_bar(canvas, inside, scene);
     }
     let shown = lines.into_iter().skip(at.from).take(room.height.into()).collect::<Vec<_>>();
-    canvas.render_widget(Paragraph::new(shown), room);
+    canvas.write(room, shown);
     for (row, lines) in rows {
         at.mark(canvas, room, scene, row, lines);
     }
@@ -122,29 +116,20 @@ fn peer_page(to: &mut PageWriter, scene: &Scene, id: PeerId) {
     }
     to.blank();
     to.fact("id", &id.to_base58());
-    if let Some(name) = scene.demo.name(&id) {
-        to.fact("name", &name);
-    }
+    to.known_fact("name", scene.demo.name(&id));
     if let Some(number) = scene.demo.number(&id) {
         let node = &scene.demo.nodes[number];
-        let life = node.life.text();
-        let mut words = life.to_owned();
+        let mut words = vec![node.life.text().to_owned()];
         if scene.ui.replay.is_none() {
             // recordings do not contain the rest
-            let served = usize::try_from(node.served).unwrap_or(usize::MAX);
-            let _ = write!(
-                words,
-                ", {} in its table, {}, {} stored, {} received",
-                times(node.table, "peer"),
-                times(node.connections, "connection"),
-                times(node.holds, "key"),
-                times(served, "request")
-            );
+            words.push(times(node.table, "peer") + " in its table");
+            words.push(times(node.connections, "connection"));
+            words.push(times(node.holds, "key") + " stored");
+            words.push(times(usize::try_from(node.served).unwrap_or(usize::MAX), "request") + " received");
         }
-        to.fact("demo node", &words);
+        to.fact("demo node", &words.join(", "));
     }
-    let position = kadscope_engine::dht::Position::of_peer(&id);
-    to.fact("position", &hex(position.bytes()));
+    to.fact("position", &hex(Position::of_peer(&id).bytes()));
     match scene.state.peers.get(&id) {
         Some(peer) => write_known(to, scene, peer),
         None if scene.state.crawls.last.as_ref().is_some_and(|crawl| crawl.get(&id).is_some()) => {} // follows below
@@ -227,20 +212,15 @@ fn write_known(to: &mut PageWriter, scene: &Scene, peer: &Peer) {
     to.blank();
     let status = if peer.is_silent() { peers::silent(scene) } else { peers::status(scene, peer.status) };
     to.facts("status", vec![status]);
-    if let Some(direction) = peer.direction {
-        let words = match direction {
-            kadscope_engine::dht::Direction::In => "dialed by the peer",
-            kadscope_engine::dht::Direction::Out => "dialed by this node",
-        };
-        to.fact("last connection", words);
-    }
-    if let Some(failure) = &peer.failure {
-        to.fact("why not connected", &failure.to_string());
-    }
+    let dialed = peer.direction.map(|direction| match direction {
+        Direction::In => "dialed by the peer",
+        Direction::Out => "dialed by this node",
+    });
+    to.known_fact("last connection", dialed);
+    to.known_fact("why not connected", peer.failure.as_ref());
     to.fact("last seen", &peer.seen.map_or_else(|| "never, only known from others".to_owned(), ago));
     to.fact("discovered", &ago(peer.since));
-    // what a program's other behaviors know does not reach the window
-    let is_hidden = state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty);
+    let is_hidden = peers::is_agent_hidden(scene, peer);
     if peer.rtt.is_some() || !is_hidden {
         to.fact("round trip", &peer.rtt.map_or_else(|| "not measured".to_owned(), text::duration));
     }
@@ -250,9 +230,7 @@ fn write_known(to: &mut PageWriter, scene: &Scene, peer: &Peer) {
     to.blank();
     let via = peer.via.iter().map(|via| via_word(*via)).collect::<Vec<_>>().join(", ");
     to.fact("discovered by", &if peer.lapsed { format!("{via} (mDNS announcement expired)") } else { via });
-    if let Some(heard) = state.mdns.peers.get(&peer.id) {
-        to.fact("announced", &mdns::announcement(scene, heard));
-    }
+    to.known_fact("announced", state.mdns.peers.get(&peer.id).map(|heard| mdns::announcement(scene, heard)));
     let unknown = if peers::is_unidentified(scene, peer) { "not identified" } else { "not known yet" };
     if !is_hidden {
         to.fact("agent", peer.agent.as_deref().unwrap_or(unknown));
@@ -267,25 +245,21 @@ fn write_known(to: &mut PageWriter, scene: &Scene, peer: &Peer) {
         (None, None) => "not known yet",
     };
     to.fact("Kademlia", server);
-    if let Some(way) = peer.only_by() {
-        to.fact("reached", &peers_only_by(way));
-    }
-    if let Some(what) = state.loopback_only(&peer.id).filter(|_| peer.status == Status::Gone) {
-        to.fact("not reached", what);
-    }
-    list(to, "addresses", &peer.addresses.iter().map(ToString::to_string).collect::<Vec<_>>(), "none known");
+    to.known_fact("reached", peer.only_by().map(|way| format!("only {way}")));
+    to.known_fact("not reached", state.loopback_only(&peer.id).filter(|_| peer.status == Status::Gone));
+    list(to, "addresses", &peer.addresses);
     if !is_hidden || !peer.protocols.is_empty() {
-        list(to, "protocols", &peer.protocols, "none known");
+        list(to, "protocols", &peer.protocols);
     }
 }
 
-/// Writes a list, one item per line, or `none` if it is empty.
-fn list(to: &mut PageWriter, name: &str, items: &[String], none: &str) {
+/// Writes a list, one item per line.
+fn list(to: &mut PageWriter, name: &str, items: &[impl ToString]) {
     if items.is_empty() {
-        return to.fact(name, none);
+        return to.fact(name, "none known");
     }
     for (nth, item) in items.iter().enumerate() {
-        to.fact(if nth == 0 { name } else { "" }, item);
+        to.fact(if nth == 0 { name } else { "" }, &item.to_string());
     }
 }
 
@@ -295,13 +269,9 @@ fn notices_page(to: &mut PageWriter, scene: &Scene) {
     let room = to.width.saturating_sub(width + 2);
     for notice in scene.ui.notices(scene.state) {
         let of_day = scene.state.time_of_day(notice.at).map(time_of_day::clock).unwrap_or_default();
-        let mut time = Some(format!("{of_day}{:>1$}", text::clock(notice.at), width - of_day.len()));
-        let mut lines = notices::lines_of(scene, notice, room);
-        for line in &mut lines {
-            let time = format!("{:width$}  ", time.take().unwrap_or_default());
-            line.spans.insert(0, Span::styled(time, scene.theme.quiet));
-        }
-        to.row(Row::Notice(notice.number), lines);
+        let time = format!("{of_day}{:>1$}  ", text::clock(notice.at), width - of_day.len());
+        let lines = notices::lines_of(scene.theme, &notice.what.said(), notice.what.tells(), room, usize::MAX);
+        to.row(Row::Notice(notice.number), line::hanging(&time, width + 2, scene.theme.quiet, lines));
     }
     if scene.ui.notices(scene.state).next().is_none() {
         to.text("No notices yet.");
@@ -317,7 +287,5 @@ fn notice_page(to: &mut PageWriter, scene: &Scene, number: u64) {
         to.fact("about", &format!("query {}, {} {called} (Enter to open)", *query, (*kind).word()));
     }
     to.blank();
-    for line in notices::lines_of(scene, notice, to.width) {
-        to.line(line);
-    }
+    to.lines.extend(notices::lines_of(scene.theme, &notice.what.said(), notice.what.tells(), to.width, usize::MAX));
 }

@@ -4,7 +4,7 @@ use ratatui::{
     layout::{Margin, Rect},
     style::{Color, Modifier, Style},
     text::{Line, Span},
-    widgets::{Block, BorderType, Paragraph},
+    widgets::{Block, BorderType},
 };
 
 use super::{
@@ -12,7 +12,7 @@ use super::{
     canvas::Canvas,
     line::{self, Part, part},
     list::{self, RowWindow},
-    panes, script, text,
+    text,
 };
 use crate::ui::{ClickTarget, Pane, Row, Rows};
 
@@ -60,17 +60,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
     }
     canvas.mark(area, ClickTarget::Pane(pane));
     let inside = boxed(canvas, area, scene, has_focus(scene, pane), title);
-    let about = panes::view_of(pane).about;
-    if about.is_empty() || !script::introduces_panes(scene.ui) {
-        return inside;
-    }
+    let about = match pane {
+        Pane::Peers if scene.ui.introduces_panes() => {
+            "The nodes that you know: a few far away, and nearly all that are close."
+        }
+        Pane::Buckets if scene.ui.introduces_panes() => "Those of them that you ask first. Each row has few places.",
+        _ => return inside, // the queries have the last caption
+    };
     let taken = say(canvas, inside, scene.theme.strong, about);
     Rect { y: inside.y + taken, height: inside.height - taken, ..inside }
-}
-
-/// Draws a frame with a simple title, and returns the area within it.
-pub(super) fn plain(canvas: &mut Canvas, area: Rect, scene: &Scene, focused: bool, title: &str) -> Rect {
-    boxed(canvas, area, scene, focused, vec![part(0, title, scene.theme.strong)])
 }
 
 /// Draws a frame, unless there is too little room for one, and returns the area within it.
@@ -140,6 +138,6 @@ pub(super) fn say(canvas: &mut Canvas, area: Rect, style: Style, words: &str) ->
     let lines = text::wrap(words, area.width.into());
     let taken = u16::try_from(lines.len()).unwrap_or(u16::MAX).min(area.height);
     let lines = lines.into_iter().map(|line| Line::styled(line, style)).collect::<Vec<_>>();
-    canvas.render_widget(Paragraph::new(lines), area);
+    canvas.write(area, lines);
     taken
 }

@@ -13,11 +13,11 @@ use super::{Scene, canvas::Canvas, columns::Columns, line::part, mdns, pane, tex
 use crate::ui::{Pane, Row};
 use kadscope_engine::{
     dht::{
-        IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning, Way, tail,
+        IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning, Way,
+        approximately, tail,
     },
     state::{
         Peer, Status,
-        demo::Life,
         notices::What,
         peers::{MAX_SEARCHED, via_word},
     },
@@ -38,10 +38,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if window.rows.is_empty() {
         return pane::say_unmatched(canvas, inside, scene, "peer", scene.state.peers.len() > MAX_SEARCHED);
     }
-    let more = [window.above, window.below];
     let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::of(peer)));
     table(canvas, inside, scene, Pane::Peers, rows.collect());
-    pane::foot(canvas, area, scene, Line::default(), more);
+    pane::foot(canvas, area, scene, Line::default(), window.more);
 }
 
 fn title(scene: &Scene) -> Vec<super::line::Part> {
@@ -54,14 +53,14 @@ fn title(scene: &Scene) -> Vec<super::line::Part> {
     let connected = peers.connected_count();
     // Programs in other languages may report only their requests.
     let is_known = state.session.program.is_none() || state.program.has_table || connected > 0;
-    let connected = (is_known && !peers.is_empty()).then_some(connected);
-    if let Some(connected) = connected {
+    let is_shown = is_known && !peers.is_empty();
+    if is_shown {
         title.push(part(1, format!("{connected} connected"), theme.good));
     }
     if peers.announced_count() > 0 || state.session.mdns {
         title.push(part(2, format!("{} by mDNS", peers.announced_count()), theme.mark));
     }
-    if connected == Some(0) && state.queries.in_flight() == 0 {
+    if is_shown && connected == 0 && state.queries.in_flight() == 0 {
         title.push(part(3, "normal when idle", theme.quiet));
     }
     title
@@ -77,7 +76,7 @@ pub(super) struct PeerRow<'a> {
 }
 
 impl<'a> PeerRow<'a> {
-    pub(super) fn of(peer: &'a Peer) -> Self {
+    fn of(peer: &'a Peer) -> Self {
         Self { id: peer.id, status: peer.status, cpl: peer.cpl, peer: Some(peer) }
     }
 
@@ -136,11 +135,7 @@ fn name(scene: &Scene, peer: &PeerId) -> Option<String> {
 
 /// Returns the status of a peer, as known to this node or the demo network; `None` if nothing is known about it.
 pub(super) fn status_of(scene: &Scene, peer: &PeerId) -> Option<Status> {
-    let life = scene.demo.number(peer).map(|number| scene.demo.nodes[number].life);
-    match life {
-        Some(Life::Dead) => Some(Status::Gone),
-        _ => scene.state.peers.get(peer).map(|known| known.status),
-    }
+    if scene.is_stopped(peer) { Some(Status::Gone) } else { scene.state.peers.get(peer).map(|known| known.status) }
 }
 
 /// Returns the status of a connected peer that does not answer pings.
@@ -170,7 +165,7 @@ fn via(scene: &Scene, peer: &Peer, room: usize) -> Line<'static> {
 }
 
 fn agent(scene: &Scene, peer: &Peer) -> String {
-    if scene.state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty) {
+    if is_agent_hidden(scene, peer) {
         return match (scene.state.program.obstacle(&peer.id), peer.server) {
             (Some(Obstacle::NoAddress), _) => "no address".to_owned(),
             (Some(Obstacle::Manual), _) => "not added".to_owned(),
@@ -190,6 +185,12 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
     }
 }
 
+/// Returns whether only the observed program may know a peer's agent: what its other behaviors know does not reach the
+/// window.
+pub(super) fn is_agent_hidden(scene: &Scene, peer: &Peer) -> bool {
+    scene.state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty)
+}
+
 /// Returns whether a connected peer has not identified itself, although it had the time while this node was selected.
 pub(super) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
     let Scene { state, demo, now, .. } = *scene;
@@ -204,7 +205,7 @@ pub(super) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
 fn address(scene: &Scene, peer: &Peer) -> String {
     let unusable = scene.state.mdns.peers.get(&peer.id).and_then(|heard| heard.unusable);
     match (peer.only_by(), unusable.filter(|_| peer.addresses.is_empty())) {
-        (Some(way), _) => return peers_only_by(way),
+        (Some(way), _) => return format!("only {way}"),
         (None, Some(reason)) => return reason.to_string(),
         (None, None) => {}
     }
@@ -218,7 +219,7 @@ fn address(scene: &Scene, peer: &Peer) -> String {
 
 fn say_why_empty(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = scene;
-    if demo.exists() && demo.is_building() {
+    if demo.is_building() {
         return draw_progress(canvas, area, scene);
     }
     let session = &state.session;
@@ -263,15 +264,7 @@ fn draw_progress(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { demo, theme, .. } = scene;
     let taken = pane::say(canvas, area, theme.strong, &text::building(demo));
     let bar = Rect { y: area.y + taken, height: area.height.saturating_sub(taken).min(1), ..area };
-    #[expect(clippy::cast_precision_loss, reason = "a bar of a hundred columns")]
-    let ratio = (demo.started as f64 / demo.wanted.max(1) as f64).clamp(0.0, 1.0);
+    let ratio = (approximately(demo.started) / approximately(demo.wanted)).clamp(0.0, 1.0);
     let gauge = LineGauge::default().ratio(ratio).filled_style(theme.good).unfilled_style(theme.quiet).label("");
     canvas.render_widget(gauge, bar.inner(ratatui::layout::Margin::new(1.min(bar.width / 4), 0)));
-}
-
-pub(crate) fn peers_only_by(by: Way) -> String {
-    match by {
-        Way::Spoken => String::new(),
-        by => format!("only {by}"),
-    }
 }

@@ -34,7 +34,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let (typed, at) = typed(scene, line, cursor, room);
     let mut left = room.saturating_sub(typed.iter().map(Span::width).sum::<usize>());
     let suggested = matches!(ui.focus, Focus::Prompt | Focus::Pane).then(|| ui.prompt.suggestion()).flatten();
-    let suggested = suggested.map(|rest| text::cut(&text::clean(text::beginning(&rest, left, 1)), left).into_owned());
+    let suggested = suggested.map(|rest| text::clean_cut(text::beginning(&rest, left, 1), left));
     left -= suggested.as_deref().map_or(0, text::width).min(left);
     let style = if ui.focus == Focus::Pane { theme.quiet } else { theme.focus };
     let x = area.x.saturating_add(u16::try_from(text::width(&start) + at).unwrap_or(u16::MAX));
@@ -43,7 +43,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     spans.extend(suggested.map(|rest| Span::styled(rest, theme.quiet)));
     spans.extend(hint(scene, line, left));
     canvas.render_widget(Line::from(spans), area);
-    canvas.set_cursor_position(Position::new(x.min(area.right().saturating_sub(1)), area.y));
+    canvas.frame.set_cursor_position(Position::new(x.min(area.right().saturating_sub(1)), area.y));
 }
 
 /// Returns the screen column of a byte of the line, or the left edge if the line is scrolled.
@@ -80,7 +80,7 @@ fn typed<'a>(scene: &Scene, line: &'a str, cursor: usize, room: usize) -> (Vec<S
         let wrong = wrong.is_some_and(|error| error.at.contains(&(first + at)));
         (first + at, Shown { width: text::width(&text), text, wrong })
     });
-    let (mut before, mut shown, mut used) = (0, VecDeque::new(), 0);
+    let (mut before, mut shown) = (0, VecDeque::new());
     let mut after = None;
     for (at, grapheme) in all.by_ref() {
         if at >= cursor {
@@ -95,7 +95,7 @@ fn typed<'a>(scene: &Scene, line: &'a str, cursor: usize, room: usize) -> (Vec<S
             before -= first.width;
         }
     }
-    used += before;
+    let mut used = before;
     let rest = after.into_iter().chain(all.map(|(_, grapheme)| grapheme)).take_while(|grapheme| {
         used += grapheme.width;
         used <= room
@@ -125,14 +125,10 @@ fn hint(scene: &Scene, line: &str, room: usize) -> Option<Span<'static>> {
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
         (_, true) => "type a command, e.g. put greeting hello".to_owned(),
-        (_, false) => {
-            if let Some(meaning) = &scene.ui.prompt.understood.1 {
-                format!("  {meaning}")
-            } else {
-                let spec = command::hint(line)?;
-                format!("  {} {} · {}", spec.name, spec.arguments, spec.about)
-            }
-        }
+        (_, false) => match &scene.ui.prompt.understood.1 {
+            Some(meaning) => format!("  {meaning}"),
+            None => command::hint(line).map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, spec.about))?,
+        },
     };
     let room = room.checked_sub(2).filter(|room| *room >= 8)?;
     Some(Span::styled(format!(" {}", text::cut(&words, room)), scene.theme.quiet))

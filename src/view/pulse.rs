@@ -17,35 +17,35 @@ const MOST: u16 = 36;
 /// Columns of the number next to it.
 const NUMBER: u16 = 7;
 
-/// One chart. `of` returns its value for a column; with `stays`, a value holds until the next one.
+/// One chart. `of` returns its value for a column.
 struct Chart {
     name: &'static str,
     of: fn(&Pulse) -> Option<u64>,
-    stays: bool,
+    value: Value,
     style: Style,
-    is_time: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Value {
+    /// Without one, nothing was counted.
+    Count,
+    Micros,
+    /// It holds until the next one.
+    Level,
 }
 
 /// Draws as many charts as fit next to each other, in one line.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
-    let chart = |name, of, stays, style| Chart { name, of, stays, style, is_time: false };
+    let chart = |name, value, style, of| Chart { name, of, value, style };
     let charts = [
-        chart("out", |pulse| Some(sum(&pulse.asked)), false, theme.good),
-        chart("in", |pulse| Some(sum(&pulse.served)), false, theme.mark),
-        chart("failed", |pulse| Some(pulse.failed.into()), false, theme.bad),
-        chart("lost", |pulse| Some(pulse.lost.into()), false, theme.bad),
-        Chart {
-            is_time: true,
-            ..chart(
-                "rtt",
-                |pulse| pulse.rtt.map(|rtt| u64::try_from(rtt.as_micros()).unwrap_or(0)),
-                false,
-                Style::new(),
-            )
-        },
-        chart("table", |pulse| pulse.table.map(u64::from), true, Style::new()),
-        chart("records", |pulse| pulse.records.map(u64::from), true, Style::new()),
+        chart("out", Value::Count, theme.good, |pulse| Some(sum(&pulse.asked))),
+        chart("in", Value::Count, theme.mark, |pulse| Some(sum(&pulse.served))),
+        chart("failed", Value::Count, theme.bad, |pulse| Some(pulse.failed.into())),
+        chart("lost", Value::Count, theme.bad, |pulse| Some(pulse.lost.into())),
+        chart("rtt", Value::Micros, Style::new(), |pulse| pulse.rtt.map(|rtt| rtt.as_micros().try_into().unwrap_or(0))),
+        chart("table", Value::Level, Style::new(), |pulse| pulse.table.map(u64::from)),
+        chart("records", Value::Level, Style::new(), |pulse| pulse.records.map(u64::from)),
     ];
     let fixed = |chart: &Chart| u16::try_from(chart.name.len()).unwrap_or(0) + NUMBER + 3;
     let mut shown = charts.len();
@@ -68,7 +68,7 @@ fn draw_chart(canvas: &mut Canvas, area: Rect, scene: &Scene, chart: &Chart, wid
     let values = values(scene, chart, width.into());
     let last = values.last().copied().flatten();
     let shown = match last {
-        Some(micros) if chart.is_time => text::duration(std::time::Duration::from_micros(micros)),
+        Some(micros) if chart.value == Value::Micros => text::duration(std::time::Duration::from_micros(micros)),
         Some(value) => value.to_string(),
         None => String::new(),
     };
@@ -80,14 +80,14 @@ fn draw_chart(canvas: &mut Canvas, area: Rect, scene: &Scene, chart: &Chart, wid
 /// Returns a chart's values for the last columns.
 fn values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>> {
     let pulse = &scene.state.requests.pulse;
-    let mut stands = if chart.stays { pulse.before(scene.now, columns).and_then(chart.of) } else { None };
+    let mut last = pulse.before(scene.now, columns).and_then(chart.of);
     let value = |column: Option<&Pulse>| {
-        let value = column.and_then(chart.of);
-        if chart.stays {
-            stands = value.or(stands);
-            return stands;
-        }
-        value.or((!chart.is_time).then_some(0)) // nothing was counted
+        last = column.and_then(chart.of).or(match chart.value {
+            Value::Count => Some(0),
+            Value::Micros => None,
+            Value::Level => last,
+        });
+        last
     };
     let shown: Vec<_> = pulse.last(scene.now, columns).map(value).collect();
     let mut values = vec![None; columns.saturating_sub(shown.len())]; // a new session starts at the right

@@ -12,13 +12,10 @@ use super::{
     canvas::Canvas,
     columns::{Columns, KeyText},
     line::{self, Part, part},
-    list, lookup, map, pane, pulse, script, text,
+    list, lookup, map, names, pane, pulse, script, text,
     theme::Theme,
 };
-use crate::{
-    ui::{ClickTarget, LookupPicture, Pane, Place, Row},
-    view::names,
-};
+use crate::ui::{ClickTarget, LookupPicture, Pane, Place, Row};
 use kadscope_engine::{
     dht::{Cause, Kind, PeerId},
     state::{Lookup, Query, lookup::HopEnd},
@@ -104,7 +101,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
     if let Some(spot) = selected {
         canvas.set_one_style(Rect { x: spot.x + 1, width: spot.width.saturating_sub(1), ..spot }, theme.selected);
     }
-    (below, [window.above, window.below])
+    (below, window.more)
 }
 
 /// Returns a query in one line. The result of the followed one is above its picture.
@@ -112,7 +109,7 @@ fn row(scene: &Scene, query: &Query, is_followed: bool, width: usize) -> Line<'s
     let Scene { theme, now, state, .. } = *scene;
     let counts = query.counts(now);
     let mark = glyph(theme, query);
-    let target = text::cut_middle(&text::clean(&query.target()), MAX_KEY).into_owned();
+    let target = text::clean_key(&query.target(), MAX_KEY);
     let name = vec![
         Span::styled(mark.to_string(), mark.style),
         Span::styled(format!(" {:<4} ", query.id.to_string()), theme.quiet),
@@ -134,15 +131,18 @@ fn row(scene: &Scene, query: &Query, is_followed: bool, width: usize) -> Line<'s
         parts.push(part(1, outcome, Style::new()));
     }
     parts.push(part(3, text::duration(query.lasted(now)), theme.quiet));
-    if let Some(call) = query.call.as_ref().filter(|_| is_followed) {
-        let source = call.source.as_ref().map(|source| part(2, text::clean(source).into_owned(), theme.strong));
-        parts.extend(source);
-        parts.push(part(5, format!("kad's number {}", text::clean(&call.kad)), theme.quiet));
-    }
-    if query.cause == Cause::Automatic && is_followed {
-        parts.push(part(4, "automatic", theme.quiet));
+    if is_followed {
+        parts.extend(call(theme, query, 2));
+        parts.extend((query.cause == Cause::Automatic).then(|| part(4, "automatic", theme.quiet)));
     }
     line::fit(parts, "  ", width)
+}
+
+/// Returns where the observed program started a query, with this priority, and its number there.
+pub(super) fn call(theme: &Theme, query: &Query, priority: u8) -> Vec<Part> {
+    let Some(call) = &query.call else { return Vec::new() };
+    let source = call.source.iter().map(|source| part(priority, text::clean(source), theme.strong));
+    source.chain([part(5, format!("kad's number {}", text::clean(&call.kad)), theme.quiet)]).collect()
 }
 
 /// Draws the list. Returns whether there are more rows above and below.
@@ -189,7 +189,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [bool; 2] {
         return [false, false];
     }
     columns.draw(canvas, area, scene, Pane::Queries, window.rows);
-    [window.above, window.below]
+    window.more
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
@@ -235,14 +235,8 @@ pub(super) fn outcome(scene: &Scene, query: &Query, named: bool) -> String {
 
 /// Returns how many of the peers that were asked to store a record acknowledged it; `None` if none were asked.
 pub(super) fn acknowledged(query: &Query) -> Option<String> {
-    (query.stores > 0).then(|| {
-        format!(
-            "{}: {} of {}",
-            if query.kind.is_provide() { "sent to" } else { "acknowledged" },
-            query.stored.len(),
-            query.stores
-        )
-    })
+    let done = if query.kind.is_provide() { "sent to" } else { "acknowledged" };
+    (query.stores > 0).then(|| format!("{done}: {} of {}", query.stored.len(), query.stores))
 }
 
 /// Returns what the next step does, for all queries; `None` if they are not paused.

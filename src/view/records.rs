@@ -10,7 +10,6 @@ use ratatui::{
     layout::{Constraint, Layout, Rect},
     style::Style,
     text::{Line, Span},
-    widgets::Paragraph,
 };
 
 use super::{
@@ -22,7 +21,7 @@ use super::{
 };
 use crate::ui::{MAX_FILTERED, Pane, Row};
 use kadscope_engine::{
-    dht::{Key, PeerId, Position, RemovalReason, SignedValue, name},
+    dht::{Key, PeerId, Position, RemovalReason, SignedValue, approximately, as_text, hex, name},
     state::{
         State,
         copy_expiry::KnownCopies,
@@ -75,10 +74,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if window.rows.is_empty() {
         return pane::say_unmatched(canvas, list, scene, "record", state.records.len() > MAX_FILTERED);
     }
-    let more = [window.above, window.below];
     draw_rows(canvas, list, scene, window.rows);
     let legend = [("█", theme.good, "TTL left"), ("·", theme.quiet, "elapsed"), ("~", theme.quiet, "estimated")];
-    pane::foot(canvas, area, scene, pane::legend(scene, area.width, &legend), more);
+    pane::foot(canvas, area, scene, pane::legend(scene, area.width, &legend), window.more);
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Returns how many lines it can be scrolled.
@@ -102,7 +100,7 @@ fn draw_past(canvas: &mut Canvas, room: Rect, scene: &Scene) -> Rect {
     let past = if room.height >= TALL { past(scene, room) } else { Vec::new() };
     let height = u16::try_from(past.len()).unwrap_or(0);
     let [list, below] = Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(room);
-    canvas.render_widget(Paragraph::new(past), below);
+    canvas.write(below, past);
     list
 }
 
@@ -114,15 +112,10 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Ke
         (_, true) => [if area.width >= WIDE { OVER } else { TIME }, OVER],
         (_, false) => [TIME, TIME],
     };
-    let Scene { state, theme, now, .. } = *scene;
+    let Scene { state, now, .. } = *scene;
     let neighbors = Neighbors::of(state);
-    let style = |record: &&KeptRecord| match record {
-        lit if lit.is_lit(now) => theme.good.patch(theme.strong),
-        over if over.is_expired(now) => theme.quiet,
-        _ => Style::new(),
-    };
     let short = |peer: PeerId| names::short(scene, &peer);
-    Columns::<&KeptRecord>::styled(style)
+    Columns::<&KeptRecord>::styled(|record| style(scene, record))
         .text("key", [10, usize::from(area.width / 6).max(12)], 0, |record, _| KeyText(name::spoken(&record.item.key)))
         .text("kind", [8, 8], 3, |record, _| if record.item.provider().is_some() { "provider" } else { "value" })
         .text("value or provider", [10, usize::MAX], 2, |record, _| {
@@ -141,6 +134,14 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Ke
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 
+fn style(scene: &Scene, record: &KeptRecord) -> Style {
+    match record {
+        lit if lit.is_lit(scene.now) => scene.theme.good.patch(scene.theme.strong),
+        over if over.is_expired(scene.now) => scene.theme.quiet,
+        _ => Style::new(),
+    }
+}
+
 fn title(scene: &Scene) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
     let records = &state.records;
@@ -157,13 +158,9 @@ fn title(scene: &Scene) -> Vec<Part> {
 
 /// Returns a value as text, or in hex.
 fn look_at(record: &KeptRecord) -> String {
-    match record.value.as_deref() {
-        Some(value) => match SignedValue::of(&record.item.key, value) {
-            Some(signed) => signed.to_string(),
-            None => kadscope_engine::dht::as_text(value).unwrap_or_else(|| kadscope_engine::dht::hex(value)),
-        },
-        None => "…".to_owned(),
-    }
+    let Some(value) = record.value.as_deref() else { return "…".to_owned() };
+    let signed = SignedValue::of(&record.item.key, value).map(|signed| signed.to_string());
+    signed.or_else(|| as_text(value)).unwrap_or_else(|| hex(value))
 }
 
 /// The positions of this node and of the peers in its table, computed once per frame.
@@ -205,13 +202,7 @@ fn life(scene: &Scene, record: &KeptRecord, width: usize) -> Line<'static> {
     };
     let whole = state.session.record_ttl.as_secs_f64().max(1.0);
     let share = stepped(expires.since(now)).as_secs_f64() / whole;
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        clippy::cast_precision_loss,
-        reason = "a few columns"
-    )]
-    let full = ((share * width as f64).ceil() as usize).min(width);
+    let full = text::bar_columns((share * approximately(width)).ceil()).min(width);
     let style = if record.is_lit(now) { theme.good.patch(theme.strong) } else { theme.good };
     Line::from(vec![Span::styled(FULL.repeat(full), style), Span::styled(GONE.repeat(width - full), theme.quiet)])
 }
@@ -262,7 +253,7 @@ fn past(scene: &Scene, room: Rect) -> Vec<Line<'static>> {
         let mut what = called(scene, &past.record.item);
         let mut by = None;
         if past.why == Some(RemovalReason::Replaced) {
-            what = format!("{what} “{}”", text::cut(&text::clean(&look_at(&past.record)), 20));
+            what = format!("{what} “{}”", text::clean_cut(&look_at(&past.record), 20));
             by = state.records.after(past).map(|coming| coming.from.unwrap_or(state.session.peer));
         }
         let by = by.map(|by| names::short(scene, &by));
@@ -271,19 +262,14 @@ fn past(scene: &Scene, room: Rect) -> Vec<Line<'static>> {
     });
     let refused = state.records.just_refused(now).map(|refused| {
         let from = names::short(scene, &refused.from);
-        let words = format!(
-            "{} from {from} was refused {}: {}",
-            called(scene, &refused.item),
-            ago(refused.at),
-            refused.failure
-        );
-        (refused.at, "✗", theme.bad, words)
+        let (what, ago) = (called(scene, &refused.item), ago(refused.at));
+        (refused.at, "✗", theme.bad, format!("{what} from {from} was refused {ago}: {}", refused.failure))
     });
     let mut all: Vec<_> = gone.chain(refused).collect();
     all.sort_by_key(|(at, ..)| std::cmp::Reverse(*at));
     let width = usize::from(room.width).saturating_sub(4);
     let line = |(_, glyph, style, words): (_, &'static str, Style, String)| {
-        let words = text::cut(&text::clean(&words), width).into_owned();
+        let words = text::clean_cut(&words, width);
         Line::from(vec![Span::styled(format!(" {glyph} "), style), Span::styled(words, theme.quiet)])
     };
     all.into_iter().take((room.height / SHARE).into()).map(line).collect()
@@ -293,10 +279,10 @@ fn past(scene: &Scene, room: Rect) -> Vec<Line<'static>> {
 fn called(scene: &Scene, item: &Item) -> String {
     let provider = item.provider().map(|peer| names::short(scene, &peer));
     let key = name::spoken(&item.key);
-    record_called(&text::cut_middle(&text::clean(&key), 40), provider.as_deref())
+    record_called(&text::clean_key(&key, 40), provider.as_deref())
 }
 
-pub(crate) fn record_gone(what: &str, why: Option<RemovalReason>, by: Option<&str>, ago: &str) -> String {
+fn record_gone(what: &str, why: Option<RemovalReason>, by: Option<&str>, ago: &str) -> String {
     let did = match why {
         Some(RemovalReason::Expired | RemovalReason::Removed) => "was removed",
         Some(RemovalReason::Replaced) => "was replaced",

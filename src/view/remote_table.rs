@@ -13,7 +13,7 @@ use super::{
 };
 use crate::ui::Row;
 use kadscope_engine::{
-    dht::{Bucket, Entry, Failure, PeerId, Position, RemoteEntry},
+    dht::{Bucket, Entry, PeerId, Position, RemoteEntry},
     state::{Buckets, Status, tables::ReadTable},
 };
 
@@ -27,8 +27,13 @@ const NAMED: usize = 6;
 pub(super) fn write(to: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.tables.of(owner);
     if let Some((at, why)) = scene.state.tables.unread(owner) {
-        let before = read.map(|read| text::clock(read.at));
-        to.text(&table_unread(&text::clock(*at), why, before.as_deref()));
+        let at = text::clock(*at);
+        to.text(&match read.map(|read| text::clock(read.at)) {
+            Some(before) => {
+                format!("Could not read the table again at {at}: {why}. Below is the table read at {before}.")
+            }
+            None => format!("Could not read the table at {at}: {why}. `table PEER` tries again."),
+        });
         to.blank();
     }
     let Some(read) = read else {
@@ -48,7 +53,7 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let node = Owner { position: Position::of_peer(owner), buckets: &all, is_us: false };
     if let Some(tree) = u16::try_from(to.width).ok().and_then(|width| BucketTree::of(scene, node, width)) {
         to.blank();
-        tree.lines().into_iter().for_each(|line| to.line(line));
+        to.lines.extend(tree.lines());
         to.text("@ that peer  ● connected  ○ known  × failed  ? unknown  · not returned");
     }
     to.title("Entries");
@@ -143,19 +148,9 @@ fn line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width: usize
     if !scene.ui.presents {
         let addresses = entry.addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
         let room = width.saturating_sub(NAME + STATUS + 8);
-        spans.push(Span::styled(text::cut(&text::clean(&addresses), room).into_owned(), scene.theme.quiet));
+        spans.push(Span::styled(text::clean_cut(&addresses, room), scene.theme.quiet));
     }
     Line::from(spans)
-}
-
-fn table_unread(clock: &str, why: &Failure, before: Option<&str>) -> String {
-    let failure = why.to_string();
-    match before {
-        Some(before) => {
-            format!("Could not read the table again at {clock}: {failure}. Below is the table read at {before}.")
-        }
-        None => format!("Could not read the table at {clock}: {failure}. `table PEER` tries again."),
-    }
 }
 
 fn table_changes(then: &str, came: &str, went: &str) -> String {

@@ -7,7 +7,6 @@ use ratatui::{
     layout::{Constraint, Layout, Rect},
     style::Style,
     text::{Line, Span},
-    widgets::Paragraph,
 };
 
 use super::{
@@ -41,11 +40,11 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let is_listed = scene.state.requests.newest_first().len() > 0;
     let above = if inside.height >= if is_listed { TALL } else { KINDS } { KINDS } else { 0 };
     let [kinds, below] = Layout::vertical([Constraint::Length(above), Constraint::Fill(1)]).areas(inside);
-    canvas.render_widget(Paragraph::new(ByKind::new(scene, kinds.width.into()).lines()), kinds);
+    canvas.write(kinds, ByKind::new(scene, kinds.width.into()).lines());
     let right = if below.width >= WIDE { below.width / 3 } else { 0 };
     let [list, top] = Layout::horizontal([Constraint::Fill(1), Constraint::Length(right)]).areas(below);
     if right > 0 {
-        canvas.render_widget(Paragraph::new(most(scene, top.width.into())), top);
+        canvas.write(top, most(scene, top.width.into()));
     }
     let more = draw_list(canvas, list, scene);
     let plain = Style::new();
@@ -77,10 +76,7 @@ fn most(scene: &Scene, width: usize) -> Vec<Line<'static>> {
     let Scene { state, theme, .. } = *scene;
     let line = |what: String, times: usize| {
         let room = width.saturating_sub(8);
-        Line::from(vec![
-            Span::raw(format!(" {times:>5} ")),
-            Span::raw(text::cut(&text::clean(&what), room).into_owned()),
-        ])
+        Line::from(vec![Span::raw(format!(" {times:>5} ")), Span::raw(text::clean_cut(&what, room))])
     };
     let title = |words: &str| Line::styled(format!(" {words}"), theme.quiet);
     let mut lines = vec![title("most requests from")];
@@ -125,7 +121,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [bool; 2] {
         .text("key", [12, usize::MAX], 2, |request, _| request.key.as_ref().map(|key| KeyText(about(scene, key))))
         .text("response", [16, 20], 1, |request, _| request.reply.map(request_reply))
         .draw(canvas, area, scene, Pane::Requests, window.rows);
-    [window.above, window.below]
+    window.more
 }
 
 /// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
@@ -164,9 +160,9 @@ fn served(to: &PageWriter, scene: &Scene, request: &ServedRequest) -> Line<'stat
     let reply = request.reply.map_or_else(String::new, request_reply);
     let ago = text::ago(request.at, scene.now);
     let (who, kind) = (names::short(scene, &request.peer), request.kind.word());
-    let key = text::cut_middle(&text::clean(&key), 28).into_owned();
+    let key = text::clean_key(&key, 28);
     let words = format!(" {ago:<10} {who:<8} {kind:<13} {key:<28} {reply}");
-    Line::raw(text::cut(&text::clean(&words), to.width).into_owned())
+    Line::raw(text::clean_cut(&words, to.width))
 }
 
 fn request_reply(reply: Reply) -> String {

@@ -3,7 +3,7 @@
 use ratatui::{layout::Rect, text::Line};
 
 use super::{Scene, canvas::Canvas, text};
-use crate::ui::{Focus, Script, Ui, figures};
+use crate::ui::{Focus, Script, figures};
 use kadscope_engine::{
     dht::{Cause, Kind, QueryId},
     state::{Lookup, Query},
@@ -24,7 +24,9 @@ pub fn caption(scene: &Scene) -> String {
     }
     let Some(script) = scene.ui.caption() else { return String::new() };
     let (at, all) = script.place();
-    format!("{at} of {all}  {}", filled(script, scene))
+    let words = script.caption().into_iter().filter(|words| !words.is_empty()).collect::<Vec<_>>().join(" ");
+    let words = figures::filled(&words, scene.state, scene.demo, script.held().as_ref());
+    format!("{at} of {all}  {}", text::clean(&words))
 }
 
 /// Returns whether the tour makes the steps of a query, which have sentences of their own above the picture.
@@ -45,12 +47,7 @@ pub(super) fn shown(scene: &Scene) -> String {
 
 /// Returns whether the caption of the tour says what there is to say about the last lookup.
 pub(super) fn says_enough(scene: &Scene) -> bool {
-    scene.ui.is_in_tour() && !is_stepping(scene) || introduces_panes(scene.ui)
-}
-
-/// Returns whether the guided tour ends with a sentence in each pane.
-pub(super) fn introduces_panes(ui: &Ui) -> bool {
-    ui.caption().is_some_and(Script::introduces_panes)
+    scene.ui.is_in_tour() && !is_stepping(scene) || scene.ui.introduces_panes()
 }
 
 /// Returns whether the next step is to be guessed, and not shown.
@@ -116,12 +113,4 @@ pub(super) fn hint(scene: &Scene) -> Option<String> {
         return None;
     };
     Some(words.to_owned())
-}
-
-/// Returns the response to the viewer's last guess or number, and the caption with current values in place of figures,
-/// such as `{holders}`, and of `{verdict}`.
-fn filled(script: &Script, scene: &Scene) -> String {
-    let Scene { state, demo, .. } = *scene;
-    let text = script.caption().into_iter().filter(|text| !text.is_empty()).collect::<Vec<_>>().join(" ");
-    text::clean(&figures::filled(&text, state, demo, script.held().as_ref())).into_owned()
 }

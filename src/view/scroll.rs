@@ -3,7 +3,7 @@
 use ratatui::{
     layout::Rect,
     text::Line,
-    widgets::{Paragraph, Scrollbar, ScrollbarOrientation, ScrollbarState},
+    widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState},
 };
 
 use super::{Scene, canvas::Canvas};
@@ -36,11 +36,11 @@ impl Scrolled {
 
     /// Draws a scrollbar, unless all lines are visible.
     pub(super) fn draw_bar(&self, canvas: &mut Canvas, area: Rect, scene: &Scene) {
-        let area = area.intersection(canvas.area());
+        let area = area.intersection(canvas.frame.area());
         if self.most > 0 && !area.is_empty() {
             let bar = Scrollbar::new(ScrollbarOrientation::VerticalRight).style(scene.theme.quiet);
             let mut at = ScrollbarState::new(self.most + 1).position(self.from).viewport_content_length(self.height);
-            canvas.render_stateful_widget(bar.begin_symbol(None).end_symbol(None), area, &mut at);
+            canvas.frame.render_stateful_widget(bar.begin_symbol(None).end_symbol(None), area, &mut at);
         }
     }
 
@@ -56,7 +56,7 @@ impl Scrolled {
         canvas.mark(area, ClickTarget::PageRow(row, Some(line)));
         if scene.ui.page_row() == Some(row) {
             let pointer = Rect { x: room.x.saturating_sub(1), width: 1, height: 1, ..area };
-            canvas.render_widget(Paragraph::new(Line::styled("›", scene.theme.strong)), pointer);
+            canvas.write(pointer, vec![Line::styled("›", scene.theme.strong)]);
             let style = if scene.ui.focus.is_at_prompt() { scene.theme.kept } else { scene.theme.selected };
             canvas.set_one_style(area, style);
         }

@@ -4,8 +4,8 @@
 
 use ratatui::layout::{Constraint, Layout, Rect};
 
-use super::{Scene, canvas::Canvas, draw_one, menu, notices, prompt, queries, shows_one};
-use crate::ui::{ClickTarget, Focus, Ui};
+use super::{Scene, canvas::Canvas, draw_console, draw_one, queries, shows_one};
+use crate::ui::{Focus, Ui};
 
 /// Returns whether this is enough: the prompt has the focus or the audience guesses, so that nobody looks around in a pane
 /// or page.
@@ -32,10 +32,6 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> u16 {
         draw_picture(canvas, above, scene);
         0
     };
-    notices::draw(canvas, result, scene);
-    canvas.mark(result, ClickTarget::Notices);
-    prompt::draw(canvas, line, scene);
-    canvas.mark(line, ClickTarget::Prompt);
-    menu::draw(canvas, line, scene);
+    draw_console(canvas, result, line, scene);
     last_line
 }

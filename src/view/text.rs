@@ -3,7 +3,7 @@
 
 use std::{borrow::Cow, fmt::Write as _, time::Duration};
 
-use ratatui::text::Span;
+use ratatui::text::{Line, Span};
 use unicode_segmentation::UnicodeSegmentation;
 
 use kadscope_engine::{
@@ -61,6 +61,16 @@ pub(super) fn cut(text: &str, room: usize) -> Cow<'_, str> {
     Cow::Owned(format!("{}…", &text[..prefix(&text[..end], room)]))
 }
 
+/// Returns a text that is harmless, and cut to fit.
+pub(super) fn clean_cut(text: &str, room: usize) -> String {
+    cut(&clean(text), room).into_owned()
+}
+
+/// Returns the same for a key, which is cut in the middle.
+pub(super) fn clean_key(key: &str, room: usize) -> String {
+    cut_middle(&clean(key), room).into_owned()
+}
+
 /// Returns the text if it fits, else its beginning and end around an ellipsis, so that keys with the same beginning
 /// differ.
 pub(super) fn cut_middle(text: &str, room: usize) -> Cow<'_, str> {
@@ -94,6 +104,12 @@ pub(super) fn sparkline(columns: impl Iterator<Item = Option<u64>>) -> String {
 /// Returns the same for durations.
 pub(super) fn sparkline_of<'a>(times: impl Iterator<Item = Option<&'a Duration>>) -> String {
     sparkline(times.map(|time| time.map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX))))
+}
+
+/// Converts the rounded length of a bar.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a few columns")]
+pub(super) fn bar_columns(length: f64) -> usize {
+    length as usize
 }
 
 /// Returns how many bytes of a text fit into `room` columns.
@@ -152,6 +168,11 @@ pub(super) fn wrap(text: &str, room: usize) -> Vec<String> {
     lines
 }
 
+/// Returns the same as lines for the screen, made harmless.
+pub(super) fn lines(text: &str, room: usize) -> Vec<Line<'static>> {
+    wrap(&clean(text), room).into_iter().map(Line::from).collect()
+}
+
 /// Breaks a text into at most `most` lines, with an ellipsis if it is longer.
 pub(super) fn wrap_to(text: &str, room: usize, most: usize) -> Vec<String> {
     let mut lines = wrap(text, room);
@@ -192,12 +213,12 @@ pub(super) fn uptime(now: Timestamp) -> Option<String> {
 }
 
 /// Returns how close two positions are: the number of leading bits that they share.
-pub(crate) fn equal_bits(n: u16) -> String {
+pub(super) fn equal_bits(n: u16) -> String {
     times(n.into(), "equal bit")
 }
 
 /// Returns the share of the keyspace that a bucket covers: half of it for bucket 0, and half as much for each next one.
-pub(crate) fn share(cpl: u16) -> String {
+pub(super) fn share(cpl: u16) -> String {
     match cpl {
         0 => "50 %".to_owned(),
         1 => "25 %".to_owned(),
@@ -208,7 +229,7 @@ pub(crate) fn share(cpl: u16) -> String {
 }
 
 /// Returns how many demo nodes have been started.
-pub(crate) fn building(demo: &DemoNetwork) -> String {
+pub(super) fn building(demo: &DemoNetwork) -> String {
     format!("starting node {} of {}", (demo.started + 1).min(demo.wanted), demo.wanted)
 }
 

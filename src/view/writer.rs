@@ -1,13 +1,10 @@
 //! Writes the lines of a page: titles, text, and facts next to their names.
 
-use std::ops::Range;
+use std::{fmt::Display, ops::Range};
 
-use ratatui::{
-    style::Style,
-    text::{Line, Span},
-};
+use ratatui::text::{Line, Span};
 
-use super::{Scene, text};
+use super::{Scene, Theme, text};
 use crate::ui::Row;
 
 /// Maximum columns of the names of facts.
@@ -15,36 +12,16 @@ pub(super) const NAMES: usize = 22;
 
 /// Collects the lines of a page.
 pub(super) struct PageWriter {
-    lines: Vec<Line<'static>>,
+    pub(super) lines: Vec<Line<'static>>,
     /// The selectable rows, with the lines of each.
-    rows: Vec<(Row, Range<usize>)>,
+    pub(super) rows: Vec<(Row, Range<usize>)>,
     pub(super) width: usize,
-    strong: Style,
-    quiet: Style,
+    theme: Theme,
 }
 
 impl PageWriter {
     pub(super) fn new(scene: &Scene, width: u16) -> Self {
-        Self {
-            lines: Vec::new(),
-            rows: Vec::new(),
-            width: width.into(),
-            strong: scene.theme.strong,
-            quiet: scene.theme.quiet,
-        }
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.lines.is_empty()
-    }
-
-    pub(super) fn lines(self) -> Vec<Line<'static>> {
-        self.lines
-    }
-
-    /// Returns the lines, and the selectable rows with the lines of each.
-    pub(super) fn rows(self) -> (Vec<Line<'static>>, Vec<(Row, Range<usize>)>) {
-        (self.lines, self.rows)
+        Self { lines: Vec::new(), rows: Vec::new(), width: width.into(), theme: *scene.theme }
     }
 
     /// Adds lines that already fit, as a selectable row.
@@ -68,18 +45,24 @@ impl PageWriter {
         if !self.lines.is_empty() {
             self.blank();
         }
-        self.lines.push(Line::styled(title.to_owned(), self.strong));
+        self.lines.push(Line::styled(title.to_owned(), self.theme.strong));
     }
 
     /// Adds text, wrapped to the width of the page.
     pub(super) fn text(&mut self, words: &str) {
-        self.lines.extend(text::wrap(&text::clean(words), self.width).into_iter().map(Line::from));
+        self.lines.extend(text::lines(words, self.width));
     }
 
     /// Adds a fact: its name, and next to it the wrapped text.
     pub(super) fn fact(&mut self, name: &str, words: &str) {
-        let lines = text::wrap(&text::clean(words), self.beside()).into_iter().map(Line::from).collect();
-        self.facts(name, lines);
+        self.facts(name, text::lines(words, self.beside()));
+    }
+
+    /// Adds a fact, if it is known.
+    pub(super) fn known_fact(&mut self, name: &str, value: Option<impl Display>) {
+        if let Some(value) = value {
+            self.fact(name, &value.to_string());
+        }
     }
 
     /// Adds a fact with lines that already fit.
@@ -87,12 +70,12 @@ impl PageWriter {
         let names = self.width.saturating_sub(self.beside());
         let mut name = Some(text::clean(name).into_owned()).filter(|name| !name.is_empty());
         if let Some(long) = name.take_if(|name| text::width(name) >= names) {
-            self.lines.push(Line::styled(text::cut(&long, self.width).into_owned(), self.quiet));
+            self.lines.push(Line::styled(text::cut(&long, self.width).into_owned(), self.theme.quiet));
         }
         for line in lines {
             let name = name.take().unwrap_or_default();
             let gap = " ".repeat(names.saturating_sub(text::width(&name)));
-            let mut spans = vec![Span::styled(name, self.quiet), Span::raw(gap)];
+            let mut spans = vec![Span::styled(name, self.theme.quiet), Span::raw(gap)];
             spans.extend(line.spans.into_iter().map(|span| span.patch_style(line.style)));
             self.lines.push(Line::from(spans));
         }

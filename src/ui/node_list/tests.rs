@@ -73,7 +73,7 @@ fn rows_around_each_node_match_whole_sorted_list() {
         let last = NodeList::new(&ui, &state, &demo).rows(Place::Bottom).above.next();
         assert_eq!(last.map(|(_, number)| number).as_ref(), whole.last());
         if reversed {
-            sort = sort.next();
+            sort = sort.changed(false);
         }
     }
     assert_eq!(sort, Sort::default(), "the first column follows the last");

@@ -3,13 +3,8 @@
 
 use ratatui::text::Line;
 
-use crate::view::{
-    Scene,
-    lookup::oddities,
-    names,
-    text::{self, equal_bits},
-    writer::PageWriter,
-};
+use super::oddities;
+use crate::view::{Scene, names, text, writer::PageWriter};
 use kadscope_engine::{
     dht::{PeerId, SignedValue, peers, shown_in, times, without_peer},
     state::{Lookup, Query, lookup::Hop},
@@ -30,7 +25,7 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
     }
     to.fact("started", &format!("{} into the session", text::clock(query.started)));
     to.fact("quorum", &format!("{} needed", query.needed));
-    to.lines()
+    to.lines
 }
 
 fn found(to: &mut PageWriter, scene: &Scene, query: &Query) {
@@ -70,10 +65,8 @@ fn reasons(to: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
             hop.failure.as_ref().map(|failure| format!("{failure}{}", whereabouts(scene, hop).unwrap_or_default()));
         let odd = (!hop.odd.is_empty()).then(|| oddities(&hop.odd));
         let words = failed.into_iter().chain(odd).collect::<Vec<_>>().join("; ");
-        to.fact(
-            if hop.failure.is_some() { "failed" } else { "odd response" },
-            &format!("{}: {words}", names::of(scene, &hop.peer)),
-        );
+        let name = if hop.failure.is_some() { "failed" } else { "odd response" };
+        to.fact(name, &format!("{}: {words}", names::of(scene, &hop.peer)));
     }
 }
 
@@ -96,7 +89,7 @@ fn earlier(to: &mut PageWriter, query: &Query) {
         let near = lookup.closest().next().map_or(0, |hop| hop.cpl);
         let lasted = lookup.ended.map(|at| format!(" in {}", text::duration(at.since(lookup.started))));
         let (known, rounds) = (lookup.hops.len() + lookup.dropped, times(lookup.rounds().into(), "round"));
-        let (lasted, near) = (lasted.unwrap_or_default(), equal_bits(near));
+        let (lasted, near) = (lasted.unwrap_or_default(), text::equal_bits(near));
         let words = format!("{asked} asked, {known} known, {rounds}{lasted}; the closest with {near}");
         to.fact(&format!("lookup {}", nth + 1), &words);
     }

@@ -38,13 +38,10 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, columns: u16)
         lines.extend(verdict.into_iter().take(VERDICT).map(Line::from));
     }
     lines.extend(truth::lines(scene, query, width));
-    let mut say = |words: String| lines.extend(text::wrap(&text::clean(&words), width).into_iter().map(Line::from));
-    say(format!("{} · {}", counts(scene, query), rounds(scene, lookup)));
-    if let Some(spent) = lookup.time_spent().filter(|_| lookup.rounds() > 0) {
-        say(spent.to_string());
-    }
-    if let Some(stalls) = stalls(lookup, width >= ROOMY) {
-        say(stalls);
+    let counts = format!("{} · {}", counts(scene, query), rounds(scene, lookup));
+    let spent = lookup.time_spent().filter(|_| lookup.rounds() > 0).map(|spent| spent.to_string());
+    for words in [Some(counts), spent, stalls(lookup, width >= ROOMY)].into_iter().flatten() {
+        lines.extend(text::lines(&words, width));
     }
     lines
 }
@@ -56,20 +53,12 @@ fn title(scene: &Scene, query: &Query) -> Vec<Part> {
     let glyph = queries::glyph(theme, query);
     let state = vec![Span::styled(glyph.to_string(), glyph.style), Span::raw(" "), Span::styled(word, style)];
     let lasted = text::duration(query.lasted(scene.now));
-    let key = text::clean(&query.target()).into_owned();
     let mut parts = vec![
         Part { priority: 0, spans: state },
         part(2, format!("{} {lasted}", if is_over { "in" } else { "for" }), Style::new()),
-        part(1, format!("{} {}", query.kind.word(), text::cut_middle(&key, 48)), theme.strong),
+        part(1, format!("{} {}", query.kind.word(), text::clean_key(&query.target(), 48)), theme.strong),
     ];
-    if let Some(call) = &query.call {
-        let source = call.source.as_ref().map(|source| part(3, text::clean(source).into_owned(), theme.strong));
-        parts.extend(source.into_iter().chain([part(
-            5,
-            format!("kad's number {}", text::clean(&call.kad)),
-            theme.quiet,
-        )]));
-    }
+    parts.extend(queries::call(theme, query, 3));
     if !query.is_commanded() {
         let cause = match query.cause {
             Cause::Command(n) => format!("command {n}"),
@@ -127,18 +116,11 @@ fn counts(scene: &Scene, query: &Query) -> String {
 fn rounds(scene: &Scene, lookup: &Lookup) -> String {
     let rounds = format!("rounds {}", lookup.rounds());
     let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
-    match u32::try_from(nodes) {
-        Ok(0) | Err(_) => rounds,
-        Ok(nodes) => {
-            let bits = f64::from(nodes).log2();
-            if lookup.ended.is_none() || !(1.0..bits).contains(&lookup.rounds().into()) || scene.state.session.k == 1 {
-                return rounds;
-            }
-            format!(
-                "{rounds}, not log2({nodes}) = {bits:.1}: with several peers per bucket, one step gains several bits"
-            )
-        }
+    let bits = u32::try_from(nodes).map_or(0.0, f64::from).log2();
+    if lookup.ended.is_none() || !(1.0..bits).contains(&lookup.rounds().into()) || scene.state.session.k == 1 {
+        return rounds;
     }
+    format!("{rounds}, not log2({nodes}) = {bits:.1}: with several peers per bucket, one step gains several bits")
 }
 
 fn stalls(lookup: &Lookup, roomy: bool) -> Option<String> {

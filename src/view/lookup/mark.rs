@@ -85,11 +85,8 @@ impl HopMark {
     pub(super) fn of_liar(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Self> {
         if let Some(truth) = &query.truth {
             let lying = truth.lying.as_ref()?;
-            return lying
-                .sybils
-                .contains(peer)
-                .then_some(Self::Sybil)
-                .or(lying.liars.contains(peer).then_some(Self::Liar));
+            let sybil = lying.sybils.contains(peer).then_some(Self::Sybil);
+            return sybil.or(lying.liars.contains(peer).then_some(Self::Liar));
         }
         match scene.demo.nodes[scene.demo.number(peer)?].role {
             Role::Sybil => Some(Self::Sybil),

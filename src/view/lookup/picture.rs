@@ -11,7 +11,6 @@ use ratatui::{
     layout::Rect,
     style::Style,
     text::{Line, Span},
-    widgets::Paragraph,
 };
 
 use super::{
@@ -26,7 +25,6 @@ use kadscope_engine::{
     dht::{Kind, PeerId, Position},
     state::{
         Lookup, Query,
-        demo::Life,
         lookup::{Hop, Storing},
     },
 };
@@ -122,7 +120,7 @@ impl<'a> Picture<'a> {
             lines.resize(y - usize::from(area.y), Line::default());
             lines.push(self.row(canvas, area, row, &places, y));
         }
-        canvas.render_widget(Paragraph::new(lines), area);
+        canvas.write(area, lines);
     }
 
     /// Returns as many bits of the key as the first column has room for.
@@ -348,26 +346,17 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, HopMar
         Some((hop.peer, mark))
     });
     let returned = lookup.hops.values().filter(|hop| hop.has_it && query.kind == Kind::Providers);
-    let copies = query.copies.iter().flat_map(|copies| &copies.closest).filter(|copy| copy.has);
     let closest = lookup.closest().filter(|_| query.kind == Kind::Closest && query.finished.is_some());
-    let own = (query.stores > 0).then_some((me, HopMark::Holder));
-    let all = found
-        .chain(stored)
-        .chain(returned.map(|hop| (hop.peer, HopMark::Holder)))
-        .chain(closest.map(|hop| (hop.peer, HopMark::Holder)))
-        .chain(copies.map(|copy| (copy.peer, HopMark::Holder)))
-        .chain(own);
-    let mut all: BTreeMap<PeerId, HopMark> = all.collect();
+    let copies = query.copies.iter().flat_map(|copies| &copies.closest).filter(|copy| copy.has);
+    let own = (query.stores > 0).then_some(me);
+    let others = returned.chain(closest).map(|hop| hop.peer).chain(copies.map(|copy| copy.peer)).chain(own);
+    let mut all: BTreeMap<PeerId, HopMark> = found.chain(stored).collect();
+    all.extend(others.map(|peer| (peer, HopMark::Holder)));
     for (peer, mark) in &mut all {
         if *mark == HopMark::Holder {
-            let gone = is_gone(scene, peer).then_some(HopMark::Gone);
+            let gone = scene.is_stopped(peer).then_some(HopMark::Gone);
             *mark = HopMark::of_liar(scene, query, peer).or(gone).unwrap_or(*mark);
         }
     }
     all.into_iter().collect()
-}
-
-/// Returns whether a peer is a stopped demo node.
-pub(super) fn is_gone(scene: &Scene, peer: &PeerId) -> bool {
-    scene.demo.number(peer).is_some_and(|number| scene.demo.nodes[number].life == Life::Dead)
 }

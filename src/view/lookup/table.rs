@@ -41,18 +41,9 @@ impl<'a> HopTable<'a> {
         Self { scene, query, lookup, next, columns, width }
     }
 
-    /// Returns the number of rows, visible or not.
-    pub(super) fn len(&self) -> usize {
-        self.lookup.hops.len()
-    }
-
     /// Returns the peers in the order of the rows.
     pub(super) fn peers(&self) -> impl Iterator<Item = PeerId> {
         self.lookup.hops.values().map(|hop| hop.peer)
-    }
-
-    pub(super) fn row_of(&self, peer: &PeerId) -> Option<usize> {
-        self.peers().position(|other| other == *peer)
     }
 
     /// Returns the first row to show in `height` rows: the top, or further down so that the next peers are visible, the
@@ -159,7 +150,7 @@ fn source_of(scene: &Scene, lookup: &Lookup, hop: &Hop) -> String {
 }
 
 /// Returns the peer of this node's table where the path to `hop` started, or the peer itself if it is in the table.
-pub(super) fn seed(lookup: &Lookup, hop: &Hop) -> PeerId {
+fn seed(lookup: &Lookup, hop: &Hop) -> PeerId {
     let mut at = hop;
     while let Some(source) = at.source.and_then(|source| lookup.hop(&source)) {
         if source.hop >= at.hop {

@@ -2,7 +2,7 @@
 
 use ratatui::style::Style;
 
-use super::{mark::HopMark, picture::is_gone};
+use super::mark::HopMark;
 use crate::{
     ui::Script,
     view::{Scene, names, queries, script, text::first_sentence},
@@ -65,25 +65,19 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
             let (value, _) = query.best_value()?;
             let (_, holders) = query.values.iter().find(|(known, _)| known == value)?;
             let named: Vec<PeerId> = holders.iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
-            let had = if stopped(scene, &named) > 0 { "had" } else { "have" };
             let disagree = if query.values.len() > 1 { " Other nodes have another value." } else { "" };
             let words = value_in_words(&query.key, value, query.started_at);
             let words = if SignedValue::of(&query.key, value).is_some() { words } else { format!("“{words}”") };
-            Some(format!("Found: {words}. {}{disagree}", who(scene, &named, had, "it")))
+            Some(format!("Found: {words}. {}{disagree}", who(scene, &named)))
         }
         Kind::Put | Kind::Republish | Kind::Replicate if is_over => Some(stored(scene, query, lookup)),
-        Kind::Provide | Kind::Reprovide if is_over => Some(format!(
-            "{} {} now that you have it.",
-            closest(query.stored.len(), lookup),
-            match query.stored.len() {
-                1 => "knows",
-                _ => "know",
-            }
-        )),
+        Kind::Provide | Kind::Reprovide if is_over => {
+            let know = if query.stored.len() == 1 { "knows" } else { "know" };
+            Some(format!("{} {know} now that you have it.", closest(query.stored.len(), lookup)))
+        }
         Kind::Providers => {
             let named: Vec<PeerId> = query.providers.iter().copied().collect();
-            let had = if stopped(scene, &named) > 0 { "had" } else { "have" };
-            (!named.is_empty()).then(|| format!("Found. {}", who(scene, &named, had, "it")))
+            (!named.is_empty()).then(|| format!("Found. {}", who(scene, &named)))
         }
         Kind::Closest if is_over => Some(match query.peer.filter(|peer| lookup.hop(peer).is_some()) {
             Some(peer) => format!("Found {}.", names::short(scene, &peer)),
@@ -131,7 +125,7 @@ fn has(count: usize) -> &'static str {
 
 /// Returns how many of these peers are demo nodes that have stopped.
 fn stopped<'a>(scene: &Scene, peers: impl IntoIterator<Item = &'a PeerId>) -> usize {
-    peers.into_iter().filter(|peer| is_gone(scene, peer)).count()
+    peers.into_iter().filter(|peer| scene.is_stopped(peer)).count()
 }
 
 /// Returns words with a capital letter and a period.
@@ -142,18 +136,15 @@ fn sentence(words: &str) -> String {
     first.chain(rest).collect::<String>() + end
 }
 
-/// Returns a sentence about these peers. `had` is the verb for more than one.
-fn who(scene: &Scene, peers: &[PeerId], had: &str, what: &str) -> String {
+/// Returns that these peers have it, or had it if some have stopped.
+fn who(scene: &Scene, peers: &[PeerId]) -> String {
     let me = scene.state.session.peer;
     let others: Vec<PeerId> = peers.iter().copied().filter(|peer| *peer != me).collect();
-    let verb = if had == "have" { has(others.len()) } else { had };
+    let (have, verb) = if stopped(scene, peers) > 0 { ("had", "had") } else { ("have", has(others.len())) };
     match (others.len(), peers.contains(&me)) {
-        (0, _) => format!("You {had} {what} yourself."),
-        (1, true) => {
-            format!("You {had} {what}, and so {} {}.", if had == "had" { "had" } else { "has" }, listed(scene, &others))
-        }
-        (_, true) => format!("You {had} {what}, and so {had} {}.", listed(scene, &others)),
-        (_, false) => format!("{} {verb} {what}.", listed(scene, &others)),
+        (0, _) => format!("You {have} it yourself."),
+        (_, true) => format!("You {have} it, and so {verb} {}.", listed(scene, &others)),
+        (_, false) => format!("{} {verb} it.", listed(scene, &others)),
     }
 }
 

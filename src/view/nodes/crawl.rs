@@ -1,7 +1,5 @@
 //! The last crawl, in place of the demo network: its progress, and one row per peer.
 
-use std::time::Duration;
-
 use ratatui::{
     layout::{Constraint, Layout, Rect},
     style::Style,
@@ -9,22 +7,13 @@ use ratatui::{
     widgets::LineGauge,
 };
 
-use super::{Scene, near, rank};
+use super::{Canvas, Columns, Pane, Part, Scene, names, near, pane, part, rank, text};
 use crate::{
-    ui::{
-        Pane,
-        crawl_list::{CrawlColumn, CrawlList},
-    },
-    view::{
-        canvas::Canvas,
-        census::no_crawl,
-        columns::{Columns, title},
-        line::{Part, part},
-        names, pane, text,
-    },
+    ui::crawl_list::{CrawlColumn, CrawlList},
+    view::{census::no_crawl, columns::title},
 };
 use kadscope_engine::{
-    dht::{CrawlCounts, TAIL, duration},
+    dht::{TAIL, Timestamp, approximately, duration},
     state::crawl::{Crawl, CrawledPeer, PeerReach, crawl_title},
 };
 
@@ -37,10 +26,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
         return;
     };
     let crawl_list = CrawlList::new(crawl, ui, state, demo);
-    let aim = ui.nodes.aim(ui.query(), &state.queries);
-    let place = aim.as_ref().map_or(state.position, |aim| aim.position);
     let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, crawl, &crawl_list, area.width));
-    let closest = crawl.closest(&place, state.session.k);
+    let closest = crawl.closest(&crawl_list.to, state.session.k);
     let gauge = u16::from(crawl.finished.is_none());
     let [bar, list] = Layout::vertical([Constraint::Length(gauge), Constraint::Fill(1)]).areas(inside);
     progress(canvas, bar, scene, crawl);
@@ -52,7 +39,6 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
         return pane::say_unmatched(canvas, list, scene, "node", false);
     }
     let window = pane::visible(scene, Pane::Nodes, list, crawl_list.rows(ui.place_in(Pane::Nodes)));
-    let more = [window.above, window.below];
 
     let sort = ui.nodes.crawl_sort;
     let name = TAIL + if demo.exists() { 9 } else { 0 };
@@ -65,7 +51,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
         .text("peer", [name, name], 0, |found, _| names::called(scene, &found.peer))
         .text(title!(sort, CrawlColumn::Reach, "reached"), [13, 13], 1, |found, _| reach(scene, crawl, found))
         .number(title!(sort, CrawlColumn::Near, "bits"), [5, 5], 3, |found, _| {
-            found.position.common_prefix(&place).to_string()
+            found.position.common_prefix(&crawl_list.to).to_string()
         })
         .number("closest", [7, 7], 6, |found, _| rank(scene, &closest, &found.peer))
         .number(title!(sort, CrawlColumn::Table, "table"), tables(7), 4, |found, _| {
@@ -74,19 +60,16 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
         .number(title!(sort, CrawlColumn::NamedBy, "known by"), tables(8), 5, |found, _| found.named_by.to_string())
         .text(title!(sort, CrawlColumn::Agent, "agent"), [10, usize::MAX], 2, |found, _| agent(scene, crawl, found))
         .draw(canvas, list, scene, Pane::Nodes, window.rows);
-    pane::foot(canvas, area, scene, Line::styled(" `census` shows totals ", scene.theme.quiet), more);
+    pane::foot(canvas, area, scene, Line::styled(" `census` shows totals ", scene.theme.quiet), window.more);
 }
 
 fn progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) {
     if area.height == 0 {
         return;
     }
-    let (counts, left) = (crawl.counts, crawl.time_left(scene.now));
-    let words = text::cut(&crawl_progress(&counts, left), area.width.into()).into_owned();
-    let done = u32::try_from(counts.done()).unwrap_or(u32::MAX);
-    let known = u32::try_from(counts.known.max(1)).unwrap_or(u32::MAX);
+    let words = text::cut(&crawl_progress(crawl, scene.now), area.width.into()).into_owned();
     let gauge = LineGauge::default()
-        .ratio((f64::from(done) / f64::from(known)).clamp(0.0, 1.0))
+        .ratio((approximately(crawl.counts.done()) / approximately(crawl.counts.known.max(1))).clamp(0.0, 1.0))
         .label(words)
         .filled_symbol("━")
         .unfilled_symbol("─")
@@ -110,7 +93,7 @@ fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList, width: u16) -> Ve
     if crawl.finished.is_some() && crawl.waiting() > 0 {
         title.push(part(4, format!("{} not asked", crawl.waiting()), theme.mark));
     }
-    title.push(near(scene, 5, ui.nodes.aim(ui.query(), &state.queries).as_ref(), width));
+    title.push(near(scene, 5, ui.aim(state).as_ref(), width));
     title
 }
 
@@ -138,8 +121,9 @@ pub(in crate::view) fn reach(scene: &Scene, crawl: &Crawl, found: &CrawledPeer) 
     Line::styled(format!("{glyph} {word}"), style)
 }
 
-pub(crate) fn crawl_progress(counts: &CrawlCounts, left: Option<Duration>) -> String {
-    let left = left.map_or_else(String::new, |left| format!(" · about {} left", duration(left)));
+pub(in crate::view) fn crawl_progress(crawl: &Crawl, now: Timestamp) -> String {
+    let counts = crawl.counts;
+    let left = crawl.time_left(now).map_or_else(String::new, |left| format!(" · about {} left", duration(left)));
     format!(
         "{} of {} asked · {} in progress · {} waiting · {} failed{left} ",
         counts.done(),

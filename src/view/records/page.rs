@@ -1,18 +1,11 @@
 //! The page of a record, and the records of another node.
 
-use ratatui::{
-    style::Style,
-    text::{Line, Span},
-};
+use ratatui::text::{Line, Span};
 
-use super::{EXPIRED, Neighbors, Scene, called, clock, expired_copies, left, look_at, names, text};
-use crate::{
-    ui::Row,
-    view::{
-        queries,
-        records::record_gone,
-        writer::{NAMES, PageWriter},
-    },
+use super::{EXPIRED, Neighbors, Row, Scene, called, clock, expired_copies, left, look_at, record_gone, style};
+use crate::view::{
+    names, queries, text,
+    writer::{NAMES, PageWriter},
 };
 use kadscope_engine::{
     dht::{RecordOrigin, SignedValue, as_text, hex, name, times},
@@ -72,7 +65,6 @@ pub(in crate::view) fn write(to: &mut PageWriter, scene: &Scene, id: RecordId) {
 }
 
 fn facts(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
-    let Scene { now, .. } = *scene;
     to.fact("key", &name::spoken(&record.item.key));
     to.fact("position", &hex(record.item.key.position().bytes()));
     if let Some(provider) = record.item.provider() {
@@ -80,12 +72,8 @@ fn facts(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
     } else {
         to.fact("size", &record.size.to_string());
         let publisher = record.publisher.map(|publisher| names::of(scene, &publisher));
-        to.fact(
-            "publisher",
-            publisher
-                .as_deref()
-                .unwrap_or("none: sent without a publisher, or by a program that removes the publisher"),
-        );
+        let none = "none: sent without a publisher, or by a program that removes the publisher";
+        to.fact("publisher", publisher.as_deref().unwrap_or(none));
     }
     let from = record.from().map(|from| names::of(scene, &from));
     to.fact("origin", &record_came(record.how(), from.as_deref()));
@@ -98,7 +86,7 @@ fn facts(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
             "This copy has no publisher. It replaced this node's own record, so this node has stopped republishing it.",
         );
     }
-    let since = record.since.map(|since| text::ago(since, now));
+    let since = record.since.map(|since| text::ago(since, scene.now));
     to.fact("stored", since.as_deref().unwrap_or("earlier, time unknown"));
 }
 
@@ -106,19 +94,15 @@ fn facts(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
 fn future(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
     let Scene { state, now, .. } = *scene;
     let (rank, k) = (Neighbors::of(state).rank(&record.item.key), state.session.k);
-    to.fact(
-        "rank",
-        &if rank <= k { format!("#{rank} of {k}") } else { format!("beyond k: #{rank} of the peers known here") },
-    );
+    let rank = if rank <= k { format!("#{rank} of {k}") } else { format!("beyond k: #{rank} of the peers known here") };
+    to.fact("rank", &rank);
     let lives = match record.expires {
         None => "never".to_owned(),
         Some(at) if at <= now => EXPIRED[0].to_owned(),
         Some(at) => format!("in {}", clock(at.since(now))),
     };
     to.fact("expires", &lives);
-    if let Some(expired) = expired_copies(scene, record) {
-        to.fact("copies", &expired);
-    }
+    to.known_fact("copies", expired_copies(scene, record));
     let again = match state.records.stores.again(record, &state.session, now) {
         Again::At(at) => format!("in about {} (estimated: kad's timers cannot be read)", clock(at.since(now))),
         Again::Never => "–".to_owned(),
@@ -141,7 +125,7 @@ fn content(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
     match (as_text(value), json.filter(|json| json.is_object() || json.is_array())) {
         (_, Some(json)) => {
             let room = to.width.saturating_sub(NAMES);
-            let line = |line: &str| Line::raw(text::cut(&text::clean(line), room).into_owned()); // keeps its indentation
+            let line = |line: &str| Line::raw(text::clean_cut(line, room)); // keeps its indentation
             to.facts("as JSON", format!("{json:#}").lines().map(line).collect());
         }
         (Some(text), None) => to.fact("as text", &text),
@@ -152,7 +136,7 @@ fn content(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
 
 /// Writes the store of the node in `scene`, one line per record.
 pub(in crate::view) fn write_of(to: &mut PageWriter, scene: &Scene) {
-    let Scene { state, theme, now, .. } = *scene;
+    let state = scene.state;
     if state.records.is_empty() {
         return to.text("Its store is empty.");
     }
@@ -160,12 +144,7 @@ pub(in crate::view) fn write_of(to: &mut PageWriter, scene: &Scene) {
         let came = record_came(record.how(), record.from().map(|from| names::short(scene, &from)).as_deref());
         let what = if record.item.provider().is_none() { look_at(record) } else { String::new() };
         let words = format!("{:>9}  {:<24}  {came}  {what}", left(scene, record, 9), called(scene, &record.item));
-        let style = match record {
-            lit if lit.is_lit(now) => theme.good.patch(theme.strong),
-            over if over.is_expired(now) => theme.quiet,
-            _ => Style::new(),
-        };
-        to.line(Line::styled(text::cut(&text::clean(&words), to.width).into_owned(), style));
+        to.line(Line::styled(text::clean_cut(&words, to.width), style(scene, record)));
     }
     if state.records.len() > MAX_LISTED {
         to.text(&format!("and {} more", state.records.len() - MAX_LISTED));

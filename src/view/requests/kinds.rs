@@ -9,7 +9,7 @@ use ratatui::{
 
 use super::{Scene, text};
 use kadscope_engine::{
-    dht::{Direction, RpcKind},
+    dht::{Direction, RpcKind, approximately},
     state::{
         RequestLog,
         requests::{Pulse, mean, quantiles},
@@ -122,14 +122,9 @@ impl<'a> ByKind<'a> {
         spans
     }
 
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        clippy::cast_precision_loss,
-        reason = "a few columns"
-    )]
     fn columns_of(&self, time: Duration) -> usize {
-        ((time.as_secs_f64() / self.longest.as_secs_f64() * self.bars as f64).round() as usize).max(1)
+        let share = time.as_secs_f64() / self.longest.as_secs_f64();
+        text::bar_columns((share * approximately(self.bars)).round()).max(1)
     }
 }
 
