@@ -39,7 +39,7 @@ use crate::{
 use kadscope_engine::{
     command::{Command, Drawing, NodeCommand, ScriptCommand, SessionCommand},
     dht::{self, Position, SessionInfo, Timestamp},
-    session::{self, Clock, Commands, Observed, RecordTo, Replayed, Session, Signal, playback::Replay},
+    session::{self, Commands, Observed, RecordTo, Replayed, Session, Signal, playback::Replay},
     state::{DemoNetwork, State},
 };
 pub use opening::Shown;
@@ -59,7 +59,7 @@ const TICK: Duration = FRAME;
 const USUAL: (u16, u16) = (120, 40);
 
 /// The loop's connections; tests supply their own.
-pub struct Channels<C> {
+pub struct Channels {
     /// Keys, mouse, pastes and resizes.
     pub events: mpsc::Receiver<Event>,
     pub observed: Observed,
@@ -71,8 +71,6 @@ pub struct Channels<C> {
     pub theme: Theme,
     /// The themes that `theme` offers.
     pub themes: Themes,
-    /// Returns the time since the session's start.
-    pub clock: C,
 }
 
 /// The script that is played from the start.
@@ -129,9 +127,9 @@ pub async fn start(config: Config) -> Result<End, Error> {
     };
     let pane = if script.is_some() { Pane::Queries } else { Pane::Peers }; // a small window shows only this pane
     // Start the recording first, so that its errors are printed before the screen opens.
-    let (session, clock, ()) = lifecycle::start(session, record.as_ref(), |_| Ok(()))?;
+    let (session, ()) = lifecycle::start(session, record.as_ref(), |_| Ok(()))?;
     metrics.map_or(Ok(()), |listener| listener.serve(session.observed.clone()))?;
-    let end = show(settings, Ui { pane, script, ..Ui::default() }, session, None, clock, stop).await?;
+    let end = show(settings, Ui { pane, script, ..Ui::default() }, session, None, stop).await?;
     if let (Some(line), End::Done) = (again, end) {
         stderr::say(&format!("to start the same network again: {line}"));
     }
@@ -144,7 +142,7 @@ pub async fn start(config: Config) -> Result<End, Error> {
 /// Returns an error if there is nothing to show, or if the terminal fails.
 pub async fn replay(settings: Settings, shown: Shown) -> Result<End, Error> {
     let mut stop = pin!(stopped()?);
-    let Replayed { session, replay, clock } = select! {
+    let Replayed { session, replay } = select! {
         biased;
         end = &mut stop => return end,
         opened = open(shown, settings.presents) => opened?,
@@ -153,7 +151,7 @@ pub async fn replay(settings: Settings, shown: Shown) -> Result<End, Error> {
     if ui.is_replay() && !settings.presents {
         ui.focus = Focus::Pane; // few commands can be typed
     }
-    show(settings, ui, session, Some(replay), clock, stop).await
+    show(settings, ui, session, Some(replay), stop).await
 }
 
 /// Shows a session in the terminal until it ends.
@@ -162,7 +160,6 @@ async fn show(
     mut ui: Ui,
     Session { task, observed, demo, commands }: Session,
     replay: Option<watch::Receiver<Replay>>,
-    clock: Clock,
     stop: impl Future<Output = Result<End, Error>>,
 ) -> Result<End, Error> {
     let history = History::load();
@@ -172,9 +169,8 @@ async fn show(
     if settings.leaves_mouse {
         tty.set_mouse(false)?;
     }
-    let (theme, events, clock) = (theme(&settings), terminal::events()?, move || clock());
-    let channels =
-        Channels { events, observed, demo, commands, replay, history, theme, themes: settings.themes, clock };
+    let (theme, events) = (theme(&settings), terminal::events()?);
+    let channels = Channels { events, observed, demo, commands, replay, history, theme, themes: settings.themes };
     let ended = run(&mut tty, &mut ui, channels, stop).await;
     // From here on, printing is allowed. `run` has dropped the node's inbox, so the node stops.
     drop(tty);
@@ -234,16 +230,15 @@ fn stopped() -> io::Result<impl Future<Output = Result<End, Error>>> {
 ///
 /// # Errors
 /// Returns an error if the terminal cannot be written.
-pub async fn run<C: Fn() -> Timestamp>(
+pub async fn run(
     screen: &mut impl Screen,
     ui: &mut Ui,
-    channels: Channels<C>,
+    channels: Channels,
     stop: impl Future<Output = Result<End, Error>>,
 ) -> Result<End, Error> {
-    let Channels { mut events, mut observed, demo, mut commands, mut replay, mut history, theme, themes, clock } =
-        channels;
+    let Channels { mut events, mut observed, demo, mut commands, mut replay, mut history, theme, themes } = channels;
     let node = observed.borrow_and_update().clone();
-    let mut picture = Picture::new(node, demo, theme, clock);
+    let mut picture = Picture::new(node, demo, theme, commands.hub.clone());
     let mut stop = pin!(stop);
     let mut frames = interval(FRAME);
     frames.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -373,12 +368,12 @@ fn change_theme(theme: &mut Theme, themes: &Themes, name: Option<String>) -> Res
 }
 
 /// Performs the side effect of an action. Returns how the program ends, if it does.
-fn carry_out<C: Fn() -> Timestamp>(
+fn carry_out(
     effect: Effect,
     screen: &mut impl Screen,
     ui: &mut Ui,
     commands: &mut Commands,
-    picture: &mut Picture<C>,
+    picture: &mut Picture,
     themes: &Themes,
 ) -> io::Result<Option<End>> {
     match effect {
@@ -401,13 +396,7 @@ fn carry_out<C: Fn() -> Timestamp>(
 }
 
 /// Runs a command that reads a script, or writes a file.
-fn use_file<C: Fn() -> Timestamp>(
-    line: String,
-    command: SessionCommand,
-    ui: &mut Ui,
-    commands: &mut Commands,
-    picture: &Picture<C>,
-) {
+fn use_file(line: String, command: SessionCommand, ui: &mut Ui, commands: &mut Commands, picture: &Picture) {
     if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
         let demo = picture.demo.borrow().clone();
         return match script::open(path, &|name| demo.node(name)) {
@@ -416,8 +405,8 @@ fn use_file<C: Fn() -> Timestamp>(
         };
     }
     let (width, height) = terminal::size();
-    let document = |file: &Path, lines: Option<Vec<String>>| {
-        picture.with(ui, |scene| session::document(file, (scene.state, scene.demo, scene.now), lines.as_deref()))
+    let document = |file: &Path, lines: Option<&str>| {
+        picture.with(ui, |scene| session::document(file, (scene.state, scene.demo, scene.now), lines))
     };
     let text = |drawing| picture.with(ui, |scene| view::capture(scene, drawing, width, height));
     let given = session::perform(commands, line, command, &document, &text);

@@ -14,6 +14,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use serde::Serialize;
+
 use crate::stderr;
 use kadscope_engine::{
     dht::{Cause, Direction, Event, NodeEvent, QueryId, Rpc, Timestamp, verdict::Code, visible},
@@ -56,7 +58,7 @@ pub enum Outcome {
 }
 
 /// The lookups of a file, by result.
-#[derive(Clone, Copy, Default, Debug)]
+#[derive(Clone, Copy, Default, Debug, Serialize)]
 struct Sum {
     /// Those that were judged.
     lookups: usize,
@@ -71,7 +73,7 @@ struct Sum {
 /// # Errors
 /// Returns why it cannot be printed.
 pub fn run(config: &Config, out: impl Write) -> io::Result<Outcome> {
-    let mut printer = Printer::new(config, out);
+    let mut printer = Printer::new(config.clone(), out);
     let mut outcome = Outcome::Kept;
     for path in &config.files {
         let is_input = path.as_os_str() == "-";
@@ -87,13 +89,13 @@ pub fn run(config: &Config, out: impl Write) -> io::Result<Outcome> {
     Ok(outcome)
 }
 
-fn open(path: &Path) -> Result<Box<dyn Iterator<Item = Entry>>, Unreadable> {
+fn open(path: &Path) -> Result<impl Iterator<Item = Entry>, Unreadable> {
     if path.is_dir() {
         return Err(Unreadable::Folder);
     }
     let from: Box<dyn Read + Send> =
         if path.as_os_str() == "-" { Box::new(io::stdin()) } else { Box::new(File::open(path)?) };
-    Ok(Box::new(stream(from)?))
+    stream(from)
 }
 
 /// A file that is being checked.

@@ -355,19 +355,15 @@ fn read_with_config(given: &[OsString], usual: Option<&UsualConfig>) -> Result<A
 fn read(given: &[OsString]) -> Result<Arguments, clap::Error> {
     let mut arguments = Arguments::try_parse_from(values::joined(given))?;
     arguments.scene = arguments.scene.map(Subcommands::with_lesson);
-    let own = match &mut arguments.scene {
-        Some(
-            Subcommands::Demo(Demo { options, .. })
-            | Subcommands::Learn(Learn { options, .. })
-            | Subcommands::Inspect(Inspect { options, .. })
-            | Subcommands::Run(Run { options, .. })
-            | Subcommands::Serve(Serve { options, .. }),
-        ) => Some(options),
-        _ => None,
-    };
-    if let Some(own) = own {
-        let after = std::mem::take(own);
-        arguments.options = std::mem::take(&mut arguments.options).with(after);
+    if let Some(
+        Subcommands::Demo(Demo { options, .. })
+        | Subcommands::Learn(Learn { options, .. })
+        | Subcommands::Inspect(Inspect { options, .. })
+        | Subcommands::Run(Run { options, .. })
+        | Subcommands::Serve(Serve { options, .. }),
+    ) = &mut arguments.scene
+    {
+        arguments.options = arguments.options.with(std::mem::take(options));
     }
     Ok(arguments)
 }
@@ -392,18 +388,12 @@ impl Subcommands {
 impl Arguments {
     /// Returns whether this opens the full-screen explorer.
     pub fn needs_terminal(&self) -> bool {
-        self.has_settings()
-            && !matches!(
-                self.scene,
-                Some(
-                    Subcommands::Run(_)
-                        | Subcommands::Replay { html: Some(_), .. }
-                        | Subcommands::Serve(_)
-                        | Subcommands::Attach(Attach { lines: true, .. })
-                )
-            )
-            && !matches!(&self.scene, Some(Subcommands::Attach(Attach { run, .. })) if !run.is_empty())
-            && !self.asks_for_networks()
+        let has_screen = match &self.scene {
+            Some(Subcommands::Run(_) | Subcommands::Replay { html: Some(_), .. } | Subcommands::Serve(_)) => false,
+            Some(Subcommands::Attach(attach)) => !attach.lines && attach.run.is_empty(),
+            _ => self.has_settings(),
+        };
+        has_screen && !self.asks_for_networks()
     }
 
     /// Returns whether the configuration file matters: not if this only prints a text.
@@ -530,11 +520,7 @@ impl Arguments {
                 Task::Ask { place: place.map_or(Place::Command(command), Place::Socket), commands: run }
             }
             Some(Subcommands::Attach(Attach { place, command, .. })) => {
-                let shown = match place {
-                    None => Shown::Remote(Place::Command(command)),
-                    Some(path) => Shown::at(path),
-                };
-                Task::Show { settings, shown }
+                Task::Show { settings, shown: place.map_or(Shown::Remote(Place::Command(command)), Shown::at) }
             }
             Some(Subcommands::Check(check)) => Task::Check(check.config(&options)),
             Some(Subcommands::Compare(compare)) => {

@@ -3,13 +3,7 @@
 
 mod table;
 
-use std::{
-    env,
-    io::{self, Write as _},
-    pin::pin,
-    process::Stdio,
-    time::Duration,
-};
+use std::{env, pin::pin, process::Stdio, time::Duration};
 
 use futures::{StreamExt as _, stream};
 use serde::{Deserialize, Serialize};
@@ -21,11 +15,11 @@ use tokio::{
 };
 
 use crate::{
-    lifecycle::{End, Error},
+    lifecycle::{self, End, Error},
     stderr::{SILENCE, Waiting, say},
 };
 use kadscope_engine::{
-    dht::{Kind, in_words, times, visible},
+    dht::{Kind, times, visible},
     session,
 };
 use kadscope_tap::field::millis;
@@ -135,10 +129,7 @@ pub async fn run(config: Config) -> Result<End, Error> {
     if let Some(first) = troubles.first() {
         say(&format!("{} left out, such as {}", times(troubles.len(), "run"), visible(first)));
     }
-    match io::stdout().write_all(table::of(&config.conditions, rows, config.format).as_bytes()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::NotPrinted(in_words(&error))),
-        _ => Ok(end),
-    }
+    lifecycle::print(&table::of(&config.conditions, rows, config.format)).map(|()| end)
 }
 
 fn options(Condition { nodes, k, alpha, latency }: Condition, seed: u16) -> Vec<String> {

@@ -38,7 +38,7 @@ use crate::{
 use kadscope_engine::{
     command::Drawing,
     dht::{Timestamp, Warning},
-    recording::{Out, Tape, WriteError},
+    recording::{Beginning, Out, Tape, WriteError},
     session::{self, Finish, RecordTo, Session},
     state::{DemoNetwork, State},
 };
@@ -89,7 +89,7 @@ pub async fn run(config: Config) -> Result<End, Error> {
     let mut stopped = pin!(session::stopped()?);
     let closed = Arc::new(Closed::default());
     let expects = if waits_in_full { Expects::ANY_TIME } else { Expects::of(&session) };
-    let (begun, clock, (progress, mut warnings)) = lifecycle::start(session, record.as_ref(), |hub| {
+    let (begun, (progress, mut warnings)) = lifecycle::start(session, record.as_ref(), |hub| {
         if json {
             hub.write_lines(io::stdout(), trouble(&closed))?;
         }
@@ -99,9 +99,9 @@ pub async fn run(config: Config) -> Result<End, Error> {
     metrics.map_or(Ok(()), |listener| listener.serve(observed.clone()))?;
     let hub = commands.hub.clone();
     let stdout = || Out::Stream(Box::new(io::stdout()));
-    let print = if json { None } else { Some(Tape::new(stdout(), Vec::new(), Vec::new(), trouble(&closed))?) };
+    let print = if json { None } else { Some(Tape::new(stdout(), Beginning::default(), trouble(&closed))?) };
     let results = Results::default();
-    let mut runner = Runner { observed, demo, commands, progress, print, answers, time_limit, picture, clock, results };
+    let mut runner = Runner { observed, demo, commands, progress, print, answers, time_limit, picture, results };
 
     let (mut over, mut signal, mut said) = (None, None, HashSet::new());
     select! {
@@ -130,17 +130,12 @@ pub async fn run(config: Config) -> Result<End, Error> {
     });
     let is_written = written.await.unwrap_or(false);
     // After a hangup, writes to the terminal fail at once, but the signal may arrive a little later.
-    let signal = signal.or_else(|| stopped.now_or_never());
-    if signal.is_none()
-        && let Some(reason) = closed.reason.get()
-    {
-        return Err(Error::NotPrinted(reason.clone()));
-    }
-    match (is_written, is_ok, signal) {
-        (_, _, Some(signal)) => Ok(End::Signal(signal)),
-        (false, true, None) => Err(Error::Unread),
-        (true, true, None) => Ok(End::Done),
-        (_, false, None) => Ok(End::NotOk),
+    match (signal.or_else(|| stopped.now_or_never()), closed.reason.get()) {
+        (Some(signal), _) => Ok(End::Signal(signal)),
+        (None, Some(reason)) => Err(Error::NotPrinted(reason.clone())),
+        _ if !is_ok => Ok(End::NotOk),
+        _ if !is_written => Err(Error::Unread),
+        _ => Ok(End::Done),
     }
 }
 

@@ -1,7 +1,7 @@
 //! How the explorer, `run` and `serve` start and end, and the exit statuses of all commands.
 
 use std::{
-    io,
+    io::{self, Write as _},
     path::PathBuf,
     sync::Arc,
     time::{Duration, Instant},
@@ -18,7 +18,7 @@ use kadscope_engine::{
     data,
     dht::{Failure, Timestamp, in_words, system},
     recording::Unreadable,
-    session::{self, Clock, Hub, RecordTo, Session, Signal},
+    session::{self, Hub, RecordTo, Session, Signal},
 };
 
 /// How long to wait for the node to stop, and for its recording. One of many nodes on a busy machine may be slow, but
@@ -109,20 +109,30 @@ impl Error {
     }
 }
 
+/// Prints a text to standard output. A reader may want only the first lines.
+///
+/// # Errors
+/// Returns why it cannot be written.
+pub fn print(text: &str) -> Result<(), Error> {
+    let mut out = io::stdout();
+    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::NotPrinted(in_words(&error))),
+        _ => Ok(()),
+    }
+}
+
 /// Starts a session and its recording, if one is wanted. `prepare` gets the hub before anything happens.
 pub(crate) fn start<T>(
     config: session::Config,
     record: Option<&RecordTo>,
     prepare: impl FnOnce(&Hub) -> io::Result<T>,
-) -> Result<(Session, Clock, T), Error> {
+) -> Result<(Session, T), Error> {
     let started = Instant::now();
-    let clock: Clock = Arc::new(move || Timestamp::from(started.elapsed()));
-    let (session, prepared) = session::start_with(config, Arc::clone(&clock), |hub| {
+    session::start_with(config, Arc::new(move || Timestamp::from(started.elapsed())), |hub| {
         let prepared = prepare(hub)?;
         record.map_or(Ok(()), |to| hub.record(&to.file, None, to.max_bytes)).map_err(Error::Record)?;
-        Ok::<_, Error>(prepared)
-    })?;
-    Ok((session, clock, prepared))
+        Ok(prepared)
+    })
 }
 
 /// Waits until the node has stopped and its recording is written. Its inbox must be dropped before.

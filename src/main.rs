@@ -2,7 +2,7 @@
 
 use std::{
     ffi::OsString,
-    io::{self, ErrorKind, Write},
+    io::{self, Write},
     path::Path,
     process::ExitCode,
 };
@@ -11,7 +11,7 @@ use kadscope::{
     app, check,
     cli::{self, Task},
     compare, headless,
-    lifecycle::{End, Error},
+    lifecycle::{self, End, Error},
     log, serve,
     stderr::say,
     terminal::{self, guard},
@@ -92,13 +92,7 @@ fn start(arguments: cli::Arguments) -> Result<End, Error> {
         Task::Compare(config) => runtime.block_on(compare::run(config)),
         Task::Serve(config) => runtime.block_on(serve::run(config)).map(End::Served),
         Task::Check(config) => check::run(&config, io::stdout()).map(End::Checked).map_err(not_printed),
-        Task::Print(text) => {
-            let mut out = io::stdout();
-            match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-                Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(not_printed(error)),
-                _ => Ok(End::Done), // a reader may want only the first lines
-            }
-        }
+        Task::Print(text) => lifecycle::print(&text).map(|()| End::Done),
     };
     // Remaining tasks have nothing left to report, so the process does not wait for them.
     runtime.shutdown_background();

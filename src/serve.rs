@@ -62,7 +62,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
         },
         None => None,
     };
-    let (session, ..) = lifecycle::start(session, record.as_ref(), |_| Ok(()))?;
+    let (session, ()) = lifecycle::start(session, record.as_ref(), |_| Ok(()))?;
     let Session { mut task, observed, demo, mut commands } = session;
     let hub = commands.hub.clone();
     let (to, mut typed) = mpsc::channel(COMMANDS);

@@ -25,7 +25,7 @@ use crossterm::{
     style::Print,
     terminal::{self, BeginSynchronizedUpdate, EndSynchronizedUpdate, EnterAlternateScreen, LeaveAlternateScreen},
 };
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use ratatui::{Frame, Terminal, TerminalOptions, Viewport, backend::CrosstermBackend, layout::Rect};
 use tokio::sync::{Notify, mpsc};
 
@@ -335,7 +335,7 @@ fn hold_panics() {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let print = panic::take_hook();
-        panic::set_hook(Box::new(move |info| match held().as_mut() {
+        panic::set_hook(Box::new(move |info| match HELD.lock().as_mut() {
             None => print(info),
             Some(texts) => {
                 texts.push(describe(info));
@@ -343,7 +343,7 @@ fn hold_panics() {
             }
         }));
     });
-    *held() = Some(Vec::new());
+    *HELD.lock() = Some(Vec::new());
 }
 
 /// Returns what the default hook would print.
@@ -359,14 +359,10 @@ fn describe(info: &PanicHookInfo) -> String {
 
 /// Prints the panic messages, and no longer holds them back.
 fn print_panics() {
-    for text in held().take().unwrap_or_default() {
+    for text in HELD.lock().take().unwrap_or_default() {
         // If standard error is gone as well, there is no place for the message.
         let _ = writeln!(io::stderr(), "{}", text.trim_end());
     }
-}
-
-fn held() -> MutexGuard<'static, Option<Vec<String>>> {
-    HELD.lock()
 }
 
 #[cfg(test)]

@@ -98,6 +98,15 @@ struct Sent {
     by: PeerId,
 }
 
+impl Sent {
+    fn line(self, kind: CopyKind, key: Key) -> Line {
+        match kind {
+            CopyKind::Value => Line::Published { key, sent: self },
+            CopyKind::Provider => Line::Announced { key, sent: self },
+        }
+    }
+}
+
 #[derive(Default, Debug)]
 struct Record {
     /// Empty for a provider record.
@@ -131,17 +140,11 @@ impl Records {
     /// Returns the lines of a new file.
     fn lines(&self) -> impl Iterator<Item = Line> {
         let lines = self.0.iter().flat_map(|((kind, key), Record { value, sent })| {
-            let key = || key.clone();
-            let (record, sent) = match kind {
-                CopyKind::Value => (
-                    Line::Put { key: key(), value: value.clone() },
-                    sent.map(|sent| Line::Published { key: key(), sent }),
-                ),
-                CopyKind::Provider => {
-                    (Line::Provide { key: key() }, sent.map(|sent| Line::Announced { key: key(), sent }))
-                }
+            let record = match kind {
+                CopyKind::Value => Line::Put { key: key.clone(), value: value.clone() },
+                CopyKind::Provider => Line::Provide { key: key.clone() },
             };
-            [Some(record), sent].into_iter().flatten()
+            [record].into_iter().chain(sent.map(|sent| sent.line(*kind, key.clone())))
         });
         [Line::Data { version: VERSION }].into_iter().chain(lines)
     }
@@ -266,24 +269,23 @@ impl Data {
 
     /// Returns when this peer last sent a record to others, if it did. A time in the future is wrong and ignored.
     pub fn last_sent(&self, kind: CopyKind, key: &Key, by: &PeerId) -> Option<SystemTime> {
-        let sent = self.records.0.get(&(kind, key.clone()))?.sent.filter(|sent| sent.by == *by)?;
+        let sent = self.record(kind, key)?.sent.filter(|sent| sent.by == *by)?;
         let at = UNIX_EPOCH.checked_add(Duration::from_secs(sent.at))?;
         (at <= time_of_day::now()).then_some(at)
     }
 
     /// Returns whether this peer ever sent a record to others. (Its clock may have been wrong.)
     pub fn was_sent(&self, kind: CopyKind, key: &Key, by: &PeerId) -> bool {
-        let record = self.records.0.get(&(kind, key.clone()));
-        record.and_then(|record| record.sent).is_some_and(|sent| sent.by == *by)
+        self.record(kind, key).and_then(|record| record.sent).is_some_and(|sent| sent.by == *by)
     }
 
     /// Returns the own value of a key.
     pub fn value(&self, key: &Key) -> Option<&[u8]> {
-        self.records.0.get(&(CopyKind::Value, key.clone())).map(|record| &*record.value)
+        self.record(CopyKind::Value, key).map(|record| &*record.value)
     }
 
-    fn has(&self, kind: CopyKind, key: &Key) -> bool {
-        self.records.0.contains_key(&(kind, key.clone()))
+    fn record(&self, kind: CopyKind, key: &Key) -> Option<&Record> {
+        self.records.0.get(&(kind, key.clone()))
     }
 
     /// Keeps an own value.
@@ -302,7 +304,7 @@ impl Data {
     /// # Errors
     /// Returns why it cannot be written.
     pub fn provide(&mut self, key: &Key) -> io::Result<()> {
-        if self.has(CopyKind::Provider, key) {
+        if self.record(CopyKind::Provider, key).is_some() {
             return Ok(());
         }
         self.change(Line::Provide { key: key.clone() })
@@ -313,7 +315,7 @@ impl Data {
     /// # Errors
     /// Returns why this cannot be written.
     pub fn remove(&mut self, kind: CopyKind, key: &Key) -> io::Result<()> {
-        if !self.has(kind, key) {
+        if self.record(kind, key).is_none() {
             return Ok(());
         }
         let key = key.clone();
@@ -329,16 +331,11 @@ impl Data {
     /// # Errors
     /// Returns why this cannot be written.
     pub fn sent(&mut self, kind: CopyKind, key: &Key, by: PeerId) -> io::Result<()> {
-        if !self.has(kind, key) {
+        if self.record(kind, key).is_none() {
             return Ok(());
         }
         let at = time_of_day::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-        let (key, sent) = (key.clone(), Sent { at, by });
-        let line = match kind {
-            CopyKind::Value => Line::Published { key, sent },
-            CopyKind::Provider => Line::Announced { key, sent },
-        };
-        self.append(line, |_| Ok(()))
+        self.append(Sent { at, by }.line(kind, key.clone()), |_| Ok(()))
     }
 
     fn change(&mut self, line: Line) -> io::Result<()> {

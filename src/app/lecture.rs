@@ -29,7 +29,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::Command,
-    dht::{Answer, Detail, Event, PeerId, Timestamp, times},
+    dht::{Answer, Detail, Event, PeerId, times},
     files,
     session::{self, Commands, Observed, Progress, RecordTo, Session, playback::Replay},
     state::notices::What,
@@ -76,9 +76,9 @@ pub async fn of_script(config: Config) -> Result<End, Error> {
     }
     let script = Some(script::open(&script, &|name| session.peer(name))?);
     let stop = stopped()?;
-    let (Session { mut task, observed, demo, commands }, clock, progress) =
+    let (Session { mut task, observed, demo, commands }, progress) =
         lifecycle::start(session, record.as_ref(), |hub| Ok(hub.progress()))?;
-    let picture = Picture::new(observed.borrow().clone(), demo, Theme::color(), move || clock());
+    let picture = Picture::new(observed.borrow().clone(), demo, Theme::color(), commands.hub.clone());
     let (hub, ui) = (commands.hub.clone(), Ui { script, presents: true, pane: Pane::Queries, ..Ui::default() });
     let presenter = Presenter { ui, picture, observed, commands, progress, open: HashMap::new(), selected: None };
     let ended = select! {
@@ -115,9 +115,9 @@ fn refusal(file: &Path, why: &str) -> Error {
 }
 
 /// Presses `PageDown` whenever a step is complete.
-struct Presenter<C> {
+struct Presenter {
     ui: Ui,
-    picture: Picture<C>,
+    picture: Picture,
     observed: Observed,
     commands: Commands,
     progress: UnboundedReceiver<Progress>,
@@ -127,7 +127,7 @@ struct Presenter<C> {
     selected: Option<PeerId>,
 }
 
-impl<C: Fn() -> Timestamp> Presenter<C> {
+impl Presenter {
     async fn play(mut self, ready: Duration, time_limit: Duration) -> Result<Page, String> {
         let (mut page, mut waiting) = (Page::default(), Waiting::new());
         let _ = self.picture.demo.wait_for(|demo| !demo.is_building()).await; // an error is that of the session

@@ -15,15 +15,17 @@ use crate::{
 };
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
+    session::Hub,
     state::{DemoNetwork, State},
 };
 
-pub(super) struct Picture<C> {
+pub(super) struct Picture {
     pub(super) node: watch::Receiver<Arc<State>>,
     pub(super) demo: watch::Receiver<DemoNetwork>,
     frozen: Option<Frozen>,
     pub(super) theme: Theme,
-    clock: C,
+    /// Tells the time.
+    hub: Hub,
     /// The last frame drawn, to resolve clicks.
     drawn: Drawn,
 }
@@ -35,14 +37,14 @@ struct Frozen {
     at: Timestamp,
 }
 
-impl<C: Fn() -> Timestamp> Picture<C> {
+impl Picture {
     pub(super) fn new(
         node: watch::Receiver<Arc<State>>,
         demo: watch::Receiver<DemoNetwork>,
         theme: Theme,
-        clock: C,
+        hub: Hub,
     ) -> Self {
-        Self { node, demo, frozen: None, theme, clock, drawn: Drawn::default() }
+        Self { node, demo, frozen: None, theme, hub, drawn: Drawn::default() }
     }
 
     pub(super) fn is_frozen(&self) -> bool {
@@ -51,7 +53,7 @@ impl<C: Fn() -> Timestamp> Picture<C> {
 
     /// Applies an action to what is displayed, which may freeze or unfreeze it.
     pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Option<Effect> {
-        let now = (self.clock)();
+        let now = self.hub.now();
         let done = match &self.frozen {
             Some(kept) => ui.update(action, &kept.state, &kept.demo, now),
             None => ui.update(action, &self.node.borrow(), &self.demo.borrow(), now),
@@ -59,7 +61,8 @@ impl<C: Fn() -> Timestamp> Picture<C> {
         if !ui.frozen {
             self.frozen = None;
         } else if self.frozen.is_none() {
-            self.frozen = Some(self.moment());
+            let (state, demo) = (self.node.borrow().clone(), self.demo.borrow().clone());
+            self.frozen = Some(Frozen { state, demo, at: self.hub.now() });
         }
         done
     }
@@ -71,11 +74,11 @@ impl<C: Fn() -> Timestamp> Picture<C> {
 
     /// Passes the displayed scene to `read`.
     pub(super) fn with<T>(&self, ui: &Ui, read: impl FnOnce(&Scene) -> T) -> T {
-        let Self { node, demo, frozen, theme, clock, .. } = self;
+        let Self { node, demo, frozen, theme, hub, .. } = self;
         if let Some(kept) = frozen {
             return read(&Scene { state: &kept.state, demo: &kept.demo, ui, theme, now: kept.at });
         }
-        read(&Scene { state: &node.borrow(), demo: &demo.borrow(), ui, theme, now: clock() })
+        read(&Scene { state: &node.borrow(), demo: &demo.borrow(), ui, theme, now: hub.now() })
     }
 
     /// Returns the click target under the mouse, if this is a mouse event.
@@ -84,24 +87,15 @@ impl<C: Fn() -> Timestamp> Picture<C> {
         self.drawn.spot_at(mouse.column, mouse.row).copied()
     }
 
-    fn moment(&self) -> Frozen {
-        Frozen { state: self.node.borrow().clone(), demo: self.demo.borrow().clone(), at: (self.clock)() }
-    }
-
     /// Draws a frame. The `watch` guards live in the closure, which only fills a buffer; the terminal is written after
     /// they are dropped.
     pub(super) fn draw(&mut self, screen: &mut impl Screen, ui: &mut Ui) -> io::Result<()> {
-        let Self { node, demo, frozen, theme, clock, drawn } = self;
-        screen.draw(|frame| {
-            if let Some(kept) = frozen {
-                *drawn = view::draw(frame, &Scene { state: &kept.state, demo: &kept.demo, ui, theme, now: kept.at });
-            } else {
-                let (state, demo) = (node.borrow_and_update(), demo.borrow_and_update());
-                let scene = Scene { state: &state, demo: &demo, ui, theme, now: clock() };
-                *drawn = view::draw(frame, &scene);
-            }
-        })?;
-        ui.scrolled_at_most(drawn.last_line);
+        if !self.is_frozen() {
+            self.node.mark_unchanged();
+            self.demo.mark_unchanged();
+        }
+        screen.draw(|frame| self.drawn = self.with(ui, |scene| view::draw(frame, scene)))?;
+        ui.scrolled_at_most(self.drawn.last_line);
         Ok(())
     }
 }

@@ -16,9 +16,7 @@ const MAX_TYPED: usize = 200;
 
 pub(super) struct Printer<W> {
     out: UntilClosed<W>,
-    is_json: bool,
-    is_quiet: bool,
-    has_several: bool,
+    config: Config,
     lines: LineBuffer,
     /// The node of the current file, and its seed.
     node: Option<(PeerId, Option<u64>)>,
@@ -87,9 +85,8 @@ struct SumLine<'a> {
     peer: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     seed: Option<u64>,
-    lookups: usize,
-    broken: usize,
-    not_judged: usize,
+    #[serde(flatten)]
+    sum: &'a Sum,
 }
 
 /// Returns the name that a program has given to a peer, or its ID.
@@ -98,16 +95,8 @@ fn whole(peer: &PeerId) -> String {
 }
 
 impl<W: Write> Printer<W> {
-    pub(super) fn new(config: &Config, out: W) -> Self {
-        let Config { is_json, is_quiet, ref files, .. } = *config;
-        Self {
-            out: UntilClosed(Some(out)),
-            is_json,
-            is_quiet,
-            has_several: files.len() > 1,
-            lines: LineBuffer::default(),
-            node: None,
-        }
+    pub(super) fn new(config: Config, out: W) -> Self {
+        Self { out: UntilClosed(Some(out)), config, lines: LineBuffer::default(), node: None }
     }
 
     /// Returns whether nobody reads the output any more.
@@ -121,7 +110,7 @@ impl<W: Write> Printer<W> {
             return Ok(()); // the recording continues with another node
         }
         self.node = Some((session.peer, session.seed));
-        if self.is_json || self.is_quiet || !(self.has_several || session.seed.is_some()) {
+        if self.config.is_json || self.config.is_quiet || !(self.config.files.len() > 1 || session.seed.is_some()) {
             return Ok(());
         }
         let seed = session.seed.map(|seed| format!(", seed {seed}")).unwrap_or_default();
@@ -130,17 +119,17 @@ impl<W: Write> Printer<W> {
 
     /// Prints a command that started no lookup.
     pub(super) fn command(&mut self, file: &str, typed: &str, outcome: Code, at: Timestamp) -> io::Result<()> {
-        if self.is_json {
+        if self.config.is_json {
             return self.json(at, "command", &CommandLine { file, typed, outcome });
         }
-        if self.is_quiet {
+        if self.config.is_quiet {
             return Ok(());
         }
         writeln!(self.out, "{}   {}", visible(&typed.chars().take(MAX_TYPED).collect::<String>()), outcome.word())
     }
 
     pub(super) fn lookup(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
-        if self.is_quiet {
+        if self.config.is_quiet {
             return Ok(());
         }
         let CheckedLookup { query, lines, judged, typed, demo } = lookup;
@@ -150,7 +139,7 @@ impl<W: Write> Printer<W> {
         let name =
             |peer: &PeerId| demo.name(peer).or_else(|| own_name(peer).map(visible)).unwrap_or_else(|| tail(peer));
         let broken = lines.broken.iter().map(|(rule, line)| (rule.text(name), rule, *line));
-        if self.is_json {
+        if self.config.is_json {
             let is_judged = matches!(judged, Judgment::Kept | Judgment::Broken);
             let line = LookupLine {
                 file,
@@ -200,8 +189,8 @@ impl<W: Write> Printer<W> {
     pub(super) fn sum(&mut self, file: &str, sum: &Sum, at: Timestamp) -> io::Result<()> {
         let (peer, seed) = self.node.take().map_or((None, None), |(peer, seed)| (Some(whole(&peer)), seed));
         let Sum { lookups, broken, not_judged } = *sum;
-        if self.is_json {
-            return self.json(at, "sum", &SumLine { file, peer, seed, lookups, broken, not_judged });
+        if self.config.is_json {
+            return self.json(at, "sum", &SumLine { file, peer, seed, sum });
         }
         if lookups + not_judged == 0 {
             return Ok(()); // an error says so
@@ -214,7 +203,7 @@ impl<W: Write> Printer<W> {
             _ => format!("{broken} of {lookups} lookups {break_} a rule"),
         };
         let others = if not_judged > 0 && lookups > 0 { format!(" · {not_judged} not judged") } else { String::new() };
-        let file = if self.has_several { format!("{}: ", visible(file)) } else { String::new() };
+        let file = if self.config.files.len() > 1 { format!("{}: ", visible(file)) } else { String::new() };
         writeln!(self.out, "{file}{judged}{others}")
     }
 

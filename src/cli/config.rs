@@ -143,13 +143,9 @@ impl ConfigFile {
     /// Parses the text of a file in this folder. An error comes with the number of its line.
     pub(super) fn parse(text: &str, folder: &Path) -> Result<Self, (usize, String)> {
         let at = |span: Range<usize>, why: &str| {
-            let start = span.start.min(text.len());
-            let line = text[start..].lines().next().unwrap_or_default();
-            let before = text[..start].rsplit('\n').next().unwrap_or_default();
-            (
-                text[..start].matches('\n').count() + 1,
-                format!("`{}`: {why}", visible((before.to_owned() + line).trim())),
-            )
+            let number = text[..span.start.min(text.len())].matches('\n').count();
+            let line = text.lines().nth(number).unwrap_or_default();
+            (number + 1, format!("`{}`: {why}", visible(line.trim())))
         };
         let mut content: Content = toml::from_str(text).map_err(|error| {
             let span = error.span().unwrap_or_default();

@@ -169,14 +169,8 @@ impl Options {
         self.bootstrap.extend(later.bootstrap);
         self.external.extend(later.external);
         Self {
-            listen: self.listen,
-            peer: self.peer,
-            external: self.external,
             certificate: later.certificate.or(self.certificate),
-            tls: later.tls.or(self.tls),
             network: later.network.or(self.network),
-            joined: later.joined.or(self.joined),
-            bootstrap: self.bootstrap,
             protocol: later.protocol.or(self.protocol),
             mode: later.mode.or(self.mode),
             no_mdns: later.no_mdns || self.no_mdns,
@@ -192,6 +186,7 @@ impl Options {
             record_max: later.record_max.or(self.record_max),
             metrics: later.metrics.or(self.metrics),
             log: later.log.or(self.log),
+            ..self
         }
     }
 
@@ -248,7 +243,8 @@ impl Options {
             return Ok(session::Config::Node(node));
         };
         let DemoOptions { seed, latency, join, plain, tcp, mdns } = setup;
-        let node = node::Config { mdns, seed, ..self.demo_node(identity, nodes) };
+        let listen = self.listen.clone(); // no port, unless it is asked for
+        let node = node::Config { listen, mdns, seed, nodes, ..self.node(identity) };
         let (seeded, seed) = (seed.is_some(), seed.unwrap_or_else(|| fastrand::u64(..)));
         let latency = latency.unwrap_or(usual_latency);
         let tcp = tcp.and_then(|address| address.or_else(here));
@@ -325,12 +321,6 @@ impl Options {
             policy: node::Policy { idle: INSPECTED, ..node::Policy::PLAIN },
             ..self.node(Keypair::generate_ed25519())
         })
-    }
-
-    /// Opens no port unless asked to; mDNS would open one.
-    fn demo_node(self, identity: Keypair, nodes: usize) -> node::Config {
-        let listen = self.listen.clone();
-        node::Config { listen, mdns: false, nodes, ..self.node(identity) }
     }
 }
 

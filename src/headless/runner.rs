@@ -35,7 +35,7 @@ use kadscope_engine::{
     dht::{Answer, Detail, LISTEN_TIMEOUT, Multiaddr, PeerId, STEP_TIMEOUT, Timestamp, tail, verdict::Code, visible},
     glossary,
     recording::{Tape, TapeEntry},
-    session::{self, Clock, CommandOutcome, Commands, Observed, Progress, perform},
+    session::{self, CommandOutcome, Commands, Observed, Progress, perform},
     state::{DemoNetwork, State, find, notices::What},
 };
 
@@ -57,7 +57,6 @@ pub(super) struct Runner {
     /// Time limit for each command.
     pub(super) time_limit: Duration,
     pub(super) picture: fn(&State, &DemoNetwork, Timestamp, Drawing) -> String,
-    pub(super) clock: Clock,
     pub(super) results: Results,
 }
 
@@ -150,7 +149,7 @@ impl Runner {
 
     /// Ends the session. Returns whether all commands succeeded, and the printer, which may still be busy.
     pub(super) fn end(mut self) -> (bool, Option<Tape>) {
-        let now = (self.clock)();
+        let now = self.commands.hub.now();
         let crawl = self.state(|state| state.crawls.running().map(|crawl| crawl.stopped(now)));
         for (line, _) in std::mem::take(&mut self.results.open).into_values() {
             let text = match crawl.filter(|_| self.is_crawl(&line)) {
@@ -200,7 +199,7 @@ impl Runner {
         if let Some(doubt) = doubt(&line) {
             say(&doubt);
         }
-        let given_at = (self.clock)();
+        let given_at = self.commands.hub.now();
         let command = self.state(|state| parse(&line, &|word| find(state, &self.demo.borrow(), word)));
         self.results.held = command.as_ref().ok().and_then(held_by).or(self.results.held.take());
         let is_guess = matches!(command, Ok(Command::Session(SessionCommand::Guess { .. })));
@@ -268,12 +267,13 @@ impl Runner {
             SessionCommand::Census { key: None } => Ok(self.known(summary::census)),
             SessionCommand::Help { topic } => Ok(help(topic.as_deref())),
             other => {
-                let Self { observed, demo, commands, picture, clock, .. } = self;
+                let Self { observed, demo, commands, picture, .. } = self;
+                let hub = commands.hub.clone();
                 let state = observed.borrow().clone();
-                let document = |file: &Path, lines: Option<Vec<String>>| {
-                    session::document(file, (&state.borrow(), &demo.borrow(), clock()), lines.as_deref())
+                let document = |file: &Path, lines: Option<&str>| {
+                    session::document(file, (&state.borrow(), &demo.borrow(), hub.now()), lines)
                 };
-                let screen = |drawing| picture(&state.borrow(), &demo.borrow(), clock(), drawing);
+                let screen = |drawing| picture(&state.borrow(), &demo.borrow(), hub.now(), drawing);
                 return perform(commands, line, other, &document, &screen).n;
             }
         };
@@ -331,7 +331,7 @@ impl Runner {
 
     /// Passes the current state to `say`.
     fn known<T>(&self, say: impl FnOnce(&State, &DemoNetwork, Timestamp) -> T) -> T {
-        self.state(|state| say(state, &self.demo.borrow(), (self.clock)()))
+        self.state(|state| say(state, &self.demo.borrow(), self.commands.hub.now()))
     }
 
     /// After `be`, waits until the state of the new node has arrived.

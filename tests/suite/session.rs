@@ -156,13 +156,13 @@ async fn session<F: Future<Output = Controls>>(
     let (demo, demo_receiver) = watch::channel(demo);
     let (_shown, shown) = watch::channel(node_receiver);
     let (orders, inbox) = mpsc::channel(16);
-    let commands = Commands::new(Inbox::Node(orders), Hub::of_nothing());
     let started = Instant::now();
+    let hub = Hub::of_nothing(Arc::new(move || Timestamp::from(started.elapsed())));
+    let commands = Commands::new(Inbox::Node(orders), hub);
     let controls = Controls { keys, node, demo, inbox, seen, started };
-    let clock = move || Timestamp::from(started.elapsed());
     let (observed, demo, history, theme) = (shown, demo_receiver, History::default(), Theme::plain());
     let themes = Themes::default();
-    let channels = Channels { events, observed, demo, commands, replay: None, history, theme, themes, clock };
+    let channels = Channels { events, observed, demo, commands, replay: None, history, theme, themes };
     let mut ui = ui;
     join!(app::run(&mut screen, &mut ui, channels, pending()), script(controls))
 }

@@ -51,6 +51,7 @@ pub(super) struct Frame<W> {
     pub(super) at: Timestamp,
     /// The start of the next event's line; `None` at the end.
     next: Option<ReaderPosition>,
+    /// The names of unknown events that were already reported.
     unknown: BTreeSet<String>,
     pub(super) past: W,
 }
@@ -58,28 +59,22 @@ pub(super) struct Frame<W> {
 /// A moving position in a recording.
 pub(super) struct Cursor<W, R = Reader> {
     reader: R,
-    pub(super) past: W,
-    /// The number of events before it.
-    pub(super) events: u64,
-    /// The time of the last of them.
-    pub(super) at: Timestamp,
-    /// The next event, and the start of its line.
-    next: Option<(Event, Timestamp, ReaderPosition)>,
-    /// The names of unknown events that were already reported.
-    unknown: BTreeSet<String>,
+    pub(super) here: Frame<W>,
+    /// The next event.
+    next: Option<(Event, Timestamp)>,
 }
 
 impl<W: Replayable, R: Iterator<Item = Next>> Cursor<W, R> {
     pub(super) fn new(reader: R, past: W) -> Self {
-        let mut cursor =
-            Self { reader, past, events: 0, at: Timestamp::default(), next: None, unknown: BTreeSet::new() };
+        let here = Frame { events: 0, at: Timestamp::default(), next: None, unknown: BTreeSet::new(), past };
+        let mut cursor = Self { reader, here, next: None };
         cursor.look_ahead();
         cursor
     }
 
     /// Returns the time of the next event.
     pub(super) fn next_at(&self) -> Option<Timestamp> {
-        self.next.as_ref().map(|(_, at, _)| *at)
+        self.next.as_ref().map(|(_, at)| *at)
     }
 
     /// At the end of a file that grows, looks for more.
@@ -91,36 +86,34 @@ impl<W: Replayable, R: Iterator<Item = Next>> Cursor<W, R> {
 
     /// Applies the next event. Returns what kind of moment it is; `None` at the end.
     pub(super) fn step(&mut self) -> Option<Milestone> {
-        let (event, at, _) = self.next.take()?;
-        self.at = self.at.max(at);
-        self.events += 1;
-        let moment = self.past.apply(event, at);
+        let (event, at) = self.next.take()?;
+        self.here.at = self.here.at.max(at);
+        self.here.events += 1;
+        let moment = self.here.past.apply(event, at);
         self.look_ahead();
-        let ends = self.next.as_ref().is_none_or(|(next, ..)| self.past.is_before_press(next));
+        let ends = self.next.as_ref().is_none_or(|(next, ..)| self.here.past.is_before_press(next));
         Some(Milestone { press: moment.press || ends, ..moment })
-    }
-
-    pub(super) fn frame(&self) -> Frame<W> {
-        let next = self.next.as_ref().map(|(_, _, place)| *place);
-        let (unknown, past) = (self.unknown.clone(), self.past.clone());
-        Frame { events: self.events, at: self.at, next, unknown, past }
     }
 
     /// Reads up to the next event, and reports what cannot be decoded.
     fn look_ahead(&mut self) {
         while let Some(next) = self.reader.next() {
             match next.what {
-                ReadItem::Event(event, at) => return self.next = Some((event, at, next.place)),
-                ReadItem::Flawed(line, flaw) => self.past.add_notice(flaw.message(line), self.at),
+                ReadItem::Event(event, at) => {
+                    self.here.next = Some(next.place);
+                    return self.next = Some((event, at));
+                }
+                ReadItem::Flawed(_, text) => self.here.past.add_notice(text, self.here.at),
                 ReadItem::Unknown(line, name) => self.note_unknown(line, &name),
             }
         }
+        self.here.next = None;
     }
 
     fn note_unknown(&mut self, line: u64, name: &str) {
         let name: String = name.chars().take(MAX_NAME).collect();
-        if self.unknown.len() < MAX_UNKNOWN && self.unknown.insert(name.clone()) {
-            self.past.add_notice(format!("line {line} skipped: unknown event {name:?}"), self.at);
+        if self.here.unknown.len() < MAX_UNKNOWN && self.here.unknown.insert(name.clone()) {
+            self.here.past.add_notice(format!("line {line} skipped: unknown event {name:?}"), self.here.at);
         }
     }
 }
@@ -132,11 +125,10 @@ impl<W: Replayable> Cursor<W> {
     }
 
     /// Returns to a saved position.
-    pub(super) fn go(&mut self, frame: &Frame<W>) {
-        (self.events, self.at) = (frame.events, frame.at);
-        (self.past, self.unknown) = (frame.past.clone(), frame.unknown.clone());
+    pub(super) fn go(&mut self, frame: Frame<W>) {
+        self.here = frame;
         self.next = None;
-        if let Some(place) = frame.next {
+        if let Some(place) = self.here.next {
             self.reader.go(place);
             self.look_ahead();
         }

@@ -33,4 +33,4 @@ pub use source::{Offset, Unreadable, is_recorded};
 pub use spool::Spool;
 pub use stream::{Entry, stream};
 pub(crate) use tape::join_writer;
-pub use tape::{Out, Tape, TapeEntry, WriteError};
+pub use tape::{Beginning, Out, Tape, TapeEntry, WriteError};

@@ -16,7 +16,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use super::{
     cursor::{Cursor, Frame, Milestone, Replayable},
@@ -95,13 +95,6 @@ struct Index<W> {
     heard: (Instant, Duration),
 }
 
-impl<W> Index<W> {
-    fn new(first: Frame<W>) -> Self {
-        let overview = Overview { mark: FIRST_MARK, ..Overview::default() };
-        Self { frames: vec![first], spacing: SPACING, overview, heard: (Instant::now(), Duration::ZERO) }
-    }
-}
-
 /// A recording that is being played.
 pub struct Player<W> {
     index: Arc<Mutex<Index<W>>>,
@@ -126,12 +119,7 @@ impl<W: Replayable> Player<W> {
     /// Returns why it cannot be played.
     pub fn open_with_progress(path: &Path, past: W, on_unpacked: &dyn Fn(u64)) -> Result<Self, Unreadable> {
         let file = source::open(path, on_unpacked)?;
-        let cursor = Cursor::new(Reader::new(Arc::clone(&file)), past.clone());
-        let index = Arc::new(Mutex::new(Index::new(cursor.frame())));
-        let (ahead, shared) = (reader::ahead(Reader::new(file))?, Arc::downgrade(&index));
-        let indexing = thread::Builder::new().name("index".to_owned());
-        let indexing = indexing.spawn(move || play(Cursor::new(ahead, past), &shared, None))?;
-        Ok(Self { index, indexing, cursor, growing: None })
+        Ok(Self::start(Reader::new(&file, false), reader::ahead(Reader::new(&file, false))?, None, past)?)
     }
 
     /// Opens a recording to which another process still writes.
@@ -141,26 +129,35 @@ impl<W: Replayable> Player<W> {
     pub fn follow(path: &Path, past: W) -> Result<Self, Unreadable> {
         let file = source::open_growing(path)?;
         let quiet = file.metadata()?.modified().ok().and_then(|written| written.elapsed().ok()).unwrap_or_default();
-        Self::follow_since(file, quiet, past)
-    }
-
-    /// Plays a recording that grows.
-    ///
-    /// # Errors
-    /// Returns why it cannot be followed.
-    pub fn follow_file(file: Arc<File>, past: W) -> Result<Self, Unreadable> {
-        Self::follow_since(file, Duration::ZERO, past)
+        Self::follow_file(file, quiet, past)
     }
 
     /// Plays a recording that grows, whose last event was this long ago.
-    fn follow_since(file: Arc<File>, quiet: Duration, past: W) -> Result<Self, Unreadable> {
-        let cursor = Cursor::new(Reader::growing(Arc::clone(&file)), past.clone());
-        let index = Arc::new(Mutex::new(Index::new(cursor.frame())));
-        let (shared, own) = (Arc::downgrade(&index), Reader::growing(Arc::clone(&file)));
-        let indexing = thread::Builder::new().name("index".to_owned());
-        let indexing = indexing.spawn(move || play(Cursor::new(own, past), &shared, Some(quiet)))?;
+    ///
+    /// # Errors
+    /// Returns why it cannot be followed.
+    pub fn follow_file(file: Arc<File>, quiet: Duration, past: W) -> Result<Self, Unreadable> {
+        let player = Self::start(Reader::new(&file, true), Reader::new(&file, true), Some(quiet), past)?;
         let start = start(&file)?;
-        Ok(Self { index, indexing, cursor, growing: Some((file, start)) })
+        Ok(Self { growing: Some((file, start)), ..player })
+    }
+
+    /// Starts the index, which reads the same recording `ahead` of the cursor.
+    fn start(
+        reader: Reader,
+        ahead: impl Iterator<Item = Next> + Send + 'static,
+        quiet: Option<Duration>,
+        past: W,
+    ) -> io::Result<Self> {
+        let cursor = Cursor::new(reader, past.clone());
+        let overview = Overview { mark: FIRST_MARK, ..Overview::default() };
+        let heard = (Instant::now(), Duration::ZERO);
+        let index =
+            Arc::new(Mutex::new(Index { frames: vec![cursor.here.clone()], spacing: SPACING, overview, heard }));
+        let shared = Arc::downgrade(&index);
+        let indexing = thread::Builder::new().name("index".to_owned());
+        let indexing = indexing.spawn(move || play(Cursor::new(ahead, past), &shared, quiet))?;
+        Ok(Self { index, indexing, cursor, growing: None })
     }
 
     /// Looks for new events at the end of a file that grows.
@@ -174,7 +171,7 @@ impl<W: Replayable> Player<W> {
     /// of day may be set meanwhile, and does not matter.
     pub fn now(&self) -> Option<Timestamp> {
         self.growing.as_ref()?;
-        let index = self.index();
+        let index = self.index.lock();
         let (heard, age) = index.heard;
         Some(index.overview.end.after(age + heard.elapsed()))
     }
@@ -196,12 +193,12 @@ impl<W: Replayable> Player<W> {
 
     /// Returns what is known at the current position.
     pub fn past(&self) -> &W {
-        &self.cursor.past
+        &self.cursor.here.past
     }
 
     /// Returns the number of events before the current position, and the time of the last of them.
     pub fn place(&self) -> (u64, Timestamp) {
-        (self.cursor.events, self.cursor.at)
+        (self.cursor.here.events, self.cursor.here.at)
     }
 
     /// Returns the time of the next event.
@@ -211,13 +208,13 @@ impl<W: Replayable> Player<W> {
 
     /// Returns the length and the timeline, as far as they have been read.
     pub fn overview(&self) -> Overview {
-        self.index().overview.clone()
+        self.index.lock().overview.clone()
     }
 
     /// Waits until the whole recording was read, and returns the time of the last event.
     pub fn end(&self) -> Timestamp {
         self.wait_until(|_| false);
-        self.index().overview.end
+        self.index.lock().overview.end
     }
 
     /// Plays the next event. Returns whether there was one.
@@ -226,25 +223,20 @@ impl<W: Replayable> Player<W> {
     }
 
     pub fn to_end(&mut self) {
-        self.wait_until(|_| false);
-        let last = self.index().frames.last().cloned();
-        if let Some(frame) = last.filter(|frame| frame.events > self.cursor.events) {
-            self.cursor.go(&frame);
-        }
-        while self.step() {}
+        self.to_event(u64::MAX);
     }
 
     /// Goes to the position after this many events, or to the end.
     pub fn to_event(&mut self, events: u64) {
         self.wait_until(|overview| overview.events >= events);
-        self.go_before(|frame| frame.events <= events, self.cursor.events <= events);
-        while self.cursor.events < events && self.step() {}
+        self.go_before(|frame| frame.events <= events, self.cursor.here.events <= events);
+        while self.cursor.here.events < events && self.step() {}
     }
 
     /// Goes to the position after all events up to this time.
     pub fn to_time(&mut self, at: Timestamp) {
         self.wait_until(|overview| overview.end > at);
-        self.go_before(|frame| frame.at <= at, self.cursor.at <= at);
+        self.go_before(|frame| frame.at <= at, self.cursor.here.at <= at);
         while self.next_at().is_some_and(|next| next <= at) && self.step() {}
     }
 
@@ -260,15 +252,16 @@ impl<W: Replayable> Player<W> {
 
     /// Goes back to the last moment of the wanted kind before this one. Returns whether there is one.
     pub fn back_to(&mut self, wanted: impl Fn(Milestone) -> bool) -> bool {
-        let here = self.cursor.events;
+        let here = self.cursor.here.events;
         let mut until = here.saturating_sub(1);
-        let frames: Vec<_> = self.index().frames.iter().map(|frame| frame.events).filter(|at| *at < until).collect();
+        let frames: Vec<_> =
+            self.index.lock().frames.iter().map(|frame| frame.events).filter(|at| *at < until).collect();
         for start in frames.into_iter().rev() {
             self.to_event(start);
             let mut last = None;
-            while self.cursor.events < until {
+            while self.cursor.here.events < until {
                 match self.cursor.step() {
-                    Some(moment) if wanted(moment) => last = Some(self.cursor.events),
+                    Some(moment) if wanted(moment) => last = Some(self.cursor.here.events),
                     Some(_) => {}
                     None => break,
                 }
@@ -286,22 +279,18 @@ impl<W: Replayable> Player<W> {
     /// Waits until the index has reached a position, or the end. It is faster than the cursor.
     fn wait_until(&self, is_far: impl Fn(&Overview) -> bool) {
         let is_there = |overview: &Overview| overview.is_whole || is_far(overview);
-        while !is_there(&self.index().overview) && !self.indexing.is_finished() {
+        while !is_there(&self.index.lock().overview) && !self.indexing.is_finished() {
             thread::sleep(POLL);
         }
     }
 
     /// Goes to the last frame that is early enough, unless continuing from here is faster.
     fn go_before(&mut self, is_early: impl Fn(&Frame<W>) -> bool, is_ahead: bool) {
-        let here = self.cursor.events;
-        let frame = self.index().frames.iter().rev().find(|frame| is_early(frame)).cloned();
+        let here = self.cursor.here.events;
+        let frame = self.index.lock().frames.iter().rev().find(|frame| is_early(frame)).cloned();
         if let Some(frame) = frame.filter(|frame| !is_ahead || frame.events > here) {
-            self.cursor.go(&frame);
+            self.cursor.go(frame);
         }
-    }
-
-    fn index(&self) -> MutexGuard<'_, Index<W>> {
-        self.index.lock()
     }
 }
 
@@ -325,22 +314,22 @@ fn play<W: Replayable>(
     loop {
         cursor.look_again();
         let moment = cursor.step();
-        if cursor.events == 1 {
-            begin = cursor.at;
+        if cursor.here.events == 1 {
+            begin = cursor.here.at;
         }
         if let Some(mark) = moment.and_then(TimelineMark::of) {
-            moments.push((cursor.at, mark));
+            moments.push((cursor.here.at, mark));
         }
-        clocks.extend(moment.and_then(|moment| Some((cursor.at, moment.clock?))));
+        clocks.extend(moment.and_then(|moment| Some((cursor.here.at, moment.clock?))));
         let is_whole = moment.is_none();
-        if !is_whole && !cursor.events.is_multiple_of(BATCH) && cursor.events < next_frame {
+        if !is_whole && !cursor.here.events.is_multiple_of(BATCH) && cursor.here.events < next_frame {
             continue;
         }
         let Some(index) = index.upgrade() else { return };
-        let has_frame = cursor.events >= next_frame && (cursor.next_at().is_some() || !is_growing);
-        let frame = (has_frame || is_whole && !is_growing).then(|| cursor.frame());
+        let has_frame = cursor.here.events >= next_frame && (cursor.next_at().is_some() || !is_growing);
+        let frame = (has_frame || is_whole && !is_growing).then(|| cursor.here.clone());
         let mut index = index.lock();
-        if cursor.events > index.overview.events {
+        if cursor.here.events > index.overview.events {
             index.heard = (Instant::now(), age);
         }
         if is_whole {
@@ -350,13 +339,13 @@ fn play<W: Replayable>(
         overview.begin = begin;
         overview.clocks.append(&mut clocks);
         overview.clocks.drain(..overview.clocks.len().saturating_sub(MAX_CLOCKS));
-        (overview.events, overview.end, overview.is_whole) = (cursor.events, cursor.at, is_whole);
+        (overview.events, overview.end, overview.is_whole) = (cursor.here.events, cursor.here.at, is_whole);
         for (at, mark) in moments.drain(..) {
             overview.mark(at, mark);
         }
         if let Some(frame) = frame {
             index.keep(frame);
-            next_frame = cursor.events + index.spacing;
+            next_frame = cursor.here.events + index.spacing;
         }
         if is_whole && !is_growing {
             return;
@@ -373,11 +362,7 @@ impl<W> Index<W> {
     fn keep(&mut self, frame: Frame<W>) {
         self.frames.push(frame);
         if self.frames.len() > MAX_FRAMES {
-            let mut nth = 0;
-            self.frames.retain(|_| {
-                nth += 1;
-                nth % 2 == 1
-            });
+            self.frames = self.frames.drain(..).step_by(2).collect();
             self.spacing *= 2;
         }
     }

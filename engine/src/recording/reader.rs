@@ -2,14 +2,14 @@
 
 use std::{
     fs::File,
-    io::{self, Read},
+    io::{self, BufRead as _, BufReader, Read},
     sync::{Arc, mpsc::sync_channel},
     thread,
 };
 
 use super::{
-    line::{self, LineFault, VERSION},
-    source::{Line, Lines, MAX_LINE, Offset, after_zeros},
+    line::{self, VERSION},
+    source::{CHUNK, MAX_LINE, Offset, after_zeros, unmarked},
 };
 use crate::dht::{Event, NodeEvent, Timestamp, system, times};
 
@@ -49,152 +49,139 @@ pub(super) struct Next {
     pub(super) place: ReaderPosition,
 }
 
+#[expect(clippy::large_enum_variant, reason = "nearly all are events")]
 pub(super) enum ReadItem {
     Event(Event, Timestamp),
-    /// This line cannot be decoded, or not completely.
-    Flawed(u64, Flaw),
+    /// This line cannot be decoded, or not completely, as this message says.
+    Flawed(u64, String),
     /// This line has an event with this unknown name.
     Unknown(u64, String),
 }
 
-/// Why a line cannot be decoded, or not completely.
-pub(super) enum Flaw {
-    /// It has no line ending.
-    Cut,
-    /// This many zeros precede it.
-    Zeros(usize),
-    /// It is longer than [`MAX_LINE`].
-    Long,
-    Unreadable(io::Error),
-    /// It has this later version of the format.
-    Later(u64),
-    LineFault(LineFault),
-}
-
-impl Flaw {
-    /// Returns the message for the line with this number.
-    pub(super) fn message(&self, line: u64) -> String {
-        match self {
-            Self::Cut => format!("line {line} is cut off: the recording ends here"),
-            Self::Zeros(count) => {
-                format!("line {line}: {} skipped before it, as after a power cut", times(*count, "zero"))
-            }
-            Self::Long => format!("line {line} skipped: longer than {} MiB", MAX_LINE / 1024 / 1024),
-            Self::Unreadable(reason) => format!("line {line} cannot be read: {}", system(reason)),
-            Self::Later(version) => format!(
-                "line {line}: written by a newer kadscope (format version {}, but this one reads {VERSION}): unknown \
-                 parts are skipped",
-                *version
-            ),
-            Self::LineFault(fault) => format!("line {line}: {fault}"),
-        }
-    }
-}
-
 /// Reads a recording from any position.
 pub(super) struct Reader<R = Offset> {
-    lines: Lines<R>,
-    latest: u64,
-    base: u64,
+    from: BufReader<R>,
+    /// The position of the next line.
+    place: ReaderPosition,
+    /// That line, as far as it was read.
+    line: Vec<u8>,
     /// Returned after the last event.
     remark: Option<ReadItem>,
+    /// Whether the last line may still be written, so that it counts only with its ending.
+    is_growing: bool,
     /// Whether nothing more can be read.
     is_over: bool,
 }
 
 impl Reader {
-    pub(super) fn new(file: Arc<File>) -> Self {
-        Self::of(Offset::start(file))
-    }
-
-    /// Reads a file to which another process still writes: after its end, more may follow.
-    pub(super) fn growing(file: Arc<File>) -> Self {
-        let mut reader = Self::new(file);
-        reader.lines.is_growing = true;
-        reader
+    /// Reads a file. If it grows, another process still writes to it: after its end, more may follow.
+    pub(super) fn new(file: &Arc<File>, is_growing: bool) -> Self {
+        Self { is_growing, ..Self::of(Offset::start(Arc::clone(file))) }
     }
 
     /// Continues at another position.
     pub(super) fn go(&mut self, place: ReaderPosition) {
-        self.lines.go(place.offset, place.lines);
-        (self.latest, self.base, self.remark, self.is_over) = (place.latest, place.base, None, false);
+        let from = Offset::at(Arc::clone(&self.from.get_ref().file), place.offset);
+        *self = Self { place, is_growing: self.is_growing, ..Self::of(from) };
     }
 
     pub(super) fn offset(&self) -> u64 {
-        self.lines.offset
+        self.place.offset
     }
 }
 
 impl<R: Read> Reader<R> {
     /// Reads something that can be read only once.
     pub(super) fn of(from: R) -> Self {
-        Self { lines: Lines::of(from), latest: 0, base: 0, remark: None, is_over: false }
-    }
-
-    fn place(&self) -> ReaderPosition {
-        ReaderPosition { offset: self.lines.offset, lines: self.lines.number, latest: self.latest, base: self.base }
+        let from = BufReader::with_capacity(CHUNK, from);
+        Self {
+            from,
+            place: ReaderPosition::default(),
+            line: Vec::new(),
+            remark: None,
+            is_growing: false,
+            is_over: false,
+        }
     }
 
     /// Returns the next item, unless the next line has none.
     fn next_line(&mut self) -> Option<Next> {
-        let place = self.place();
-        let what = self.remark.take().or_else(|| self.read())?;
+        let place = self.place;
+        let what = self.remark.take().or_else(|| {
+            self.read().unwrap_or_else(|error| {
+                self.line.clear();
+                self.is_over = true;
+                Some(ReadItem::Flawed(
+                    place.line(),
+                    format!("line {} cannot be read: {}", place.line(), system(&error)),
+                ))
+            })
+        })?;
         Some(Next { what, place })
     }
 
     /// Reads a line. Returns `None` if it has no event of its own.
-    fn read(&mut self) -> Option<ReadItem> {
-        let number = self.lines.number + 1;
-        let flawed = |flaw| Some(ReadItem::Flawed(number, flaw));
-        let read = match self.lines.next() {
-            Ok(Some(Line::Whole(line))) => {
-                let rest = after_zeros(line);
-                let zeros = line.len() - rest.len();
-                let read = if rest.trim_ascii().is_empty() { None } else { Some(line::read(rest)) };
-                if zeros > 0 && !matches!(read, Some(Err(_))) {
-                    self.remark = flawed(Flaw::Zeros(zeros));
-                }
-                read?
-            }
-            Ok(Some(Line::Cut(line))) => match line::read(line) {
-                Ok(read) => Ok(read),
-                Err(_) => return flawed(Flaw::Cut),
-            },
-            Ok(Some(Line::Long)) => return flawed(Flaw::Long),
-            Ok(None) => {
-                self.is_over = true; // until it is asked again, if the file grows
-                return None;
-            }
-            Err(error) => {
-                self.is_over = true;
-                return flawed(Flaw::Unreadable(error));
-            }
-        };
-        match read {
-            Ok(line::Read::Event(at, event)) => Some(self.timed(event, at)),
+    fn read(&mut self) -> io::Result<Option<ReadItem>> {
+        let left = MAX_LINE - self.line.len() as u64;
+        self.from.by_ref().take(left).read_until(b'\n', &mut self.line)?;
+        let (number, length, is_whole) = (self.place.line(), self.line.len() as u64, self.line.ends_with(b"\n"));
+        let is_long = !is_whole && length == MAX_LINE;
+        if length == 0 || self.is_growing && !is_whole && !is_long {
+            self.is_over = true; // until it is asked again, if the file grows
+            return Ok(None);
+        }
+        self.place.offset += length;
+        self.place.lines += 1;
+        if is_long {
+            self.line = Vec::new(); // frees its memory
+            self.place.offset += self.from.skip_until(b'\n')? as u64;
+            let text = format!("line {number} skipped: longer than {} MiB", MAX_LINE / 1024 / 1024);
+            return Ok(Some(ReadItem::Flawed(number, text)));
+        }
+        let item = self.decode(number, is_whole);
+        self.line.clear();
+        Ok(item)
+    }
+
+    /// Decodes the line that was read. Only the last one may lack its ending.
+    fn decode(&mut self, number: u64, is_whole: bool) -> Option<ReadItem> {
+        let flawed = |what: String| Some(ReadItem::Flawed(number, format!("line {number}{what}")));
+        let line = unmarked(&self.line);
+        let rest = if is_whole { after_zeros(line) } else { line };
+        let zeros = line.len() - rest.len();
+        let read = if is_whole && rest.trim_ascii().is_empty() { None } else { Some(line::read(rest)) };
+        if zeros > 0 && !matches!(read, Some(Err(_))) {
+            self.remark = flawed(format!(": {} skipped before it, as after a power cut", times(zeros, "zero")));
+        }
+        let (at, event) = match read? {
+            Ok(line::Read::Event(at, event)) => (at, event),
             Ok(line::Read::Later(at, event, version)) => {
-                self.remark = flawed(Flaw::Later(version));
-                Some(self.timed(event, at))
+                self.remark = flawed(format!(
+                    ": written by a newer kadscope (format version {version}, but this one reads {VERSION}): unknown \
+                     parts are skipped"
+                ));
+                (at, event)
             }
             Ok(line::Read::Partial(at, event, fault)) => {
-                self.remark = flawed(Flaw::LineFault(fault));
-                Some(self.timed(event, at))
+                self.remark = flawed(format!(": {fault}"));
+                (at, event)
             }
-            Ok(line::Read::Derived) => None,
-            Ok(line::Read::Unknown(name)) => Some(ReadItem::Unknown(number, name)),
-            Err(fault) => flawed(Flaw::LineFault(fault)),
-        }
+            Ok(line::Read::Derived) => return None,
+            Ok(line::Read::Unknown(name)) => return Some(ReadItem::Unknown(number, name)),
+            Err(fault) if is_whole => return flawed(format!(": {fault}")),
+            Err(_) => return flawed(" is cut off: the recording ends here".to_owned()),
+        };
+        Some(self.timed(event, at))
     }
 
     /// Returns an event with its time since the beginning of the recording.
     fn timed(&mut self, event: Event, at: Timestamp) -> ReadItem {
-        let starts_anew =
-            matches!(event, Event::Node(NodeEvent::Session(_))) && at.0.saturating_add(self.base + SLACK) < self.latest;
-        if starts_anew {
-            self.base = self.latest;
+        let ReaderPosition { latest, base, .. } = &mut self.place;
+        if matches!(event, Event::Node(NodeEvent::Session(_))) && at.0.saturating_add(*base + SLACK) < *latest {
+            *base = *latest; // another session starts
         }
-        let at = at.0.saturating_add(self.base);
-        self.latest = self.latest.max(at);
+        let at = at.0.saturating_add(*base);
+        *latest = at.max(*latest);
         ReadItem::Event(event, Timestamp(at))
     }
 }
@@ -203,7 +190,7 @@ impl<R: Read> Iterator for Reader<R> {
     type Item = Next;
 
     fn next(&mut self) -> Option<Next> {
-        self.is_over &= !self.lines.is_growing;
+        self.is_over &= !self.is_growing;
         while !self.is_over {
             let next = self.next_line();
             if next.is_some() {
@@ -222,12 +209,12 @@ pub(super) fn ahead<R: Read + Send + 'static>(mut reader: Reader<R>) -> io::Resu
     let (batches, read) = sync_channel::<Vec<Next>>(BATCHES);
     thread::Builder::new().name("reader".to_owned()).spawn(move || {
         loop {
-            let (mut batch, from) = (Vec::with_capacity(BATCH), reader.lines.offset);
+            let (mut batch, from) = (Vec::with_capacity(BATCH), reader.place.offset);
             batch.extend(reader.next());
             while batch.len() < BATCH
-                && reader.lines.offset - from < BATCH_BYTES
+                && reader.place.offset - from < BATCH_BYTES
                 && !reader.is_over
-                && reader.lines.has_next()
+                && reader.from.buffer().contains(&b'\n')
             // a pipe may have no more for a while
             {
                 batch.extend(reader.next_line());

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::line::timestamp;
 use crate::dht::Timestamp;
 
 /// How the lines of a new connection continue those before.
@@ -51,7 +52,7 @@ impl Seam {
     /// Begins with the first line of a new connection, which identifies the node.
     pub fn join(&mut self, first: &[u8]) -> Continuation {
         let head: Option<Head> = serde_json::from_slice(first).ok();
-        let begin = head.as_ref().map(Head::at).unwrap_or_default();
+        let begin = head.as_ref().map(|head| timestamp(head.t)).unwrap_or_default();
         let session = head.map(|head| (head.peer, head.started));
         let before = std::mem::replace(&mut self.session, session);
         let not_repeated = self.repeats_to.take().map_or(0, |(_, count)| count); // the connection was lost before
@@ -71,7 +72,7 @@ impl Seam {
 
     /// Returns whether this line is not a repetition.
     pub fn is_new(&mut self, line: &[u8]) -> bool {
-        let Ok(at) = serde_json::from_slice::<Head>(line).map(|head| head.at()) else { return true };
+        let Ok(at) = serde_json::from_slice::<Head>(line).map(|head| timestamp(head.t)) else { return true };
         if let Some((latest, count)) = &mut self.repeats_to {
             if at < *latest {
                 return false;
@@ -88,17 +89,6 @@ impl Seam {
         }
         self.at_latest += usize::from(at == self.latest);
         true
-    }
-}
-
-impl Head {
-    fn at(&self) -> Timestamp {
-        #[expect(
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "a time before the start counts as the start"
-        )]
-        Timestamp((self.t * 1e6).round() as u64)
     }
 }
 

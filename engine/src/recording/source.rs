@@ -1,4 +1,4 @@
-//! Reads the lines of a recording from any position. The file may be compressed, or a pipe.
+//! Opens a recording, so that it can be read from any position. The file may be compressed, or a pipe.
 
 use std::{
     fs::{self, File},
@@ -22,7 +22,7 @@ pub(super) const MAX_LINE: u64 = 16 * 1024 * 1024;
 /// Lines before the first event that may be something else, such as a message of the program that wrote the file.
 const MAX_BEFORE: usize = 10;
 /// Bytes to read at a time.
-const CHUNK: usize = 256 * 1024;
+pub(super) const CHUNK: usize = 256 * 1024;
 /// Bytes to which a recording may unpack in the temporary folder: hours of a busy network. A recording that is already
 /// unpacked may have any length.
 const MAX_UNPACKED: u64 = 8 << 30;
@@ -211,10 +211,10 @@ fn check_start(from: &mut impl BufRead) -> Result<Vec<u8>, Unreadable> {
         };
         others += 1;
         let is_other = is_over || others > MAX_BEFORE || !matches!(why, Unreadable::Other(_));
-        let first = first.get_or_insert(why);
         if is_other {
-            return Err(std::mem::replace(first, Unreadable::Empty));
+            return Err(first.unwrap_or(why));
         }
+        first.get_or_insert(why);
     }
 }
 
@@ -224,10 +224,7 @@ pub fn is_recorded(path: &Path) -> bool {
         return false; // a pipe would be waited for
     }
     let Ok(file) = File::open(path) else { return false };
-    let mut from = BufReader::new(file);
-    let is_packed = from.fill_buf().is_ok_and(|start| start.starts_with(&GZIP));
-    let from: Box<dyn BufRead> = if is_packed { Box::new(BufReader::new(Gunzip::new(from))) } else { Box::new(from) };
-    check_start(&mut BufReader::new(CleanReader::new(from))).is_ok()
+    clean(BufReader::new(file)).is_ok_and(|from| check_start(&mut BufReader::new(from)).is_ok())
 }
 
 /// Returns whether the first line is one of the other files that kadscope writes (JSON in several lines, a crawl as a
@@ -237,7 +234,7 @@ fn is_export(line: &[u8]) -> bool {
 }
 
 /// Returns a line without a byte-order mark. (Joined files have marks inside.)
-fn unmarked(line: &[u8]) -> &[u8] {
+pub(super) fn unmarked(line: &[u8]) -> &[u8] {
     line.strip_prefix(text::MARK).unwrap_or(line)
 }
 
@@ -248,7 +245,7 @@ pub(super) fn after_zeros(line: &[u8]) -> &[u8] {
 
 /// A separate position in a shared file.
 pub struct Offset {
-    file: Arc<File>,
+    pub(super) file: Arc<File>,
     at: u64,
 }
 
@@ -271,82 +268,6 @@ impl Read for Offset {
         let read = std::os::windows::fs::FileExt::seek_read(&*self.file, into, self.at)?;
         self.at += read as u64;
         Ok(read)
-    }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Line<'a> {
-    Whole(&'a [u8]),
-    /// The last one, without a line ending.
-    Cut(&'a [u8]),
-    /// Longer than [`MAX_LINE`], and skipped.
-    Long,
-}
-
-/// Reads lines from any position in a file.
-pub(super) struct Lines<R = Offset> {
-    from: BufReader<R>,
-    line: Vec<u8>,
-    /// Whether `line` is the beginning of one that is still being written.
-    is_begun: bool,
-    /// The start of the next line, in bytes.
-    pub(super) offset: u64,
-    /// The number of lines before it.
-    pub(super) number: u64,
-    /// Whether the last line may still be written, so that it counts only with its ending.
-    pub(super) is_growing: bool,
-}
-
-impl Lines {
-    /// Starts at the line at this offset, which has `number` lines before it.
-    pub(super) fn new(file: Arc<File>, offset: u64, number: u64) -> Self {
-        Self { offset, number, ..Self::of(Offset { file, at: offset }) }
-    }
-
-    /// Goes to the line at this offset, which has `number` lines before it.
-    pub(super) fn go(&mut self, offset: u64, number: u64) {
-        let is_growing = self.is_growing;
-        *self = Self { is_growing, ..Self::new(Arc::clone(&self.from.get_ref().file), offset, number) };
-    }
-}
-
-impl<R: Read> Lines<R> {
-    /// Starts at the first line of something that can be read only once, such as a pipe.
-    pub(super) fn of(from: R) -> Self {
-        let from = BufReader::with_capacity(CHUNK, from);
-        Self { from, line: Vec::new(), is_begun: false, offset: 0, number: 0, is_growing: false }
-    }
-
-    /// Returns whether the next line can be read without waiting.
-    pub(super) fn has_next(&self) -> bool {
-        self.from.buffer().contains(&b'\n')
-    }
-
-    pub(super) fn next(&mut self) -> io::Result<Option<Line<'_>>> {
-        if !std::mem::take(&mut self.is_begun) {
-            self.line.clear();
-        }
-        let left = MAX_LINE - self.line.len() as u64;
-        self.from.by_ref().take(left).read_until(b'\n', &mut self.line)?;
-        let read = self.line.len();
-        if read == 0 {
-            return Ok(None);
-        }
-        if self.is_growing && self.line.last() != Some(&b'\n') && (read as u64) < MAX_LINE {
-            self.is_begun = true; // its rest follows
-            return Ok(None);
-        }
-        self.offset += read as u64;
-        self.number += 1;
-        if self.line.last() == Some(&b'\n') {
-            return Ok(Some(Line::Whole(unmarked(&self.line))));
-        }
-        if (read as u64) < MAX_LINE {
-            return Ok(Some(Line::Cut(unmarked(&self.line))));
-        }
-        self.line = Vec::new(); // frees its memory
-        self.offset += self.from.skip_until(b'\n')? as u64;
-        Ok(Some(Line::Long))
     }
 }
 

@@ -28,7 +28,7 @@ pub fn stream(from: impl Read + Send + 'static) -> Result<impl Iterator<Item = E
     let next = reader::ahead(Reader::of(source::clean(BufReader::new(from))?))?;
     Ok(next.map(|next| match next.what {
         ReadItem::Event(event, at) => Entry { line: next.place.line(), event: Ok((event, at)) },
-        ReadItem::Flawed(line, flaw) => Entry { line, event: Err(flaw.message(line)) },
+        ReadItem::Flawed(line, text) => Entry { line, event: Err(text) },
         ReadItem::Unknown(line, name) => Entry { line, event: Err(format!("line {line}: unknown event {name:?}")) },
     }))
 }

@@ -9,7 +9,7 @@ use std::{
     io::{self, Write},
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicU64, Ordering::Relaxed},
         mpsc::{Receiver, RecvTimeoutError, SyncSender, TrySendError, sync_channel},
     },
     thread::{self, JoinHandle},
@@ -50,11 +50,24 @@ pub enum TapeEntry {
     /// A line, written unchanged.
     Text(String),
     /// What a new file begins with, if the old one was moved or emptied, or is full. Otherwise it is skipped.
-    Snapshot {
-        before: Vec<TapeEntry>,
-        /// The demo nodes that ran before all of them.
-        running: Vec<StartedNodes>,
-    },
+    Snapshot(Beginning),
+}
+
+/// What lines begin with.
+#[derive(Clone, PartialEq, Debug, Default)]
+pub struct Beginning {
+    pub entries: Vec<TapeEntry>,
+    /// The demo nodes that ran before all of them.
+    pub running: Vec<StartedNodes>,
+}
+
+impl Beginning {
+    /// Returns its lines.
+    pub fn text(self) -> String {
+        let mut transcript = Transcript { ran_before: self.running, ..Transcript::default() };
+        self.entries.into_iter().for_each(|entry| transcript.add(entry));
+        String::from_utf8_lossy(&transcript.chunk).into_owned()
+    }
 }
 
 /// What the writer reports: mostly why some entries are not written.
@@ -76,6 +89,15 @@ pub enum WriteError {
     NeedsSnapshot(Option<Timestamp>),
 }
 
+impl From<io::Error> for WriteError {
+    fn from(error: io::Error) -> Self {
+        match error.kind() {
+            io::ErrorKind::BrokenPipe => Self::ReaderClosed,
+            _ => Self::Failed(in_words(&error)),
+        }
+    }
+}
+
 /// The destination of the lines.
 pub enum Out {
     Stream(Box<dyn Write + Send>),
@@ -86,7 +108,8 @@ pub enum Out {
 pub struct Tape {
     entries: SyncSender<TapeEntry>,
     count: Arc<Count>,
-    thread: JoinHandle<()>,
+    /// Returns whether it has written all entries that were queued.
+    thread: JoinHandle<bool>,
 }
 
 /// The progress of the thread.
@@ -94,41 +117,28 @@ pub struct Tape {
 struct Count {
     written: AtomicU64,
     lost: AtomicU64,
-    failed: AtomicBool,
 }
 
 impl Tape {
-    /// Starts to write, with the entries in `before` first. `running` are the demo nodes that ran before all of them.
-    /// The writing thread calls `trouble` with each error.
+    /// Starts to write. The writing thread calls `trouble` with each error.
     ///
     /// # Errors
     /// Returns why the thread cannot be started.
-    pub fn new(
-        out: Out,
-        before: Vec<TapeEntry>,
-        running: Vec<StartedNodes>,
-        trouble: impl Fn(WriteError) + Send + 'static,
-    ) -> io::Result<Self> {
+    pub fn new(out: Out, beginning: Beginning, trouble: impl Fn(WriteError) + Send + 'static) -> io::Result<Self> {
         let (entries, inbox) = sync_channel(WAITING);
         let count = Arc::new(Count::default());
         let writer = TapeWriter {
             out,
             count: Arc::clone(&count),
-            encoder: Encoder::default(),
-            looking: Looking { ran_before: running, ..Looking::default() },
-            chunk: Vec::with_capacity(CHUNK),
-            lines: 0,
-            latest: Timestamp::default(),
+            transcript: Transcript::default(),
             written_until: Timestamp::default(),
             emptied_after: None,
             has_asked: false,
         };
         let thread = thread::Builder::new().name("tape".to_owned()).spawn(move || {
-            let ended = writer.run(before, &inbox, &trouble);
+            let ended = writer.run(beginning, &inbox, &trouble);
             drop(inbox); // further entries are ignored
-            if let Err(failed) = ended {
-                trouble(failed);
-            }
+            ended.map_err(trouble).unwrap_or(false)
         })?;
         Ok(Self { entries, count, thread })
     }
@@ -147,8 +157,7 @@ impl Tape {
     pub fn close(self, time_limit: Duration) -> Option<u64> {
         let Self { entries, count, thread } = self;
         drop(entries);
-        let is_ended = join_writer(thread, &count.written, time_limit)?.is_ok();
-        let is_whole = is_ended && !count.failed.load(Relaxed) && count.lost.load(Relaxed) == 0;
+        let is_whole = join_writer(thread, &count.written, time_limit)?.ok()? && count.lost.load(Relaxed) == 0;
         is_whole.then(|| count.written.load(Relaxed))
     }
 }
@@ -170,9 +179,16 @@ pub(crate) fn join_writer<T>(
     thread.is_finished().then(|| thread.join())
 }
 
-/// The node that the lines are about, and the demo nodes that they have named.
+/// Turns entries into lines, and keeps what the lines so far have said about demo nodes.
 #[derive(Default)]
-struct Looking {
+struct Transcript {
+    encoder: Encoder,
+    /// Encoded lines, and their number.
+    chunk: Vec<u8>,
+    lines: u64,
+    /// The time of the last event.
+    latest: Timestamp,
+    /// The node that the lines are about.
     peer: Option<PeerId>,
     names: HashMap<PeerId, String>,
     /// The running nodes, according to the lines.
@@ -181,7 +197,44 @@ struct Looking {
     ran_before: Vec<StartedNodes>,
 }
 
-impl Looking {
+impl Transcript {
+    fn add(&mut self, entry: TapeEntry) {
+        match entry {
+            TapeEntry::Event { peer, at, event, derived } => self.add_event(peer, at, event, &derived),
+            TapeEntry::Text(text) => {
+                self.chunk.extend_from_slice(text.as_bytes());
+                self.chunk.push(b'\n');
+                self.lines += 1;
+            }
+            TapeEntry::Snapshot(_) => {} // is none within another
+        }
+    }
+
+    fn add_event(&mut self, peer: PeerId, at: Timestamp, event: Event, derived: &Derived) {
+        if !self.note(&event) {
+            return;
+        }
+        self.latest = at;
+        if self.peer.replace(peer).is_some_and(|former| former != peer) && !matches!(event, Event::Looking { .. }) {
+            let name = self.names.get(&peer).cloned().unwrap_or_default();
+            self.encode(&Event::Looking { name, peer }, &Derived::Nothing); // a deselected node may still report events
+        }
+        let mut running = std::mem::take(&mut self.ran_before);
+        match event {
+            Event::NetworkStarted(started) => running.push(Arc::unwrap_or_clone(started)),
+            event => self.encode(&event, derived),
+        }
+        for event in starts(&running) {
+            self.note(&event);
+            self.encode(&event, &Derived::Nothing);
+        }
+    }
+
+    fn encode(&mut self, event: &Event, derived: &Derived) {
+        self.chunk.extend_from_slice(self.encoder.lines(self.latest, event, derived));
+        self.lines += 1;
+    }
+
     /// Updates the demo nodes from an event. Returns whether it is new: when a recording begins, a node may be running
     /// whose start is only reported afterwards.
     fn note(&mut self, event: &Event) -> bool {
@@ -201,13 +254,7 @@ impl Looking {
 struct TapeWriter {
     out: Out,
     count: Arc<Count>,
-    encoder: Encoder,
-    looking: Looking,
-    /// Encoded lines, and their number.
-    chunk: Vec<u8>,
-    lines: u64,
-    /// The time of the last event.
-    latest: Timestamp,
+    transcript: Transcript,
     /// The time of the last event that was written.
     written_until: Timestamp,
     /// If the file was emptied, the time of the last event before. Nothing is written until the snapshot arrives.
@@ -217,19 +264,20 @@ struct TapeWriter {
 }
 
 impl TapeWriter {
+    /// Writes entries until there are no more. Returns whether all of them were written.
     fn run(
         mut self,
-        before: Vec<TapeEntry>,
+        beginning: Beginning,
         inbox: &Receiver<TapeEntry>,
         trouble: &dyn Fn(WriteError),
-    ) -> Result<(), WriteError> {
+    ) -> Result<bool, WriteError> {
         let (mut looked, mut reported) = (Instant::now(), 0);
-        self.begin(before)?;
+        self.begin(beginning)?;
         loop {
             match inbox.recv_timeout(FILE_CHECK_INTERVAL) {
                 Ok(entry) => {
                     self.take(entry)?;
-                    while self.chunk.len() < CHUNK
+                    while self.transcript.chunk.len() < CHUNK
                         && let Ok(entry) = inbox.try_recv()
                     {
                         self.take(entry)?;
@@ -240,10 +288,7 @@ impl TapeWriter {
                     }
                 }
                 Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => {
-                    self.count.failed.fetch_or(self.emptied_after.is_some(), Relaxed);
-                    return Ok(());
-                }
+                Err(RecvTimeoutError::Disconnected) => return Ok(self.emptied_after.is_none()),
             }
             let lost = self.count.lost.load(Relaxed);
             if lost > reported {
@@ -265,20 +310,18 @@ impl TapeWriter {
                         let after = *self.emptied_after.get_or_insert(self.written_until);
                         trouble(WriteError::NeedsSnapshot(Some(after.before(COPYING))));
                     }
-                    Fate::Deleted => {
-                        self.count.failed.store(true, Relaxed);
-                        return Err(WriteError::FileDeleted);
-                    }
+                    Fate::Deleted => return Err(WriteError::FileDeleted),
                 }
             }
         }
     }
 
     /// Writes what a file begins with.
-    fn begin(&mut self, before: Vec<TapeEntry>) -> Result<(), WriteError> {
-        for entry in before {
-            self.encode(entry);
-            if self.chunk.len() >= CHUNK {
+    fn begin(&mut self, Beginning { entries, running }: Beginning) -> io::Result<()> {
+        self.transcript = Transcript { ran_before: running, ..Transcript::default() };
+        for entry in entries {
+            self.transcript.add(entry);
+            if self.transcript.chunk.len() >= CHUNK {
                 self.flush()?;
             }
         }
@@ -286,79 +329,33 @@ impl TapeWriter {
     }
 
     /// Encodes an entry, or begins a new file with it.
-    fn take(&mut self, entry: TapeEntry) -> Result<(), WriteError> {
-        let TapeEntry::Snapshot { before, running } = entry else {
-            self.encode(entry);
+    fn take(&mut self, entry: TapeEntry) -> io::Result<()> {
+        let TapeEntry::Snapshot(beginning) = entry else {
+            self.transcript.add(entry);
             return Ok(());
         };
         self.flush()?;
         let Out::File(file) = &mut self.out else { return Ok(()) };
-        if file.renew().map_err(|error| self.fail(&error))? {
-            (self.encoder, self.emptied_after, self.has_asked) = (Encoder::default(), None, false);
-            self.looking = Looking { ran_before: running, ..Looking::default() };
-            self.begin(before)?;
+        if file.renew()? {
+            (self.emptied_after, self.has_asked) = (None, false);
+            self.begin(beginning)?;
         }
         Ok(())
     }
 
     /// Writes the encoded lines.
-    fn flush(&mut self) -> Result<(), WriteError> {
-        let written = match &mut self.out {
-            Out::Stream(to) => to.write_all(&self.chunk).and_then(|()| to.flush()),
-            Out::File(file) => {
-                if self.emptied_after.is_none() && file.is_emptied() {
-                    self.emptied_after = Some(self.written_until);
-                }
-                if self.emptied_after.is_some() { Ok(()) } else { file.write(&self.chunk) }
-            }
-        };
-        written.map_err(|error| self.fail(&error))?;
-        self.written_until = self.latest;
-        self.count.written.fetch_add(std::mem::take(&mut self.lines), Relaxed);
-        self.chunk.clear();
+    fn flush(&mut self) -> io::Result<()> {
+        let Transcript { chunk, lines, latest, .. } = &mut self.transcript;
+        match &mut self.out {
+            Out::Stream(to) => to.write_all(chunk).and_then(|()| to.flush())?,
+            Out::File(_) if self.emptied_after.is_some() => {}
+            Out::File(file) if file.is_emptied() => self.emptied_after = Some(self.written_until),
+            Out::File(file) => file.write(chunk)?,
+        }
+        self.written_until = *latest;
+        self.count.written.fetch_add(std::mem::take(lines), Relaxed);
+        chunk.clear();
         Ok(())
-    }
-
-    fn fail(&self, error: &io::Error) -> WriteError {
-        self.count.failed.store(true, Relaxed);
-        of(error)
-    }
-
-    fn encode(&mut self, entry: TapeEntry) {
-        let Self { encoder, looking, chunk, lines, latest, .. } = self;
-        let (peer, at, event, derived) = match entry {
-            TapeEntry::Event { peer, at, event, derived } => (peer, at, event, derived),
-            TapeEntry::Text(text) => {
-                chunk.extend_from_slice(text.as_bytes());
-                chunk.push(b'\n');
-                *lines += 1;
-                return;
-            }
-            TapeEntry::Snapshot { .. } => return, // is none within another
-        };
-        if !looking.note(&event) {
-            return;
-        }
-        *latest = at;
-        let mut write = |event: &Event, derived: &Derived| {
-            chunk.extend_from_slice(encoder.lines(at, event, derived));
-            *lines += 1;
-        };
-        let is_same_node = looking.peer.is_none_or(|looking| looking == peer) || matches!(event, Event::Looking { .. });
-        if !is_same_node {
-            let name = looking.names.get(&peer).cloned().unwrap_or_default();
-            write(&Event::Looking { name, peer }, &Derived::Nothing); // a deselected node may still report events
-        }
-        looking.peer = Some(peer);
-        let mut running = std::mem::take(&mut looking.ran_before);
-        match event {
-            Event::NetworkStarted(started) => running.push(Arc::unwrap_or_clone(started)),
-            event => write(&event, &derived),
-        }
-        for event in starts(&running) {
-            looking.note(&event);
-            write(&event, &Derived::Nothing);
-        }
     }
 }
 
@@ -373,11 +370,4 @@ fn starts(started: &[StartedNodes]) -> impl Iterator<Item = Event> {
         [peer] if is_each_named => Event::NodeStarted { name: format!("n{first}"), peer },
         _ => Event::NetworkStarted(Arc::new(StartedNodes { first, peers: peers.to_vec() })),
     })
-}
-
-fn of(error: &io::Error) -> WriteError {
-    match error.kind() {
-        io::ErrorKind::BrokenPipe => WriteError::ReaderClosed,
-        _ => WriteError::Failed(in_words(error)),
-    }
 }

@@ -25,7 +25,7 @@ use crate::{
 pub fn document(
     file: &Path,
     (state, demo, now): (&State, &DemoNetwork, Timestamp),
-    lines: Option<&[String]>,
+    lines: Option<&str>,
 ) -> Result<String, String> {
     let has_ending = |ending: &str| file.extension().is_some_and(|has| has.eq_ignore_ascii_case(ending));
     let crawl = state.crawls.last.as_deref().ok_or_else(|| {
@@ -50,7 +50,7 @@ pub fn document(
 }
 
 /// Returns the current state as a JSON document, with `lines` of recent events if given.
-fn export(state: &State, demo: &DemoNetwork, now: Timestamp, lines: Option<&[String]>) -> String {
+fn export(state: &State, demo: &DemoNetwork, now: Timestamp, lines: Option<&str>) -> String {
     let session = &state.session;
     let name = |peer: &PeerId| demo.name(peer);
     let mut document = json!({
@@ -123,7 +123,7 @@ fn export(state: &State, demo: &DemoNetwork, now: Timestamp, lines: Option<&[Str
         })).collect::<Vec<Value>>(),
     });
     if let Some(lines) = lines {
-        let lines = lines.iter().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+        let lines = lines.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         document["lines"] = lines.collect();
     }
     let mut text = format!("{document:#}");

@@ -27,7 +27,7 @@ use super::{Clock, snapshot};
 use crate::{
     command::Command,
     dht::{Answer, Event, NodeEvent, PeerId, SessionInfo, StartedNodes, Timestamp, Warning},
-    recording::{Out, Tape, TapeEntry, WriteError, line::Derived},
+    recording::{Beginning, Out, Tape, TapeEntry, WriteError, line::Derived},
     state::{
         DemoNetwork, State,
         demo::{DemoNode, Life},
@@ -105,8 +105,8 @@ impl Hub {
     }
 
     /// Returns a hub without a network, for tests.
-    pub fn of_nothing() -> Self {
-        Self::new(Arc::new(crate::dht::Timestamp::default), watch::channel(DemoNetwork::default()).1)
+    pub fn of_nothing(clock: Clock) -> Self {
+        Self::new(clock, watch::channel(DemoNetwork::default()).1)
     }
 
     /// Subscribes to the progress of commands.
@@ -128,7 +128,7 @@ impl Hub {
         to: impl io::Write + Send + 'static,
         trouble: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<()> {
-        self.sinks().lines = Some(Tape::new(Out::Stream(Box::new(to)), Vec::new(), Vec::new(), trouble)?);
+        self.sinks().lines = Some(Tape::new(Out::Stream(Box::new(to)), Beginning::default(), trouble)?);
         Ok(())
     }
 
@@ -145,8 +145,7 @@ impl Hub {
             let (event, derived) = (Event::Clock { time: whole_millis(time_of_day::now()) }, Derived::Nothing);
             before.push(TapeEntry::Event { peer: *peer, at: self.now(), event, derived });
         }
-        let running = self.ran_before(&before, &sinks);
-        let tape = Tape::new(Out::Stream(Box::new(to)), before, running, |_| ())?;
+        let tape = Tape::new(Out::Stream(Box::new(to)), self.beginning(before, &sinks), |_| ())?;
         sinks.windows.push(tape);
         Ok(())
     }
@@ -276,7 +275,8 @@ impl Hub {
         });
     }
 
-    pub(super) fn now(&self) -> Timestamp {
+    /// Returns the time since the session's start; in a replay, the time that is shown.
+    pub fn now(&self) -> Timestamp {
         (self.0.clock)()
     }
 
@@ -284,11 +284,11 @@ impl Hub {
         self.0.sinks.lock()
     }
 
-    /// Returns the demo nodes that ran before these events. If a node starts or stops in them, its first such event
+    /// Adds the demo nodes that ran before these events. If a node starts or stops in them, its first such event
     /// decides. Otherwise it must be running now, and its start must have been reported.
-    fn ran_before(&self, happened: &[TapeEntry], sinks: &Subscribers) -> Vec<StartedNodes> {
+    fn beginning(&self, entries: Vec<TapeEntry>, sinks: &Subscribers) -> Beginning {
         let (mut ran_before, mut settles) = (HashMap::new(), false);
-        for entry in happened {
+        for entry in &entries {
             let TapeEntry::Event { event, .. } = entry else { continue };
             let (peer, ran) = match event {
                 Event::NetworkStarted(_) => {
@@ -315,7 +315,7 @@ impl Hub {
                 _ => running.push(StartedNodes { first: number, peers: vec![*peer] }),
             }
         }
-        running
+        Beginning { entries, running }
     }
 }
 

@@ -34,8 +34,9 @@ pub use remote::{Place, Remote, ask, other_instances, pass_on};
 pub use replay::{Replayed, attach, each_stop, look_into, replay};
 pub use signals::{Hangups, Signal, stopped, stopped_service};
 
-use std::{future::Future, sync::Arc};
+use std::sync::Arc;
 
+use futures::TryFutureExt as _;
 use tokio::{
     spawn,
     sync::{mpsc, watch},
@@ -122,39 +123,27 @@ pub fn start_with<T, E>(
     clock: Clock,
     prepare: impl FnOnce(&Hub) -> Result<T, E>,
 ) -> Result<(Session, T), E> {
-    match config {
+    let mut planned = DemoNetwork::default();
+    if let Config::Demo(config) = &config {
+        planned = DemoNetwork::of(config.nodes);
+        planned.seeded = config.seeded;
+    }
+    let (sender, demo) = watch::channel(planned);
+    let hub = Hub::new(clock, demo.clone());
+    let prepared = prepare(&hub)?;
+    let session = config.session();
+    let (mut nodes, observed) = ObservedNodes::new(&session, hub.clone());
+    let (task, inbox) = match config {
         Config::Node(config) => {
-            let demo = nothing();
-            let hub = Hub::new(clock, demo.clone());
-            let prepared = prepare(&hub)?;
-            let (mut nodes, observed) = ObservedNodes::new(&config.session(), hub.clone());
-            let first = nodes.observer_of(&config.session());
+            spawn(async move { sender.closed().await }); // the demo network has no nodes, and never changes
             let (orders, inbox) = mpsc::channel(COMMANDS);
-            let task = spawn(failing(node::run(config, inbox, Some(first))));
-            Ok((Session { task, observed, demo, commands: Commands::new(Inbox::Node(orders), hub) }, prepared))
+            (spawn(node::run(config, inbox, Some(nodes.observer_of(&session))).err_into()), Inbox::Node(orders))
         }
         Config::Demo(config) => {
-            let mut planned = DemoNetwork::of(config.nodes);
-            planned.seeded = config.seeded;
-            let (sender, demo) = watch::channel(planned);
-            let hub = Hub::new(clock, demo.clone());
-            let prepared = prepare(&hub)?;
-            let (nodes, observed) = ObservedNodes::new(&config.session(), hub.clone());
-            hub.say(Event::Node(NodeEvent::Session(config.session()))); // before its nodes start
+            hub.say(Event::Node(NodeEvent::Session(session))); // before its nodes start
             let (orders, inbox) = mpsc::channel(COMMANDS);
-            let task = spawn(failing(demo::run(config, sender, inbox, Box::new(nodes))));
-            Ok((Session { task, observed, demo, commands: Commands::new(Inbox::Demo(orders), hub) }, prepared))
+            (spawn(demo::run(config, sender, inbox, Box::new(nodes)).err_into()), Inbox::Demo(orders))
         }
-    }
-}
-
-/// Returns a demo network without nodes, which never changes.
-fn nothing() -> watch::Receiver<DemoNetwork> {
-    let (sender, demo) = watch::channel(DemoNetwork::default());
-    spawn(async move { sender.closed().await });
-    demo
-}
-
-async fn failing<E: Into<Error>>(node: impl Future<Output = Result<(), E>>) -> Result<(), Error> {
-    node.await.map_err(Into::into)
+    };
+    Ok((Session { task, observed, demo, commands: Commands::new(inbox, hub) }, prepared))
 }

@@ -29,13 +29,6 @@ impl ObservedNodes {
         hub.set_observed(session.peer, state.clone());
         (Self { hub, visited: VecDeque::from([(session.peer, state)]), shown }, observed)
     }
-
-    /// Drops the oldest node if there are too many, and returns it.
-    fn forget(&mut self) -> Option<PeerId> {
-        let is_full = self.visited.len() > MAX_OBSERVED;
-        let (oldest, _) = if is_full { self.visited.pop_front() } else { None }?;
-        Some(oldest)
-    }
 }
 
 impl Observers for ObservedNodes {
@@ -58,7 +51,8 @@ impl Observers for ObservedNodes {
         }
         self.visited.push_back((session.peer, state.clone()));
         self.hub.set_observed(session.peer, state.clone());
-        let forgotten = self.forget().map(|peer| Warning::NodeForgotten { peer, kept: MAX_OBSERVED });
+        let oldest = if self.visited.len() > MAX_OBSERVED { self.visited.pop_front() } else { None };
+        let forgotten = oldest.map(|(peer, _)| Warning::NodeForgotten { peer, kept: MAX_OBSERVED });
         Box::new(NodeObserver { hub: self.hub.clone(), peer: session.peer, state, forgotten })
     }
 

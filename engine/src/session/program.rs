@@ -19,7 +19,7 @@ const NO_TEXT: [&str; 21] = [
 const SCREENS: &str = ".svg or .txt. `rsvg-convert -o x.png x.svg` or a browser converts an SVG";
 
 /// Returns the document for a file of this name, with lines of recent events if given; or why there is none.
-pub type Documents<'a> = dyn Fn(&Path, Option<Vec<String>>) -> Result<String, String> + 'a;
+pub type Documents<'a> = dyn Fn(&Path, Option<&str>) -> Result<String, String> + 'a;
 
 /// A command that the program handles itself.
 pub struct Given {
@@ -51,7 +51,7 @@ pub fn perform(
         SessionCommand::Export { file, last } => {
             let lines = last.map(|last| hub.lines_of_last(last));
             let endings = ".json, .csv or .dot";
-            let document = || supported("export", &file, endings).and_then(|()| document(&file, lines));
+            let document = || supported("export", &file, endings).and_then(|()| document(&file, lines.as_deref()));
             commands.answer(line, || document().and_then(|text| written("export", &file, &text)).into())
         }
         SessionCommand::Screen { file, drawing } => commands.answer(line, || {

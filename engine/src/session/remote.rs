@@ -106,7 +106,7 @@ impl Remote {
         if let Place::Socket(path) = &place {
             let copies = other_instances(path);
             if !copies.is_empty() {
-                feed.tell(format!("other copies of the program run, too: {}", instances::commands(&copies)))?;
+                feed.tell(&format!("other copies of the program run, too: {}", instances::commands(&copies)))?;
             }
         }
         let (typed, lines) = channel();
@@ -208,12 +208,10 @@ impl Shared {
             let why = connection.end();
             let is_full = copied.is_err() || feed.is_full();
             if is_full {
-                feed = match self.new_feed() {
-                    Some(feed) => feed,
-                    None => return,
-                };
+                let Some(empty) = self.new_feed() else { return };
+                feed = empty;
             } else {
-                let _ = feed.note(match &self.place {
+                let _ = feed.warn(match &self.place {
                     Place::Socket(path) => format!("lost the connection to {}; trying again", path.display()),
                     Place::Command(_) => format!("{} ended: {why}. {AGAIN_WITH}", self.place.name()),
                 });
@@ -250,7 +248,7 @@ impl Shared {
                     self.is_connected.store(true, Relaxed);
                     return Some(connection);
                 }
-                Err(why) if is_command => _ = feed.note(format!("{}: {why}. {AGAIN_WITH}", self.place.name())),
+                Err(why) if is_command => _ = feed.warn(format!("{}: {why}. {AGAIN_WITH}", self.place.name())),
                 _ => {}
             }
             thread::sleep(AGAIN);

@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::{
-    Clock, Commands, Hub, INBOX, Inbox, Place, Session,
+    Commands, Hub, INBOX, Inbox, Place, Session,
     past::Past,
     playback::{Link, PlayerCommand, Replay},
     remote::{Remote, other_recordings},
@@ -59,8 +59,6 @@ pub struct Replayed {
     pub session: Session,
     /// The playback position.
     pub replay: watch::Receiver<Replay>,
-    /// Returns the displayed time.
-    pub clock: Clock,
 }
 
 /// Opens a recording, and starts to play it. With `presents`, that of a lecture waits for a key. `on_unpacked` is called
@@ -117,7 +115,7 @@ pub fn attach(path: &Path) -> Result<Replayed, Unreadable> {
 /// Returns why there is no connection.
 pub fn look_into(place: Place) -> Result<Replayed, Unreadable> {
     let remote = Remote::connect(place)?;
-    start(Player::follow_file(remote.file(), Past::default())?, Some(Followed::Remote(remote)), false)
+    start(Player::follow_file(remote.file(), Duration::ZERO, Past::default())?, Some(Followed::Remote(remote)), false)
 }
 
 /// Goes to what is shown first. Returns whether it is a lecture that is presented.
@@ -144,40 +142,31 @@ fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) ->
     let is_lecture = to_beginning(&mut player, follows.is_some(), presents)?;
     let (shown, shown_demo) = (Some(player.place().0), Arc::clone(player.past().shared_demo()));
     let now = Arc::new(AtomicU64::new(player.place().1.0));
-    let clock: Clock = {
-        let now = Arc::clone(&now);
-        Arc::new(move || Timestamp(now.load(Relaxed)))
-    };
+    let shown_time = Arc::clone(&now);
     let (state, first) = watch::channel(player.past().shared_state().ok_or(Unreadable::NoNode)?);
     let (selected, observed) = watch::channel(first);
     let (demo, demo_observed) = watch::channel(player.past().demo().clone());
     let (orders, inbox) = mpsc::channel(INBOX);
-    let hub = Hub::new(Arc::clone(&clock), demo_observed.clone());
-    let remote = match &follows {
-        Some(Followed::Remote(remote)) => Some(remote.clone()),
-        _ => None,
+    let hub = Hub::new(Arc::new(move || Timestamp(shown_time.load(Relaxed))), demo_observed.clone());
+    let (place, remote) = match &follows {
+        Some(Followed::File(path)) => (Some(place(path).into()), None),
+        Some(Followed::Remote(remote)) => (Some(remote.name().into()), Some(remote.clone())),
+        None => (None, None),
     };
-    let place = follows.as_ref().map(|follows| match follows {
-        Followed::File(path) => place(path).into(),
-        Followed::Remote(remote) => remote.name().into(),
-    });
+    let playback = Replay { playing: !is_lecture, is_live: follows.is_some(), is_lecture, place, ..Replay::default() };
     let (published, replay) = watch::channel(Replay::default());
     let mut player_task = ReplayTask {
         player,
         state,
         demo,
+        playback,
         published,
         now,
-        playing: !is_lecture,
-        is_live: follows.is_some(),
         follows,
-        speed: 0,
         since: Instant::now(),
+        looked: Instant::now(),
         shown,
         shown_demo,
-        looked: Instant::now(),
-        place,
-        is_lecture,
     };
     player_task.show();
     // On a separate thread, because the player waits for files.
@@ -187,7 +176,7 @@ fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) ->
         Ok(())
     });
     let commands = Commands::new(Inbox::Replay(orders, remote), hub);
-    Ok(Replayed { session: Session { task, observed, demo: demo_observed, commands }, replay, clock })
+    Ok(Replayed { session: Session { task, observed, demo: demo_observed, commands }, replay })
 }
 
 /// Returns the name of a followed file, and of those to which further copies of the program record.
@@ -228,68 +217,68 @@ struct ReplayTask {
     player: Player<Past>,
     state: watch::Sender<Arc<State>>,
     demo: watch::Sender<DemoNetwork>,
+    /// What is published next.
+    playback: Replay,
     published: watch::Sender<Replay>,
     /// The displayed time, in microseconds.
     now: Arc<AtomicU64>,
-    playing: bool,
-    /// Whether the present is shown, as far as the file has it.
-    is_live: bool,
     follows: Option<Followed>,
     /// When it was last checked whether the file was replaced.
     looked: Instant,
-    speed: i32,
     /// When playback last advanced.
     since: Instant,
     /// The number of the displayed event.
     shown: Option<u64>,
     /// The displayed demo network. It rarely changes, and has thousands of nodes.
     shown_demo: Arc<DemoNetwork>,
-    place: Option<Arc<str>>,
-    is_lecture: bool,
 }
 
 impl ReplayTask {
     async fn run(mut self, mut orders: mpsc::Receiver<PlayerCommand>) {
         loop {
             self.show();
-            let rest = if self.playing { FRAME } else { READING };
-            let is_reading = self.follows.is_some() || !self.published.borrow().is_whole;
+            let rest = if self.playback.playing { FRAME } else { READING };
+            let is_reading = self.follows.is_some() || !self.playback.is_whole;
             select! {
                 order = orders.recv() => match order {
                     Some(order) => self.perform(order),
                     None => return,
                 },
-                () = sleep(rest), if self.playing || is_reading => self.advance(),
+                () = sleep(rest), if self.playback.playing || is_reading => self.advance(),
             }
         }
     }
 
     fn perform(&mut self, order: PlayerCommand) {
         let here = self.player.place().0;
-        if let (Some(Followed::Remote(remote)), PlayerCommand::Toggle, true) = (&self.follows, order, self.is_live)
+        if let (Some(Followed::Remote(remote)), PlayerCommand::Toggle, true) =
+            (&self.follows, order, self.playback.is_live)
             && !remote.is_connected()
         {
             return remote.start_again();
         }
-        let was_live = std::mem::replace(&mut self.is_live, self.follows.is_some() && order == PlayerCommand::End);
+        let Replay { speed, is_live: was_live, .. } = self.playback;
+        self.playback.is_live = self.follows.is_some() && order == PlayerCommand::End;
         match order {
-            PlayerCommand::Toggle if !self.playing && self.player.next_at().is_none() && self.follows.is_none() => {
+            PlayerCommand::Toggle
+                if !self.playback.playing && self.player.next_at().is_none() && self.follows.is_none() =>
+            {
                 self.player.to_event(1); // play again from the start
-                self.playing = true;
+                self.playback.playing = true;
             }
-            PlayerCommand::Toggle => self.playing = !self.playing,
+            PlayerCommand::Toggle => self.playback.playing = !self.playback.playing,
             PlayerCommand::Speed(_) | PlayerCommand::SpeedTo(_) => {
                 let speed = match order {
                     PlayerCommand::SpeedTo(power) => power,
-                    PlayerCommand::Speed(true) => self.speed + 1, // twice as fast
-                    _ => self.speed - 1,
+                    PlayerCommand::Speed(true) => speed + 1, // twice as fast
+                    _ => speed - 1,
                 };
-                self.speed = speed.clamp(*SPEEDS.start(), *SPEEDS.end());
-                self.is_live = was_live;
+                self.playback.speed = speed.clamp(*SPEEDS.start(), *SPEEDS.end());
+                self.playback.is_live = was_live;
                 return;
             }
             PlayerCommand::Events(by) => {
-                self.playing = false;
+                self.playback.playing = false;
                 self.player.to_event(here.saturating_add_signed(by).max(1));
             }
             PlayerCommand::Round(on) => self.go_to(on, |moment| moment.round),
@@ -312,7 +301,7 @@ impl ReplayTask {
     }
 
     fn go_to(&mut self, on: bool, wanted: impl Fn(Milestone) -> bool) {
-        self.playing = false;
+        self.playback.playing = false;
         if on {
             self.player.forward_to(wanted);
         } else {
@@ -335,18 +324,18 @@ impl ReplayTask {
         if let Some(present) = self.player.now() {
             self.player.look_again();
             self.look_for_replacement();
-            if self.is_live {
+            if self.playback.is_live {
                 while self.player.next_at().is_some() && self.since.elapsed() < BUSY {
                     self.player.step();
                 }
-                self.playing = true;
+                self.playback.playing = true;
                 return self.now.store(present.0, Relaxed);
             }
         }
-        if !self.playing {
+        if !self.playback.playing {
             return;
         }
-        let micros = passed.as_secs_f64() * 1e6 * 2_f64.powi(self.speed);
+        let micros = passed.as_secs_f64() * 1e6 * 2_f64.powi(self.playback.speed);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "at most hours in microseconds")]
         let now = Timestamp(self.now.load(Relaxed).saturating_add(micros as u64));
         while self.player.next_at().is_some_and(|next| next <= now) && self.since.elapsed() < BUSY {
@@ -358,8 +347,8 @@ impl ReplayTask {
             }
         }
         let (at, next) = (self.player.place().1, self.player.next_at());
-        self.is_live = next.is_none() && self.follows.is_some();
-        self.playing = next.is_some() || self.is_live;
+        self.playback.is_live = next.is_none() && self.follows.is_some();
+        self.playback.playing = next.is_some() || self.playback.is_live;
         let shown = if next.is_none_or(|next| next <= now) { at } else { now }; // too much at once: time waits
         self.now.store(shown.0, Relaxed);
     }
@@ -373,13 +362,13 @@ impl ReplayTask {
         let next = match &self.follows {
             Some(Followed::File(path)) if self.player.is_replaced_by(path) => follow_next(&mut self.player, path),
             Some(Followed::Remote(remote)) if !self.player.follows(&remote.file()) => {
-                Player::follow_file(remote.file(), Past::default())
+                Player::follow_file(remote.file(), Duration::ZERO, Past::default())
             }
             _ => return,
         };
         if let Ok(player) = next {
             self.player = player;
-            (self.is_live, self.shown) = (true, None);
+            (self.playback.is_live, self.shown) = (true, None);
         }
     }
 
@@ -400,12 +389,10 @@ impl ReplayTask {
         let (now, end) = (Timestamp(self.now.load(Relaxed)), self.player.now().unwrap_or(overview.end));
         // the present goes on even if nothing happens: seconds are enough, and need no further frames
         let shown = |at: Timestamp| if self.follows.is_some() { at.before(at.subsecond()) } else { at };
-        let replay = Replay {
-            now: if self.is_live { shown(now) } else { now },
+        self.playback = Replay {
+            now: if self.playback.is_live { shown(now) } else { now },
             begin: overview.begin,
             end: shown(end),
-            place: self.place.clone(),
-            is_live: self.is_live,
             link: match &self.follows {
                 Some(Followed::Remote(remote)) if remote.is_connected() => Some(Link::Connected),
                 Some(Followed::Remote(_)) => Some(Link::Lost),
@@ -413,18 +400,14 @@ impl ReplayTask {
             },
             event,
             events: overview.events,
-            playing: self.playing,
-            is_lecture: self.is_lecture,
-            speed: self.speed,
             is_whole: overview.is_whole,
             marks: Arc::new(overview.marks),
             mark: overview.mark,
             clocks: overview.clocks,
+            ..std::mem::take(&mut self.playback)
         };
-        self.published.send_if_modified(|published| {
-            let differs = *published != replay;
-            *published = replay;
-            differs
-        });
+        if *self.published.borrow() != self.playback {
+            self.published.send_replace(self.playback.clone());
+        }
     }
 }

@@ -85,9 +85,7 @@ fn read_strictly(line: &[u8]) -> Result<Read, LineFault> {
     let line = std::str::from_utf8(line).map_err(|_| LineFault::NotText)?;
     let fault = |error: Error| LineFault::of(&error, line);
     let Head { t, event: name, version, query, step, position } = serde_json::from_str(line).map_err(fault)?;
-    let seconds = t.ok_or_else(|| LineFault::Missing("t".to_owned()))?;
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "what is no time is the nearest")]
-    let at = Timestamp((seconds * 1e6).round() as u64);
+    let at = timestamp(t.ok_or_else(|| LineFault::Missing("t".to_owned()))?);
     if name.is_empty() {
         return Err(LineFault::Missing("event".to_owned()));
     }
@@ -117,6 +115,12 @@ fn read_strictly(line: &[u8]) -> Result<Read, LineFault> {
         (event, Some(version)) if version > VERSION => Ok(Read::Later(at, event, version)),
         (event, _) => Ok(Read::Event(at, event)),
     }
+}
+
+/// Converts the field `t` of a line.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "what is no time is the nearest")]
+pub(in crate::recording) fn timestamp(seconds: f64) -> Timestamp {
+    Timestamp((seconds * 1e6).round() as u64)
 }
 
 fn position_of(digits: &Value) -> Result<Position, LineFault> {

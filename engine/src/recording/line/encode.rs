@@ -80,7 +80,7 @@ impl Encoder {
             (Event::Node(event), _) => self.lines.node_event(at, event),
             (event, _) => self.lines.event(at, event),
         }
-        match (event, derived) {
+        let result = match (event, derived) {
             (
                 Event::Node(NodeEvent::QueryFinished { query, .. })
                 | Event::ReadBack { query, .. }
@@ -89,24 +89,17 @@ impl Encoder {
                 | Event::Copies { query, .. },
                 Derived::Query(finished),
             ) => {
-                if let FinishedQuery { command: Some(n), outcome, ref verdict, .. } = **finished {
-                    let (ok, query) = (outcome == Code::Ok, Some(*query));
-                    self.lines.fields(
-                        at,
-                        "command_finished",
-                        &CommandFinished { n, ok, outcome, verdict, query, step: None },
-                    );
-                }
+                let FinishedQuery { command, outcome, ref verdict, .. } = **finished;
+                let (ok, query) = (outcome == Code::Ok, Some(*query));
+                command.map(|n| CommandFinished { n, ok, outcome, verdict, query, step: None })
             }
-            (Event::Stepped { step, .. }, Derived::Step { command: n, verdict }) => {
-                let (n, ok, outcome, step) = (*n, true, Code::Ok, Some(*step));
-                self.lines.fields(
-                    at,
-                    "command_finished",
-                    &CommandFinished { n, ok, outcome, verdict, query: None, step },
-                );
+            (&Event::Stepped { step, .. }, &Derived::Step { command: n, ref verdict }) => {
+                Some(CommandFinished { n, ok: true, outcome: Code::Ok, verdict, query: None, step: Some(step) })
             }
-            _ => {}
+            _ => None,
+        };
+        if let Some(result) = result {
+            self.lines.fields(at, "command_finished", &result);
         }
         self.lines.bytes()
     }

@@ -20,6 +20,7 @@ mod mend;
 #[cfg(test)]
 mod tests;
 
+pub(super) use decode::timestamp;
 pub use decode::{Read, read};
 pub use encode::Encoder;
 pub use fault::LineFault;

@@ -59,10 +59,12 @@ impl Recent {
     }
 
     pub(super) fn note(&mut self, peer: PeerId, at: Timestamp, event: Event, derived: Derived) {
-        if let Some(part) = self.parts.back_mut() {
-            part.bytes += size(&event);
-            part.push(TapeEntry::Event { peer, at, event, derived });
-        }
+        let Some(part) = self.parts.back_mut() else { return };
+        part.bytes += size(&event);
+        let not_full = part.entries.pop_if(|last| last.len() < PLACES);
+        let mut last = not_full.unwrap_or_else(|| Vec::with_capacity(PLACES));
+        last.push(TapeEntry::Event { peer, at, event, derived });
+        part.entries.push(last);
     }
 
     /// Returns the events since `then`, as far as they are kept, after a snapshot of the state before them.
@@ -75,17 +77,6 @@ impl Recent {
 
     fn bytes(&self) -> usize {
         self.parts.iter().map(|part| part.bytes).sum()
-    }
-}
-
-impl Part {
-    fn push(&mut self, entry: TapeEntry) {
-        if self.entries.last().is_none_or(|last| last.len() == PLACES) {
-            self.entries.push(Vec::with_capacity(PLACES));
-        }
-        if let Some(last) = self.entries.last_mut() {
-            last.push(entry);
-        }
     }
 }
 

@@ -1,18 +1,18 @@
 //! Starts and ends recordings, and tracks what is missing in them.
 
 use std::{
-    io::{self, Write},
+    io,
     path::{Path, PathBuf},
     sync::Arc,
     thread,
     time::Duration,
 };
 
-use parking_lot::Mutex;
+use parking_lot::MutexGuard;
 
 use super::{
     super::program::{NOT_RECORDING, already_recording, not_written, recorded},
-    Event, Hub, Out, STALL_TIMEOUT, Tape, TapeEntry, WriteError,
+    Beginning, Event, Hub, Out, STALL_TIMEOUT, Subscribers, Tape, TapeEntry, WriteError,
     recent::known,
     snapshot,
 };
@@ -21,19 +21,6 @@ use crate::{
     recording::{RecordedFile, damaged},
     state::{State, guests::Guest},
 };
-
-/// Collects what is written.
-struct Memory(Arc<Mutex<Vec<u8>>>);
-
-impl Write for Memory {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.lock().write(bytes)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
 
 /// Where to record from the start.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -50,19 +37,10 @@ pub(super) struct Recording {
 
 impl Hub {
     /// Returns the events within `last`, as far as they are kept, as lines of a recording.
-    pub fn lines_of_last(&self, last: Duration) -> Vec<String> {
-        let (before, running) = {
-            let sinks = self.sinks();
-            let before = sinks.recent.since(self.now().before(last));
-            let running = self.ran_before(&before, &sinks);
-            (before, running)
-        };
-        let lines = Arc::new(Mutex::new(Vec::new()));
-        let out = Out::Stream(Box::new(Memory(Arc::clone(&lines))));
-        let Ok(tape) = Tape::new(out, before, running, |_| ()) else { return Vec::new() };
-        let _ = tape.close(STALL_TIMEOUT); // memory takes everything
-        let lines = String::from_utf8_lossy(&lines.lock()).into_owned();
-        lines.lines().map(str::to_owned).collect()
+    pub fn lines_of_last(&self, last: Duration) -> String {
+        let (sinks, beginning) = self.lock_beginning(Some(self.now().before(last)));
+        drop(sinks); // encoding takes a while
+        beginning.text()
     }
 
     /// Records to a file, after its existing content. The recording begins with the events within `last`, as far as
@@ -81,9 +59,6 @@ impl Hub {
         }
         let refused = |error: io::Error| not_written("record", path, &error);
         let file = RecordedFile::open(path, max_bytes).map_err(refused)?; // before locking: opening a pipe waits for a reader
-        let observed = self.0.here.lock().clone();
-        let observed = observed.as_ref().map(|(peer, state)| (*peer, state.borrow())); // locked before the sinks
-        let mut sinks = self.sinks();
         let (hub, here) = (self.clone(), path.to_owned());
         let trouble = move |trouble| {
             let continues = matches!(trouble, WriteError::Overflow(_));
@@ -103,14 +78,8 @@ impl Hub {
             hub.misses(&here, warning.clone(), continues);
             hub.say(Event::Notice { warning });
         };
-        let now = self.now();
-        let before = match (last, &observed) {
-            (Some(last), _) => sinks.recent.since(now.before(last)),
-            (None, Some((peer, state))) => known(*peer, now, self.known(state, now)).collect(),
-            (None, None) => Vec::new(), // nothing has happened yet
-        };
-        let running = self.ran_before(&before, &sinks);
-        let tape = Tape::new(Out::File(file), before, running, trouble).map_err(refused)?;
+        let (mut sinks, beginning) = self.lock_beginning(last.map(|last| self.now().before(last)));
+        let tape = Tape::new(Out::File(file), beginning, trouble).map_err(refused)?;
         sinks.file = Some(Recording { path: path.to_owned(), tape });
         Ok(())
     }
@@ -118,17 +87,26 @@ impl Hub {
     /// Begins a new file if that of the recording was moved or emptied, or is full. It begins with all events after
     /// `since`, as far as they are kept, or with the current state.
     pub fn renew_recording(&self, since: Option<Timestamp>) {
+        let (sinks, beginning) = self.lock_beginning(since);
+        if let Some(file) = sinks.file.as_ref().filter(|_| !beginning.entries.is_empty()) {
+            file.tape.write(TapeEntry::Snapshot(beginning)); // if it is too busy, it asks again
+        }
+    }
+
+    /// Returns the events after `since`, as far as they are kept, or the current state. No further event is reported while
+    /// the guard is held.
+    fn lock_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Beginning) {
         let observed = self.0.here.lock().clone();
         let observed = observed.as_ref().map(|(peer, state)| (*peer, state.borrow())); // locked before the sinks
         let sinks = self.sinks();
-        let (Some(file), Some((peer, state))) = (&sinks.file, &observed) else { return };
         let now = self.now();
-        let before = match since {
-            Some(since) => sinks.recent.since(since),
-            None => known(*peer, now, self.known(state, now)).collect(),
+        let entries = match (since, &observed) {
+            (Some(since), _) => sinks.recent.since(since),
+            (None, Some((peer, state))) => known(*peer, now, self.known(state, now)).collect(),
+            (None, None) => Vec::new(), // nothing has happened yet
         };
-        let running = self.ran_before(&before, &sinks);
-        file.tape.write(TapeEntry::Snapshot { before, running }); // if it is too busy, it asks again
+        let beginning = self.beginning(entries, &sinks);
+        (sinks, beginning)
     }
 
     /// Returns events that rebuild the current state: that of the node, and the guests that are still connected.

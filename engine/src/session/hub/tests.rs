@@ -29,7 +29,7 @@ impl io::Write for Kept {
 fn lines_and_recording_end_with_same_event() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("session.jsonl");
-    let (hub, kept, peer) = (Hub::of_nothing(), Kept::default(), PeerId::random());
+    let (hub, kept, peer) = (Hub::of_nothing(Arc::new(Timestamp::default)), Kept::default(), PeerId::random());
     let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
     hub.write_lines(kept.clone(), |trouble| panic!("{trouble:?}")).expect("a thread");
     hub.record(&path, None, None).expect("can be written");
@@ -60,7 +60,7 @@ fn lines_and_recording_end_with_same_event() {
 #[test]
 fn refused_command_gets_no_number() {
     let (orders, mut inbox) = mpsc::channel(1);
-    let mut commands = Commands::new(Inbox::Node(orders), Hub::of_nothing());
+    let mut commands = Commands::new(Inbox::Node(orders), Hub::of_nothing(Arc::new(Timestamp::default)));
     let _progress = commands.hub.progress(); // a subscriber, as in a script
     let hub = commands.hub.clone();
     let waiting = || hub.sinks().listeners.steps.iter().map(|(n, _)| *n).collect::<Vec<_>>();
@@ -100,7 +100,7 @@ fn put_is_done_after_its_last_event() {
         (&put, vec![ended(true, false), checked(), read_back()]),
         (&put, vec![ended(false, true)]), // it ended while another node was selected: nothing more follows
     ] {
-        let (hub, peer) = (Hub::of_nothing(), PeerId::random());
+        let (hub, peer) = (Hub::of_nothing(Arc::new(Timestamp::default)), PeerId::random());
         let mut progress = hub.progress();
         let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
         hub.sinks().listeners.expect_completion(7, command);

@@ -11,7 +11,7 @@ use humantime::format_duration;
 
 use super::connection::Lines;
 use crate::{
-    dht::{Answer, Event, Timestamp, Warning},
+    dht::{Answer, Event, Warning},
     recording::{
         Continuation, Seam, Spool, Unreadable,
         line::{Derived, Encoder},
@@ -43,25 +43,21 @@ impl Feed {
 
     /// Begins a connection with its first line, and notes what is missing.
     pub(super) fn begin(&mut self, first: &[u8]) -> io::Result<()> {
-        let before = self.seam.latest();
         let continuation = self.seam.join(first);
-        let notice = match continuation {
-            Continuation::First | Continuation::Restarted => None,
-            Continuation::Whole => Some(Ok("connected again; nothing is missing".to_owned())),
+        match continuation {
+            Continuation::First | Continuation::Restarted => {}
+            Continuation::Whole => self.tell("connected again; nothing is missing")?,
             Continuation::Gap(gap) => {
                 let gap = format_duration(Duration::from_secs(gap.as_secs().max(1)));
-                Some(Err(format!("connected again; {gap} are missing")))
+                self.warn(format!("connected again; {gap} are missing"))?;
             }
-        };
-        if let Some(notice) = notice {
-            self.note_at(before, notice)?;
         }
         if self.seam.is_new(first) {
             self.to.write_all(first)?;
         }
         if continuation == Continuation::Restarted {
             // after the first line, since a new peer ID has a log of its own
-            self.note_at(self.seam.latest(), Ok("connected again; the node was restarted".to_owned()))?;
+            self.tell("connected again; the node was restarted")?;
         }
         Ok(())
     }
@@ -90,22 +86,18 @@ impl Feed {
         Ok(())
     }
 
-    /// Adds a notice that the connection was lost.
-    pub(super) fn note(&mut self, text: String) -> io::Result<()> {
-        self.note_at(self.seam.latest(), Err(text))
+    /// Adds a notice about a problem.
+    pub(super) fn warn(&mut self, text: String) -> io::Result<()> {
+        self.add(&Event::Notice { warning: Warning::Recorded(text) })
     }
 
     /// Adds a notice that is not about a problem.
-    pub(super) fn tell(&mut self, text: String) -> io::Result<()> {
-        self.note_at(self.seam.latest(), Ok(text))
+    pub(super) fn tell(&mut self, text: &str) -> io::Result<()> {
+        self.add(&Event::CommandFinished { n: 0, answer: Answer::ok(text) })
     }
 
-    /// Adds a notice of this process: good news or bad.
-    fn note_at(&mut self, at: Timestamp, text: Result<String, String>) -> io::Result<()> {
-        let notice = match text {
-            Ok(text) => Event::CommandFinished { n: 0, answer: Answer::ok(text) },
-            Err(text) => Event::Notice { warning: Warning::Recorded(text) },
-        };
-        self.to.write_all(Encoder::default().lines(at, &notice, &Derived::Nothing))
+    /// Adds an event of this process.
+    fn add(&mut self, event: &Event) -> io::Result<()> {
+        self.to.write_all(Encoder::default().lines(self.seam.latest(), event, &Derived::Nothing))
     }
 }
