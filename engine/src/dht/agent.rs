@@ -41,9 +41,7 @@ impl ProgramTraits {
             ignores_ttl: is_go || is_js || is_of(&["py-libp2p"]),
         }
     }
-}
 
-impl ProgramTraits {
     /// Returns whether it drops providers of this key because the key is not a CID.
     pub fn misses_cid(self, key: &[u8]) -> bool {
         self.needs_cids && !is_binary_cid(key)

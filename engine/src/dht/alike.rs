@@ -3,7 +3,7 @@
 
 use unicode_security::skeleton;
 
-use super::is_plain;
+use super::is_hostile;
 
 /// Characters that are examined: more than any key that is read by eye.
 const MAX_EXAMINED: usize = 10_000;
@@ -42,7 +42,7 @@ pub fn difference(this: &str, other: &str) -> String {
 fn named(c: Option<char>) -> String {
     match c {
         None => "nothing".to_owned(),
-        Some(c) if c.is_alphanumeric() && is_plain(c.encode_utf8(&mut [0; 4])) => {
+        Some(c) if c.is_alphanumeric() && !is_hostile(c) => {
             format!("{c} (U+{:04X})", u32::from(c))
         }
         Some(c) => format!("U+{:04X}", u32::from(c)),

@@ -102,6 +102,18 @@ impl CopyMark {
             _ => Self::HasNot,
         }
     }
+
+    /// Returns its symbol and its label.
+    pub fn word(self, what: CopyKind) -> &'static str {
+        match (self, what) {
+            (Self::HasOther, _) => "≠ another",
+            (Self::Has, CopyKind::Provider) => "■ known",
+            (Self::Has, CopyKind::Value) => "■ has it",
+            (Self::NoAnswer | Self::GivenUp, _) => "× no answer",
+            (Self::HasNot, CopyKind::Provider) => "· none known",
+            (Self::HasNot, CopyKind::Value) => "· no value",
+        }
+    }
 }
 
 impl Copies {
@@ -136,19 +148,6 @@ impl Copies {
         let ranked = values().map(|value| (rank(value), values().filter(|other| *other == value).count(), value));
         let best = ranked.rev().max_by_key(|(rank, count, _)| (*rank, *count)); // reversed: the first of equals wins
         best.map(|(.., value)| value)
-    }
-}
-impl CopyMark {
-    /// Returns its symbol and its label.
-    pub fn word(self, what: CopyKind) -> &'static str {
-        match (self, what) {
-            (Self::HasOther, _) => "≠ another",
-            (Self::Has, CopyKind::Provider) => "■ known",
-            (Self::Has, CopyKind::Value) => "■ has it",
-            (Self::NoAnswer | Self::GivenUp, _) => "× no answer",
-            (Self::HasNot, CopyKind::Provider) => "· none known",
-            (Self::HasNot, CopyKind::Value) => "· no value",
-        }
     }
 }
 

@@ -53,4 +53,4 @@ pub use verdict::Verdict;
 pub use warning::{CONNECTION_LIMIT, Warning, not_dialed};
 
 pub(crate) use kadscope_tap::{field, quoted};
-pub(crate) use text::{clause, tails, uncapitalized};
+pub(crate) use text::{clause, entries, tails, uncapitalized};

@@ -106,11 +106,8 @@ impl Name {
 /// Parses `/ipns/NAME` and `/pk/PEER`, with or without a path. Names that are not peer IDs, such as domains, have no
 /// record in a DHT.
 fn record(word: &str) -> Option<Name> {
-    let (namespace, name) = match (word.strip_prefix("/ipns/"), word.strip_prefix("/pk/"), behind(word, "ipns://")) {
-        (Some(name), ..) | (.., Some(name)) => (Namespace::Ipns, name),
-        (_, Some(name), _) => (Namespace::Pk, name),
-        _ => return None,
-    };
+    let in_ipns = ipns_path(word).map(|name| (Namespace::Ipns, name));
+    let (namespace, name) = in_ipns.or_else(|| Some((Namespace::Pk, word.strip_prefix("/pk/")?)))?;
     let peer = before_path(name).find_map(bare)?.peer()?;
     Some(Name::Record(namespace, peer))
 }
@@ -302,14 +299,19 @@ fn function(code: u64) -> Option<&'static str> {
 /// Returns a key as users write it: text, a multihash with its function, or a record's prefix and peer. Any other key
 /// as hex digits.
 pub fn spoken(key: &Key) -> String {
-    for namespace in [Namespace::Ipns, Namespace::Pk] {
-        let name = key.bytes().strip_prefix(namespace.prefix().as_bytes());
-        if let Some(peer) = name.and_then(|name| PeerId::from_bytes(name).ok()) {
-            let name = if namespace == Namespace::Ipns { ipns(&peer) } else { peer.to_base58() };
-            return format!("{}{name}", namespace.prefix());
-        }
+    match record_of(key) {
+        Some((Namespace::Ipns, peer)) => format!("/ipns/{}", ipns(&peer)),
+        Some((Namespace::Pk, peer)) => format!("/pk/{peer}"),
+        None => Hash::of_bytes(key.bytes()).map_or_else(|| key.to_string(), |hash| hash.to_string()),
     }
-    Hash::of_bytes(key.bytes()).map_or_else(|| key.to_string(), |hash| hash.to_string())
+}
+
+/// Returns the namespace and the peer, if the key is that of an IPNS record or a public key.
+pub(super) fn record_of(key: &Key) -> Option<(Namespace, PeerId)> {
+    [Namespace::Ipns, Namespace::Pk].into_iter().find_map(|namespace| {
+        let name = key.bytes().strip_prefix(namespace.prefix().as_bytes())?;
+        Some((namespace, PeerId::from_bytes(name).ok()?))
+    })
 }
 
 /// Returns a peer ID as an IPNS name: a CID in base36.

@@ -1,6 +1,6 @@
 //! What kadscope knows of a query beyond what any node reports: its quorum, which peers stored a value, and the truth.
 
-use std::{fmt, num::NonZeroUsize};
+use std::num::NonZeroUsize;
 
 use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -78,7 +78,8 @@ pub struct LyingPeers {
 }
 
 /// How many equal responses or acknowledgments make a success, relative to the replication factor k.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, strum::Display)]
+#[strum(serialize_all = "lowercase")]
 pub enum Quorum {
     One,
     /// More than half of k.
@@ -86,6 +87,7 @@ pub enum Quorum {
     /// All k.
     All,
     /// This many, at most k.
+    #[strum(to_string = "{0}")]
     N(NonZeroUsize),
 }
 
@@ -97,17 +99,6 @@ impl Quorum {
             Self::Majority => NonZeroUsize::MIN.saturating_add(k.get() / 2),
             Self::All => k,
             Self::N(n) => n.min(k),
-        }
-    }
-}
-
-impl fmt::Display for Quorum {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::One => f.write_str("one"),
-            Self::Majority => f.write_str("majority"),
-            Self::All => f.write_str("all"),
-            Self::N(n) => write!(f, "{n}"),
         }
     }
 }

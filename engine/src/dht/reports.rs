@@ -5,7 +5,7 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CONNECTION_LIMIT, Failure, Key, Multiaddr, PeerId, Position, RpcKind, duration,
+    CONNECTION_LIMIT, Failure, Key, Multiaddr, PeerId, Position, RpcKind, duration, entries,
     field::{self, failure_if, is_default, millis, seconds},
     name::spoken,
     peers, tail, tails, times, value_in_words,
@@ -147,9 +147,8 @@ impl RemoteTable {
         if let (0, Some(why)) = (self.requests, &self.failure) {
             return format!("no response: {}", no_response(why));
         }
-        let entries = if self.len() == 1 { "1 entry".to_owned() } else { format!("{} entries", self.len()) };
         let requests = times(self.requests as usize, "request");
-        let read = format!("{entries} returned, {requests}, {}", duration(self.took));
+        let read = format!("{} returned, {requests}, {}", entries(self.len()), duration(self.took));
         match (&self.failure, self.is_exact, self.contradictions) {
             (Some(why), ..) => format!("{read}, incomplete: a request failed: {why}"),
             (None, false, _) => format!("{read}, incomplete: it kept returning new peers"),

@@ -12,7 +12,11 @@ use std::{fmt, time::SystemTime};
 use libp2p::{PeerId, identity::PublicKey, multihash::Multihash};
 use prost::Message as _;
 
-use super::{Key, name::Namespace, shown, shown_in};
+use super::{
+    Key,
+    name::{Namespace, record_of},
+    shown, shown_in,
+};
 
 /// What is signed begins with these bytes.
 const SIGNED: &[u8] = b"ipns-signature:";
@@ -53,11 +57,7 @@ pub(crate) type Rank = (bool, bool, u64, Option<SystemTime>);
 impl SignedValue {
     /// Reads a value. Returns `None` if the key is not of such a record.
     pub fn of(key: &Key, value: &[u8]) -> Option<Self> {
-        let in_namespace = |namespace: Namespace| {
-            let name = key.bytes().strip_prefix(namespace.prefix().as_bytes())?;
-            Some((namespace, PeerId::from_bytes(name).ok()?))
-        };
-        let (namespace, signer) = in_namespace(Namespace::Ipns).or_else(|| in_namespace(Namespace::Pk))?;
+        let (namespace, signer) = record_of(key)?;
         let read = match namespace {
             Namespace::Ipns => ipns(&signer, value),
             Namespace::Pk => public_key(&signer, value),

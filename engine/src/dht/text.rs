@@ -2,7 +2,7 @@
 
 use std::{fmt::Write as _, io};
 
-use super::{Failure, PeerId, cut, hex, in_words, is_hostile, is_plain, quoted, tail};
+use super::{Failure, PeerId, cut, hex, in_words, is_hostile, quoted, tail};
 
 /// Characters of a value that a sentence shows.
 const MAX_VALUE: usize = 60;
@@ -28,6 +28,10 @@ pub fn as_text(value: &[u8]) -> Option<String> {
 
 pub fn peers(n: usize) -> String {
     if n == 1 { "1 peer".to_owned() } else { format!("{n} peers") }
+}
+
+pub(crate) fn entries(n: usize) -> String {
+    if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") }
 }
 
 pub fn times(n: usize, what: &str) -> String {
@@ -82,19 +86,7 @@ pub(crate) fn uncapitalized(words: &str) -> String {
 
 /// Returns a typed word for a message: cut if it is long, and with unprintable characters escaped.
 pub fn printable(word: &str) -> String {
-    let mut shown = String::new();
-    for (at, c) in word.chars().enumerate() {
-        if at == MAX_TYPED {
-            shown.push('…');
-            break;
-        }
-        if is_plain(c.encode_utf8(&mut [0; 4])) {
-            shown.push(c);
-        } else {
-            shown.extend(c.escape_default());
-        }
-    }
-    if shown.is_empty() { "\"\"".to_owned() } else { shown }
+    if word.is_empty() { "\"\"".to_owned() } else { visible(&cut(word, MAX_TYPED)) }
 }
 
 /// Returns why a system call failed.

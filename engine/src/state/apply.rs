@@ -1,6 +1,6 @@
 //! Applies the events of a node to its [`State`].
 
-use std::{net::IpAddr, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use kadscope_tap::name::own_name;
 use libp2p::multiaddr::Protocol;
@@ -14,7 +14,7 @@ use super::{
 };
 use crate::dht::{
     Bucket, Cause, Direction, Event, Key, Kind, MAX_K, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId, Phase,
-    Pinged, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, cut, name,
+    Pinged, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, cut, name, tail,
 };
 
 /// Start times further apart belong to different runs of a node: its reports arrive a little late.
@@ -27,8 +27,17 @@ impl State {
     pub fn apply(&mut self, event: &Event, now: Timestamp) -> bool {
         match event {
             Event::Node(event) => self.note_polled(event, now) | self.apply_node(event, now),
-            Event::InterfaceUp { name, address } => self.interface_changed(true, name, *address, now),
-            Event::InterfaceDown { name, address } => self.interface_changed(false, name, *address, now),
+            Event::InterfaceUp { name, address } => {
+                let text = format!("{} is up: this machine has the address {address}", cut(name, MAX_NAME));
+                self.notices.add(What::Good(text), now)
+            }
+            Event::InterfaceDown { name, address } => {
+                let name = cut(name, MAX_NAME);
+                let text = format!(
+                    "{name} is down or has another address: this machine can no longer be reached at {address}"
+                );
+                self.notices.add(What::Bad(text), now)
+            }
             Event::Clock { time } => replace(&mut self.clock, Some((now, *time))),
             Event::QuorumChanged { quorum } => replace(&mut self.quorum, *quorum),
             Event::PeerExpired { peer } => self.peers.lapsed(*peer),
@@ -37,23 +46,26 @@ impl State {
             Event::Command { n, line } => self.notices.begin(*n, line, now),
             Event::CommandFinished { n, answer } => self.notices.end(*n, answer.clone(), now),
             Event::ReadBack { query, holders } => {
-                self.queries.change(*query, |query| query.read_back = Some(*holders)) && self.conclude(*query, now)
+                self.complete_query(*query, |query| query.read_back = Some(*holders), now)
             }
             Event::RegionStored { query, region } => {
-                self.queries.change(*query, |query| query.region = Some(*region)) && self.conclude(*query, now)
+                self.complete_query(*query, |query| query.region = Some(*region), now)
             }
-            Event::StoreChecked { query, held } => self.queries.checked(*query, held) && self.conclude(*query, now),
+            Event::StoreChecked { query, held } => {
+                self.complete_query(*query, |query| query.held = Some(held.iter().copied().collect()), now)
+            }
             Event::Copies { query, key, copies } => {
                 let clock = self.time_of_day(now);
                 let has_changed = self.copies.note(*query, key, copies, now, clock);
-                let is_kept = self.queries.copied(*query, copies) && self.conclude(*query, now);
+                let is_kept = self.complete_query(*query, |query| query.copies = Some(copies.clone()), now);
                 if has_changed {
                     self.report_round(*query, now);
                 }
                 is_kept
             }
             Event::CrawlStarted(_) | Event::Crawling(_) | Event::Crawled(_) | Event::CrawlFinished(_) => {
-                self.crawls(event, now)
+                self.crawls.apply(event, self.session.peer, now);
+                true
             }
             Event::Pinged(pinged) => self.on_pinged(pinged, now),
             Event::TrueTable { peer, entries } => {
@@ -65,16 +77,18 @@ impl State {
             Event::Stepped { step, asks } => self.stepped(*step, asks, now),
             Event::Resumed => replace(&mut self.paused, None),
             Event::Looking { name, .. } => self.looked_at(name.clone(), now),
-            Event::Truth { query, truth } => self.queries.truth(*query, truth.clone()),
+            Event::Truth { query, truth } => self.queries.change(*query, |query| query.truth = Some(truth.clone())),
             Event::KeyReport(report) => self.reports.add_report(report, now),
             Event::Caption { .. }
             | Event::NetworkStarted(_)
             | Event::NodeRoles(_)
             | Event::NodeStarted { .. }
             | Event::NodeStopped { .. } => false, // `DemoNetwork` has these
-            Event::GuestJoined { peer, .. } => self.notices.add(What::GuestJoined(*peer), now),
+            Event::GuestJoined { peer, .. } => {
+                self.notices.add(What::Good(format!("a guest joined: {} (see F6)", tail(peer))), now)
+            }
             Event::GuestLeft { peer, failure } => {
-                self.notices.add(What::GuestLeft { peer: *peer, failure: failure.clone() }, now)
+                self.notices.add(What::Bad(format!("a guest left: {} is unreachable: {failure}", tail(peer))), now)
             }
             Event::Notice { warning } => self.notices.add(What::Warned(warning.clone()), now),
         }
@@ -129,11 +143,13 @@ impl State {
             }
             NodeEvent::Rpc(rpc) => self.message(rpc, now),
             NodeEvent::RecordFound { query, peer, value } => {
-                let new = self.queries.record_found(*query, *peer, value);
+                let new = self.queries.get_mut(*query).is_some_and(|query| query.record_found(*peer, value));
                 self.judge(Some(*query), now);
                 new
             }
-            NodeEvent::ProviderFound { query, peer } => self.queries.provider_found(*query, *peer),
+            NodeEvent::ProviderFound { query, peer } => {
+                self.queries.get_mut(*query).is_some_and(|query| query.provider_found(*peer))
+            }
             NodeEvent::QueryFinished { query, asked, answered, failed, outcome } => {
                 self.query_finished(*query, [*asked, *answered, *failed], outcome.clone(), now)
             }
@@ -296,7 +312,7 @@ impl State {
 
     /// Drops a peer's mDNS announcement.
     fn forgotten(&mut self, peer: &PeerId) -> bool {
-        self.mdns.forgotten(peer);
+        self.mdns.peers.remove(peer);
         let is_in_table = self.buckets.bucket_of(peer).is_some();
         self.peers.forgotten(*peer, is_in_table)
     }
@@ -313,7 +329,7 @@ impl State {
         if self.listening.contains(address) {
             return false;
         }
-        self.notices.add(What::Listening(address.clone()), now);
+        self.notices.add(What::Good(format!("listening on {address}")), now);
         self.listening.push(address.clone());
         self.listening.sort_by_key(address_order);
         true
@@ -322,17 +338,15 @@ impl State {
     fn stopped_listening(&mut self, address: &Multiaddr, now: Timestamp) -> bool {
         let before = self.listening.len();
         self.listening.retain(|known| known != address);
-        self.listening.len() != before && self.notices.add(What::NotListening(address.clone()), now)
-    }
-
-    fn interface_changed(&mut self, is_up: bool, name: &str, address: IpAddr, now: Timestamp) -> bool {
-        let name = cut(name, MAX_NAME);
-        let what = if is_up { What::InterfaceUp { name, address } } else { What::InterfaceDown { name, address } };
-        self.notices.add(what, now)
+        self.listening.len() != before && self.notices.add(What::Bad(format!("no longer listening on {address}")), now)
     }
 
     fn mode_changed(&mut self, mode: Mode, now: Timestamp) -> bool {
-        replace(&mut self.session.mode, mode) && self.notices.add(What::Mode(mode), now)
+        let text = match mode {
+            Mode::Server => "now a server: this node responds to other peers",
+            Mode::Client => "now a client: this node sends requests, but does not respond to any",
+        };
+        replace(&mut self.session.mode, mode) && self.notices.add(What::Good(text.to_owned()), now)
     }
 
     fn on_pinged(&mut self, pinged: &Pinged, now: Timestamp) -> bool {
@@ -430,19 +444,8 @@ impl State {
                 None => _ = self.notices.add(query.ended_with(&verdict), now),
                 Some(_) => self.notices.renew(query.id, &verdict),
             }
-            self.queries.judged(query.id, verdict);
+            self.queries.change(query.id, |query| query.verdict = Some(verdict));
         }
-    }
-
-    fn crawls(&mut self, event: &Event, now: Timestamp) -> bool {
-        match event {
-            Event::CrawlStarted(plan) => self.crawls.started(self.session.peer, *plan, now),
-            Event::Crawling(counts) => self.crawls.counted(*counts),
-            Event::Crawled(found) => self.crawls.found(found),
-            Event::CrawlFinished(summary) => self.crawls.finished(summary, now),
-            _ => return false, // no other event concerns crawls
-        }
-        true
     }
 
     fn query_finished(&mut self, query: QueryId, counts: [u32; 3], outcome: Outcome, now: Timestamp) -> bool {
@@ -460,7 +463,7 @@ impl State {
         let Some(finished) = self.queries.get(query).filter(|query| query.truth.is_none()) else { return };
         let Some(target) = finished.lookup().map(|lookup| lookup.target) else { return };
         if let Some(known) = self.crawls.closest(&target, self.session.k) {
-            self.queries.known_closest(query, known);
+            self.queries.change(query, |query| query.known_closest = Some(known));
         }
     }
 
@@ -470,6 +473,11 @@ impl State {
         if let Some((round, verdict)) = round.and_then(|round| Some((round, round.verdict.as_ref()?))) {
             self.notices.add(round.ended_with(verdict), now);
         }
+    }
+
+    /// Adds a late result to a query, and updates its verdict. Returns whether the query is kept.
+    fn complete_query(&mut self, query: QueryId, add: impl FnOnce(&mut Query), now: Timestamp) -> bool {
+        self.queries.change(query, add) && self.conclude(query, now)
     }
 
     /// Sets or updates the verdict of a finished query.
@@ -488,7 +496,7 @@ impl State {
 
     fn set_verdict(&mut self, query: QueryId) -> Option<Arc<Verdict>> {
         let verdict = Arc::new(verdict::of(self.queries.get(query)?, self));
-        self.queries.judged(query, Arc::clone(&verdict));
+        self.queries.change(query, |query| query.verdict = Some(Arc::clone(&verdict)));
         Some(verdict)
     }
 }

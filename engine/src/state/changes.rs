@@ -2,6 +2,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use super::push_latest;
 use crate::dht::{Change, RoutingChange, Timestamp};
 
 pub const NO_CHANGES: &str =
@@ -20,14 +21,9 @@ pub struct Changes {
 
 impl Changes {
     pub(super) fn note(&mut self, change: &RoutingChange, now: Timestamp) {
-        if change.change == Change::Updated {
-            return;
-        }
-        if self.last.len() == MAX_CHANGES {
-            self.last.pop_front();
+        if change.change != Change::Updated && push_latest(&mut self.last, (now, *change), MAX_CHANGES).is_some() {
             self.dropped += 1;
         }
-        self.last.push_back((now, *change));
     }
 
     /// Returns the changes, newest first; with `within`, only those of the last such period.

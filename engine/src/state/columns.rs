@@ -2,6 +2,7 @@
 
 use std::{collections::VecDeque, time::Duration};
 
+use super::push_latest;
 use crate::dht::Timestamp;
 
 /// Duration of a column; an idle screen changes no more often.
@@ -10,16 +11,10 @@ pub const COLUMN: Duration = Duration::from_secs(5);
 pub const MAX_COLUMNS: usize = 60;
 
 /// A time series; columns without entries are left out.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Columns<T> {
     /// Column number since the session's start, and content; oldest first.
     columns: VecDeque<(u64, T)>,
-}
-
-impl<T> Default for Columns<T> {
-    fn default() -> Self {
-        Self { columns: VecDeque::new() }
-    }
 }
 
 impl<T: Default> Columns<T> {
@@ -27,17 +22,12 @@ impl<T: Default> Columns<T> {
     pub(super) fn now(&mut self, now: Timestamp) -> &mut T {
         let number = number(now);
         if self.columns.back().is_none_or(|(last, _)| *last < number) {
-            if self.columns.len() == MAX_COLUMNS {
-                self.columns.pop_front();
-            }
-            self.columns.push_back((number, T::default()));
+            push_latest(&mut self.columns, (number, T::default()), MAX_COLUMNS);
         }
         let last = self.columns.len() - 1;
         &mut self.columns[last].1
     }
-}
 
-impl<T: Default> Columns<T> {
     /// Returns the column of an earlier moment for late reports, or `None` if it is no longer kept.
     pub(super) fn at(&mut self, at: Timestamp) -> Option<&mut T> {
         let number = number(at);
@@ -50,9 +40,7 @@ impl<T: Default> Columns<T> {
         }
         self.columns.get_mut(place).map(|(_, column)| column)
     }
-}
 
-impl<T> Columns<T> {
     pub fn is_empty(&self) -> bool {
         self.columns.is_empty()
     }

@@ -2,6 +2,7 @@
 
 use std::{collections::VecDeque, time::SystemTime};
 
+use super::push_latest;
 use crate::dht::{Copies, CopyKind, CopyMark, Key, PeerId, QueryId, Timestamp};
 
 /// Keys whose rounds are kept; the one requested longest ago is dropped first.
@@ -88,16 +89,10 @@ impl CopyHistory {
             Some(rounds) => CopyRounds { last, ..rounds },
             None => CopyRounds { key: key.clone(), what: copies.what, last, marks: VecDeque::new() },
         };
-        if rounds.marks.len() == MAX_ROUNDS {
-            rounds.marks.pop_front();
-        }
         let (before, marks) = (rounds.marks.back().map(|before| before.held), RoundMarks::of(key, copies, at, clock));
         let has_changed = before.is_some_and(|before| before != marks.held);
-        rounds.marks.push_back(marks);
-        if self.keys.len() == MAX_KEYS {
-            self.keys.pop_front();
-        }
-        self.keys.push_back(rounds);
+        push_latest(&mut rounds.marks, marks, MAX_ROUNDS);
+        push_latest(&mut self.keys, rounds, MAX_KEYS);
         has_changed
     }
 }

@@ -12,8 +12,8 @@ use std::{
 
 use super::HashMap;
 use crate::dht::{
-    CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Crawled, Distance, Failure, Multiaddr, PeerId, Position, Timestamp,
-    peers,
+    CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Crawled, Distance, Event, Failure, Multiaddr, PeerId, Position,
+    Timestamp, peers,
 };
 
 pub use names::Names;
@@ -105,22 +105,19 @@ pub struct KnownClosest {
 }
 
 impl Crawls {
-    pub(super) fn started(&mut self, me: PeerId, plan: CrawlPlan, now: Timestamp) {
-        if let Some(last) = self.last.take().filter(|last| last.finished.is_some()) {
-            self.before = Some(last);
-        }
-        self.last = Some(Arc::new(Crawl::of(me, plan, now)));
-    }
-
-    pub(super) fn counted(&mut self, counts: CrawlCounts) {
-        if let Some(last) = self.running_mut() {
-            last.counts = counts;
-        }
-    }
-
-    pub(super) fn found(&mut self, found: &Crawled) {
-        if let Some(last) = self.running_mut() {
-            last.found(found);
+    /// Applies an event about a crawl of the node `me`.
+    pub(super) fn apply(&mut self, event: &Event, me: PeerId, now: Timestamp) {
+        match (event, self.running_mut()) {
+            (Event::CrawlStarted(plan), _) => {
+                if let Some(last) = self.last.take().filter(|last| last.finished.is_some()) {
+                    self.before = Some(last);
+                }
+                self.last = Some(Arc::new(Crawl::of(me, *plan, now)));
+            }
+            (Event::Crawling(counts), Some(running)) => running.counts = *counts,
+            (Event::Crawled(found), Some(running)) => running.found(found),
+            (Event::CrawlFinished(summary), _) => self.finished(summary, now),
+            _ => {}
         }
     }
 

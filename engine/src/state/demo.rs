@@ -116,6 +116,22 @@ impl DemoNode {
         self.role == Role::Honest && !self.is_client
     }
 
+    /// Returns the word for a node that is no honest server. It says more than that the node runs.
+    pub fn oddity(&self) -> Option<&'static str> {
+        match self.role {
+            Role::Sybil if self.life == Life::Alive => Some("sybil"),
+            Role::Liar if self.life == Life::Alive => Some("liar"),
+            role => (role == Role::Unreachable || self.is_client).then_some("client"),
+        }
+    }
+
+    /// Returns whether the filter occurs in its name, ID or status.
+    pub fn matches(&self, number: usize, filter: &str) -> bool {
+        let texts =
+            [&self.text, &format!("n{number}"), self.life.text(), self.life.word(), self.oddity().unwrap_or_default()];
+        texts.into_iter().any(|text| occurs(filter, text))
+    }
+
     /// Returns a node that waits to be started.
     pub fn of(peer: PeerId) -> Self {
         Self {
@@ -171,13 +187,7 @@ impl Holding {
     pub fn of(kind: Kind) -> Self {
         match kind {
             Kind::Provide | Kind::Providers | Kind::ProviderCopies | Kind::Reprovide => Self::Provider,
-            Kind::Get
-            | Kind::Put
-            | Kind::Copies
-            | Kind::Closest
-            | Kind::Bootstrap
-            | Kind::Republish
-            | Kind::Replicate => Self::Value,
+            _ => Self::Value,
         }
     }
 }
@@ -204,10 +214,9 @@ impl DemoNetwork {
     /// Sets which nodes lie; all others are honest.
     pub fn set_roles(&mut self, roles: &Arc<NodeRoles>) {
         let former = std::mem::replace(&mut self.roles, Arc::clone(roles));
-        let nodes = &mut self.nodes;
         let mut set = |numbers: &[usize], role| {
             for number in numbers {
-                if let Some(node) = nodes.get_mut(*number) {
+                if let Some(node) = self.nodes.get_mut(*number) {
                     node.is_client &= node.role != Role::Unreachable; // if it sleeps, it cannot report that
                     node.role = role;
                 }
@@ -268,10 +277,9 @@ impl DemoNetwork {
         (node.connections, node.table, node.is_client) = (0, 0, false);
         self.guests.parted_from_all(number);
         if std::mem::take(&mut node.holds) > 0 {
-            let lost = &mut self.lost;
             self.held.retain(|what, holders| {
                 if holders.by.remove(&number) && holders.by.is_empty() {
-                    lost.insert(what.clone());
+                    self.lost.insert(what.clone());
                 }
                 !holders.by.is_empty()
             });
@@ -305,10 +313,9 @@ impl DemoNetwork {
         let Some(node) = self.nodes.get_mut(number).filter(|node| node.life == Life::Alive) else { return };
         if yes {
             self.lost.remove(&(what, key.clone()));
-            let happened = &mut self.happened;
             let first = || {
-                *happened += 1;
-                Holders { since: *happened, ..Holders::default() }
+                self.happened += 1;
+                Holders { since: self.happened, ..Holders::default() }
             };
             let holders = self.held.entry((what, key.clone())).or_insert_with(first);
             node.holds += usize::from(holders.by.insert(number));
@@ -322,7 +329,7 @@ impl DemoNetwork {
 
     /// Records whether a node knows a provider of a key.
     pub fn knows_provider(&mut self, number: usize, key: &Key, provider: PeerId, yes: bool) {
-        if self.nodes.get(number).is_none_or(|node| node.life != Life::Alive) {
+        if !self.is_running(number) {
             return;
         }
         let known = self.providers.entry((key.clone(), provider)).or_default();
@@ -341,7 +348,7 @@ impl DemoNetwork {
 
     /// Records whether a node publishes a value for a key.
     pub fn publishes(&mut self, number: usize, key: &Key, yes: bool) {
-        let is_running = self.nodes.get(number).is_some_and(|node| node.life == Life::Alive);
+        let is_running = self.is_running(number);
         match self.publishers.get_mut(key) {
             Some(by) if !yes => {
                 by.retain(|publisher| *publisher != number);
@@ -367,13 +374,8 @@ impl DemoNetwork {
 
     /// Returns the only publisher of a value, and the running node whose own value it has replaced.
     pub fn replaced(&self, key: &Key) -> Option<(usize, usize)> {
-        let (publisher, former) = (self.publishers(key), *self.replaced.get(key)?);
-        let is_running = self.nodes.get(former).is_some_and(|node| node.life == Life::Alive);
-        if let [publisher] = publisher {
-            Some((*publisher, former)).filter(|_| is_running && *publisher != former)
-        } else {
-            None
-        }
+        let (&[publisher], &former) = (self.publishers(key), self.replaced.get(key)?) else { return None };
+        (self.is_running(former) && publisher != former).then_some((publisher, former))
     }
 
     /// Returns the providers of a key that are known but have stopped.
@@ -393,9 +395,7 @@ impl DemoNetwork {
             (self.reported, self.held) = Default::default(); // these belong to lookups of long ago
             self.nodes.iter_mut().for_each(|node| node.holds = 0);
         }
-        let before: Vec<usize> =
-            self.held.get(&(what, key.clone())).into_iter().flat_map(|holders| &holders.by).copied().collect();
-        for number in before {
+        for number in self.held.get(&(what, key.clone())).map(|holders| holders.by.clone()).unwrap_or_default() {
             self.holds(number, what, key, false);
         }
         let numbers: Vec<usize> = holders.iter().filter_map(|peer| self.number(peer)).collect();
@@ -452,7 +452,7 @@ impl DemoNetwork {
             Some((first, last)) if cpl < COUNTED_BITS => {
                 self.running[first..=last].iter().map(|count| *count as usize).sum()
             }
-            _ => there.filter(|place| self.runs_at(*place)).count(),
+            _ => there.filter(|place| self.is_running(self.by_position.number(*place))).count(),
         }
     }
 
@@ -475,15 +475,15 @@ impl DemoNetwork {
     ) -> impl Iterator<Item = Position> {
         let mut there: Range<usize> = self.by_position.beside(position, cpl);
         std::iter::from_fn(move || {
-            let place = there.find(|place| self.runs_at(*place))?;
+            let place = there.find(|place| self.is_running(self.by_position.number(*place)))?;
             let found = self.nodes[self.by_position.number(place)].position;
             there.start = self.by_position.first_after(&there, |other| group(other) > group(&found));
             Some(found)
         })
     }
 
-    fn runs_at(&self, place: usize) -> bool {
-        self.nodes[self.by_position.number(place)].life == Life::Alive
+    fn is_running(&self, number: usize) -> bool {
+        self.nodes.get(number).is_some_and(|node| node.life == Life::Alive)
     }
 
     /// Returns the running nodes with their numbers.
@@ -520,24 +520,6 @@ impl DemoNetwork {
     /// Returns whether some of the initial nodes have not been started yet.
     pub fn is_building(&self) -> bool {
         self.started < self.wanted
-    }
-}
-
-impl DemoNode {
-    /// Returns the word for a node that is no honest server. It says more than that the node runs.
-    pub fn oddity(&self) -> Option<&'static str> {
-        match self.role {
-            Role::Sybil if self.life == Life::Alive => Some("sybil"),
-            Role::Liar if self.life == Life::Alive => Some("liar"),
-            role => (role == Role::Unreachable || self.is_client).then_some("client"),
-        }
-    }
-
-    /// Returns whether the filter occurs in its name, ID or status.
-    pub fn matches(&self, number: usize, filter: &str) -> bool {
-        let texts =
-            [&self.text, &format!("n{number}"), self.life.text(), self.life.word(), self.oddity().unwrap_or_default()];
-        texts.into_iter().any(|text| occurs(filter, text))
     }
 }
 

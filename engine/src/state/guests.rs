@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::push_latest;
 use crate::dht::{Multiaddr, PeerId};
 
 /// Guests kept: a class of students, and the nodes that some of them restarted.
@@ -39,19 +40,13 @@ pub struct Guest {
 impl Guests {
     /// Records a client ID that is not a guest.
     pub fn leave_out(&mut self, asker: PeerId) {
-        if self.askers.len() == MAX_ASKERS {
-            self.askers.pop_front();
-        }
-        self.askers.push_back(asker);
+        push_latest(&mut self.askers, asker, MAX_ASKERS);
     }
 
     /// Records a connection to a demo node. Returns whether a guest has joined or returned.
     pub fn met(&mut self, node: usize, peer: PeerId, address: Multiaddr) -> bool {
         let is_new = !self.by_id.contains_key(&peer);
-        if self.askers.contains(&peer) {
-            return false;
-        }
-        if is_new && self.by_id.len() >= MAX_GUESTS && !self.make_room() {
+        if self.askers.contains(&peer) || (is_new && self.by_id.len() >= MAX_GUESTS && !self.make_room()) {
             return false;
         }
         self.came += u64::from(is_new);

@@ -6,6 +6,7 @@ use std::{
     sync::Arc,
 };
 
+use super::push_latest;
 use crate::dht::Key;
 
 /// Keys kept: more than a lecture uses. The oldest is dropped first.
@@ -37,19 +38,16 @@ impl Keys {
         self.sorted.contains(key)
     }
 
-    /// Adds a key. Returns whether it is new.
-    pub(super) fn remember(&mut self, key: &Key) -> bool {
-        if self.contains(key) {
-            return false;
-        }
-        if self.sorted.len() == MAX_KEYS
-            && let Some(oldest) = self.oldest_first.pop_front()
-        {
-            self.sorted.remove(&oldest);
+    /// Adds a key, if it is new.
+    pub(super) fn remember(&mut self, key: &Key) {
+        if self.sorted.contains(key) {
+            return;
         }
         let key = Arc::new(key.clone());
-        self.oldest_first.push_back(Arc::clone(&key));
-        self.sorted.insert(key)
+        if let Some(oldest) = push_latest(&mut self.oldest_first, Arc::clone(&key), MAX_KEYS) {
+            self.sorted.remove(&oldest);
+        }
+        self.sorted.insert(key);
     }
 }
 

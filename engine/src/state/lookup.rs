@@ -46,9 +46,7 @@ pub use rule::Rule;
 use std::collections::BTreeMap;
 
 use super::Peers;
-use crate::dht::{
-    Distance, Failure, Key, MAX_K, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp,
-};
+use crate::dht::{Distance, Key, MAX_K, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp};
 use broken::Judge;
 use hop::oddities;
 
@@ -109,8 +107,8 @@ pub struct Lookup {
     pub dropped: usize,
     /// Those dropped at the end, by the number of bits that they share with the key.
     pub dropped_at: BTreeMap<u16, usize>,
+    /// Responses in a row without a closer peer, up to α.
     no_progress: usize,
-    stalled: bool,
     /// Finds the rules that it breaks.
     judge: Judge,
 }
@@ -133,7 +131,6 @@ impl Lookup {
             dropped: 0,
             dropped_at: BTreeMap::new(),
             no_progress: 0,
-            stalled: false,
             judge: Judge::new(RuleSet::default(), known.is_empty()),
         };
         for peer in known.iter().take(MAX_K) {
@@ -147,11 +144,6 @@ impl Lookup {
         self.hops.get(&Position::of_peer(peer).distance(&self.target))
     }
 
-    /// Returns how many responses in a row contained no closer peer, and how many must before the closest are all asked.
-    pub fn without_progress(&self) -> (usize, usize) {
-        (self.no_progress, self.alpha)
-    }
-
     /// Returns whether it sent a peer a request in this step of the node.
     pub fn has_asked_in(&self, step: u64, peer: &PeerId) -> bool {
         let is_now = self.steps.of_node == Some(step);
@@ -160,17 +152,12 @@ impl Lookup {
 
     /// Returns whether it makes no progress, so that more than α requests may be pending.
     pub fn is_stalled(&self) -> bool {
-        self.stalled
+        self.no_progress >= self.alpha.max(1)
     }
 
-    /// Returns the peers with pending requests. Like kad, it stops waiting for a peer after ten seconds.
-    pub fn waiting_for(&self, now: Timestamp) -> impl Iterator<Item = PeerId> {
-        self.hops.values().filter(move |hop| self.waits_for(hop, now)).map(|hop| hop.peer)
-    }
-
-    /// Returns the number of those peers.
+    /// Returns the number of pending requests. Like kad, it stops waiting for a peer after ten seconds.
     pub fn waiting_at(&self, now: Timestamp) -> usize {
-        self.waiting_for(now).count()
+        self.hops.values().filter(|hop| self.waits_for(hop, now)).count()
     }
 
     /// Returns how many responses the next step waits for, which it does for a few seconds only.
@@ -299,7 +286,13 @@ impl Lookup {
                     self.add_closer(&place, closer, peers, now);
                 }
             }
-            Phase::Failed { failure } => self.failed(&place, failure, rpc.late, now),
+            Phase::Failed { failure } => {
+                let Some(hop) = self.hops.get_mut(&place) else { return };
+                hop.ended = Some(now);
+                hop.failure = Some(failure.clone());
+                hop.late = rpc.late;
+                hop.stage = Stage::Failed;
+            }
             Phase::NotSent => {}
         }
     }
@@ -365,27 +358,14 @@ impl Lookup {
             hop.added = u16::try_from(added).unwrap_or(u16::MAX);
             hop.found_closer = progress;
         }
-        self.progressed(progress, now);
-    }
-
-    fn progressed(&mut self, progress: bool, now: Timestamp) {
         if progress {
-            (self.no_progress, self.stalled) = (0, false);
-        } else if !self.stalled {
+            self.no_progress = 0;
+        } else if !self.is_stalled() {
             self.no_progress += 1;
-            if self.no_progress >= self.alpha {
-                self.stalled = true;
+            if self.is_stalled() {
                 self.stalls.push(now);
             }
         }
-    }
-
-    fn failed(&mut self, place: &Distance, failure: &Failure, late: bool, now: Timestamp) {
-        let Some(hop) = self.hops.get_mut(place) else { return };
-        hop.ended = Some(now);
-        hop.failure = Some(failure.clone());
-        hop.late = late;
-        hop.stage = Stage::Failed;
     }
 
     fn store(&mut self, place: &Distance, rpc: &Rpc) {

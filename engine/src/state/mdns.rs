@@ -66,10 +66,6 @@ impl Mdns {
             ignored: self.ignored.iter().rev().map(|(ignored, _)| ignored.clone()).collect(),
         }
     }
-
-    pub(super) fn forgotten(&mut self, peer: &PeerId) {
-        self.peers.remove(peer);
-    }
 }
 
 #[cfg(test)]

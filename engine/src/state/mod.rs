@@ -44,7 +44,7 @@ pub use query::Query;
 pub use records::Records;
 pub use requests::RequestLog;
 
-use std::{num::NonZeroUsize, time::SystemTime};
+use std::{collections::VecDeque, hash::Hash, num::NonZeroUsize, time::SystemTime};
 
 use crate::dht::{Multiaddr, PeerId, Position, QueryId, Quorum, SessionInfo, Timestamp};
 use changes::Changes;
@@ -181,4 +181,22 @@ fn replace<T: PartialEq>(place: &mut T, new: T) -> bool {
     let differs = *place != new;
     *place = new;
     differs
+}
+
+/// Adds an item to a list that keeps only the latest `most`. Returns the one that was dropped for it.
+fn push_latest<T>(list: &mut VecDeque<T>, item: T, most: usize) -> Option<T> {
+    let dropped = if list.len() == most { list.pop_front() } else { None };
+    list.push_back(item);
+    dropped
+}
+
+/// Adds up the counts of equal items, most frequent first; ties are in their natural order.
+fn most_frequent<T: Hash + Ord>(all: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
+    let mut counts: HashMap<T, usize> = HashMap::default();
+    for (item, count) in all {
+        *counts.entry(item).or_default() += count;
+    }
+    let mut sorted: Vec<(T, usize)> = counts.into_iter().collect();
+    sorted.sort_by(|(a, many), (b, more)| more.cmp(many).then_with(|| a.cmp(b)));
+    sorted
 }

@@ -1,12 +1,11 @@
 //! Notices about recent events: the latest is on the screen, the others can be read back.
 
-use std::{collections::VecDeque, net::IpAddr, sync::Arc, time::Duration};
+use std::{collections::VecDeque, sync::Arc, time::Duration};
 
+use super::push_latest;
 use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
-    dht::{
-        Answer, Detail, Failure, Kind, Mode, Multiaddr, PeerId, QueryId, Timestamp, Verdict, Warning, cut, tail, times,
-    },
+    dht::{Answer, Detail, Failure, Kind, Multiaddr, PeerId, QueryId, Timestamp, Verdict, Warning, cut, tail, times},
 };
 
 /// Peers listed in a notice; others are only counted.
@@ -62,20 +61,10 @@ pub enum What {
     Lost { peers: Vec<(PeerId, Option<Multiaddr>)>, failure: Failure },
     /// Peers that were lost are connected again.
     Back { peers: Vec<(PeerId, Option<Multiaddr>)> },
-    /// A peer from outside joined the demo network.
-    GuestJoined(PeerId),
-    /// A guest can no longer be reached.
-    GuestLeft { peer: PeerId, failure: Failure },
-    /// The node listens on this address.
-    Listening(Multiaddr),
-    /// It no longer listens on this address.
-    NotListening(Multiaddr),
-    /// This machine has a new address.
-    InterfaceUp { name: String, address: IpAddr },
-    /// This machine no longer has this address.
-    InterfaceDown { name: String, address: IpAddr },
-    /// The node switched to this mode.
-    Mode(Mode),
+    /// Good news that is only a sentence, such as a new address of this node.
+    Good(String),
+    /// Bad news that is only a sentence.
+    Bad(String),
     /// Another program did not poll its swarm for this time.
     NotPolled(Duration),
     /// Something went wrong.
@@ -112,17 +101,7 @@ impl What {
             Self::Be(name) => format!("switched to {name}"),
             Self::Lost { peers, failure } => peers_lost(peers, failure),
             Self::Back { peers } => peers_back(peers),
-            Self::GuestJoined(peer) => format!("a guest joined: {} (see F6)", tail(peer)),
-            Self::GuestLeft { peer, failure } => {
-                format!("a guest left: {} is unreachable: {failure}", tail(peer))
-            }
-            Self::Listening(address) => format!("listening on {address}"),
-            Self::NotListening(address) => format!("no longer listening on {address}"),
-            Self::InterfaceUp { name, address } => format!("{name} is up: this machine has the address {}", *address),
-            Self::InterfaceDown { name, address } => {
-                format!("{name} is down or has another address: this machine can no longer be reached at {}", *address)
-            }
-            Self::Mode(mode) => mode_text(*mode).to_owned(),
+            Self::Good(text) | Self::Bad(text) => text.clone(),
             Self::NotPolled(silence) => format!("the program did not poll its swarm for {} s", silence.as_secs()),
             Self::Warned(warning) => warning.to_string(),
         };
@@ -152,25 +131,12 @@ impl What {
             Self::Typed(_) => return Tone::Typed,
             Self::Answered(answer) => answer.is_ok(),
             Self::Ended { verdict, .. } => verdict.is_ok(),
-            Self::Stepped { .. }
-            | Self::Be(_)
-            | Self::Listening(_)
-            | Self::InterfaceUp { .. }
-            | Self::Back { .. }
-            | Self::Mode(_)
-            | Self::GuestJoined(_) => true,
-            Self::NotListening(_)
-            | Self::InterfaceDown { .. }
-            | Self::Lost { .. }
-            | Self::NotPolled(_)
-            | Self::Warned(_)
-            | Self::GuestLeft { .. } => false,
+            Self::Stepped { .. } | Self::Be(_) | Self::Back { .. } | Self::Good(_) => true,
+            Self::Lost { .. } | Self::NotPolled(_) | Self::Warned(_) | Self::Bad(_) => false,
         };
         if is_good { Tone::Good } else { Tone::Bad }
     }
-}
 
-impl What {
     /// Merges peers that were lost, or came back, into a notice of the same kind. Returns whether it did.
     fn merge(&mut self, other: &Self) -> bool {
         let (peers, more) = match (self, other) {
@@ -182,12 +148,9 @@ impl What {
         };
         let has_room = peers.len() + more.len() <= MAX_TOGETHER;
         if has_room {
-            peers.extend(
-                more.iter()
-                    .filter(|(peer, _)| !peers.iter().any(|(known, _)| known == peer))
-                    .cloned()
-                    .collect::<Vec<_>>(),
-            );
+            let is_new = |(peer, _): &&(PeerId, _)| !peers.iter().any(|(known, _)| known == peer);
+            let new: Vec<_> = more.iter().filter(is_new).cloned().collect();
+            peers.extend(new);
         }
         has_room
     }
@@ -205,10 +168,7 @@ impl Notices {
     /// Adds the line of a command.
     pub(super) fn begin(&mut self, n: u64, line: &str, at: Timestamp) -> bool {
         if is_aside(line) {
-            self.asides.push_back(n);
-            if self.asides.len() > MAX_ASIDES {
-                self.asides.pop_front();
-            }
+            push_latest(&mut self.asides, n, MAX_ASIDES);
         }
         self.add(What::Typed(cut(line, MAX_LINE)), at)
     }
@@ -234,10 +194,7 @@ impl Notices {
             return true;
         }
         let number = self.all.back().map_or(0, |last| last.number + 1);
-        self.all.push_back(Notice { number, what, at });
-        if self.all.len() > MAX_NOTICES {
-            self.all.pop_front();
-        }
+        push_latest(&mut self.all, Notice { number, what, at }, MAX_NOTICES);
         true
     }
 
@@ -284,7 +241,7 @@ fn is_aside(line: &str) -> bool {
     )
 }
 
-pub(crate) fn stepped(step: u64, asked: usize) -> String {
+fn stepped(step: u64, asked: usize) -> String {
     match asked {
         0 => format!("step {step}: no request sent"),
         n => format!("step {step}: {} sent", times(n, "request")),
@@ -318,13 +275,6 @@ fn located((peer, address): &(PeerId, Option<Multiaddr>)) -> String {
     match address {
         Some(address) => format!("{} at {address}", tail(peer)),
         None => tail(peer),
-    }
-}
-
-fn mode_text(mode: Mode) -> &'static str {
-    match mode {
-        Mode::Server => "now a server: this node responds to other peers",
-        Mode::Client => "now a client: this node sends requests, but does not respond to any",
     }
 }
 

@@ -46,9 +46,8 @@ pub struct Peers {
     by_tail: HashMap<Tail, Vec<PeerId>>,
     connected: usize,
     announced: usize,
-    servers: usize,
-    clients: usize,
-    strangers: usize,
+    /// The number of peers in each role.
+    roles: [usize; 4],
 }
 
 impl Peers {
@@ -62,9 +61,7 @@ impl Peers {
             by_tail: HashMap::default(),
             connected: 0,
             announced: 0,
-            servers: 0,
-            clients: 0,
-            strangers: 0,
+            roles: [0; 4],
         }
     }
 
@@ -107,17 +104,17 @@ impl Peers {
 
     /// Returns the number of peers that serve this DHT.
     pub fn servers(&self) -> usize {
-        self.servers
+        self.roles[Role::Server as usize]
     }
 
     /// Returns the number of peers that serve no DHT: clients, and programs without Kademlia.
     pub fn clients(&self) -> usize {
-        self.clients
+        self.roles[Role::Client as usize]
     }
 
     /// Returns the number of peers that serve only another DHT.
     pub fn strangers(&self) -> usize {
-        self.strangers
+        self.roles[Role::Stranger as usize]
     }
 
     /// Returns the peers whose IDs end with `tail`; none if `tail` is too short to tell peers apart.
@@ -172,7 +169,7 @@ impl Peers {
 
     /// Marks a peer's mDNS announcement as expired.
     pub(super) fn lapsed(&mut self, peer: PeerId) -> bool {
-        self.by_id.contains_key(&peer) && self.change(peer, Timestamp::default(), |known| known.lapsed = true)
+        self.change_known(peer, |known| known.lapsed = true)
     }
 
     /// Records when a peer announced itself by mDNS.
@@ -184,22 +181,17 @@ impl Peers {
 
     /// Drops a peer's mDNS announcement, and the peer itself if it is not known in any other way.
     pub(super) fn forgotten(&mut self, peer: PeerId, is_in_table: bool) -> bool {
-        if !self.by_id.contains_key(&peer) {
-            return false;
-        }
-        self.change(peer, Timestamp::default(), |known| {
+        let is_known = self.change_known(peer, |known| {
             known.via.remove(&Via::Mdns);
             known.lapsed = false;
-            if is_in_table && known.via.is_empty() {
-                known.via.insert(Via::Kad);
+            if is_in_table {
+                known.found_by(Via::Kad);
             }
         });
-        let unknown = |known: &&Peer| known.via.is_empty() && known.status != Status::Connected;
-        if let Some(rank) = self.get(&peer).filter(unknown).map(Peer::rank) {
-            self.order.remove(&rank);
-            self.drop(&rank);
+        if self.get(&peer).is_some_and(|known| known.via.is_empty() && known.status != Status::Connected) {
+            self.remove(peer);
         }
-        true
+        is_known
     }
 
     pub(super) fn connected(&mut self, peer: PeerId, direction: Direction, at: Multiaddr, now: Timestamp) -> bool {
@@ -229,20 +221,19 @@ impl Peers {
         let connected: Vec<PeerId> =
             self.iter().filter(|peer| peer.status == Status::Connected).map(|peer| peer.id).collect();
         for peer in connected {
-            self.change(peer, Timestamp::default(), |known| known.status = Status::Known);
+            self.change_known(peer, |known| known.status = Status::Known);
         }
     }
 
     /// Records a failed dial; `lost` is set if the peer is lost with it.
     pub(super) fn dial_failed(&mut self, peer: PeerId, failure: Failure, lost: Option<Timestamp>) -> bool {
-        self.by_id.contains_key(&peer)
-            && self.change(peer, Timestamp::default(), |known| {
-                if known.status != Status::Connected {
-                    known.status = Status::Gone;
-                }
-                known.lost = lost.or(known.lost);
-                known.failure = Some(failure);
-            })
+        self.change_known(peer, |known| {
+            if known.status != Status::Connected {
+                known.status = Status::Gone;
+            }
+            known.lost = lost.or(known.lost);
+            known.failure = Some(failure);
+        })
     }
 
     pub(super) fn identified(
@@ -273,23 +264,20 @@ impl Peers {
     pub(super) fn serves(&mut self, peer: PeerId, now: Timestamp) -> bool {
         self.change(peer, now, |known| {
             known.server = Some(true);
-            if known.via.is_empty() {
-                known.via.insert(Via::Kad);
-            }
+            known.found_by(Via::Kad);
         })
     }
 
     pub(super) fn pinged(&mut self, peer: PeerId, rtt: Option<Duration>, now: Timestamp) -> bool {
-        self.by_id.contains_key(&peer)
-            && self.change(peer, now, |known| match rtt {
-                None => known.unanswered = Some(now),
-                Some(rtt) => {
-                    known.rtt = Some(rtt);
-                    let longest = known.times.now(now);
-                    *longest = (*longest).max(rtt);
-                    known.seen = Some(now);
-                }
-            })
+        self.change_known(peer, |known| match rtt {
+            None => known.unanswered = Some(now),
+            Some(rtt) => {
+                known.rtt = Some(rtt);
+                let longest = known.times.now(now);
+                *longest = (*longest).max(rtt);
+                known.seen = Some(now);
+            }
+        })
     }
 
     /// Adds a peer that kad knows from the routing table or from a response.
@@ -301,9 +289,7 @@ impl Peers {
     pub(super) fn heard_from(&mut self, peer: PeerId, now: Timestamp) -> bool {
         let Some(known) = self.by_id.get_mut(&peer) else { return self.met(peer, Via::Kad, now) };
         known.seen = Some(now); // neither field affects the order of the list
-        if known.via.is_empty() {
-            known.via.insert(Via::Kad);
-        }
+        known.found_by(Via::Kad);
         true
     }
 
@@ -311,10 +297,13 @@ impl Peers {
     pub(super) fn met(&mut self, peer: PeerId, via: Via, now: Timestamp) -> bool {
         self.change(peer, now, |known| {
             known.seen = Some(now);
-            if known.via.is_empty() {
-                known.via.insert(via);
-            }
+            known.found_by(via);
         })
+    }
+
+    /// Changes a peer if it is known. Returns whether it is.
+    fn change_known(&mut self, peer: PeerId, change: impl FnOnce(&mut Peer)) -> bool {
+        self.by_id.contains_key(&peer) && self.change(peer, Timestamp::default(), change)
     }
 
     /// Changes a peer, adding it if it is new, and moves it to its new place in the list.
@@ -353,24 +342,19 @@ impl Peers {
         let (rank, role) = after;
         self.count(&rank, role, usize::wrapping_add);
         self.order.insert(rank);
-        if self.by_id.len() > MAX_PEERS {
-            self.forget_last();
+        if self.by_id.len() > MAX_PEERS
+            && let Some((.., last)) = self.order.last()
+        {
+            self.remove(*last);
         }
     }
 
-    fn forget_last(&mut self) {
-        if let Some(rank) = self.order.pop_last() {
-            self.drop(&rank);
-        }
-    }
-
-    /// Drops a peer that is no longer in `order`.
-    fn drop(&mut self, rank: &Rank) {
-        let forgotten = self.by_id.remove(&rank.3);
-        self.count(rank, forgotten.as_ref().map_or(Role::Unknown, Peer::role), usize::wrapping_sub);
-        let last = forgotten.and_then(|peer| last_of(&peer.text));
-        if let Some(Entry::Occupied(mut near)) = last.map(|last| self.by_tail.entry(last)) {
-            near.get_mut().retain(|peer| *peer != rank.3);
+    fn remove(&mut self, peer: PeerId) {
+        let Some(known) = self.by_id.remove(&peer) else { return };
+        self.order.remove(&known.rank());
+        self.count(&known.rank(), known.role(), usize::wrapping_sub);
+        if let Some(Entry::Occupied(mut near)) = last_of(&known.text).map(|last| self.by_tail.entry(last)) {
+            near.get_mut().retain(|other| *other != peer);
             if near.get().is_empty() {
                 near.remove();
             }
@@ -380,12 +364,7 @@ impl Peers {
     fn count(&mut self, (status, not_announced, ..): &Rank, role: Role, step: fn(usize, usize) -> usize) {
         self.connected = step(self.connected, usize::from(*status == Status::Connected));
         self.announced = step(self.announced, usize::from(!*not_announced));
-        match role {
-            Role::Unknown => {}
-            Role::Server => self.servers = step(self.servers, 1),
-            Role::Client => self.clients = step(self.clients, 1),
-            Role::Stranger => self.strangers = step(self.strangers, 1),
-        }
+        self.roles[role as usize] = step(self.roles[role as usize], 1);
     }
 }
 

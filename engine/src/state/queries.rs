@@ -5,10 +5,8 @@ use std::{
     sync::Arc,
 };
 
-use super::{Peers, Query, crawl::KnownClosest};
-use crate::dht::{
-    Copies, Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, StoreCheck, Timestamp, Truth, Verdict,
-};
+use super::{Peers, Query};
+use crate::dht::{Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp};
 
 /// Finished queries kept: enough to scroll back through a lecture. The oldest is dropped first.
 const MAX_FINISHED: usize = 500;
@@ -48,7 +46,7 @@ impl Queries {
         self.in_flight.values().rev().chain(self.finished.iter().map(|query| &**query))
     }
 
-    fn get_mut(&mut self, id: QueryId) -> Option<&mut Query> {
+    pub(super) fn get_mut(&mut self, id: QueryId) -> Option<&mut Query> {
         self.in_flight.get_mut(&id).or_else(|| self.finished.iter_mut().find(|query| query.id == id).map(Arc::make_mut))
     }
 
@@ -75,45 +73,9 @@ impl Queries {
         self.in_flight.values_mut().for_each(|query| query.has_gaps = true);
     }
 
-    pub(super) fn record_found(&mut self, id: QueryId, peer: Option<PeerId>, value: &[u8]) -> bool {
-        self.get_mut(id).is_some_and(|query| query.record_found(peer, value))
-    }
-
     /// Changes a query. Returns whether it is kept.
     pub(super) fn change(&mut self, id: QueryId, change: impl FnOnce(&mut Query)) -> bool {
         self.get_mut(id).map(change).is_some()
-    }
-
-    /// Records what peers with unconfirmed stores hold of a value. Returns whether the query is kept.
-    pub(super) fn checked(&mut self, id: QueryId, held: &[(PeerId, StoreCheck)]) -> bool {
-        let Some(query) = self.get_mut(id) else { return false };
-        query.held = Some(held.iter().copied().collect());
-        true
-    }
-
-    /// Records what the demo network knows about a query's key. Returns whether the query is kept.
-    pub(super) fn truth(&mut self, id: QueryId, truth: Truth) -> bool {
-        let Some(query) = self.get_mut(id) else { return false };
-        query.truth = Some(truth);
-        true
-    }
-
-    /// Records what the peers closest to the key hold. Returns whether the query is kept.
-    pub(super) fn copied(&mut self, id: QueryId, copies: &Copies) -> bool {
-        let Some(query) = self.get_mut(id) else { return false };
-        query.copies = Some(Box::new(copies.clone()));
-        true
-    }
-
-    /// Records the peers closest to the key according to a crawl.
-    pub(super) fn known_closest(&mut self, id: QueryId, known: KnownClosest) {
-        if let Some(query) = self.get_mut(id) {
-            query.known_closest = Some(known);
-        }
-    }
-
-    pub(super) fn provider_found(&mut self, id: QueryId, peer: PeerId) -> bool {
-        self.get_mut(id).is_some_and(|query| query.provider_found(peer))
     }
 
     /// Records how another program started a query. Returns whether the query is kept.
@@ -147,11 +109,5 @@ impl Queries {
         self.finished.push_front(Arc::new(query));
         self.finished.truncate(MAX_FINISHED);
         true
-    }
-
-    pub(super) fn judged(&mut self, id: QueryId, verdict: Arc<Verdict>) {
-        if let Some(query) = self.get_mut(id) {
-            query.verdict = Some(verdict);
-        }
     }
 }

@@ -172,19 +172,15 @@ impl Query {
 
     /// Returns its requests by result, without store requests.
     pub fn counts(&self, now: Timestamp) -> LookupCounts {
-        let stored = u32::try_from(self.stored.len()).unwrap_or(u32::MAX);
+        let narrow = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let asked = self.asked.saturating_sub(self.stores);
-        let answered = self.answered.saturating_sub(stored + self.unsent);
-        let failed_late = self.lookups.iter().map(Lookup::failed_late).sum::<usize>();
-        let failed_late = u32::try_from(failed_late).unwrap_or(u32::MAX);
+        let answered = self.answered.saturating_sub(narrow(self.stored.len()) + self.unsent);
+        let failed_late = narrow(self.lookups.iter().map(Lookup::failed_late).sum());
         let failed = self.failed.saturating_sub(self.unstored) + failed_late;
         let rest = asked.saturating_sub(answered + failed);
-        let clients = self.hops().filter(|hop| hop.is_client()).count();
-        let clients = u32::try_from(clients).unwrap_or(u32::MAX).min(failed);
-        let silent = self.lookups.iter().map(|lookup| lookup.silent_at(now)).sum::<usize>();
-        let silent = u32::try_from(silent).unwrap_or(u32::MAX).min(rest);
-        let late = self.lookups.iter().map(Lookup::late).sum::<usize>();
-        let late = u32::try_from(late).unwrap_or(u32::MAX);
+        let clients = narrow(self.hops().filter(|hop| hop.is_client()).count()).min(failed);
+        let silent = narrow(self.lookups.iter().map(|lookup| lookup.silent_at(now)).sum()).min(rest);
+        let late = narrow(self.lookups.iter().map(Lookup::late).sum());
         LookupCounts { asked, answered, failed: failed - clients, clients, silent, open: rest - silent, late }
     }
 

@@ -15,7 +15,7 @@ use std::{
     time::Duration,
 };
 
-use super::HashMap;
+use super::{HashMap, push_latest};
 use crate::dht::{
     Failure, Key, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, Timestamp, times,
 };
@@ -265,7 +265,7 @@ impl Records {
     fn goes(&mut self, record: KeptRecord, why: Option<RemovalReason>, now: Timestamp) {
         let id = RecordId(self.next);
         self.next += 1;
-        push(&mut self.gone, PastRecord { id, record, at: now, why });
+        push_latest(&mut self.gone, PastRecord { id, record, at: now, why }, MAX_PAST);
     }
 
     pub(super) fn stored(&mut self, record: &StoredRecord, now: Timestamp) {
@@ -331,13 +331,13 @@ impl Records {
         self.ids.remove(&item);
         if let Some(record) = self.kept.remove(&id) {
             self.values -= usize::from(record.item.provider().is_none());
-            push(&mut self.gone, PastRecord { id, record, at: now, why });
+            push_latest(&mut self.gone, PastRecord { id, record, at: now, why }, MAX_PAST);
         }
     }
 
     pub(super) fn refused(&mut self, key: &Key, is_value: bool, from: PeerId, failure: &Failure, now: Timestamp) {
         let item = Item::new(key.clone(), (!is_value).then_some(from));
-        push(&mut self.refused, RefusedRecord { item, from, failure: failure.clone(), at: now });
+        push_latest(&mut self.refused, RefusedRecord { item, from, failure: failure.clone(), at: now }, MAX_PAST);
     }
 
     /// Returns the arrival that replaced a removed record, if it is still known.
@@ -355,13 +355,6 @@ impl Records {
     pub fn just_refused(&self, now: Timestamp) -> impl Iterator<Item = &RefusedRecord> {
         self.refused.iter().rev().take_while(move |refused| now.since(refused.at) < FADES)
     }
-}
-
-fn push<T>(to: &mut VecDeque<T>, what: T) {
-    if to.len() == MAX_PAST {
-        to.pop_front();
-    }
-    to.push_back(what);
 }
 
 pub fn records_counts(values: usize, providers: usize) -> String {

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use super::push_latest;
 use crate::dht::{KeyReport, PeerId, Pinged, Timestamp};
 
 /// Results kept of each kind, for all peers together.
@@ -16,13 +17,13 @@ pub struct PeerReports {
 impl PeerReports {
     pub(super) fn pinged(&mut self, pinged: &Pinged, now: Timestamp) {
         self.pings.retain(|(_, other)| other.peer.is_none() || other.peer != pinged.peer);
-        push(&mut self.pings, (now, pinged.clone()));
+        push_latest(&mut self.pings, (now, pinged.clone()), MAX_ANSWERS);
     }
 
     /// Adds a peer's report about a key. Returns `true`, since it is visible.
     pub(super) fn add_report(&mut self, report: &KeyReport, now: Timestamp) -> bool {
         self.keys.retain(|(_, other)| other.peer != report.peer || other.key != report.key);
-        push(&mut self.keys, (now, report.clone()));
+        push_latest(&mut self.keys, (now, report.clone()), MAX_ANSWERS);
         true
     }
 
@@ -35,11 +36,4 @@ impl PeerReports {
     pub fn keys_of(&self, peer: &PeerId) -> impl Iterator<Item = &(Timestamp, KeyReport)> {
         self.keys.iter().rev().filter(move |(_, report)| report.peer == *peer)
     }
-}
-
-fn push<T>(to: &mut VecDeque<T>, what: T) {
-    if to.len() == MAX_ANSWERS {
-        to.pop_front();
-    }
-    to.push_back(what);
 }

@@ -4,11 +4,10 @@ mod histogram;
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    hash::Hash,
     time::Duration,
 };
 
-use super::{HashMap, columns::Columns};
+use super::{HashMap, columns::Columns, most_frequent, push_latest};
 use crate::dht::{Direction, Key, MAX_LAST, PeerId, Phase, QueryId, Reply, Request, Requests, Rpc, RpcKind, Timestamp};
 
 pub use histogram::Histogram;
@@ -101,14 +100,8 @@ impl RequestLog {
         add_one(&mut self.totals[0][*kind as usize]);
         self.pulse.now(now).served[*kind as usize] += 1;
         let number = self.served();
-        self.list(ServedRequest { number, at: now, peer: *peer, kind: *kind, key: key.clone(), reply: *reply });
-    }
-
-    fn list(&mut self, request: ServedRequest) {
-        if self.last.len() == MAX_LISTED {
-            self.last.pop_front();
-        }
-        self.last.push_back(request);
+        let served = ServedRequest { number, at: now, peer: *peer, kind: *kind, key: key.clone(), reply: *reply };
+        push_latest(&mut self.last, served, MAX_LISTED);
     }
 
     fn asked(&mut self, rpc: &Rpc, phase: &Phase, now: Timestamp) -> bool {
@@ -118,17 +111,16 @@ impl RequestLog {
             Phase::Asked { .. } => {
                 add_one(&mut self.totals[1][rpc.kind as usize]);
                 self.pulse.now(now).asked[rpc.kind as usize] += 1;
-                let waits = rpc.kind != RpcKind::AddProvider; // it has no response
                 let dialed = self.open.remove(&about).and_then(|(dialed, _)| dialed);
-                if waits {
-                    self.open(about, (dialed, Some(now)));
+                if rpc.kind != RpcKind::AddProvider {
+                    self.open(about, (dialed, Some(now))); // all others have a response
                 }
                 return true;
             }
             Phase::Answered { .. } => {
                 if let Some((dialed, Some(left))) = self.open.remove(&about) {
                     let took = Took { connect: dialed.map(|at| left.since(at)), request: now.since(left) };
-                    push(&mut self.took[rpc.kind as usize], took);
+                    push_latest(&mut self.took[rpc.kind as usize], took, MAX_TIMED);
                     self.round_trips[rpc.kind as usize].note(took.request);
                 }
             }
@@ -153,27 +145,27 @@ impl RequestLog {
 
     /// Records how long a peer took to identify itself after connecting.
     pub(super) fn identified(&mut self, after: Duration) {
-        push(&mut self.identify, after);
+        push_latest(&mut self.identify, after, MAX_TIMED);
     }
 
     /// Merges the node's totals and its latest requests, some of which may be known.
     pub(super) fn merge_snapshot(&mut self, requests: &Requests<Duration>, now: Timestamp) {
-        let known = self.served();
-        let is_less = requests.served() < known;
+        let mut known = self.served();
+        if requests.served() < known {
+            self.last.clear(); // from another run, or invalid
+            known = 0;
+        }
         for (row, way) in [Direction::In, Direction::Out].into_iter().enumerate() {
             self.totals[row] = RpcKind::ALL.map(|kind| requests.total(way, kind));
         }
-        if is_less {
-            self.last.clear(); // from another run, or invalid
-        }
-        let known = if is_less { 0 } else { known };
         let first = self.served().saturating_sub(requests.last().count() as u64) + 1;
         for (request, number) in requests.last().zip(first..).filter(|(_, number)| *number > known) {
             let (at, peer, kind) = (now.before(request.at), request.peer, request.kind);
             if let Some(column) = self.pulse.at(at) {
                 column.served[kind as usize] += 1;
             }
-            self.list(ServedRequest { number, at, peer, kind, key: request.key.clone(), reply: request.reply });
+            let served = ServedRequest { number, at, peer, kind, key: request.key.clone(), reply: request.reply };
+            push_latest(&mut self.last, served, MAX_LISTED);
         }
     }
 
@@ -238,13 +230,13 @@ impl RequestLog {
 
     /// Returns the peers that sent most of the listed requests, and how many each.
     pub fn top_askers(&self, most: usize) -> Vec<(PeerId, usize)> {
-        top(self.last.iter().map(|request| request.peer), most)
+        most_frequent(self.last.iter().map(|request| (request.peer, 1))).into_iter().take(most).collect()
     }
 
     /// Returns the keys that occur most often in the listed requests, and how often.
     pub fn top_keys(&self, most: usize) -> Vec<(Key, usize)> {
-        let keys = top(self.last.iter().filter_map(|request| request.key.as_ref()), most);
-        keys.into_iter().map(|(key, times)| (key.clone(), times)).collect()
+        let keys = most_frequent(self.last.iter().filter_map(|request| Some((request.key.as_ref()?, 1))));
+        keys.into_iter().take(most).map(|(key, times)| (key.clone(), times)).collect()
     }
 
     /// Returns how long the latest answered requests of a kind took, oldest first: at most a thousand.
@@ -270,25 +262,6 @@ fn add_one(count: &mut u64) {
 
 fn sum(counts: &[u64]) -> u64 {
     counts.iter().fold(0, |sum, count| sum.saturating_add(*count))
-}
-
-fn push<T>(to: &mut VecDeque<T>, what: T) {
-    if to.len() == MAX_TIMED {
-        to.pop_front();
-    }
-    to.push_back(what);
-}
-
-/// Returns the most frequent items and how often they occur; ties are in their natural order.
-fn top<T: Eq + Hash + Ord>(all: impl Iterator<Item = T>, most: usize) -> Vec<(T, usize)> {
-    let mut counts: HashMap<T, usize> = HashMap::default();
-    for one in all {
-        *counts.entry(one).or_default() += 1;
-    }
-    let mut sorted: Vec<(T, usize)> = counts.into_iter().collect();
-    sorted.sort_by(|(a, many), (b, more)| more.cmp(many).then_with(|| a.cmp(b)));
-    sorted.truncate(most);
-    sorted
 }
 
 /// Returns the 50th, 90th and 99th percentile.

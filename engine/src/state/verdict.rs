@@ -48,9 +48,7 @@ impl State {
                     (Some(Detail::Crawled), Some(crawl)) => [crawl.health(self.session.k), self.crowded_key(crawl)],
                     _ => [None, None],
                 };
-                for hint in hints.into_iter().flatten() {
-                    let _ = write!(answer.text, ". {hint}");
-                }
+                add_sentences(&mut answer.text, hints.into_iter().flatten());
                 Event::CommandFinished { n, answer }
             }
             event => event,
@@ -70,6 +68,18 @@ impl State {
 
 fn ok(text: String) -> Verdict {
     Verdict { code: Code::Ok, text }
+}
+
+/// Returns the verdict on a query that failed: its result, and then the reason.
+fn failed(result: &str, (code, why): (Code, String)) -> Verdict {
+    Verdict { code, text: format!("{result}. {why}") }
+}
+
+/// Continues a text with further sentences.
+fn add_sentences(text: &mut String, sentences: impl IntoIterator<Item = String>) {
+    for sentence in sentences {
+        let _ = write!(text, ". {sentence}");
+    }
 }
 
 /// Returns the verdict on a running query once its quorum is met.
@@ -96,9 +106,8 @@ pub(super) fn early(query: &Query) -> Option<Verdict> {
 /// Returns the verdict on a query that has ended.
 pub(super) fn of(query: &Query, state: &State) -> Verdict {
     let mut verdict = judged(query, state);
-    for cause in causes::of(query, &verdict, state) {
-        let _ = write!(verdict.text, ". {cause}");
-    }
+    let causes = causes::of(query, &verdict, state);
+    add_sentences(&mut verdict.text, causes);
     match (&query.returned, query.returned_error()) {
         (Some(_), Some(error)) => _ = write!(verdict.text, ". The program got `{}`", printable(error)),
         (Some(_), None) if query.is_partly_seen() || (!verdict.is_ok() && !query.outcome.unseen) => {
@@ -124,17 +133,8 @@ fn judged(query: &Query, state: &State) -> Verdict {
         Kind::Bootstrap => bootstrapped(query, state),
     };
     verdict.text.extend(truth::lies(query, state));
-    if let Some(truth) = truth::beside(query, state) {
-        let _ = write!(verdict.text, ". {truth}");
-    }
-    if verdict.code == Code::NotFound
-        && let Some(hint) = state.lookalike(&query.key)
-    {
-        let _ = write!(verdict.text, ". {hint}");
-    }
-    if let Some(rivals) = truth::rivals(query) {
-        let _ = write!(verdict.text, ". {rivals}");
-    }
+    let hint = if verdict.code == Code::NotFound { state.lookalike(&query.key) } else { None };
+    add_sentences(&mut verdict.text, [truth::beside(query, state), hint, truth::rivals(query)].into_iter().flatten());
     if name::is_text_of_cid(&query.key) {
         verdict.text.push_str(match query.kind {
             Kind::Put => ". No value is stored under a CID; use `provide` to announce that this node has the content",
@@ -149,8 +149,7 @@ fn judged(query: &Query, state: &State) -> Verdict {
 
 fn bootstrapped(query: &Query, state: &State) -> Verdict {
     if query.answered == 0 {
-        let (code, why) = no_response(query, state);
-        return Verdict { code, text: format!("no answer. {why}") };
+        return failed("no answer", no_response(query, state));
     }
     ok(format!(
         "{} of {} requests answered{}, {} in the routing table{}",

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{Crawl, PeerReach};
-use crate::dht::{Failure, Position, approximately, times};
+use crate::{
+    dht::{Distance, Failure, Position, approximately, entries, times},
+    state::most_frequent,
+};
 
 pub const NO_CRAWL: &str = "No crawl yet. `crawl` visits every peer it can reach, starting from the routing \
  table. It shows which programs run, and which peers are unreachable. `crawl --tables` also reads every routing \
@@ -68,17 +71,14 @@ impl Census {
                 census.entries[0] += table.len();
             }
         }
-        let named = |(agent, count): (Option<u32>, usize)| {
-            (agent.map_or("(not reported)", |agent| crawl.agents.get(agent)), count)
-        };
-        let agents: Vec<_> = agents.into_iter().map(named).collect();
-        census.versions = counted(agents.iter().map(|(agent, count)| ((*agent).to_owned(), *count)));
-        census.agents = counted(agents.iter().map(|(agent, count)| (program(agent), *count)));
+        let name = |agent: Option<u32>| agent.map_or("(not reported)", |agent| crawl.agents.get(agent));
+        census.versions = most_frequent(agents.iter().map(|(agent, count)| (name(*agent).to_owned(), *count)));
+        census.agents = most_frequent(agents.iter().map(|(agent, count)| (program(name(*agent)), *count)));
         let each = protocols.into_iter().flat_map(|(set, count)| {
             crawl.protocols.get(set).split('\n').map(move |protocol| (protocol.to_owned(), count))
         });
-        census.protocols = counted(each);
-        census.failures = counted(failures.into_iter().map(|(failure, count)| (failure.clone(), count)));
+        census.protocols = most_frequent(each);
+        census.failures = most_frequent(failures.into_iter().map(|(failure, count)| (failure.clone(), count)));
         if crawl.is_whole() {
             census.measure(crawl, around); // a partial crawl is biased by its route
         }
@@ -93,20 +93,11 @@ impl Census {
         for distance in &distances {
             by_bits[usize::from(distance.leading_zeros().min(MAX_BITS))] += 1;
         }
-        let mut sharing = 0;
-        let deepest_first = by_bits.iter().enumerate().rev().map(|(bits, count)| {
-            sharing += count;
-            (bits, sharing)
-        });
-        let mut density: Vec<_> = deepest_first.filter(|(_, count)| *count > 0).collect();
-        density.reverse();
         let all = approximately(distances.len());
-        self.density = density
-            .into_iter()
-            .filter_map(|(bits, count)| u16::try_from(bits).ok().map(|bits| (bits, count)))
-            .map(|(bits, count)| (bits, count, all * (-f64::from(bits)).exp2()))
-            .collect();
-        self.estimate = estimate(distances.iter().map(crate::dht::Distance::share).collect());
+        let sharing = |bits: u16| by_bits[usize::from(bits)..].iter().sum();
+        let density = (0..=MAX_BITS).map(|bits| (bits, sharing(bits), all * (-f64::from(bits)).exp2()));
+        self.density = density.filter(|(_, count, _)| *count > 0).collect();
+        self.estimate = estimate(distances.iter().map(Distance::share).collect());
     }
 }
 
@@ -133,27 +124,12 @@ fn program(agent: &str) -> String {
     name.split('@').next().filter(|name| !name.is_empty()).map_or_else(|| name.clone(), str::to_owned)
 }
 
-/// Counts equal items, most frequent first; ties keep their natural order.
-fn counted<T: Ord>(all: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
-    let mut counts = BTreeMap::<T, usize>::new();
-    for (what, count) in all {
-        *counts.entry(what).or_default() += count;
-    }
-    let mut counts: Vec<_> = counts.into_iter().collect();
-    counts.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-    counts
-}
-
 pub fn estimated_size(n: f64) -> String {
     format!("about {n:.0} peers, ± 25 %, estimated from the distance of the {NEAREST} closest peers to this node")
 }
 
-pub fn census_tables(tables: usize, entries: usize, dead: usize) -> String {
-    format!("{} read: {}, {dead} of them for peers that were not reached", times(tables, "table"), entries_of(entries))
-}
-
-fn entries_of(n: usize) -> String {
-    if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") }
+pub fn census_tables(tables: usize, all: usize, dead: usize) -> String {
+    format!("{} read: {}, {dead} of them for peers that were not reached", times(tables, "table"), entries(all))
 }
 
 #[cfg(test)]

@@ -28,8 +28,9 @@ pub enum RuleSet {
     Unknown,
 }
 
-/// A rule that a lookup has broken, with the peers in question.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// A rule that a lookup has broken, with the peers in question. The name of a variant is its code.
+#[derive(Clone, PartialEq, Eq, Debug, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum BrokenRule {
     /// It asked a peer that no response contained.
     NotNamed(PeerId),
@@ -66,16 +67,7 @@ pub enum BrokenRule {
 impl BrokenRule {
     /// Returns its code for programs.
     pub fn code(&self) -> &'static str {
-        match self {
-            Self::NotNamed(_) => "not_named",
-            Self::CloserKnown { .. } => "closer_known",
-            Self::TooMany { .. } => "too_many",
-            Self::EndedEarly { .. } => "ended_early",
-            Self::EndedLate { .. } => "ended_late",
-            Self::StoredElsewhere { .. } => "stored_elsewhere",
-            Self::AskedTwice(_) => "asked_twice",
-            Self::AskedItself(_) => "asked_itself",
-        }
+        self.into()
     }
 
     /// Returns the peer that should not have been asked; `None` for a wrong end.
@@ -99,9 +91,7 @@ impl BrokenRule {
             _ => &[],
         }
     }
-}
 
-impl BrokenRule {
     /// Returns a sentence without its subject, the lookup.
     pub fn text(&self, name: impl Fn(&PeerId) -> String) -> String {
         let some = |peers: &[PeerId]| {
@@ -183,10 +173,6 @@ impl Lookup {
         self
     }
 
-    pub fn rules(&self) -> RuleSet {
-        self.judge.rules
-    }
-
     /// Takes the broken rules since the last call.
     pub(in crate::state) fn take_broken(&mut self) -> Vec<BrokenRule> {
         std::mem::take(&mut self.judge.broken)
@@ -194,7 +180,7 @@ impl Lookup {
 
     /// Returns how many requests may be pending.
     pub(super) fn most_pending(&self) -> usize {
-        let is_wide = self.stalled && self.judge.rules != RuleSet::Simple;
+        let is_wide = self.is_stalled() && self.judge.rules != RuleSet::Simple;
         if is_wide { self.wanted.max(self.alpha) } else { self.alpha }
     }
 

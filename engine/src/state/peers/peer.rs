@@ -93,6 +93,13 @@ impl Peer {
         (self.status, !announced, Reverse(self.cpl), self.id)
     }
 
+    /// Records how it was found, unless that is known.
+    pub(super) fn found_by(&mut self, via: Via) {
+        if self.via.is_empty() {
+            self.via.insert(via);
+        }
+    }
+
     /// Adds addresses without the peer ID that some have at their end.
     pub(super) fn add(&mut self, new: Vec<Multiaddr>) {
         for address in new.into_iter().map(without_peer) {
@@ -145,16 +152,13 @@ impl Peer {
     /// Returns whether the filter occurs in what the list shows of the peer: node name, ID, agent, status or how it was
     /// found.
     pub fn matches(&self, filter: &str, demo: &DemoNetwork) -> bool {
+        let mut ways = self.via.iter().flat_map(|via| [via.word(), via_word(*via)]);
         filter.is_empty()
             || demo.name(&self.id).is_some_and(|name| occurs(filter, &name))
             || occurs(filter, &self.text)
             || occurs(filter, self.status.word())
             || self.agent.as_ref().is_some_and(|agent| occurs(filter, agent))
-            || self
-                .via
-                .iter()
-                .flat_map(|via| [via.word(), via_word(*via)])
-                .any(|word| word.eq_ignore_ascii_case(filter))
+            || ways.any(|word| word.eq_ignore_ascii_case(filter))
     }
 
     /// Returns the most informative way in which it was found: mDNS first.

@@ -39,14 +39,7 @@ impl Stores {
             Kind::Republish => (self.published, self.replicated) = (Some(now), Some(now)), // in the same round
             Kind::Replicate => self.replicated = Some(now),
             Kind::Reprovide => self.provided = Some(now),
-            Kind::Get
-            | Kind::Put
-            | Kind::Provide
-            | Kind::Providers
-            | Kind::Closest
-            | Kind::Copies
-            | Kind::ProviderCopies
-            | Kind::Bootstrap => {}
+            _ => {}
         }
     }
 
@@ -77,12 +70,8 @@ impl Stores {
 
     /// Returns when kad next sends this node's own values.
     pub(in crate::state) fn next_republish(&self, session: &SessionInfo, now: Timestamp) -> Timestamp {
-        let replicated = self.replicated.unwrap_or(self.start);
-        rounded(
-            self.next(self.published, session.republish, now),
-            replicated,
-            session.republish.min(REPLICATION_INTERVAL),
-        )
+        let due = self.next(self.published, session.republish, now);
+        rounded(due, self.replicated.unwrap_or(self.start), session.republish.min(REPLICATION_INTERVAL))
     }
 
     /// Returns the first round after `now`, counted from the last one or else from the start.

@@ -1,6 +1,7 @@
 //! Verdicts on finding the peers closest to a key, or a single peer.
 
 use super::{
+    failed,
     failures::{failures, no_response, overtime},
     ok,
 };
@@ -15,8 +16,7 @@ use crate::{
 
 pub(super) fn found(query: &Query, state: &State) -> Verdict {
     if query.answered == 0 {
-        let (code, why) = no_response(query, state);
-        return Verdict { code, text: format!("no answer. {why}") };
+        return failed("no answer", no_response(query, state));
     }
     let found = match query.outcome.closest.len() {
         0 => query.lookup().map_or(0, |lookup| lookup.closest().count()), // some programs do not list them

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write as _};
 
-use super::{failures::no_response, ok};
+use super::{failed, failures::no_response, ok};
 use crate::{
     dht::{
         Copies, CopyKind, Failure, HeldCopy, PeerId, SignedValue, Verdict, Way, tails, times, value_in_words,
@@ -20,8 +20,7 @@ pub(super) fn found(query: &Query, state: &State) -> Verdict {
         if query.is_being_checked() {
             return ok(format!("querying each of the {} closest peers", query.outcome.unconfirmed.len()));
         }
-        let (code, why) = no_response(query, state);
-        return Verdict { code, text: format!("no answer. {why}") };
+        return failed("no answer", no_response(query, state));
     };
     let best = copies.best_value(&query.key, query.started_at).and_then(|value| SignedValue::of(&query.key, value));
     let flaw = best.and_then(|signed| signed.flaw(query.started_at));

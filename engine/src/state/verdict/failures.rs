@@ -1,6 +1,6 @@
 //! Failed requests of a query: how many, and why; and why no peer responded.
 
-use std::{collections::BTreeMap, fmt::Write as _};
+use std::fmt::Write as _;
 
 use super::no_peers;
 use crate::{
@@ -8,6 +8,7 @@ use crate::{
     state::{
         Query, State, Status,
         lookup::{Hop, Stage, Storing},
+        most_frequent,
     },
 };
 
@@ -22,14 +23,10 @@ pub(super) struct Failures {
 
 impl Failures {
     pub(super) fn of<'a>(count: u32, failures: impl Iterator<Item = &'a Failure>) -> Self {
-        let mut counts: BTreeMap<&Failure, usize> = BTreeMap::new();
-        for failure in failures {
-            *counts.entry(failure).or_default() += 1;
-        }
-        let clients = counts.remove(&Failure::NoProtocol).unwrap_or_default();
-        let clients = u32::try_from(clients).unwrap_or(u32::MAX).min(count);
-        let (count, known) = (count - clients, counts.values().sum::<usize>());
-        let most = counts.into_iter().rev().max_by_key(|(_, times)| *times);
+        let (clients, others): (Vec<_>, Vec<_>) = failures.partition(|failure| **failure == Failure::NoProtocol);
+        let clients = u32::try_from(clients.len()).unwrap_or(u32::MAX).min(count);
+        let (count, known) = (count - clients, others.len());
+        let most = most_frequent(others.into_iter().map(|failure| (failure, 1))).into_iter().next();
         let is_always = |times| times == known && known == count as usize;
         let most = most.map(|(failure, times)| (failure.clone(), (!is_always(times)).then_some(times)));
         Self { count, clients, most }

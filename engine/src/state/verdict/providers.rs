@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{
+    failed,
     failures::{Failures, overtime},
     ok,
     values::{none_has_it, not_sent, not_sent_to},
@@ -20,12 +21,12 @@ pub(super) fn provide(query: &Query, state: &State) -> Verdict {
     let unreached = Failures::of(query.unstored, unreached.filter_map(|hop| hop.failure.as_ref()));
     let sent = query.stored.len();
     if sent == 0 {
-        let (code, why) = match query.stores {
+        let why = match query.stores {
             0 => not_sent(query, state),
             answered => (Code::KeptHere, not_announced(answered as usize, &unreached)),
         };
         let to_none = if query.kind == Kind::Reprovide { "sent to none" } else { "noted here only" };
-        return Verdict { code, text: format!("{to_none}. {why}") };
+        return failed(to_none, why);
     }
     let mut text = match query.kind {
         Kind::Reprovide => format!("sent to {}", peers(sent)),
@@ -131,8 +132,7 @@ pub(super) fn find(query: &Query, state: &State) -> Verdict {
         ));
     }
     if query.providers.is_empty() {
-        let (code, why) = none_has_it(query, state, "none returned a provider");
-        return Verdict { code, text: format!("none known. {why}") };
+        return failed("none known", none_has_it(query, state, "none returned a provider"));
     }
     let others: Vec<PeerId> = query.providers.iter().filter(|peer| **peer != me).copied().collect();
     let (n, named) = (others.len() + query.more_providers, tails(&others, MAX_NAMED, query.more_providers));
@@ -142,8 +142,7 @@ pub(super) fn find(query: &Query, state: &State) -> Verdict {
         (false, _) => format!("{} ({named})", peers(n)),
     };
     if query.answered == 0 && n == 0 && state.session.program.is_some() {
-        let (code, why) = none_has_it(query, state, "");
-        return Verdict { code, text: format!("{found}. {why}") };
+        return failed(&found, none_has_it(query, state, ""));
     }
     let k = state.session.k;
     let is_cut = n + usize::from(query.providers.contains(&me)) >= k;

@@ -2,7 +2,10 @@
 
 use std::{collections::HashSet, fmt::Write as _};
 
-use super::failures::{Failures, failures, no_response, overtime};
+use super::{
+    failed,
+    failures::{Failures, failures, no_response, overtime},
+};
 use crate::{
     dht::{
         Failure, PeerId, SignedValue, StoreCheck, Verdict, peers, shown_in, tail, tails, times, value_in_words,
@@ -26,8 +29,7 @@ type Holders = [Option<PeerId>];
 
 pub(super) fn get(query: &Query, state: &State) -> Verdict {
     let Some((value, equal)) = query.best_value() else {
-        let (code, why) = none_has_it(query, state, "none has it");
-        return Verdict { code, text: format!("not found. {why}") };
+        return failed("not found", none_has_it(query, state, "none has it"));
     };
     let (best, others): (Vec<_>, Vec<_>) = query.values.iter().partition(|(known, _)| known == value);
     let holders = best.first().map_or(&[][..], |(_, holders)| holders);
@@ -94,8 +96,7 @@ pub(super) fn none_has_it(query: &Query, state: &State, none_has_it: &str) -> (C
         answered => {
             let (failures, overtime) = (failures(query), overtime(query));
             let code = if failures.are_for_lack_of_files() { Code::OpenFiles } else { Code::NotFound };
-            let failed = failures.listed();
-            (code, format!("{} responded, {none_has_it}{failed}{overtime}", peers(answered)))
+            (code, format!("{} responded, {none_has_it}{}{overtime}", peers(answered), failures.listed()))
         }
     }
 }
@@ -112,8 +113,7 @@ pub(super) fn not_sent(query: &Query, state: &State) -> (Code, String) {
 
 pub(super) fn put(query: &Query, state: &State) -> Verdict {
     if query.stores == 0 {
-        let (code, why) = not_sent(query, state);
-        return Verdict { code, text: format!("kept here only. {why}") };
+        return failed("kept here only", not_sent(query, state));
     }
     let stores = Stores::of(query);
     let (kept, needed) = (stores.kept(), query.needed);
@@ -154,8 +154,7 @@ pub(super) fn put(query: &Query, state: &State) -> Verdict {
 /// Returns the verdict on an automatic republication or replication.
 pub(super) fn put_again(query: &Query, state: &State) -> Verdict {
     if query.stores == 0 {
-        let (code, why) = not_sent(query, state);
-        return Verdict { code, text: format!("acknowledged by none. {why}") };
+        return failed("acknowledged by none", not_sent(query, state));
     }
     let stores = Stores::of(query);
     let code = if stores.kept() > 0 { Code::Ok } else { stores.none_kept() };
