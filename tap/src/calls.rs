@@ -38,7 +38,7 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
     #[track_caller]
     pub fn get_record(&mut self, key: RecordKey) -> QueryId {
         if let Some(reporter) = &mut self.reporter {
-            reporter.before_get(&mut self.kad, &key);
+            reporter.before_get(self.kad.store_mut(), &key);
         }
         let id = self.kad.get_record(key);
         self.called(id, None, Location::caller())

@@ -187,54 +187,48 @@ impl Failure {
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let said = match self {
-            Failure::TimedOut => "timed out".to_owned(),
-            Failure::Refused => "connection refused".to_owned(),
-            Failure::NotFollowed => {
-                "not dialed: only private or DNS addresses, sent by a peer on a wider network".to_owned()
-            }
-            Failure::NoListener => "no demo node listens at this address".to_owned(),
-            Failure::Unreachable => "no route to host".to_owned(),
-            Failure::Reset => "closed the stream without a response".to_owned(),
-            Failure::Closed => "connection closed".to_owned(),
-            Failure::ClosedThere => "closed by the remote peer, or connection lost".to_owned(),
-            Failure::ClosedHere => "closed by this node".to_owned(),
-            Failure::Idle(rest) => format!("closed after {} without traffic", humantime::format_duration(*rest)),
-            Failure::NoProtocol => "protocol not supported".to_owned(),
-            Failure::WrongIdentity(other) => format!("unexpected peer ID at this address: {other}"),
-            Failure::WrongMessage => "unexpected response".to_owned(),
-            Failure::NoAddress => "no known address".to_owned(),
-            Failure::NoTransport(ways) => no_transport(ways),
-            Failure::LinkLocal => {
+            Self::TimedOut => "timed out",
+            Self::Refused => "connection refused",
+            Self::NotFollowed => "not dialed: only private or DNS addresses, sent by a peer on a wider network",
+            Self::NoListener => "no demo node listens at this address",
+            Self::Unreachable => "no route to host",
+            Self::Reset => "closed the stream without a response",
+            Self::Closed => "connection closed",
+            Self::ClosedThere => "closed by the remote peer, or connection lost",
+            Self::ClosedHere => "closed by this node",
+            Self::Idle(rest) => return write!(f, "closed after {} without traffic", humantime::format_duration(*rest)),
+            Self::NoProtocol => "protocol not supported",
+            Self::WrongIdentity(other) => return write!(f, "unexpected peer ID at this address: {other}"),
+            Self::WrongMessage => "unexpected response",
+            Self::NoAddress => "no known address",
+            Self::NoTransport(ways) => return f.write_str(&no_transport(ways)),
+            Self::LinkLocal => {
                 "the address is link-local: it is valid on only one network interface, and libp2p cannot select an \
                  interface. Dial another address of this peer"
-                    .to_owned()
             }
-            Failure::NoSuchName => "the DNS name does not exist, or has no address".to_owned(),
-            Failure::NameServers => "no DNS server responded, or none could resolve the name".to_owned(),
-            Failure::NotLibp2p => {
-                "not a libp2p node, or one that accepts only WebSocket or belongs to a private network".to_owned()
-            }
-            Failure::NoNoise => "a libp2p node without Noise or Yamux: it may accept only TLS".to_owned(),
-            Failure::NotAllowed => "not allowed by this machine: a firewall rule, or a broadcast address".to_owned(),
-            Failure::AlreadyDialed => "already connected, or being dialed".to_owned(),
-            Failure::Ourselves => "the target is this node itself".to_owned(),
-            Failure::Twin => {
+            Self::NoSuchName => "the DNS name does not exist, or has no address",
+            Self::NameServers => "no DNS server responded, or none could resolve the name",
+            Self::NotLibp2p => "not a libp2p node, or one that accepts only WebSocket or belongs to a private network",
+            Self::NoNoise => "a libp2p node without Noise or Yamux: it may accept only TLS",
+            Self::NotAllowed => "not allowed by this machine: a firewall rule, or a broadcast address",
+            Self::AlreadyDialed => "already connected, or being dialed",
+            Self::Ourselves => "the target is this node itself",
+            Self::Twin => {
                 "same peer ID as this node: it is this node at another address, or another program with the same \
                  --identity file"
-                    .to_owned()
             }
-            Failure::GivenUp => "the attempt was canceled".to_owned(),
-            Failure::Denied => "connection limit reached".to_owned(),
-            Failure::StoreFull => "the store is full".to_owned(),
-            Failure::TooLarge => "the value is too large".to_owned(),
-            Failure::TooManyProviders => "provider limit reached for this key: existing providers are kept".to_owned(),
-            Failure::OpenFiles(most) => {
-                format!("only {most} open files are allowed (`ulimit -n`), and each connection is one")
+            Self::GivenUp => "the attempt was canceled",
+            Self::Denied => "connection limit reached",
+            Self::StoreFull => "the store is full",
+            Self::TooLarge => "the value is too large",
+            Self::TooManyProviders => "provider limit reached for this key: existing providers are kept",
+            Self::OpenFiles(most) => {
+                return write!(f, "only {most} open files are allowed (`ulimit -n`), and each connection is one");
             }
-            Failure::Other(words) if words.is_empty() => "no reason given".to_owned(),
-            Failure::Other(words) => quoted(words),
+            Self::Other(words) if words.is_empty() => "no reason given",
+            Self::Other(words) => return f.write_str(&quoted(words)),
         };
-        f.write_str(&said)
+        f.write_str(said)
     }
 }
 

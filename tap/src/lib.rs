@@ -65,3 +65,10 @@ pub use stored::{MAX_SHOWN, RecordOrigin, RemovalReason, StoredProvider, StoredR
 pub use tap::Tap;
 pub use text::{cut, hex, in_words, is_hostile, is_plain, quoted};
 pub use way::Way;
+
+/// Adds an item to a list that keeps only the latest `most`. Returns the one that was dropped for it.
+fn push_latest<T>(list: &mut std::collections::VecDeque<T>, item: T, most: usize) -> Option<T> {
+    let dropped = if list.len() == most { list.pop_front() } else { None };
+    list.push_back(item);
+    dropped
+}

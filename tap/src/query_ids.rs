@@ -10,7 +10,7 @@ use std::{
 
 use libp2p::kad;
 
-use crate::QueryId;
+use crate::{QueryId, push_latest};
 
 /// The most numbers kept. Finished queries only need theirs for late responses, which do not come that late.
 const MAX_KEPT: usize = 4_000;
@@ -19,12 +19,6 @@ const MAX_KEPT: usize = 4_000;
 /// matter how many nodes are observed.
 #[derive(Clone, Debug, Default)]
 pub struct Counter(Arc<AtomicU64>);
-
-impl Counter {
-    fn next(&self) -> u64 {
-        self.0.fetch_add(1, Ordering::Relaxed) + 1
-    }
-}
 
 /// The numbers of the most recent queries.
 pub struct QueryIds {
@@ -41,12 +35,9 @@ impl QueryIds {
 
     /// Assigns a number to a new query.
     pub fn give(&mut self, id: kad::QueryId) -> QueryId {
-        let number = QueryId(self.counter.next());
+        let number = QueryId(self.counter.0.fetch_add(1, Ordering::Relaxed) + 1);
         self.known.insert(id, number);
-        self.order.push_back(id);
-        if self.order.len() > MAX_KEPT
-            && let Some(oldest) = self.order.pop_front()
-        {
+        if let Some(oldest) = push_latest(&mut self.order, id, MAX_KEPT) {
             self.known.remove(&oldest);
         }
         number

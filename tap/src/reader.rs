@@ -26,7 +26,7 @@ use libp2p::{
     swarm::{ConnectionHandler, FromSwarm, ToSwarm, dial_opts::DialOpts},
 };
 
-use crate::{Direction, KadHandler, Key, Kind, Phase, Reply, Rpc, RpcKind, reason};
+use crate::{Direction, KadHandler, Key, Kind, Phase, Reply, Rpc, RpcKind, push_latest, reason};
 use candidates::Candidates;
 use open::{Open, Progress};
 use translate::{closer, counts, is_provide, outbound, purpose_of_result, sum};
@@ -167,11 +167,10 @@ impl Reader {
     pub(crate) fn on_idle<S: RecordStore + Send + 'static>(&mut self, kad: &kad::Behaviour<S>) {
         self.tags.clear();
         self.refuse_announcements();
-        let is_gone = |id: &QueryId| kad.query(id).is_none() && self.ending.iter().all(|ending| ending.id != *id);
-        let gone: Vec<QueryId> = self.active.keys().filter(|id| is_gone(id)).copied().collect();
-        for id in gone {
-            let counts = [self.active.get(&id).map_or(0, |active| active.tagged), 0, 0];
-            self.ending.push(QueryEnd { id, counts, result: None });
+        for (&id, active) in &self.active {
+            if kad.query(&id).is_none() && self.ending.iter().all(|ending| ending.id != id) {
+                self.ending.push(QueryEnd { id, counts: [active.tagged, 0, 0], result: None });
+            }
         }
         self.release();
     }
@@ -233,10 +232,7 @@ impl Reader {
         if kind != RpcKind::AddProvider {
             self.await_answer(id, peer, kind, Progress::Sent);
         } else if !self.announced.contains(&id) {
-            self.announced.push_back(id);
-            if self.announced.len() > MAX_ANNOUNCED {
-                self.announced.pop_front();
-            }
+            push_latest(&mut self.announced, id, MAX_ANNOUNCED);
         }
     }
 

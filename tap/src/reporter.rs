@@ -19,7 +19,7 @@ use futures_timer::Delay;
 use libp2p::{
     Multiaddr, PeerId,
     core::ConnectedPoint,
-    kad::{self, QueryResult, store::RecordStore},
+    kad::{self, QueryResult, RecordKey, store::RecordStore},
     swarm::{ExternalAddresses, FromSwarm, ListenAddresses},
 };
 
@@ -126,7 +126,7 @@ impl Reporter {
             self.write(identified((&peer, &protocols)));
             self.protocols.insert(peer, protocols);
         }
-        for event in self.passed.stored(kad).into_iter().chain(self.held.gone(kad.store_mut())) {
+        for event in self.passed.stored(kad.store_mut()).into_iter().chain(self.held.gone(kad.store_mut())) {
             self.write(event);
         }
         if self.outlets.needs_snapshot() {
@@ -191,12 +191,8 @@ impl Reporter {
     }
 
     /// Notes if the own copy of a value has expired. kad drops it without a word when it is asked for.
-    pub(crate) fn before_get<S: RecordStore + Send + 'static>(
-        &mut self,
-        kad: &mut kad::Behaviour<S>,
-        key: &kad::RecordKey,
-    ) {
-        let expires = self.may_read_store.then(|| kad.store_mut().get(key)?.expires).flatten();
+    pub(crate) fn before_get(&mut self, store: &impl RecordStore, key: &RecordKey) {
+        let expires = self.may_read_store.then(|| store.get(key)?.expires).flatten();
         if let Some(at) = expires.filter(|at| *at <= Instant::now()) {
             let key = Key::new(key.to_vec());
             self.past.expired(key.clone(), at);
@@ -216,7 +212,7 @@ impl Reporter {
                 self.newcomer = (!self.has_inserted && !is_entry(kad, peer)).then_some(peer);
                 self.serves(peer, None);
             }
-            FromHandler::GetRecord { key, .. } => self.before_get(kad, key),
+            FromHandler::GetRecord { key, .. } => self.before_get(kad.store_mut(), key),
             FromHandler::ProtocolNotSupported { .. } => _ = self.servers.remove(&peer),
             FromHandler::AddProvider { key, provider } if provider.node_id == peer => {
                 self.past.announced(key.clone(), peer);
@@ -241,15 +237,9 @@ impl Reporter {
     ) {
         let Some(query) = kad.query(&id) else { return };
         let (kind, key) = translate::purpose(query.info());
-        let call = QueryCall {
-            query: self.number(id),
-            kad: id.to_string(),
-            source: Some(format!("{}:{}", at.file(), at.line())),
-            quorum: quorum.map(|quorum| format!("{quorum:?}")),
-            needed: translate::quorum(query.info()),
-            ran: None,
-        };
-        self.running.insert(id, Running { kind, key, before: [0; 3], call: Some(call) });
+        let (source, quorum) = (format!("{}:{}", at.file(), at.line()), quorum.map(|quorum| format!("{quorum:?}")));
+        let call = self.call(kad, id).map(|call| QueryCall { source: Some(source), quorum, ..call });
+        self.running.insert(id, Running { kind, key, before: [0; 3], call });
     }
 
     /// Handles an event that the program is about to receive.
@@ -322,18 +312,11 @@ impl Reporter {
         kad: &kad::Behaviour<S>,
         id: kad::QueryId,
     ) -> Option<QueryCall> {
-        let known = self.running.get(&id).and_then(|running| running.call.clone());
-        known.or_else(|| {
-            let needed = translate::quorum(kad.query(&id)?.info());
-            Some(QueryCall {
-                query: self.number(id),
-                kad: id.to_string(),
-                source: None,
-                quorum: None,
-                needed,
-                ran: None,
-            })
-        })
+        if let Some(Running { call: Some(call), .. }) = self.running.get(&id) {
+            return Some(call.clone());
+        }
+        let needed = translate::quorum(kad.query(&id)?.info());
+        Some(QueryCall { query: self.number(id), kad: id.to_string(), source: None, quorum: None, needed, ran: None })
     }
 
     /// Reports what was read.
@@ -352,19 +335,19 @@ impl Reporter {
             match report {
                 Report::Started { id, kind, key, known } => {
                     let query = self.number(id);
-                    let record_key = kad::RecordKey::from(key.bytes().to_vec());
+                    let record_key = RecordKey::from(key.bytes().to_vec());
                     self.write(NodeEvent::QueryStarted { query, kind, key, cause: cause(kind, query), known });
                     if let Some(call) = self.call(kad, id) {
                         self.write(NodeEvent::QueryCalled(Box::new(call)));
                     }
                     match kind {
-                        Kind::Put => self.stored(kad, &record_key, None),
-                        Kind::Provide => self.provided(kad, &record_key, self.me, None),
+                        Kind::Put => self.stored(kad.store_mut(), &record_key, None),
+                        Kind::Provide => self.provided(kad.store_mut(), &record_key, self.me, None),
                         _ => {}
                     }
                 }
                 Report::NextPhase(_) => {}
-                Report::Rpc { id, rpc } => self.message(kad, id, rpc),
+                Report::Rpc { id, rpc } => self.message(kad.store_mut(), id, rpc),
                 Report::Ended(end) => {
                     let Some(query) = self.numbers.of(end.id) else { continue };
                     let [asked, answered, failed] = end.counts;
@@ -384,58 +367,40 @@ impl Reporter {
         }
     }
 
-    fn message<S: RecordStore + Send + 'static>(
-        &mut self,
-        kad: &mut kad::Behaviour<S>,
-        id: Option<kad::QueryId>,
-        mut rpc: Rpc,
-    ) {
+    fn message(&mut self, store: &impl RecordStore, id: Option<kad::QueryId>, mut rpc: Rpc) {
         rpc.query = id.and_then(|id| self.numbers.of(id));
         if id.is_some() && rpc.query.is_none() {
             return; // of a query that began before the first listener
         }
         self.requests.note(&rpc, Instant::now());
         let stored = match (&rpc.phase, rpc.reply, &rpc.key) {
-            (Phase::Asked { .. }, Some(Reply::Stored), Some(key)) => Some(kad::RecordKey::from(key.bytes().to_vec())),
+            (Phase::Asked { .. }, Some(Reply::Stored), Some(key)) => Some(RecordKey::from(key.bytes().to_vec())),
             _ => None,
         };
         let (peer, kind) = (rpc.peer, rpc.kind);
         self.write(NodeEvent::Rpc(rpc));
         match stored {
-            Some(key) if kind == RpcKind::PutValue => self.stored(kad, &key, Some(peer)),
-            Some(key) => self.provided(kad, &key, Some(peer), Some(peer)),
+            Some(key) if kind == RpcKind::PutValue => self.stored(store, &key, Some(peer)),
+            Some(key) => self.provided(store, &key, Some(peer), Some(peer)),
             None => {}
         }
     }
 
     /// Reports a value that the store has now.
-    fn stored<S: RecordStore + Send + 'static>(
-        &mut self,
-        kad: &mut kad::Behaviour<S>,
-        key: &kad::RecordKey,
-        from: Option<PeerId>,
-    ) {
+    fn stored(&mut self, store: &impl RecordStore, key: &RecordKey, from: Option<PeerId>) {
         if self.may_read_store
-            && let Some(record) = kad.store_mut().get(key)
+            && let Some(record) = store.get(key)
         {
             self.write(NodeEvent::RecordStored(Box::new(stored::record(&record, from))));
         }
     }
 
     /// Reports a provider that the store has now.
-    fn provided<S: RecordStore + Send + 'static>(
-        &mut self,
-        kad: &mut kad::Behaviour<S>,
-        key: &kad::RecordKey,
-        peer: Option<PeerId>,
-        from: Option<PeerId>,
-    ) {
-        if !self.may_read_store {
-            return;
-        }
-        let records = kad.store_mut().providers(key);
-        if let Some(record) = records.iter().find(|record| Some(record.provider) == peer) {
-            self.write(NodeEvent::ProviderAdded(Box::new(stored::provider(record, from))));
+    fn provided(&mut self, store: &impl RecordStore, key: &RecordKey, peer: Option<PeerId>, from: Option<PeerId>) {
+        if self.may_read_store
+            && let Some(event) = peer.and_then(|peer| provider_added(store, key, peer, from))
+        {
+            self.write(event);
         }
     }
 
@@ -472,15 +437,18 @@ impl Reporter {
 
 /// Returns what started a query: the program, unless only kad starts queries of this kind.
 fn cause(kind: Kind, query: QueryId) -> Cause {
-    match kind {
-        Kind::Bootstrap | Kind::Republish | Kind::Replicate | Kind::Reprovide => Cause::Automatic,
-        _ => Cause::Command(query.0),
-    }
+    if kind.is_automatic() { Cause::Automatic } else { Cause::Command(query.0) }
 }
 
 /// Returns the event for a peer's protocols. Only the program hears its agent and addresses.
 fn identified((peer, protocols): (&PeerId, &Vec<String>)) -> NodeEvent {
     NodeEvent::Identified { peer: *peer, agent: String::new(), protocols: protocols.clone(), addresses: Vec::new() }
+}
+
+/// Returns the event for a provider of a key, if the store has its record.
+fn provider_added(store: &impl RecordStore, key: &RecordKey, peer: PeerId, from: Option<PeerId>) -> Option<NodeEvent> {
+    let record = store.providers(key).into_iter().find(|record| record.provider == peer)?;
+    Some(NodeEvent::ProviderAdded(Box::new(stored::provider(&record, from))))
 }
 
 fn is_entry<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, peer: PeerId) -> bool {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::{
     Direction, Key, Phase, Reply, Rpc, RpcKind,
     field::{self, seconds},
+    push_latest,
     rpc::reply_if,
 };
 
@@ -46,10 +47,8 @@ impl<Time> Requests<Time> {
         let total = &mut self.totals[row(*direction)][*kind as usize];
         *total = total.saturating_add(1);
         if *direction == Direction::In {
-            if self.last.len() == MAX_LAST {
-                self.last.pop_front();
-            }
-            self.last.push_back(Request { at, peer: *peer, kind: *kind, key: key.clone(), reply: *reply });
+            let request = Request { at, peer: *peer, kind: *kind, key: key.clone(), reply: *reply };
+            push_latest(&mut self.last, request, MAX_LAST);
         }
         true
     }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use libp2p::PeerId;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{
     MAX_K,
@@ -61,7 +61,12 @@ pub struct SessionInfo {
     pub up: Option<Duration>,
     /// When the session started, by the wall clock, in whole milliseconds. All its timestamps count from here. The
     /// recorder adds it, because the node does not know it.
-    #[serde(default, with = "started", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        serialize_with = "field::serialize",
+        deserialize_with = "started",
+        skip_serializing_if = "Option::is_none"
+    )]
     pub started: Option<SystemTime>,
 }
 
@@ -81,19 +86,9 @@ fn is_republish(time: &Duration) -> bool {
     *time == REPUBLISH
 }
 
-/// The wall clock, in whole milliseconds.
-mod started {
-    use super::{Deserialize, Deserializer, Serialize, Serializer, SystemTime};
-    use crate::field::time;
-
-    #[expect(clippy::ref_option, reason = "as serde calls it")]
-    pub(super) fn serialize<S: Serializer>(started: &Option<SystemTime>, to: S) -> Result<S::Ok, S::Error> {
-        started.map(|started| humantime::format_rfc3339_millis(started).to_string()).serialize(to)
-    }
-
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Option<SystemTime>, D::Error> {
-        String::deserialize(from).map(|text| time(&text))
-    }
+/// Reads the start of a session; `None` if the text is not a time.
+fn started<'de, D: Deserializer<'de>>(from: D) -> Result<Option<SystemTime>, D::Error> {
+    String::deserialize(from).map(|text| field::time(&text))
 }
 
 impl SessionInfo {

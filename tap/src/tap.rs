@@ -260,7 +260,7 @@ impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
         let request = inbound(&event);
         self.kad.on_connection_handler_event(peer, id, event);
         if let Some(request) = request {
-            reader.on_request(&mut self.kad, peer, request);
+            reader.on_request(self.kad.store_mut(), peer, request);
         }
         self.report();
     }
@@ -301,10 +301,8 @@ impl<S: RecordStore + Send + 'static> Tap<S> {
         if let Some(reader) = &mut self.reader {
             reader.connected(&self.kad, peer);
         }
-        let watched = self
-            .reporter
-            .as_ref()
-            .map(|reporter| (peer, SupportedProtocols::default(), reporter.new_protocols.clone()));
+        let new_protocols = self.reporter.as_ref().map(|reporter| reporter.new_protocols.clone());
+        let watched = new_protocols.map(|new| (peer, SupportedProtocols::default(), new));
         KadHandler { inner, watched }
     }
 

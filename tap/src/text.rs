@@ -43,8 +43,7 @@ pub fn hex(bytes: &[u8]) -> String {
 /// Returns a message of another program, shortened and without harmful characters.
 #[must_use]
 pub fn quoted(words: &str) -> String {
-    let mut letter = [0; 4];
-    let kept: String = words.chars().filter(|c| is_plain(c.encode_utf8(&mut letter))).take(MAX_WORDS + 1).collect();
+    let kept: String = words.chars().filter(|c| !is_hostile(*c)).take(MAX_WORDS + 1).collect();
     cut(&kept, MAX_WORDS)
 }
 

@@ -106,35 +106,22 @@ fn by_words(reason: &str) -> Failure {
         return Failure::WrongIdentity(found);
     }
     match lower.trim_end_matches('.') {
-        "the connection closed" => return Failure::Closed,
-        "closed by this node" => return Failure::ClosedHere,
-        "no listener on the given port" => return Failure::NoListener,
-        "no address of it is known" => return Failure::NoAddress,
-        "it is connected or being dialled already" => return Failure::AlreadyDialed,
-        "that is this node itself" => return Failure::Ourselves,
-        "the attempt was given up" => return Failure::GivenUp,
-        "protocol not supported" => return Failure::NoProtocol,
-        _ => {}
+        "the connection closed" => Failure::Closed,
+        "closed by this node" => Failure::ClosedHere,
+        "no listener on the given port" => Failure::NoListener,
+        "no address of it is known" => Failure::NoAddress,
+        "it is connected or being dialled already" => Failure::AlreadyDialed,
+        "that is this node itself" => Failure::Ourselves,
+        "the attempt was given up" => Failure::GivenUp,
+        "protocol not supported" => Failure::NoProtocol,
+        _ if lower.starts_with("the other side closed it") => Failure::ClosedThere,
+        _ if has(&["timed out", "timeout", "did not answer within", "no answer within"]) => Failure::TimedOut,
+        _ if has(&["connection refused"]) => Failure::Refused,
+        _ if has(&["end of file", "reset"]) => Failure::Reset,
+        _ if has(&["wrong message type"]) => Failure::WrongMessage,
+        _ if has(&["no transport here speaks"]) => Failure::NoTransport(Vec::new()),
+        _ => Failure::Other(words.to_owned()),
     }
-    if lower.starts_with("the other side closed it") {
-        return Failure::ClosedThere;
-    }
-    if has(&["timed out", "timeout", "did not answer within", "no answer within"]) {
-        return Failure::TimedOut;
-    }
-    if has(&["connection refused"]) {
-        return Failure::Refused;
-    }
-    if has(&["end of file", "reset"]) {
-        return Failure::Reset;
-    }
-    if has(&["wrong message type"]) {
-        return Failure::WrongMessage;
-    }
-    if has(&["no transport here speaks"]) {
-        return Failure::NoTransport(Vec::new());
-    }
-    Failure::Other(words.to_owned())
 }
 
 /// Removes the address before an error text.

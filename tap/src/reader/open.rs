@@ -124,26 +124,17 @@ impl Reader {
     /// Drops a query's requests that wait for a connection when their phase ends: kad forgets them, so they never
     /// leave.
     pub(super) fn forget_dials(&mut self, id: QueryId) {
-        let is_dialing = |(key, open): (&(QueryId, PeerId, RpcKind), &Open)| {
-            (key.0 == id && open.progress == Progress::Dialing).then_some(*key)
-        };
-        let never_left: Vec<(QueryId, PeerId, RpcKind)> = self.open.iter().filter_map(is_dialing).collect();
-        for (id, peer, kind) in never_left {
-            self.open.remove(&(id, peer, kind));
+        let never_left = self.open.extract_if(|(of, ..), open| *of == id && open.progress == Progress::Dialing);
+        for ((_, peer, kind), _) in never_left.collect::<Vec<_>>() {
             self.outcome(id, peer, kind, Phase::NotSent, None, true);
         }
     }
 
     /// Reports the finished queries whose last request has left, or never will.
     pub(super) fn release(&mut self) {
-        let mut at = 0;
-        while at < self.ending.len() {
-            let id = self.ending[at].id;
-            if self.tags.iter().any(|(of, _)| *of == id) {
-                at += 1;
-                continue;
-            }
-            let ended = self.ending.remove(at);
+        let released = self.ending.extract_if(.., |end| self.tags.iter().all(|(of, _)| *of != end.id));
+        for ended in released.collect::<Vec<_>>() {
+            let id = ended.id;
             self.active.remove(&id);
             self.reports.push(Report::Ended(ended));
             self.forget_dials(id);

@@ -18,16 +18,12 @@ impl Reader {
         let new: Vec<QueryId> =
             kad.iter_queries().map(|query| query.id()).filter(|id| !self.active.contains_key(id)).collect();
         for id in new {
-            self.note_started(kad, id);
+            let Some(query) = kad.query(&id) else { continue };
+            self.me = self.me.or(publisher(query.info()));
+            let (kind, key) = purpose(query.info());
+            let request = request(query.info());
+            self.began(kad, id, kind, key, request);
         }
-    }
-
-    fn note_started<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>, id: QueryId) {
-        let Some(query) = kad.query(&id) else { return };
-        self.me = self.me.or(publisher(query.info()));
-        let (kind, key) = purpose(query.info());
-        let request = request(query.info());
-        self.began(kad, id, kind, key, request);
     }
 
     pub(super) fn began<S: RecordStore + Send + 'static>(

@@ -13,12 +13,7 @@ use crate::{Direction, Key, Phase, Reply, Rpc, RpcKind};
 
 impl Reader {
     /// Handles a request of a peer after kad did.
-    pub(crate) fn on_request<S: RecordStore + Send + 'static>(
-        &mut self,
-        kad: &mut kad::Behaviour<S>,
-        peer: PeerId,
-        request: Asked,
-    ) {
+    pub(crate) fn on_request(&mut self, store: &impl RecordStore, peer: PeerId, request: Asked) {
         let Asked { kind, key, provider } = request;
         if kind != RpcKind::AddProvider {
             return self.asking.push_back((peer, kind, key));
@@ -29,7 +24,7 @@ impl Reader {
             Reply::Ignored
         } else if !self.reads_store {
             return self.announcing.push_back((peer, key));
-        } else if kad.store_mut().providers(&key.bytes().to_vec().into()).iter().any(is_stored) {
+        } else if store.providers(&key.bytes().to_vec().into()).iter().any(is_stored) {
             Reply::Stored
         } else {
             Reply::Refused

@@ -56,27 +56,20 @@ pub(super) fn phase(info: &QueryInfo) -> (u32, Option<[u32; 3]>) {
 
 /// Returns the purpose of a query, and its current target.
 pub(crate) fn purpose(info: &QueryInfo) -> (Kind, Key) {
-    match info {
-        QueryInfo::Bootstrap { peer, .. } => (Kind::Bootstrap, Key::new(peer.to_bytes())),
-        QueryInfo::GetClosestPeers { key, .. } => (Kind::Closest, Key::new(key.clone())),
-        QueryInfo::GetProviders { key, .. } => (Kind::Providers, Key::new(key.to_vec())),
-        QueryInfo::GetRecord { key, .. } => (Kind::Get, Key::new(key.to_vec())),
-        QueryInfo::AddProvider { key, context, .. } => {
-            let kind = match context {
-                AddProviderContext::Publish => Kind::Provide,
-                AddProviderContext::Republish => Kind::Reprovide,
-            };
-            (kind, Key::new(key.to_vec()))
-        }
-        QueryInfo::PutRecord { record, context, .. } => {
-            let kind = match context {
-                PutRecordContext::Publish | PutRecordContext::Custom => Kind::Put,
-                PutRecordContext::Republish => Kind::Republish,
-                PutRecordContext::Replicate => Kind::Replicate,
-            };
-            (kind, Key::new(record.key.to_vec()))
-        }
-    }
+    let (kind, key) = match info {
+        QueryInfo::Bootstrap { peer, .. } => (Kind::Bootstrap, peer.to_bytes()),
+        QueryInfo::GetClosestPeers { key, .. } => (Kind::Closest, key.clone()),
+        QueryInfo::GetProviders { key, .. } => (Kind::Providers, key.to_vec()),
+        QueryInfo::GetRecord { key, .. } => (Kind::Get, key.to_vec()),
+        QueryInfo::AddProvider { key, context: AddProviderContext::Publish, .. } => (Kind::Provide, key.to_vec()),
+        QueryInfo::AddProvider { key, context: AddProviderContext::Republish, .. } => (Kind::Reprovide, key.to_vec()),
+        QueryInfo::PutRecord { record, context, .. } => match context {
+            PutRecordContext::Publish | PutRecordContext::Custom => (Kind::Put, record.key.to_vec()),
+            PutRecordContext::Republish => (Kind::Republish, record.key.to_vec()),
+            PutRecordContext::Replicate => (Kind::Replicate, record.key.to_vec()),
+        },
+    };
+    (kind, Key::new(key))
 }
 
 /// Returns the kind of message that a query sends in its current phase.
@@ -95,29 +88,28 @@ pub(super) fn request(info: &QueryInfo) -> RpcKind {
 
 /// Returns the purpose of an automatic query that ended before it was seen.
 pub(crate) fn purpose_of_result(result: &QueryResult) -> (Kind, Key) {
-    match result {
+    let (kind, key) = match result {
         QueryResult::Bootstrap(Ok(BootstrapOk { peer, .. }) | Err(BootstrapError::Timeout { peer, .. })) => {
-            (Kind::Bootstrap, Key::new(peer.to_bytes()))
+            (Kind::Bootstrap, peer.to_bytes())
         }
-        QueryResult::GetClosestPeers(Ok(ok)) => (Kind::Closest, Key::new(ok.key.clone())),
-        QueryResult::GetClosestPeers(Err(error)) => (Kind::Closest, Key::new(error.key().clone())),
-        QueryResult::GetProviders(Err(error)) => (Kind::Providers, Key::new(error.key().to_vec())),
-        QueryResult::GetProviders(Ok(GetProvidersOk::FoundProviders { key, .. })) => {
-            (Kind::Providers, Key::new(key.to_vec()))
-        }
-        QueryResult::GetProviders(Ok(_)) => (Kind::Providers, Key::new(Vec::new())),
-        QueryResult::GetRecord(Err(error)) => (Kind::Get, Key::new(error.key().to_vec())),
-        QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) => (Kind::Get, Key::new(found.record.key.to_vec())),
-        QueryResult::GetRecord(Ok(_)) => (Kind::Get, Key::new(Vec::new())),
-        QueryResult::StartProviding(Ok(ok)) => (Kind::Provide, Key::new(ok.key.to_vec())),
-        QueryResult::StartProviding(Err(error)) => (Kind::Provide, Key::new(error.key().to_vec())),
-        QueryResult::RepublishProvider(Ok(ok)) => (Kind::Reprovide, Key::new(ok.key.to_vec())),
-        QueryResult::RepublishProvider(Err(error)) => (Kind::Reprovide, Key::new(error.key().to_vec())),
-        QueryResult::PutRecord(Ok(ok)) => (Kind::Put, Key::new(ok.key.to_vec())),
-        QueryResult::PutRecord(Err(error)) => (Kind::Put, Key::new(error.key().to_vec())),
-        QueryResult::RepublishRecord(Ok(ok)) => (Kind::Republish, Key::new(ok.key.to_vec())),
-        QueryResult::RepublishRecord(Err(error)) => (Kind::Republish, Key::new(error.key().to_vec())),
-    }
+        QueryResult::GetClosestPeers(Ok(ok)) => (Kind::Closest, ok.key.clone()),
+        QueryResult::GetClosestPeers(Err(error)) => (Kind::Closest, error.key().clone()),
+        QueryResult::GetProviders(Err(error)) => (Kind::Providers, error.key().to_vec()),
+        QueryResult::GetProviders(Ok(GetProvidersOk::FoundProviders { key, .. })) => (Kind::Providers, key.to_vec()),
+        QueryResult::GetProviders(Ok(_)) => (Kind::Providers, Vec::new()),
+        QueryResult::GetRecord(Err(error)) => (Kind::Get, error.key().to_vec()),
+        QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) => (Kind::Get, found.record.key.to_vec()),
+        QueryResult::GetRecord(Ok(_)) => (Kind::Get, Vec::new()),
+        QueryResult::StartProviding(Ok(ok)) => (Kind::Provide, ok.key.to_vec()),
+        QueryResult::StartProviding(Err(error)) => (Kind::Provide, error.key().to_vec()),
+        QueryResult::RepublishProvider(Ok(ok)) => (Kind::Reprovide, ok.key.to_vec()),
+        QueryResult::RepublishProvider(Err(error)) => (Kind::Reprovide, error.key().to_vec()),
+        QueryResult::PutRecord(Ok(ok)) => (Kind::Put, ok.key.to_vec()),
+        QueryResult::PutRecord(Err(error)) => (Kind::Put, error.key().to_vec()),
+        QueryResult::RepublishRecord(Ok(ok)) => (Kind::Republish, ok.key.to_vec()),
+        QueryResult::RepublishRecord(Err(error)) => (Kind::Republish, error.key().to_vec()),
+    };
+    (kind, Key::new(key))
 }
 
 pub(crate) fn is_provide(result: &QueryResult) -> bool {
@@ -127,23 +119,20 @@ pub(crate) fn is_provide(result: &QueryResult) -> bool {
 /// Returns the query, kind and key of an outgoing request; none for other messages.
 #[must_use]
 pub fn outbound(event: &ToHandler) -> Option<(QueryId, RpcKind, Key)> {
-    match event {
-        ToHandler::FindNodeReq { key, query_id } => Some((*query_id, RpcKind::FindNode, Key::new(key.clone()))),
-        ToHandler::GetProvidersReq { key, query_id } => {
-            Some((*query_id, RpcKind::GetProviders, Key::new(key.to_vec())))
-        }
-        ToHandler::GetRecord { key, query_id } => Some((*query_id, RpcKind::GetValue, Key::new(key.to_vec()))),
-        ToHandler::PutRecord { record, query_id } => {
-            Some((*query_id, RpcKind::PutValue, Key::new(record.key.to_vec())))
-        }
-        ToHandler::AddProvider { key, query_id, .. } => Some((*query_id, RpcKind::AddProvider, Key::new(key.to_vec()))),
+    let (query, kind, key) = match event {
+        ToHandler::FindNodeReq { key, query_id } => (query_id, RpcKind::FindNode, key.clone()),
+        ToHandler::GetProvidersReq { key, query_id } => (query_id, RpcKind::GetProviders, key.to_vec()),
+        ToHandler::GetRecord { key, query_id } => (query_id, RpcKind::GetValue, key.to_vec()),
+        ToHandler::PutRecord { record, query_id } => (query_id, RpcKind::PutValue, record.key.to_vec()),
+        ToHandler::AddProvider { key, query_id, .. } => (query_id, RpcKind::AddProvider, key.to_vec()),
         ToHandler::Reset(_)
         | ToHandler::ReconfigureMode { .. }
         | ToHandler::FindNodeRes { .. }
         | ToHandler::GetProvidersRes { .. }
         | ToHandler::GetRecordRes { .. }
-        | ToHandler::PutRecordRes { .. } => None,
-    }
+        | ToHandler::PutRecordRes { .. } => return None,
+    };
+    Some((*query, kind, Key::new(key)))
 }
 
 /// A request of another peer. `provider` is the peer that an `ADD_PROVIDER` names.

@@ -8,10 +8,11 @@ use std::{
 
 use libp2p::{
     PeerId,
-    kad::{self, InboundRequest, ProviderRecord, Record, store::RecordStore},
+    kad::{InboundRequest, ProviderRecord, Record, store::RecordStore},
 };
 
-use crate::{NodeEvent, stored};
+use super::provider_added;
+use crate::{NodeEvent, push_latest, stored};
 
 /// How long a program may take to check a record.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -33,30 +34,19 @@ impl Passed {
             InboundRequest::AddProvider { record: Some(record) } => Item::Provider(record.clone()),
             _ => return,
         };
-        if self.0.len() == MOST {
-            self.0.pop_front();
-        }
-        self.0.push_back((Instant::now(), item));
+        push_latest(&mut self.0, (Instant::now(), item), MOST);
     }
 
     /// Returns the events of the records that are in the store now.
-    pub(super) fn stored<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>) -> Vec<NodeEvent> {
+    pub(super) fn stored(&mut self, store: &impl RecordStore) -> Vec<NodeEvent> {
         let mut events = Vec::new();
-        if self.0.is_empty() {
-            return events;
-        }
-        let store = kad.store_mut();
         self.0.retain(|(at, item)| {
             let event = match item {
                 Item::Value(from, passed) => store
                     .get(&passed.key)
                     .filter(|record| record.value == passed.value)
                     .map(|record| NodeEvent::RecordStored(Box::new(stored::record(&record, Some(*from))))),
-                Item::Provider(passed) => {
-                    store.providers(&passed.key).iter().find(|record| record.provider == passed.provider).map(
-                        |record| NodeEvent::ProviderAdded(Box::new(stored::provider(record, Some(record.provider)))),
-                    )
-                }
+                Item::Provider(passed) => provider_added(store, &passed.key, passed.provider, Some(passed.provider)),
             };
             let is_open = event.is_none() && at.elapsed() < PATIENCE;
             events.extend(event);

@@ -8,7 +8,9 @@ use std::{
 
 use libp2p::{PeerId, kad};
 
-use crate::{Change, EarlierChange, Key, Kind, NodeEvent, Outcome, QueryCall, QueryId, QueryReturn, RoutingChange};
+use crate::{
+    Change, EarlierChange, Key, Kind, NodeEvent, Outcome, QueryCall, QueryId, QueryReturn, RoutingChange, push_latest,
+};
 
 /// Changes of the routing table kept: those of a bootstrap.
 const MAX_CHANGES: usize = 200;
@@ -40,16 +42,16 @@ pub(super) struct PastQuery {
 impl Past {
     pub(super) fn changed(&mut self, change: &RoutingChange) {
         if change.change != Change::Updated {
-            push(&mut self.changes, (Instant::now(), *change), MAX_CHANGES);
+            push_latest(&mut self.changes, (Instant::now(), *change), MAX_CHANGES);
         }
     }
 
     pub(super) fn ended(&mut self, query: PastQuery) {
-        push(&mut self.queries, query, MAX_QUERIES);
+        push_latest(&mut self.queries, query, MAX_QUERIES);
     }
 
     pub(super) fn expired(&mut self, key: Key, at: Instant) {
-        push(&mut self.expired, (key, at), MAX_EXPIRED);
+        push_latest(&mut self.expired, (key, at), MAX_EXPIRED);
     }
 
     pub(super) fn expiries(&self) -> impl Iterator<Item = NodeEvent> {
@@ -57,7 +59,7 @@ impl Past {
     }
 
     pub(super) fn announced(&mut self, key: kad::RecordKey, provider: PeerId) {
-        push(&mut self.announced, (key, provider), MAX_ANNOUNCED);
+        push_latest(&mut self.announced, (key, provider), MAX_ANNOUNCED);
     }
 
     /// Returns the announcements of other peers, oldest first.
@@ -78,23 +80,11 @@ impl Past {
             let (error, took) = (past.error.map(str::to_owned), Some(past.took));
             let started = NodeEvent::QueryStarted { query, kind, key: key.clone(), cause, known: Vec::new() };
             let called = past.call.clone().map(|call| NodeEvent::QueryCalled(Box::new(call)));
-            let returned = QueryReturn { query, error, ago: past.at.elapsed(), took };
+            let returned =
+                NodeEvent::QueryReturned(Box::new(QueryReturn { query, error, ago: past.at.elapsed(), took }));
             let outcome = Outcome { unseen: true, ..Outcome::default() };
-            [
-                Some(started),
-                called,
-                Some(NodeEvent::QueryReturned(Box::new(returned))),
-                Some(NodeEvent::QueryFinished { query, asked, answered, failed, outcome }),
-            ]
-            .into_iter()
-            .flatten()
+            let finished = NodeEvent::QueryFinished { query, asked, answered, failed, outcome };
+            [Some(started), called, Some(returned), Some(finished)].into_iter().flatten()
         })
     }
-}
-
-fn push<T>(list: &mut VecDeque<T>, item: T, most: usize) {
-    if list.len() == most {
-        list.pop_front();
-    }
-    list.push_back(item);
 }

@@ -7,7 +7,7 @@ use libp2p::{
     kad::{self, store::RecordStore},
 };
 
-use super::{Reporter, cause, identified, mode};
+use super::{Reporter, cause, identified, mode, provider_added};
 use crate::{
     Key, NodeEvent, Obstacle, QueryCall, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Via,
     reader::{Reader, Report},
@@ -45,7 +45,7 @@ impl Reporter {
         events.extend(self.servers.iter().map(serving));
         events.push(NodeEvent::RoutingTable { buckets: routing_table(kad, &me) });
         events.push(self.past.changes());
-        self.read_store(kad, me, &mut events);
+        self.read_store(kad.store_mut(), me, &mut events);
         events.extend(self.past.expiries().chain(self.past.queries()));
         let requests = self.requests.with_time(Instant::elapsed);
         events.push(NodeEvent::Requests(Box::new(requests)));
@@ -65,16 +65,11 @@ impl Reporter {
     }
 
     /// Adds the records in the store: at most some thousand of each kind, since the program waits meanwhile.
-    fn read_store<S: RecordStore + Send + 'static>(
-        &self,
-        kad: &mut kad::Behaviour<S>,
-        me: PeerId,
-        events: &mut Vec<NodeEvent>,
-    ) {
+    fn read_store(&self, store: &impl RecordStore, me: PeerId, events: &mut Vec<NodeEvent>) {
         if !self.may_read_store {
             return events.push(NodeEvent::StoreUnread { more: 0, closed: true });
         }
-        let (store, how) = (kad.store_mut(), Some(RecordOrigin::Held));
+        let how = Some(RecordOrigin::Held);
         let mut records = store.records();
         for record in records.by_ref().take(MAX_RECORDS) {
             let how = how.filter(|_| record.publisher == Some(me)); // who sent the others is not known
@@ -92,11 +87,7 @@ impl Reporter {
             NodeEvent::ProviderAdded(Box::new(StoredProvider { how, ..stored::provider(&record, None) }))
         }));
         let announced: HashSet<_> = self.past.announcements().collect();
-        events.extend(announced.into_iter().filter_map(|(key, peer)| {
-            let records = store.providers(key);
-            let record = records.iter().find(|record| record.provider == *peer)?;
-            Some(NodeEvent::ProviderAdded(Box::new(stored::provider(record, Some(*peer)))))
-        }));
+        events.extend(announced.into_iter().filter_map(|(key, peer)| provider_added(store, key, *peer, Some(*peer))));
     }
 
     /// Sets the first line for windows that open while the program does not poll its swarm.
