@@ -12,7 +12,6 @@ use std::{
 };
 
 use data_encoding::HEXLOWER_PERMISSIVE;
-use libp2p::multiaddr::Protocol;
 
 use super::{
     ByKey, Expected, Figure, Meaning, ModeChoice, Moment, NameMatch, Nodes, ParseError, ScriptCommand, Spec, parse,
@@ -20,7 +19,7 @@ use super::{
     words::{Form, Quoting, Word, Words, option_name},
 };
 use crate::{
-    dht::{Key, Multiaddr, PeerId, Quorum, name, printable, verdict::Code},
+    dht::{Key, Multiaddr, PeerId, Quorum, name, peer_of, printable, verdict::Code},
     files, glossary,
 };
 use names::several;
@@ -157,9 +156,12 @@ impl<'a> ArgumentReader<'a> {
 
     /// Parses an address, which must not contain another peer's ID.
     pub(super) fn address_of(&mut self, peer: &PeerId) -> Result<Multiaddr, ParseError> {
-        let (word, address) = self.placed_address()?;
-        match address.iter().last() {
-            Some(Protocol::P2p(other)) if other != *peer => {
+        let word = self.word("multiaddr")?;
+        let Some(address) = name::address(word.plain()) else {
+            return self.wrong(&word, no_address(word.plain(), "is not"));
+        };
+        match peer_of(&address) {
+            Some(other) if other != *peer => {
                 self.wrong(&word, format!("this address belongs to another peer: {other}, not {peer}"))
             }
             _ => Ok(address),
@@ -168,12 +170,7 @@ impl<'a> ArgumentReader<'a> {
 
     pub(super) fn mode(&mut self) -> Result<ModeChoice, ParseError> {
         let word = self.word("mode")?;
-        match word.plain().to_ascii_lowercase().as_str() {
-            "server" => Ok(ModeChoice::Server),
-            "client" => Ok(ModeChoice::Client),
-            "auto" => Ok(ModeChoice::Auto),
-            _ => self.refuse(&word, "is not a mode: use server, client or auto"),
-        }
+        word.plain().parse().or_else(|_| self.refuse(&word, "is not a mode: use server, client or auto"))
     }
 
     /// Parses `on` or `off`.
@@ -200,21 +197,12 @@ impl<'a> ArgumentReader<'a> {
         }
     }
 
-    /// Parses the number of steps, 1 by default.
-    pub(super) fn steps(&mut self) -> Result<u64, ParseError> {
-        let Some(word) = self.words.next() else { return Ok(1) };
-        match word.plain().parse() {
-            Ok(steps @ 1..) => Ok(steps),
-            _ => self.refuse(&word, "is not a number of steps: use a number from 1"),
-        }
-    }
-
-    /// Parses a number of nodes, if there is one.
-    pub(super) fn maybe_count(&mut self) -> Result<Option<usize>, ParseError> {
+    /// Parses a number of nodes or of steps, if there is one.
+    pub(super) fn maybe_count(&mut self, of: &str) -> Result<Option<usize>, ParseError> {
         let Some(word) = self.words.next() else { return Ok(None) };
         match word.plain().parse() {
             Ok(count @ 1..) => Ok(Some(count)),
-            _ => self.refuse(&word, "is not a number of nodes: use a number from 1"),
+            _ => self.refuse(&word, &format!("is not a number of {of}: use a number from 1")),
         }
     }
 
@@ -277,10 +265,8 @@ impl<'a> ArgumentReader<'a> {
                 ("closest", Ok(count @ 1..)) => ByKey::Closest(count),
                 ("far", Ok(count @ 1..)) => ByKey::Far(count),
                 _ => {
-                    return self.wrong(
-                        word,
-                        format!("{} must be a number from 1{or} (in {})", printable(rest), printable(name)),
-                    );
+                    let why = format!("{} must be a number from 1{or} (in {})", printable(rest), printable(name));
+                    return self.wrong(word, why);
                 }
             };
             let key = key.map(|key| self.key_within(key)).transpose()?;
@@ -312,11 +298,10 @@ impl<'a> ArgumentReader<'a> {
     /// Parses a duration; `0` needs no unit.
     pub(super) fn duration(&mut self) -> Result<Duration, ParseError> {
         let word = self.word("duration")?;
-        match (word.plain(), humantime::parse_duration(word.plain())) {
-            ("0", _) => Ok(Duration::ZERO),
-            (_, Ok(duration)) if duration <= MAX_DURATION => Ok(duration),
-            (_, Ok(_)) => self.refuse(&word, "is too long: use an hour at most"),
-            (_, Err(_)) => self.refuse(&word, NO_DURATION),
+        match humantime::parse_duration(word.plain()) {
+            Ok(duration) if duration <= MAX_DURATION => Ok(duration),
+            Ok(_) => self.refuse(&word, "is too long: use an hour at most"),
+            Err(_) => self.refuse(&word, NO_DURATION),
         }
     }
 
@@ -425,14 +410,6 @@ impl<'a> ArgumentReader<'a> {
         HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).or_else(odd)
     }
 
-    fn placed_address(&mut self) -> Result<(Word<'a>, Multiaddr), ParseError> {
-        let word = self.word("multiaddr")?;
-        match name::address(word.plain()) {
-            Some(address) => Ok((word, address)),
-            None => self.wrong(&word, no_address(word.plain(), "is not")),
-        }
-    }
-
     /// Fails with a sentence that begins with the word.
     fn refuse<T>(&self, word: &Word<'_>, rest: &str) -> Result<T, ParseError> {
         self.wrong(word, format!("{} {rest}", printable(word.plain())))
@@ -470,7 +447,7 @@ fn no_address(word: &str, is_not: &str) -> String {
 
 /// Parses a length of any size, in units (`90s`) or as the screen shows it (`1:30`).
 fn length(text: &str) -> Option<Duration> {
-    clock_time(text).or_else(|| if text == "0" { Some(Duration::ZERO) } else { humantime::parse_duration(text).ok() })
+    clock_time(text).or_else(|| humantime::parse_duration(text).ok())
 }
 
 /// Parses a time of day, with or without seconds.

@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use super::write::{typed, typed_or_off, word};
+use super::write::{typed, typed_duration, typed_or_off, word};
 use crate::dht::{
     Key, PeerId, is_plain,
     name::{self, Name},
@@ -104,17 +104,22 @@ pub enum Nodes {
 }
 
 /// Running nodes, as a key selects them.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display)]
 pub enum ByKey {
-    /// `holders:10`: this many that hold the key, at random.
+    /// This many that hold the key, at random.
+    #[strum(to_string = "holders:{0}")]
     Holders(usize),
-    /// `holders:half`: half of those that hold it, rounded up.
+    /// Half of those that hold it, rounded up.
+    #[strum(to_string = "holders:half")]
     HalfOfHolders,
-    /// `holders:all`: all that hold it.
+    /// All that hold it.
+    #[strum(to_string = "holders:all")]
     AllHolders,
-    /// `closest:2`: this many, the closest first, whether or not they hold it.
+    /// This many, the closest first, whether or not they hold it.
+    #[strum(to_string = "closest:{0}")]
     Closest(usize),
-    /// `far:1`: this many that do not hold it, the farthest first.
+    /// This many that do not hold it, the farthest first.
+    #[strum(to_string = "far:{0}")]
     Far(usize),
 }
 
@@ -147,34 +152,20 @@ impl fmt::Display for Nodes {
     }
 }
 
-impl fmt::Display for ByKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Holders(count) => write!(f, "holders:{count}"),
-            Self::HalfOfHolders => f.write_str("holders:half"),
-            Self::AllHolders => f.write_str("holders:all"),
-            Self::Closest(count) => write!(f, "closest:{count}"),
-            Self::Far(count) => write!(f, "far:{count}"),
-        }
-    }
-}
-
 impl fmt::Display for DemoCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Be { node, has_paths } => write!(f, "be {node}{}", if *has_paths { " --disjoint-paths" } else { "" }),
             Self::Spawn { count: 1 } => f.write_str("spawn"),
             Self::Spawn { count } => write!(f, "spawn {count}"),
-            Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", Listed(nodes)),
-            Self::Kill { silent: false, nodes } => write!(f, "kill {}", Listed(nodes)),
-            Self::Restart { nodes } => write!(f, "restart {}", Listed(nodes)),
+            Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", listed(nodes)),
+            Self::Kill { silent: false, nodes } => write!(f, "kill {}", listed(nodes)),
+            Self::Restart { nodes } => write!(f, "restart {}", listed(nodes)),
             Self::Churn { per_minute: Some(rate) } => write!(f, "churn {rate}"),
             Self::Churn { per_minute: None } => f.write_str("churn off"),
-            Self::Latency { one_way } => {
-                write!(f, "latency {}", humantime::format_duration(*one_way).to_string().replace(' ', ""))
-            }
+            Self::Latency { one_way } => write!(f, "latency {}", typed_duration(*one_way)),
             Self::Loss { percent } => write!(f, "loss {percent}"),
-            Self::Partition { nodes } => write!(f, "partition {}", Listed(nodes)),
+            Self::Partition { nodes } => write!(f, "partition {}", listed(nodes)),
             Self::Heal => f.write_str("heal"),
             Self::Sybils { key, count } => {
                 write!(f, "sybils {}", typed_or_off(key.key()))?;
@@ -189,17 +180,7 @@ impl fmt::Display for DemoCommand {
     }
 }
 
-/// Nodes separated by spaces.
-struct Listed<'a>(&'a [Nodes]);
-
-impl fmt::Display for Listed<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (nth, nodes) in self.0.iter().enumerate() {
-            if nth > 0 {
-                f.write_str(" ")?;
-            }
-            nodes.fmt(f)?;
-        }
-        Ok(())
-    }
+/// Returns nodes separated by spaces.
+fn listed(nodes: &[Nodes]) -> String {
+    nodes.iter().map(Nodes::to_string).collect::<Vec<_>>().join(" ")
 }

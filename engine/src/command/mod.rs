@@ -110,29 +110,16 @@ pub enum DirectQuery {
 impl NodeCommand {
     /// Returns whether it starts a query.
     pub fn is_query(&self) -> bool {
-        match self {
+        matches!(
+            self,
             Self::Get { .. }
-            | Self::Put { .. }
-            | Self::Provide { .. }
-            | Self::Providers { .. }
-            | Self::Closest { .. }
-            | Self::Copies { .. }
-            | Self::Bootstrap => true,
-            Self::Dial(_)
-            | Self::Add { .. }
-            | Self::Forget { .. }
-            | Self::Remove { .. }
-            | Self::Unprovide { .. }
-            | Self::Mode(_)
-            | Self::Quorum(_)
-            | Self::Pause
-            | Self::Step { .. }
-            | Self::Resume
-            | Self::Ask { .. }
-            | Self::EndCopies
-            | Self::Crawl(_)
-            | Self::EndCrawl => false,
-        }
+                | Self::Put { .. }
+                | Self::Provide { .. }
+                | Self::Providers { .. }
+                | Self::Closest { .. }
+                | Self::Copies { .. }
+                | Self::Bootstrap
+        )
     }
 }
 
@@ -171,7 +158,8 @@ pub enum Drawing {
 }
 
 /// The values of `mode` and `--mode`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, strum::Display, strum::EnumString)]
+#[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum ModeChoice {
     /// Respond to other peers.
     Server,

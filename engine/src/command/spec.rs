@@ -5,6 +5,8 @@ use std::fmt;
 use super::{Command, NameMatch, ParseError, arguments::ArgumentReader, copied::words_of, parse, table::COMMANDS};
 use crate::glossary;
 
+type Read = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;
+
 pub struct Spec {
     pub name: &'static str,
     /// Other spellings, including the classic ones. Like the name, they match in either case.
@@ -17,13 +19,33 @@ pub struct Spec {
     /// What it does, in half a line.
     pub about: &'static str,
     /// Parses its arguments.
-    pub(super) read: fn(&mut ArgumentReader<'_>) -> Result<super::Command, ParseError>,
+    pub(super) read: Read,
 }
 
 impl Spec {
+    /// Returns a command without arguments and aliases.
+    pub(super) const fn bare(name: &'static str, about: &'static str, read: Read) -> Self {
+        Self { name, aliases: &[], arguments: "", example: name, about, read }
+    }
+
     /// Returns whether the program around the node runs it, and not the node.
     pub fn is_of_session(&self) -> bool {
         matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
+    }
+
+    /// Returns its name with its arguments.
+    pub fn usage(&self) -> String {
+        format!("{} {}", self.name, self.arguments).trim_end().to_owned()
+    }
+
+    /// Returns its options, which begin with `--`. That of `put` is not among its arguments, which every newcomer reads.
+    pub fn options(&self) -> impl Iterator<Item = &'static str> {
+        let words = self.arguments.split(['[', ']', ' ', '|', '(', ')']);
+        words.filter(|word| word.starts_with("--")).chain((self.name == "put").then_some("--region"))
+    }
+
+    fn names(&self) -> impl Iterator<Item = &'static str> {
+        std::iter::once(self.name).chain(self.aliases.iter().copied())
     }
 }
 
@@ -68,23 +90,6 @@ impl Eq for Spec {}
 impl fmt::Debug for Spec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)
-    }
-}
-
-impl Spec {
-    /// Returns its name with its arguments.
-    pub fn usage(&self) -> String {
-        format!("{} {}", self.name, self.arguments).trim_end().to_owned()
-    }
-
-    /// Returns its options, which begin with `--`. That of `put` is not among its arguments, which every newcomer reads.
-    pub fn options(&self) -> impl Iterator<Item = &'static str> {
-        let words = self.arguments.split(['[', ']', ' ', '|', '(', ')']);
-        words.filter(|word| word.starts_with("--")).chain((self.name == "put").then_some("--region"))
-    }
-
-    fn names(&self) -> impl Iterator<Item = &'static str> {
-        std::iter::once(self.name).chain(self.aliases.iter().copied())
     }
 }
 

@@ -3,8 +3,8 @@
 use std::{fmt, time::Duration};
 
 use super::{
-    Command, DialTarget, DirectQuery, Drawing, Expected, ModeChoice, Moment, NodeCommand, ScriptCommand,
-    SessionCommand, words::opens_quote,
+    Command, DialTarget, DirectQuery, Drawing, Expected, Moment, NodeCommand, ScriptCommand, SessionCommand,
+    words::opens_quote,
 };
 use crate::dht::{
     CopyKind, Key, hex, is_plain,
@@ -33,7 +33,7 @@ impl fmt::Display for NodeCommand {
             Self::Providers { key } => write!(f, "providers {}", typed(key)),
             Self::Closest { key } => write!(f, "closest {}", typed_target(key)),
             Self::Bootstrap => f.write_str("bootstrap"),
-            Self::Dial(target) => write!(f, "dial {}", typed_dial_target(target)),
+            Self::Dial(target) => write!(f, "dial {target}"),
             Self::Add { peer, address } => write!(f, "add {peer} {}", word(&address.to_string())),
             Self::Forget { peer } => write!(f, "forget {peer}"),
             Self::Remove { key } => write!(f, "remove {}", typed(key)),
@@ -44,14 +44,12 @@ impl fmt::Display for NodeCommand {
             Self::Step { steps: 1 } => f.write_str("step"),
             Self::Step { steps } => write!(f, "step {steps}"),
             Self::Resume => f.write_str("resume"),
-            Self::Ask { target, query: DirectQuery::Ping } => write!(f, "ping {}", typed_dial_target(target)),
-            Self::Ask { target, query: DirectQuery::Key(key) } => {
-                write!(f, "ask {} {}", typed_dial_target(target), typed(key))
-            }
-            Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {}", typed_dial_target(target)),
+            Self::Ask { target, query: DirectQuery::Ping } => write!(f, "ping {target}"),
+            Self::Ask { target, query: DirectQuery::Key(key) } => write!(f, "ask {target} {}", typed(key)),
+            Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {target}"),
             Self::Copies { key, what, every } => {
                 let providers = if *what == CopyKind::Provider { " --providers" } else { "" };
-                write!(f, "copies{providers} {}{}", typed_or_off(key), typed_every(*every))
+                write!(f, "copies{providers} {}{}", typed_or_off(key), typed_option("--every", *every))
             }
             Self::EndCopies => f.write_str("copies off"),
             Self::Crawl(plan) => {
@@ -63,25 +61,27 @@ impl fmt::Display for NodeCommand {
     }
 }
 
-fn typed_dial_target(target: &DialTarget) -> String {
-    match target {
-        DialTarget::Address(address) => word(&address.to_string()),
-        DialTarget::Peer(peer) => peer.to_string(),
+impl fmt::Display for DialTarget {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Address(address) => f.write_str(&word(&address.to_string())),
+            Self::Peer(peer) => peer.fmt(f),
+        }
     }
 }
 
 impl fmt::Display for SessionCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Wait { duration } => {
-                write!(f, "wait {}", humantime::format_duration(*duration).to_string().replace(' ', ""))
-            }
+            Self::Wait { duration } => write!(f, "wait {}", typed_duration(*duration)),
             Self::Expect(Expected::Text(text)) => write!(f, "expect {}", quoted(text)),
             Self::Expect(Expected::Outcome(code)) => write!(f, "expect {}", code.word()),
             Self::Expect(Expected::NotOutcome(code)) => write!(f, "expect not {}", code.word()),
             Self::Record { file: None, .. } => f.write_str("record off"),
-            Self::Record { file: Some(file), last } => write!(f, "record {}{}", typed_file(file), typed_last(*last)),
-            Self::Export { file, last } => write!(f, "export {}{}", typed_file(file), typed_last(*last)),
+            Self::Record { file: Some(file), last } => {
+                write!(f, "record {}{}", typed_file(file), typed_option("--last", *last))
+            }
+            Self::Export { file, last } => write!(f, "export {}{}", typed_file(file), typed_option("--last", *last)),
             Self::Screen { file, drawing } => {
                 let (light, alone) = match drawing {
                     Drawing::Svg { is_light, is_alone } => (*is_light, *is_alone),
@@ -99,12 +99,8 @@ impl fmt::Display for SessionCommand {
             Self::Script(ScriptCommand::Tour) => f.write_str("tour"),
             Self::Script(ScriptCommand::Again) => f.write_str("script again"),
             Self::Script(ScriptCommand::Off) => f.write_str("script off"),
-            Self::Jump { to: Moment::At(time) } => {
-                write!(f, "jump {}", humantime::format_duration(*time).to_string().replace(' ', ""))
-            }
-            Self::Jump { to: Moment::Back(by) } => {
-                write!(f, "jump -{}", humantime::format_duration(*by).to_string().replace(' ', ""))
-            }
+            Self::Jump { to: Moment::At(time) } => write!(f, "jump {}", typed_duration(*time)),
+            Self::Jump { to: Moment::Back(by) } => write!(f, "jump -{}", typed_duration(*by)),
             Self::Jump { to: Moment::TimeOfDay(time) } => {
                 let seconds = time.as_secs();
                 write!(f, "jump at {:02}:{:02}:{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
@@ -125,9 +121,7 @@ impl fmt::Display for SessionCommand {
             Self::Network => f.write_str("network"),
             Self::Requests => f.write_str("requests"),
             Self::Changes { last: None } => f.write_str("changes"),
-            Self::Changes { last: Some(last) } => {
-                write!(f, "changes {}", humantime::format_duration(*last).to_string().replace(' ', ""))
-            }
+            Self::Changes { last: Some(last) } => write!(f, "changes {}", typed_duration(*last)),
             Self::Census { key: None } => f.write_str("census"),
             Self::Census { key: Some(key) } => write!(f, "census {}", typed_target(key)),
             Self::Clear => f.write_str("clear"),
@@ -135,16 +129,6 @@ impl fmt::Display for SessionCommand {
             Self::Help { topic: Some(topic) } => write!(f, "help {topic}"),
             Self::Quit => f.write_str("quit"),
         }
-    }
-}
-
-impl fmt::Display for ModeChoice {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Server => "server",
-            Self::Client => "client",
-            Self::Auto => "auto",
-        })
     }
 }
 
@@ -179,20 +163,19 @@ fn typed_value(value: &[u8]) -> String {
     }
 }
 
-/// Returns the option `--last` as it is typed, after a space.
-fn typed_last(last: Option<Duration>) -> String {
-    let last = last.map(|last| humantime::format_duration(last).to_string().replace(' ', ""));
-    last.map_or_else(String::new, |last| format!(" --last {last}"))
+/// Returns a duration as one word.
+pub(super) fn typed_duration(duration: Duration) -> String {
+    humantime::format_duration(duration).to_string().replace(' ', "")
+}
+
+/// Returns an option with its duration as they are typed, after a space.
+fn typed_option(name: &str, duration: Option<Duration>) -> String {
+    duration.map_or_else(String::new, |duration| format!(" {name} {}", typed_duration(duration)))
 }
 
 /// Returns a key as it is typed after a command that also accepts `off`.
 pub(super) fn typed_or_off(key: &Key) -> String {
     if key.bytes().eq_ignore_ascii_case(b"off") { quoted(&key.to_string()) } else { typed(key) }
-}
-
-fn typed_every(every: Option<Duration>) -> String {
-    let every = every.map(|every| humantime::format_duration(every).to_string().replace(' ', ""));
-    every.map_or_else(String::new, |every| format!(" --every {every}"))
 }
 
 /// Returns a speed, given as a power of two, as a factor: 4 or 1/4.

@@ -174,7 +174,7 @@ fn is_bare(word: &Word<'_>) -> bool {
 
 /// Returns the meaning of an unquoted word, if it is more than text.
 fn named(word: &Word<'_>) -> Option<Name> {
-    (word.form == Form::Bare && word.fault.is_none()).then(|| Name::of(word.raw)).flatten()
+    is_bare(word).then(|| Name::of(word.raw)).flatten()
 }
 
 pub(super) fn several(tail: &str, peers: usize) -> String {

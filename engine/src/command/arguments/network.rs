@@ -85,7 +85,7 @@ impl ArgumentReader<'_> {
         }
         let word = self.word("key")?;
         match PlainKey::of(&word.text).filter(|_| word.form != Form::Hashed) {
-            Some(key) => Ok(DemoCommand::Sybils { key, count: self.maybe_count()? }),
+            Some(key) => Ok(DemoCommand::Sybils { key, count: self.maybe_count("nodes")? }),
             None => self.wrong(&word, format!("{} {NOT_PLAIN}", printable(word.raw))),
         }
     }
