@@ -77,8 +77,7 @@ impl Network {
         for number in &numbers {
             self.supervisor.table(*number).await; // it responds once it is ready
         }
-        let with: Arc<[_]> =
-            numbers.iter().map(|number| (self.plan.peer(*number), self.plan.address(*number))).collect();
+        let with: Arc<[_]> = numbers.iter().map(|number| self.plan.entry(*number)).collect();
         self.supervisor.reroute(&Arc::default(), |_| Arc::clone(&with)).await;
         self.tell_roles();
         let demo = self.demo.borrow();
@@ -139,7 +138,7 @@ impl Network {
         let table = self.supervisor.table(number).await.filter(|_| !self.is_sybil(number));
         let table = table.ok_or_else(|| format!("{anew}: choose a running node that is no sybil"))?;
         let known: Vec<usize> = table.iter().filter_map(|peer| self.demo.borrow().number(peer)).collect();
-        let table = Some(known.into_iter().map(|at| (self.plan.peer(at), self.plan.address(at))).collect());
+        let table = Some(known.into_iter().map(|at| self.plan.entry(at)).collect());
         self.supervisor.kill(number).await;
         self.plan.with_paths.insert(number);
         self.start(number, node::Config { table, ..self.plan.alone(number) });
@@ -152,7 +151,7 @@ impl Network {
         self.demo.send_modify(|demo| demo.set_roles(&roles));
         let demo = self.demo.borrow();
         let lying = roles.liars.iter().copied().chain(demo.sybils());
-        self.plot.set(lying.map(|number| (self.plan.peer(number), self.plan.address(number))));
+        self.plot.set(lying.map(|number| self.plan.entry(number)));
     }
 
     pub(super) fn tell_roles(&mut self) {

@@ -47,14 +47,14 @@ impl Network {
             }
             Nodes::Range { first, last } => Ok((*first..=*last).collect()),
             Nodes::Random(count) => {
-                let chosen = self.some_of(by_chance.to_vec(), *count);
+                let chosen = self.chance.choose_multiple(by_chance.to_vec(), *count);
                 if chosen.len() == *count { Ok(chosen) } else { Err(too_few(chosen.len(), pool)) }
             }
             Nodes::RandomHalf => self.one(&Nodes::Random(by_chance.len().div_ceil(2).max(1)), by_chance, pool),
             Nodes::ByKey { which, key } => {
                 let (what, key) = match key {
                     Some(key) => (self.held_as(key), key.clone()),
-                    None => self.sought.last().ok_or_else(|| {
+                    None => self.sought.lock().clone().ok_or_else(|| {
                         format!("{nodes} selects nodes by the key of the last query: run a query first")
                     })?,
                 };
@@ -89,7 +89,7 @@ impl Network {
         let mut holders: Vec<usize> = self.demo.borrow().holders(what, key).collect();
         holders.retain(|number| *number != self.observed.number);
         let count = count(holders.len()).max(1); // no holders is an error
-        let chosen = self.some_of(holders, count);
+        let chosen = self.chance.choose_multiple(holders, count);
         if chosen.len() == count {
             return Ok(chosen);
         }
@@ -122,11 +122,6 @@ impl Network {
             return Err(format!("{lack} {}", cut(&typed(key), MAX_KEY)));
         }
         Ok(far)
-    }
-
-    /// Returns `count` of these nodes at random; all of them if there are fewer.
-    pub(super) fn some_of(&mut self, nodes: Vec<usize>, count: usize) -> Vec<usize> {
-        self.chance.choose_multiple(nodes, count)
     }
 
     /// Returns the running nodes.
@@ -176,21 +171,9 @@ pub(super) fn names(numbers: &[usize]) -> String {
     const SHOWN: usize = 6;
     let mut sorted = numbers.to_vec();
     sorted.sort_unstable();
-    let mut runs: Vec<(usize, usize)> = Vec::new();
-    for number in sorted {
-        match runs.last_mut() {
-            Some((_, last)) if *last + 1 == number => *last = number,
-            _ => runs.push((number, number)),
-        }
-    }
-    let shown = runs.iter().take(SHOWN).map(|(first, last)| match last - first {
-        0 => format!("n{first}"),
-        _ => format!("n{first}-n{last}"),
-    });
+    let runs: Vec<_> = sorted.chunk_by(|one, next| one + 1 == *next).collect();
+    let shown = runs.iter().take(SHOWN).map(|run| Nodes::Range { first: run[0], last: run[run.len() - 1] }.to_string());
     let text = shown.collect::<Vec<_>>().join(", ");
-    if runs.len() > SHOWN {
-        let left: usize = runs[SHOWN..].iter().map(|(first, last)| last - first + 1).sum();
-        return format!("{text} and {left} more");
-    }
-    text
+    let left: usize = runs.iter().skip(SHOWN).map(|run| run.len()).sum();
+    if left == 0 { text } else { format!("{text} and {left} more") }
 }

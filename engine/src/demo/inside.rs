@@ -11,6 +11,7 @@ use tokio::{
 use super::Network;
 use crate::{
     dht::{Event, PeerId},
+    node::NodeOrder,
     state::State,
 };
 
@@ -18,7 +19,7 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The inspected node, when it is asked next, and its pending snapshot.
 pub(super) struct InspectedNode {
-    number: Option<usize>,
+    pub(super) number: Option<usize>,
     due: Instant,
     report: Option<oneshot::Receiver<Vec<Event>>>,
     /// Its state so far: differences between snapshots have happened in between.
@@ -35,11 +36,6 @@ pub(super) enum Inside {
 impl InspectedNode {
     pub(super) fn nobody() -> Self {
         Self { number: None, due: Instant::now(), report: None, state: None }
-    }
-
-    /// Returns the number of the node.
-    pub(super) fn number(&self) -> Option<usize> {
-        self.number
     }
 
     /// Waits until a snapshot is due or has arrived; pends forever if no node is inspected.
@@ -72,7 +68,7 @@ impl Network {
         match inside {
             Inside::Due => {
                 self.looked_into.due = Instant::now() + REPORT_INTERVAL;
-                self.looked_into.report = self.supervisor.describe(number);
+                self.looked_into.report = self.supervisor.ask(number, NodeOrder::Describe);
                 if self.looked_into.report.is_none() {
                     self.shows_inside(None);
                 }

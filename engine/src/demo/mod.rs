@@ -46,6 +46,7 @@ use crate::{
 };
 use churn::Churn;
 use inside::InspectedNode;
+use oracle::ObservedNode;
 use plan::Plan;
 use sleeping::Sleeping;
 use statistics::{Refresh, Statistics};
@@ -188,7 +189,7 @@ pub async fn run(
                 network.perform(order).await;
             }
             () = network.refresh.come() => network.refresh.show(),
-            Some(event) = network.news.recv() => network.tell(event),
+            Some(event) = network.news.recv() => network.observed.say(event),
             news = network.sleeping.next() => network.on_sleeping(news).await,
             ended = network.supervisor.ended() => network.ended(ended).await,
             () = sleep_until(network.churn.next()), if network.churn.is_on() => network.turn_over().await,
@@ -242,29 +243,10 @@ struct Network {
     sleeping: Sleeping,
 }
 
-/// The observed node, and the observer of its events.
-struct ObservedNode {
-    number: usize,
-    observer: oracle::Shared,
-    /// Query results that it has yet to report.
-    ends: oracle::Ends,
-}
-
-impl ObservedNode {
-    fn of(number: usize, observer: Box<dyn Observer>) -> Self {
-        Self { number, observer: oracle::shared(observer), ends: oracle::Ends::default() }
-    }
-
-    /// Switches to another node. What still uses the former observer reports only to that one.
-    fn switch(&mut self, number: usize, observer: Box<dyn Observer>) {
-        *self = Self::of(number, observer);
-    }
-}
-
 impl Network {
     fn new(config: &Config, demo: watch::Sender<DemoNetwork>, mut observers: Box<dyn Observers>) -> Self {
         let plan = Plan::new(config);
-        let observed = ObservedNode::of(0, observers.observer_of(&config.session()));
+        let observed = ObservedNode::new(0, observers.observer_of(&config.session()));
         let (told, news) = mpsc::unbounded_channel();
         let statistics = Statistics::new(demo.clone(), told, plan.paths.clone());
         let plot = Plot::default();
@@ -333,7 +315,7 @@ impl Network {
         for first in (0..nodes).step_by(BATCH) {
             let last = (first + BATCH).min(nodes);
             for number in first..last {
-                let table = tables.of(number, k).map(|at| (self.plan.peer(at), self.plan.address(at))).collect();
+                let table = tables.of(number, k).map(|at| self.plan.entry(at)).collect();
                 self.start(number, node::Config { table: Some(table), ..self.plan.alone(number) });
             }
             self.supervisor.ready(last - first).await?;
@@ -369,33 +351,22 @@ impl Network {
     }
 
     fn join(&mut self, number: usize) {
-        let peers = self.some_of(self.servers(), JOINED_BY).into_iter().map(|at| self.plan.dialed(at)).collect();
+        let peers =
+            self.chance.choose_multiple(self.servers(), JOINED_BY).into_iter().map(|at| self.plan.dialed(at)).collect();
         self.start(number, node::Config { peers, ..self.plan.alone(number) });
-    }
-
-    /// Sets the observer of the observed node, and adds the ground truth to its events.
-    async fn observe(&mut self) {
-        let me = self.plan.peer(self.observed.number);
-        let ObservedNode { observer, ends, .. } = &self.observed;
-        let scored = oracle::Scored::new(observer, ends, &self.demo, &self.sought, me, self.plan.config.node.k);
-        self.supervisor.observe(self.observed.number, Box::new(scored)).await;
     }
 
     /// Reports an event, after all that happened before it.
     fn say(&mut self, event: Event) {
         self.tell_news();
-        self.tell(event);
+        self.observed.say(event);
     }
 
     /// Reports all pending news.
     fn tell_news(&mut self) {
         while let Ok(earlier) = self.news.try_recv() {
-            self.tell(earlier);
+            self.observed.say(earlier);
         }
-    }
-
-    fn tell(&self, event: Event) {
-        oracle::say(&self.observed.observer, event);
     }
 
     /// Handles a node whose task ended by itself.

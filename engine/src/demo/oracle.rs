@@ -13,6 +13,7 @@ use std::{
 use parking_lot::Mutex;
 use tokio::{sync::watch, task::JoinSet, time::sleep};
 
+use super::Network;
 use crate::{
     dht::{Cause, Event, Key, Kind, LyingPeers, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind, Truth},
     node::Observer,
@@ -28,59 +29,57 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often its arrival is checked.
 const ARRIVAL_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
-/// An observer shared by the node and the network around it.
-pub(super) type Shared = Arc<Mutex<Box<dyn Observer>>>;
-
-pub(super) fn shared(observer: Box<dyn Observer>) -> Shared {
-    Arc::new(Mutex::new(observer))
-}
-
-pub(super) fn say(to: &Shared, event: Event) {
-    to.lock().observe(event);
-}
-
 /// The target of the last lookup by command, from any node.
-#[derive(Clone, Default)]
-pub(super) struct Sought(Arc<Mutex<Option<(Holding, Key)>>>);
+pub(super) type Sought = Arc<Mutex<Option<(Holding, Key)>>>;
 
-impl Sought {
-    pub(super) fn last(&self) -> Option<(Holding, Key)> {
-        self.0.lock().clone()
-    }
-
-    fn set(&self, kind: Kind, key: &Key) {
-        *self.0.lock() = Some((Holding::of(kind), key.clone()));
-    }
-}
-
-/// Finished queries that are reported once their `ADD_PROVIDER`s have arrived.
-#[derive(Clone, Default)]
-pub(super) struct Ends {
-    tasks: Arc<Mutex<JoinSet<()>>>,
+/// The observed node. The node and the network around it share its observer.
+#[derive(Clone)]
+pub(super) struct ObservedNode {
+    pub(super) number: usize,
+    observer: Arc<Mutex<Box<dyn Observer>>>,
+    /// Finished queries that are reported once their `ADD_PROVIDER`s have arrived.
+    ends: Arc<Mutex<JoinSet<()>>>,
     /// Whether they are reported at once, because the user is switching to another node.
-    are_due: Arc<AtomicBool>,
+    are_ends_due: Arc<AtomicBool>,
 }
 
-impl Ends {
+impl ObservedNode {
+    pub(super) fn new(number: usize, observer: Box<dyn Observer>) -> Self {
+        Self { number, observer: Arc::new(Mutex::new(observer)), ends: Arc::default(), are_ends_due: Arc::default() }
+    }
+
+    pub(super) fn say(&self, event: Event) {
+        self.observer.lock().observe(event);
+    }
+
     /// Reports the waiting queries now, and returns when that is done: later reports would mix with the next node's
     /// events.
-    pub(super) async fn settle(&self) {
-        self.are_due.store(true, Ordering::Release);
-        let tasks = std::mem::take(&mut *self.tasks.lock());
+    pub(super) async fn report_ends(&self) {
+        self.are_ends_due.store(true, Ordering::Release);
+        let tasks = std::mem::take(&mut *self.ends.lock());
         tasks.join_all().await;
+    }
+}
+
+impl Network {
+    /// Sets the observer of the observed node, and adds the ground truth to its events.
+    pub(super) async fn observe(&mut self) {
+        let (observed, demo, sought) = (self.observed.clone(), self.demo.clone(), Arc::clone(&self.sought));
+        let (me, k) = (self.plan.peer(observed.number), self.plan.config.node.k);
+        let scored = Scored { observed, demo, sought, me, k, running: HashMap::new() };
+        self.supervisor.observe(self.observed.number, Box::new(scored)).await;
     }
 }
 
 /// Passes on a node's events, and adds the ground truth before the end of each query. `sought` is set by commands, not
 /// by kad's automatic queries.
-pub(super) struct Scored {
-    observer: Shared,
+struct Scored {
+    observed: ObservedNode,
     demo: watch::Sender<DemoNetwork>,
     sought: Sought,
     me: PeerId,
     k: usize,
     running: HashMap<QueryId, Running>,
-    ends: Ends,
 }
 
 struct Running {
@@ -93,34 +92,22 @@ struct Running {
 }
 
 impl Scored {
-    pub(super) fn new(
-        observer: &Shared,
-        ends: &Ends,
-        demo: &watch::Sender<DemoNetwork>,
-        sought: &Sought,
-        me: PeerId,
-        k: usize,
-    ) -> Self {
-        let (observer, ends, demo, sought) = (Arc::clone(observer), ends.clone(), demo.clone(), sought.clone());
-        Self { observer, demo, sought, me, k, running: HashMap::new(), ends }
-    }
-
     /// Reports the end of a query, after its ground truth. An `ADD_PROVIDER` has no acknowledgement, so the end is
     /// reported when the running nodes have stored it.
     fn ends(&self, query: QueryId, running: Running, end: Event) {
-        let (observer, demo, me, k) = (Arc::clone(&self.observer), self.demo.clone(), self.me, self.k);
+        let (observer, demo, me, k) = (Arc::clone(&self.observed.observer), self.demo.clone(), self.me, self.k);
         let now = demo.clone();
         let tell = move |running: &Running, end: Event| {
             let truth = running.truth(&now.borrow(), me, k);
-            say(&observer, Event::Truth { query, truth });
-            say(&observer, end);
+            observer.lock().observe(Event::Truth { query, truth });
+            observer.lock().observe(end);
         };
         if running.has_arrived(&demo.borrow(), &me) {
             return tell(&running, end);
         }
         let time_limit = ARRIVAL_TIMEOUT + 2 * demo.borrow().conditions.latency;
-        let are_due = Arc::clone(&self.ends.are_due);
-        let mut tasks = self.ends.tasks.lock();
+        let are_due = Arc::clone(&self.observed.are_ends_due);
+        let mut tasks = self.observed.ends.lock();
         while tasks.try_join_next().is_some() {} // removes finished tasks
         tasks.spawn(async move {
             // counts checks instead of time: while this program does not run, nothing arrives
@@ -164,27 +151,17 @@ impl Observer for Scored {
         match &event {
             Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, .. }) if *kind != Kind::Bootstrap => {
                 if matches!(cause, Cause::Command(_)) {
-                    self.sought.set(*kind, key);
+                    *self.sought.lock() = Some((Holding::of(*kind), key.clone()));
                 }
-                self.running.insert(
-                    *query,
-                    Running { kind: *kind, key: key.clone(), announced_to: Vec::new(), responded: Vec::new() },
-                );
+                let running =
+                    Running { kind: *kind, key: key.clone(), announced_to: Vec::new(), responded: Vec::new() };
+                self.running.insert(*query, running);
             }
-            Event::Node(NodeEvent::Rpc(Rpc {
-                kind: RpcKind::AddProvider,
-                phase: Phase::Asked { .. },
-                peer,
-                query: Some(query),
-                ..
-            })) => {
-                if let Some(running) = self.running.get_mut(query) {
-                    running.announced_to.push(*peer);
-                }
-            }
-            Event::Node(NodeEvent::Rpc(Rpc { phase: Phase::Answered { .. }, peer, query: Some(query), .. })) => {
-                if let Some(running) = self.running.get_mut(query) {
-                    running.responded.push(*peer);
+            Event::Node(NodeEvent::Rpc(Rpc { kind, phase, peer, query: Some(query), .. })) => {
+                match (self.running.get_mut(query), kind, phase) {
+                    (Some(running), RpcKind::AddProvider, Phase::Asked { .. }) => running.announced_to.push(*peer),
+                    (Some(running), _, Phase::Answered { .. }) => running.responded.push(*peer),
+                    _ => {}
                 }
             }
             Event::Node(NodeEvent::QueryFinished { query, .. }) => {
@@ -195,26 +172,21 @@ impl Observer for Scored {
             }
             _ => {} // no other event starts or ends a query
         }
-        say(&self.observer, event);
+        self.observed.say(event);
     }
 }
 
 /// Returns the peers closest to a key and its current holders, as `asker` could find them.
 fn truth(demo: &DemoNetwork, asker: PeerId, kind: Kind, key: &Key, k: usize) -> Truth {
-    let position = key.position();
+    let (position, what) = (key.position(), Holding::of(kind));
     let peer = |number: usize| demo.nodes[number].peer;
-    let closest = demo.closest(&position, k, Some(&asker)).into_iter().map(peer).collect();
-    let mut holders: Vec<_> = demo
-        .holders(Holding::of(kind), key)
-        .map(|number| (demo.nodes[number].position.distance(&position), peer(number)))
-        .collect();
+    let closest: Vec<PeerId> = demo.closest(&position, k, Some(&asker)).into_iter().map(peer).collect();
+    let mut holders: Vec<_> =
+        demo.holders(what, key).map(|number| (demo.nodes[number].position.distance(&position), peer(number))).collect();
     holders.sort_unstable_by_key(|(distance, _)| *distance);
     let guests = demo.guests.servers().copied().collect();
-    let closest: Vec<PeerId> = closest;
-    let is_later =
-        |peer: &&PeerId| demo.number(peer).is_some_and(|number| demo.began_later(number, Holding::of(kind), key));
+    let is_later = |peer: &&PeerId| demo.number(peer).is_some_and(|number| demo.began_later(number, what, key));
     let later = if kind.asks_each() { closest.iter().filter(is_later).copied().collect() } else { Vec::new() };
-    let what = Holding::of(kind);
     let knowing = (what == Holding::Provider).then(|| demo.knowing(key, &asker).map(peer).collect());
     let publishers = if what == Holding::Value { demo.publishers(key) } else { &[] };
     let publishers = if publishers.len() > 1 { publishers } else { &[] };

@@ -4,7 +4,7 @@ use std::{collections::HashSet, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{DemoOrder, ExpectedNode, JOIN_TIMEOUT, MAX_NODES, Network, choose::names, memory};
+use super::{DemoOrder, ExpectedNode, JOIN_TIMEOUT, MAX_NODES, Network, choose::names, memory, oracle::ObservedNode};
 use crate::{
     command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, Nodes},
     dht::{Answer, Detail, Event, in_words},
@@ -134,9 +134,9 @@ impl Network {
         let answer = Answer { detail: Some(Detail::Be(number)), ..Answer::ok(format!("switched to n{number}{how}")) };
         self.say(Event::CommandFinished { n, answer });
         self.supervisor.unobserve(self.observed.number).await;
-        self.observed.ends.settle().await;
+        self.observed.report_ends().await;
         let observer = self.observers.observer_of(&self.plan.alone(number).session());
-        self.observed.switch(number, observer);
+        self.observed = ObservedNode::new(number, observer); // what still has the former observer reports only to that
         self.say(Event::Looking { name: format!("n{number}"), peer: self.plan.peer(number) });
         self.observe().await;
         None
@@ -165,7 +165,8 @@ impl Network {
         }
         self.joining.retain(|joining| !numbers.contains(joining));
         self.demo.send_modify(|demo| numbers.iter().for_each(|number| demo.cancel_start(*number)));
-        let (living, gone) = self.parted(&numbers);
+        let (living, gone): (Vec<usize>, Vec<_>) =
+            numbers.iter().partition(|number| self.life(**number) == Life::Alive);
         if living.is_empty() {
             let are = if gone.len() == 1 { "is" } else { "are" };
             return Err(format!("kill: {} {are} not running", names(&gone)));
@@ -196,7 +197,7 @@ impl Network {
             self.plan.paths.mute(&self.plan.address(number));
         }
         self.demo.send_modify(|demo| demo.set_life(number, how));
-        self.statistics.forget(number);
+        self.statistics.expiry.lock().forget(number);
         self.supervisor.kill(number).await;
         self.forget_sleeper(number);
         self.say(Event::NodeStopped { name: format!("n{number}"), peer: self.plan.peer(number) });
@@ -307,10 +308,5 @@ impl Network {
             demo.nodes.iter_mut().for_each(|node| node.side = 0);
         });
         Ok("the partition has ended: delayed messages are delivered now".to_owned())
-    }
-
-    /// Separates running nodes from the others.
-    fn parted(&self, numbers: &[usize]) -> (Vec<usize>, Vec<usize>) {
-        numbers.iter().partition(|number| self.life(**number) == Life::Alive)
     }
 }

@@ -107,6 +107,11 @@ impl Plan {
         }
     }
 
+    /// Returns a node as an entry of a routing table.
+    pub(super) fn entry(&self, number: usize) -> (PeerId, Multiaddr) {
+        (self.peer(number), self.address(number))
+    }
+
     /// Returns a node's address with its peer id, for dials that must reach this very node.
     pub(super) fn dialed(&self, number: usize) -> Multiaddr {
         self.address(number).with(Protocol::P2p(self.peer(number)))

@@ -20,7 +20,7 @@ use tokio::{
 use super::{Error, Network, Tables, attack::update_table, keys, memory};
 use crate::{
     dht::{Event, Multiaddr, PeerId, StartedNodes, Warning},
-    node::{self, Slept},
+    node::{self, NodeOrder, Slept},
     state::demo::{DemoNode, Life, Role},
 };
 
@@ -125,7 +125,7 @@ impl Network {
             }
         });
         let peers = (0..nodes).map(|number| self.plan.peer(number)).collect();
-        self.tell(Event::NetworkStarted(Arc::new(StartedNodes { first: 0, peers })));
+        self.observed.say(Event::NetworkStarted(Arc::new(StartedNodes { first: 0, peers })));
         self.rouse(0);
         self.supervisor.ready(1).await?;
         self.demo.send_modify(|demo| demo.started = nodes);
@@ -169,7 +169,7 @@ impl Network {
             table.map_or_else(of_start, |(known, _)| known.iter().map(|number| *number as usize).collect());
         update_table(&self.demo.borrow(), number, self.plan.config.node.k, &mut known);
         let guests = table.into_iter().flat_map(|(_, guests)| guests.iter().cloned());
-        let table = known.into_iter().map(|at| (self.plan.peer(at), self.plan.address(at))).chain(guests).collect();
+        let table = known.into_iter().map(|at| self.plan.entry(at)).chain(guests).collect();
         self.start(number, node::Config { table: Some(table), slept: Some(slept), ..self.plan.alone(number) });
     }
 
@@ -177,7 +177,7 @@ impl Network {
     async fn lull(&mut self) {
         self.sleeping.due = Instant::now() + CHECK_INTERVAL;
         let idle: HashSet<usize> = {
-            let (demo, sleeping, inspected) = (self.demo.borrow(), &self.sleeping, self.looked_into.number());
+            let (demo, sleeping, inspected) = (self.demo.borrow(), &self.sleeping, self.looked_into.number);
             let is_idle = |number: &usize| {
                 let node = &demo.nodes[*number];
                 let is_seen = *number == 0 || Some(*number) == inspected || sleeping.visited.contains(number);
@@ -189,7 +189,7 @@ impl Network {
         let paths = self.plan.paths.clone();
         let tired =
             idle.iter().copied().filter(|number| self.sleeping.idle.contains(number) && paths.hold_dials(*number));
-        let asked: Vec<_> = tired.map(|number| (number, self.supervisor.lull(number))).collect();
+        let asked: Vec<_> = tired.map(|number| (number, self.supervisor.ask(number, NodeOrder::Sleep))).collect();
         self.sleeping.idle = idle;
         let mut asleep = Vec::new();
         for (number, answer) in asked {

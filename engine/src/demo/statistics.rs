@@ -6,6 +6,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use parking_lot::Mutex;
 use tokio::{
     sync::{Notify, mpsc, watch},
     time::{Instant, sleep_until},
@@ -13,7 +14,7 @@ use tokio::{
 
 use super::{NEWS_REST, expiry::Expiry};
 use crate::{
-    dht::{Event, Mode, without_peer},
+    dht::{Event, Mode, NodeEvent, RemovalReason, without_peer},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{
         DemoNetwork,
@@ -27,7 +28,7 @@ pub(super) struct Statistics {
     /// Receives started nodes, and guests that join or leave.
     news: mpsc::UnboundedSender<Event>,
     fresh: Arc<Notify>,
-    expiry: Arc<Expiry>,
+    pub(super) expiry: Arc<Mutex<Expiry>>,
     paths: Paths,
 }
 
@@ -65,32 +66,14 @@ impl Statistics {
 
     fn note(&self, number: usize, span: &Span, statistic: Statistic) {
         self.demo.send_if_modified(|demo| {
-            if !span.is_over() {
-                self.note_expiry(number, &statistic);
-                if let Some(event) = note(demo, number, statistic) {
-                    let _ = self.news.send(event); // nothing listens when the network ends
-                }
+            if !span.is_over()
+                && let Some(event) = note(demo, &self.expiry, number, statistic)
+            {
+                let _ = self.news.send(event); // nothing listens when the network ends
             }
             false // the screen is updated later
         });
         self.fresh.notify_one();
-    }
-
-    fn note_expiry(&self, number: usize, statistic: &Statistic) {
-        match statistic {
-            Statistic::Holds { key, provider, expires_in: Some(left), .. } => {
-                self.expiry.set(Instant::now() + *left, number, *provider, key);
-            }
-            Statistic::Holds { key, provider, expires_in: None, .. } | Statistic::Dropped { key, provider } => {
-                self.expiry.unset(number, *provider, key);
-            }
-            _ => {}
-        }
-    }
-
-    /// Forgets the records of a node that has ended.
-    pub(super) fn forget(&self, number: usize) {
-        self.expiry.forget(number);
     }
 }
 
@@ -109,7 +92,7 @@ impl Refresh {
     /// Waits until an update is due.
     pub(super) async fn come(&mut self) {
         while self.due.is_none() {
-            let expires = self.statistics.expiry.next();
+            let expires = self.statistics.expiry.lock().next();
             tokio::select! {
                 () = self.statistics.fresh.notified() => self.due = Some(Instant::now() + NEWS_REST),
                 () = sleep_until(expires.unwrap_or_else(Instant::now)), if expires.is_some() => self.due = expires,
@@ -123,7 +106,7 @@ impl Refresh {
     /// Updates the screen.
     pub(super) fn show(&mut self) {
         self.due = None;
-        let expired = self.statistics.expiry.take(Instant::now());
+        let expired = self.statistics.expiry.lock().take(Instant::now());
         self.statistics.demo.send_modify(|demo| {
             for gone in expired {
                 match gone.provider {
@@ -136,7 +119,7 @@ impl Refresh {
 }
 
 /// Notes a statistic. Returns an event if it is worth reporting.
-fn note(demo: &mut DemoNetwork, number: usize, statistic: Statistic) -> Option<Event> {
+fn note(demo: &mut DemoNetwork, expiry: &Mutex<Expiry>, number: usize, statistic: Statistic) -> Option<Event> {
     match statistic {
         Statistic::Ready if demo.nodes[number].life == Life::Alive => {} // it slept
         Statistic::Ready => {
@@ -147,19 +130,7 @@ fn note(demo: &mut DemoNetwork, number: usize, statistic: Statistic) -> Option<E
         Statistic::Connections(count) => demo.nodes[number].connections = count,
         Statistic::Table(entries) => demo.nodes[number].table = entries,
         Statistic::Served => demo.nodes[number].served += 1,
-        Statistic::Holds { key, provider: Some(provider), .. } => demo.knows_provider(number, &key, provider, true),
-        Statistic::Dropped { key, provider: Some(provider) } => demo.knows_provider(number, &key, provider, false),
-        Statistic::Holds { key, provider: None, is_published, .. } => {
-            demo.holds(number, Holding::Value, &key, true);
-            if !is_published && demo.publishers(&key).contains(&number) {
-                demo.gives_way(number, &key);
-            }
-            demo.publishes(number, &key, is_published);
-        }
-        Statistic::Dropped { key, provider: None } => {
-            demo.holds(number, Holding::Value, &key, false);
-            demo.publishes(number, &key, false);
-        }
+        Statistic::Store(event) => note_store(demo, &mut expiry.lock(), number, &event),
         Statistic::Met { peer, address } => {
             let address = without_peer(address);
             let joins = demo.number(&peer).is_none() && demo.guests.met(number, peer, address.clone());
@@ -175,4 +146,34 @@ fn note(demo: &mut DemoNetwork, number: usize, statistic: Statistic) -> Option<E
         }
     }
     None
+}
+
+/// Notes what a node holds after a change in its store, and until when.
+fn note_store(demo: &mut DemoNetwork, expiry: &mut Expiry, number: usize, event: &NodeEvent) {
+    let (key, provider, expires_in) = match event {
+        NodeEvent::RecordStored(record) => {
+            let is_published = record.publisher == Some(demo.nodes[number].peer);
+            demo.holds(number, Holding::Value, &record.key, true);
+            if !is_published && demo.publishers(&record.key).contains(&number) {
+                demo.gives_way(number, &record.key);
+            }
+            demo.publishes(number, &record.key, is_published);
+            (&record.key, None, record.expires_in)
+        }
+        NodeEvent::RecordExpired { key, why } if *why != Some(RemovalReason::Replaced) => {
+            demo.holds(number, Holding::Value, key, false);
+            demo.publishes(number, key, false);
+            (key, None, None)
+        }
+        NodeEvent::ProviderAdded(record) => {
+            demo.knows_provider(number, &record.key, record.peer, true);
+            (&record.key, Some(record.peer), record.expires_in)
+        }
+        NodeEvent::ProviderExpired { key, peer, .. } => {
+            demo.knows_provider(number, key, *peer, false);
+            (key, Some(*peer), None)
+        }
+        _ => return, // it refused a record, or is about to hold another value
+    };
+    expiry.set(expires_in.map(|left| Instant::now() + left), number, provider, key);
 }

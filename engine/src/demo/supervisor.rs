@@ -16,8 +16,8 @@ use super::{
     statistics::{Span, Statistics},
 };
 use crate::{
-    dht::{Event, Multiaddr, PeerId},
-    node::{self, NodeOrder, Observer, Plot, Slept},
+    dht::{Multiaddr, PeerId},
+    node::{self, NodeOrder, Observer, Plot},
 };
 
 /// The most orders that wait for a node: as many as for the whole network, because one node runs all typed commands.
@@ -68,20 +68,14 @@ impl Supervisor {
         self.living.keys().copied()
     }
 
-    /// Asks a node to sleep if nobody needs it. The answer is what it keeps.
-    pub(super) fn lull(&self, number: usize) -> Option<oneshot::Receiver<Option<Slept>>> {
-        self.ask(number, NodeOrder::Sleep)
-    }
-
     /// Waits until `count` more nodes are ready.
     pub(super) async fn ready(&mut self, count: usize) -> Result<(), Error> {
         for _ in 0..count {
             tokio::select! {
                 _started = self.starts.recv() => {}
-                Some(ended) = self.tasks.join_next() => return Err(ended.map_or(Error::Lost, |ended| match ended {
-                    Ok(()) => Error::Lost,
-                    Err(error) => error.into(),
-                })),
+                Some(ended) = self.tasks.join_next() => {
+                    return Err(if let Ok(Err(error)) = ended { error.into() } else { Error::Lost });
+                }
             }
         }
         Ok(())
@@ -114,12 +108,6 @@ impl Supervisor {
         self.ask(number, NodeOrder::ReadTable)?.await.ok()
     }
 
-    /// Requests a snapshot of a node, as the events that lead to it; none if the node does not run, or its inbox is
-    /// full.
-    pub(super) fn describe(&self, number: usize) -> Option<oneshot::Receiver<Vec<Event>>> {
-        self.ask(number, NodeOrder::Describe)
-    }
-
     /// Removes peers from the routing tables of all nodes that run, and adds others where buckets have room. `with` returns
     /// them for the number of a node. Wait for the answers: then it is done.
     pub(super) fn reroute(
@@ -134,7 +122,8 @@ impl Supervisor {
         join_all(self.running().filter_map(ask))
     }
 
-    fn ask<T>(
+    /// Sends an order that has an answer; none if the node does not run, or its inbox is full.
+    pub(super) fn ask<T>(
         &self,
         number: usize,
         order: impl FnOnce(oneshot::Sender<T>) -> NodeOrder,

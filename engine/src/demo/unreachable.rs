@@ -35,10 +35,8 @@ impl Network {
             self.supervisor.tell(*number, NodeOrder::BecomeMode(ModeChoice::Client));
         }
         let (tables, plan) = (self.tables_without(is_chosen), &self.plan);
-        let table_of =
-            |number| tables.of(number, plan.config.node.k).map(|at| (plan.peer(at), plan.address(at))).collect();
-        let done = self.supervisor.reroute(&gone, table_of);
-        done.await;
+        let table_of = |number| tables.of(number, plan.config.node.k).map(|at| plan.entry(at)).collect();
+        self.supervisor.reroute(&gone, table_of).await;
         self.demo.send_modify(|demo| {
             for (number, size) in tables.sizes(plan.config.node.k).into_iter().enumerate() {
                 if demo.nodes[number].life == Life::Alive && !self.supervisor.runs(number) {
@@ -70,13 +68,11 @@ impl Network {
     /// sybils. Returns their numbers in order, and how many nodes there are to choose from, with the observed one.
     pub(super) fn share(&mut self, percent: u8, is_one: impl Fn(Role) -> bool) -> (Vec<usize>, usize) {
         let mut others = self.others();
-        {
-            let demo = self.demo.borrow();
-            others.retain(|number| is_one(demo.nodes[*number].role));
-        }
+        let demo = self.demo.borrow();
+        others.retain(|number| is_one(demo.nodes[*number].role));
         let all = others.len() + 1;
         let count = (all * usize::from(percent)).div_ceil(100).min(others.len());
-        let mut chosen = self.some_of(others, count);
+        let mut chosen = self.chance.choose_multiple(others, count);
         chosen.sort_unstable();
         (chosen, all)
     }

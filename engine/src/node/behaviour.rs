@@ -12,7 +12,7 @@ use libp2p::{
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
-use super::{Config, boxed::Boxed, direct::wire, kademlia::Kademlia, message_size::MAX_READ, store::Store};
+use super::{Config, boxed::BoxedIdentify, direct::wire, kademlia::Kademlia, message_size::MAX_READ, store::Store};
 use crate::command::ModeChoice;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
@@ -31,7 +31,7 @@ const NEVER: Duration = Duration::from_secs(24 * 60 * 60);
 pub(super) struct Behaviour {
     limits: Toggle<connection_limits::Behaviour>,
     pub(super) kad: Kademlia,
-    identify: Boxed<identify::Behaviour>,
+    identify: BoxedIdentify,
     ping: ping::Behaviour,
     /// Sends the requests of clients that borrow a connection. Demo nodes refuse none, so they have no need.
     pub(super) lent: Toggle<request_response::Behaviour<wire::Codec>>,
@@ -42,14 +42,12 @@ pub(super) struct Behaviour {
 impl Behaviour {
     pub(super) fn new(config: &Config) -> io::Result<Self> {
         let me = config.identity.public().to_peer_id();
-        let mdns = if config.mdns { Some(mdns::tokio::Behaviour::new(announcing(), me)?) } else { None };
+        let announcing = mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..mdns::Config::default() };
+        let mdns = config.mdns.then(|| mdns::tokio::Behaviour::new(announcing, me)).transpose()?;
         Ok(Self {
             limits: limits(config).into(),
             kad: Kademlia::new(me, kademlia(config)?),
-            // identify's cache would keep loopback addresses of other machines, and have them dialed
-            identify: Boxed(identify::Behaviour::new(
-                introduction(&config.identity).with_push_listen_addr_updates(true).with_cache_size(0),
-            )),
+            identify: BoxedIdentify::new(&config.identity),
             ping: ping::Behaviour::new(ping::Config::new()),
             lent: config.policy.limits_connections.then(|| wire::behaviour(&config.protocol)).transpose()?.into(),
             mdns: mdns.into(),
@@ -67,10 +65,6 @@ impl Behaviour {
 pub(super) fn introduction(identity: &Keypair) -> identify::Config {
     identify::Config::new("/kadscope/1.0.0".to_owned(), identity.public())
         .with_agent_version(concat!("kadscope/", env!("CARGO_PKG_VERSION")).to_owned())
-}
-
-fn announcing() -> mdns::Config {
-    mdns::Config { query_interval: MDNS_QUERY_INTERVAL, ..mdns::Config::default() }
 }
 
 fn limits(config: &Config) -> Option<connection_limits::Behaviour> {

@@ -1,36 +1,40 @@
-//! A behaviour whose connection handlers are boxed. The swarm's task for a connection has the size of several copies of
-//! the handler. Identify's handler, which holds all that a peer may report, would be a fifth of the cost of a
-//! connection, and a demo network has thousands (`cargo bench --bench demo`: 200 joining nodes take up to 960 MB with
-//! the box, and 1,190 MB without).
+//! Identify with boxed connection handlers. The swarm's task for a connection has the size of several copies of the
+//! handler. Identify's handler, which holds all that a peer may report, would be a fifth of the cost of a connection,
+//! and a demo network has thousands (`cargo bench --bench demo`: 200 joining nodes take up to 960 MB with the box, and
+//! 1,190 MB without).
 
 use std::task::{Context, Poll};
 
 use libp2p::{
     Multiaddr, PeerId,
     core::{Endpoint, transport::PortUse},
+    identify,
+    identity::Keypair,
     swarm::{
         ConnectionDenied, ConnectionHandler, ConnectionHandlerEvent, ConnectionId, FromSwarm, NetworkBehaviour,
         SubstreamProtocol, THandler, THandlerInEvent, THandlerOutEvent, ToSwarm, handler::ConnectionEvent,
     },
 };
 
-/// Delegates to the behaviour inside, and boxes its handlers.
-pub(super) struct Boxed<B>(pub(super) B);
+use super::behaviour::introduction;
 
-pub(super) struct BoxedHandler<H>(Box<H>);
+type Handler = THandler<identify::Behaviour>;
 
-impl<B: NetworkBehaviour> NetworkBehaviour for Boxed<B> {
-    type ConnectionHandler = BoxedHandler<B::ConnectionHandler>;
-    type ToSwarm = B::ToSwarm;
+/// Delegates to identify, and boxes its handlers. Without its cache, it has nothing to do for pending connections.
+pub(super) struct BoxedIdentify(identify::Behaviour);
 
-    fn handle_pending_inbound_connection(
-        &mut self,
-        id: ConnectionId,
-        local: &Multiaddr,
-        remote: &Multiaddr,
-    ) -> Result<(), ConnectionDenied> {
-        self.0.handle_pending_inbound_connection(id, local, remote)
+pub(super) struct BoxedHandler(Box<Handler>);
+
+impl BoxedIdentify {
+    pub(super) fn new(identity: &Keypair) -> Self {
+        // identify's cache would keep loopback addresses of other machines, and have them dialed
+        Self(identify::Behaviour::new(introduction(identity).with_push_listen_addr_updates(true).with_cache_size(0)))
     }
+}
+
+impl NetworkBehaviour for BoxedIdentify {
+    type ConnectionHandler = BoxedHandler;
+    type ToSwarm = identify::Event;
 
     fn handle_established_inbound_connection(
         &mut self,
@@ -41,16 +45,6 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Boxed<B> {
     ) -> Result<THandler<Self>, ConnectionDenied> {
         let handler = self.0.handle_established_inbound_connection(id, peer, local, remote)?;
         Ok(BoxedHandler(Box::new(handler)))
-    }
-
-    fn handle_pending_outbound_connection(
-        &mut self,
-        id: ConnectionId,
-        peer: Option<PeerId>,
-        addresses: &[Multiaddr],
-        role: Endpoint,
-    ) -> Result<Vec<Multiaddr>, ConnectionDenied> {
-        self.0.handle_pending_outbound_connection(id, peer, addresses, role)
     }
 
     fn handle_established_outbound_connection(
@@ -78,15 +72,15 @@ impl<B: NetworkBehaviour> NetworkBehaviour for Boxed<B> {
     }
 }
 
-impl<H: ConnectionHandler> ConnectionHandler for BoxedHandler<H> {
-    type FromBehaviour = H::FromBehaviour;
-    type ToBehaviour = H::ToBehaviour;
-    type InboundProtocol = H::InboundProtocol;
-    type OutboundProtocol = H::OutboundProtocol;
-    type InboundOpenInfo = H::InboundOpenInfo;
-    type OutboundOpenInfo = H::OutboundOpenInfo;
+impl ConnectionHandler for BoxedHandler {
+    type FromBehaviour = <Handler as ConnectionHandler>::FromBehaviour;
+    type ToBehaviour = <Handler as ConnectionHandler>::ToBehaviour;
+    type InboundProtocol = <Handler as ConnectionHandler>::InboundProtocol;
+    type OutboundProtocol = <Handler as ConnectionHandler>::OutboundProtocol;
+    type InboundOpenInfo = ();
+    type OutboundOpenInfo = ();
 
-    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, Self::InboundOpenInfo> {
+    fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, ()> {
         self.0.listen_protocol()
     }
 
@@ -97,7 +91,7 @@ impl<H: ConnectionHandler> ConnectionHandler for BoxedHandler<H> {
     fn poll(
         &mut self,
         cx: &mut Context<'_>,
-    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, Self::OutboundOpenInfo, Self::ToBehaviour>> {
+    ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, (), Self::ToBehaviour>> {
         self.0.poll(cx)
     }
 
@@ -109,16 +103,7 @@ impl<H: ConnectionHandler> ConnectionHandler for BoxedHandler<H> {
         self.0.on_behaviour_event(event);
     }
 
-    fn on_connection_event(
-        &mut self,
-        event: ConnectionEvent<
-            '_,
-            Self::InboundProtocol,
-            Self::OutboundProtocol,
-            Self::InboundOpenInfo,
-            Self::OutboundOpenInfo,
-        >,
-    ) {
+    fn on_connection_event(&mut self, event: ConnectionEvent<'_, Self::InboundProtocol, Self::OutboundProtocol>) {
         self.0.on_connection_event(event);
     }
 }

@@ -12,10 +12,14 @@ use tokio::time::{Instant, sleep_until};
 use super::{
     Node,
     dial_candidates::DialCandidates,
-    direct::{Requester, client::Target, wire},
+    direct::{
+        Requester,
+        client::{Client, Setup, Target},
+        wire,
+    },
     perform::record_key,
     queries::FollowUp,
-    time_limit::within,
+    timing::within,
 };
 use crate::dht::{
     AddressScope, Answer, Copies, CopyKind, Event, Failure, HeldCopy, Key, Kind, Multiaddr, PeerId, Phase, Position,
@@ -26,6 +30,8 @@ use crate::dht::{
 const MAX_KEYS: usize = 16;
 /// The time limit for each of the closest peers.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time limit for finding out whether a provider can be reached.
+const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Providers kept from one response.
 const MAX_NAMED: usize = 200;
 /// Providers that are checked for being reachable.
@@ -35,7 +41,7 @@ const MAX_PROVIDERS: usize = 20;
 #[derive(Default)]
 pub(super) struct AskedCopies {
     /// Rounds that are querying the closest peers.
-    asked: HashMap<QueryId, CopyRound>,
+    pub(super) asked: HashMap<QueryId, CopyRound>,
     /// The keys that are checked repeatedly.
     again: Vec<Again>,
 }
@@ -173,20 +179,17 @@ impl Node {
         let found = round.closest.iter().zip(&round.found_at);
         let asked: Vec<_> = found.map(|(peer, at)| (*peer, self.requester_of(*peer, at))).collect();
         self.copies.asked.insert(query, round.clone());
-        let (here, by) = (self.holds(&key, what), self.requester(Target { peer: None, addresses: Vec::new() }));
+        let (here, setup) = (self.holds(&key, what), self.setup());
         let known = if what == CopyKind::Provider { self.known_addresses(&round) } else { HashMap::new() };
-        let direct_queries = self.direct_queries.get_or_insert_default();
-        let reports = direct_queries.reports.clone();
-        direct_queries.tasks.spawn(async move {
+        self.direct_queries.spawn(async move {
             let (held, named) = ask_all(asked, &key, what).await;
             let closest = round.with_silent(held);
-            let at = |peer: PeerId, said: DialCandidates| {
-                said.dialed().or_else(|why| known.get(&peer).cloned().ok_or(why)) // many records have no address
-            };
-            let tried = named.into_iter().map(|(peer, said)| by.check_reachable(peer, at(peer, said), me));
+            let tried = named.into_iter().map(|(peer, said)| {
+                let at = said.dialed().or_else(|why| known.get(&peer).cloned().ok_or(why)); // many records have no address
+                check_reachable(&setup, peer, if peer == me { Ok(Vec::new()) } else { at })
+            });
             let providers = futures::future::join_all(tried).await;
-            let copies = Box::new(Copies { what, closest, here, providers });
-            let _ = reports.send(Event::Copies { query, key, copies }); // the node may have ended
+            Event::Copies { query, key, copies: Box::new(Copies { what, closest, here, providers }) }
         });
         peers
     }
@@ -196,20 +199,12 @@ impl Node {
     fn known_addresses(&mut self, round: &CopyRound) -> HashMap<PeerId, Vec<Multiaddr>> {
         let found = round.closest.iter().copied().zip(round.found_at.iter().cloned());
         let mut known: HashMap<_, _> = found.filter(|(_, at)| !at.is_empty()).collect();
-        let in_table = kadscope_tap::table::entries(self.kad()).into_iter().map(|(peer, _)| peer);
-        let peers: Vec<PeerId> = in_table.chain(self.reached.keys().copied()).collect();
+        let peers: Vec<PeerId> = self.known().into_iter().chain(self.reached.keys().copied()).collect();
         for peer in peers {
             let addresses = self.addresses_of(peer);
             known.entry(peer).or_insert(addresses);
         }
         known
-    }
-
-    /// Notes that a round has ended.
-    pub(super) fn note_copies(&mut self, event: &Event) {
-        if let Event::Copies { query, .. } = event {
-            self.copies.asked.remove(query);
-        }
     }
 
     /// Reports all running rounds as given up, because no observer is left.
@@ -224,15 +219,6 @@ impl Node {
         }
     }
 
-    /// Returns a client for a peer that the lookup found at these addresses.
-    fn requester_of(&mut self, peer: PeerId, found: &[Multiaddr]) -> Requester {
-        let mut addresses = self.addresses_of(peer);
-        if addresses.is_empty() {
-            addresses.extend_from_slice(found);
-        }
-        self.requester(Target { peer: Some(peer), addresses })
-    }
-
     /// Returns whether this node's own store holds something for a key.
     fn holds(&mut self, key: &Key, what: CopyKind) -> bool {
         let (store, key) = (self.kad().store_mut(), record_key(key));
@@ -241,6 +227,22 @@ impl Node {
             CopyKind::Provider => !store.providers(&key).is_empty(),
         }
     }
+}
+
+/// Returns a provider, and why it cannot be reached, if so. Without addresses, it is this node, or connected to it.
+async fn check_reachable(
+    setup: &Setup,
+    peer: PeerId,
+    at: Result<Vec<Multiaddr>, Failure>,
+) -> (PeerId, Option<Failure>) {
+    let failure = match at {
+        Ok(addresses) if addresses.is_empty() => None,
+        Ok(addresses) => {
+            Client::connect(setup, &Target { peer: Some(peer), addresses }, false, DIAL_TIMEOUT).await.err()
+        }
+        Err(why) => Some(why),
+    };
+    (peer, failure)
 }
 
 /// Providers, with their reported addresses.

@@ -59,13 +59,13 @@ impl Node {
         }
         let visits = Visits::new(self.setup(), plan, walk);
         let (stop, is_stopped) = oneshot::channel();
-        let direct_queries = self.direct_queries.get_or_insert_default();
-        let reports = direct_queries.reports.clone();
+        let reports = self.direct_queries.reports.clone();
+        let report = move |event| _ = reports.send(event); // the node may have ended
 
         self.crawls.found.clear();
         self.crawls.running =
             Some(Running { n, begun: Instant::now(), counts: CrawlCounts::default(), answered: 0, stop: Some(stop) });
-        direct_queries.tasks.spawn(visits.run(is_stopped, move |event| _ = reports.send(event))); // the node may have ended
+        self.direct_queries.tasks.spawn(visits.run(is_stopped, report));
         self.say(Event::CrawlStarted(plan));
     }
 

@@ -7,61 +7,43 @@ use libp2p::{
 };
 
 use super::{Node, statistics::Statistic, transport};
-use crate::dht::{
-    Answer, Event, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, Way, not_dialed, peer_of, tail, without_peer,
+use crate::{
+    command::DialTarget,
+    dht::{Answer, Failure, Multiaddr, NodeEvent, PeerId, Via, Way, not_dialed, peer_of, tail, without_peer},
 };
 
-/// Whether this node has met its own identity: by dialing itself, or at another program (a twin).
-#[derive(Default)]
-pub(super) struct SameIdentity {
-    /// Whether this node may have dialed itself.
-    has_dialed_itself: bool,
-    /// Whether a twin was reported.
-    is_reported: bool,
-}
-
 impl Node {
-    pub(super) fn dial_address(&mut self, n: u64, address: Multiaddr) {
-        if let Some(failure) = self.leads_to_ourselves(&address) {
+    /// Dials an address, or a peer at all its known addresses.
+    pub(super) fn dial(&mut self, n: u64, target: DialTarget) {
+        let refusal = match &target {
+            DialTarget::Address(address) => self.leads_to_ourselves(address),
+            DialTarget::Peer(peer) => (*peer == self.me).then_some(Failure::Ourselves),
+        };
+        if let Some(failure) = refusal {
             return self.done(n, not_connected(&failure));
         }
-        if let Some(peer) = peer_of(&address) {
-            if self.swarm.is_connected(&peer) {
-                return self.done(n, connected_already(&peer));
+        if let Some(peer) = target.peer().filter(|peer| self.swarm.is_connected(peer)) {
+            return self.done(n, Answer::ok(format!("already connected to {}", tail(&peer))));
+        }
+        let opts = match target {
+            DialTarget::Address(address) => {
+                if let Some(peer) = peer_of(&address) {
+                    self.say(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+                }
+                dial_options(address)
             }
-            self.say(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
-        }
-        self.dial(n, dial_options(address));
-    }
-
-    /// Dials a peer at all its known addresses.
-    pub(super) fn dial_peer(&mut self, n: u64, peer: PeerId) {
-        if peer == self.me {
-            return self.done(n, not_connected(&Failure::Ourselves));
-        }
-        if self.swarm.is_connected(&peer) {
-            return self.done(n, connected_already(&peer));
-        }
-        let known = self.addresses_of(peer);
-        self.dial(n, DialOpts::peer_id(peer).addresses(known).build());
-    }
-
-    fn dial(&mut self, n: u64, opts: DialOpts) {
+            DialTarget::Peer(peer) => DialOpts::peer_id(peer).addresses(self.addresses_of(peer)).build(),
+        };
         let id = opts.connection_id();
         match self.swarm.dial(opts) {
-            Ok(()) => {
-                self.dials.insert(id, n);
-            }
-            Err(error) => {
-                let failure = self.dial_failure(&error);
-                self.done(n, not_connected(&failure));
-            }
+            Ok(()) => _ = self.dials.insert(id, n),
+            Err(error) => self.done(n, not_connected(&self.dial_failure(&error))),
         }
     }
 
     pub(super) fn dial_failed(&mut self, id: ConnectionId, peer: Option<PeerId>, error: &DialError) {
         let failure = self.dial_failure(error);
-        self.namesakes.has_dialed_itself |= matches!(failure, Failure::Ourselves | Failure::Twin); // maybe this node
+        self.warned.has_dialed_itself |= matches!(failure, Failure::Ourselves | Failure::Twin); // maybe this node
         if let Some(n) = self.dials.remove(&id) {
             let mut answer = not_connected(&failure);
             if let DialError::Transport(tried) = error
@@ -69,7 +51,7 @@ impl Node {
             {
                 answer.text = format!("could not connect: {}", not_dialed(address, &failure));
             }
-            self.say(Event::CommandFinished { n, answer });
+            self.done(n, answer);
         }
         self.redial_failed(id, peer, &failure);
         if let Some(peer) = peer
@@ -102,31 +84,14 @@ impl Node {
     }
 
     /// Returns whether this node listens at an address, as far as it knows.
-    fn is_ours(&self, address: &Multiaddr) -> bool {
+    pub(super) fn is_ours(&self, address: &Multiaddr) -> bool {
         let address = without_peer(address.clone());
         let mut ours = self.swarm.listeners().chain(self.swarm.external_addresses()).chain(&self.config.listen);
         Way::of(&address) == Way::Spoken && ours.any(|ours| leads_to(&address, &without_peer(ours.clone())))
     }
-
-    /// Handles a refused connection from a peer with this node's identity, unless this node may have dialed itself.
-    pub(super) fn on_incoming_refused(&mut self, from: &Multiaddr) {
-        let Some(at) = transport::ip_of(from) else { return };
-        let is_here = self.swarm.listeners().any(|ours| transport::ip_of(ours) == Some(at));
-        let dials = self.swarm.network_info().connection_counters().num_pending_outgoing();
-        if self.is_ours(from) || is_here && (dials > 0 || self.namesakes.has_dialed_itself) {
-            return; // may be this node itself
-        }
-        if !std::mem::replace(&mut self.namesakes.is_reported, true) {
-            self.say(Event::Notice { warning: Warning::Twin { at: at.to_string() } });
-        }
-    }
 }
 
-fn connected_already(peer: &PeerId) -> Answer {
-    Answer::ok(format!("already connected to {}", tail(peer)))
-}
-
-pub(super) fn not_connected(failure: &Failure) -> Answer {
+fn not_connected(failure: &Failure) -> Answer {
     Answer { failure: Some(failure.clone()), ..Answer::failed(format!("could not connect: {failure}")) }
 }
 

@@ -47,7 +47,7 @@ pub(super) struct DirectQueries {
     /// Where the peers that answered were reached, so that an address needs to be typed only once.
     found: HashMap<PeerId, Vec<Multiaddr>>,
     pub(super) reports: mpsc::UnboundedSender<Event>,
-    events: mpsc::UnboundedReceiver<Event>,
+    pub(super) events: mpsc::UnboundedReceiver<Event>,
 }
 
 impl Default for DirectQueries {
@@ -58,15 +58,11 @@ impl Default for DirectQueries {
     }
 }
 
-/// Waits for the next event of a direct query; pends forever if there has been none.
-pub(super) async fn next_report(direct_queries: &mut Option<Box<DirectQueries>>) -> Event {
-    let event = match direct_queries {
-        Some(direct_queries) => direct_queries.events.recv().await,
-        None => None,
-    };
-    match event {
-        Some(event) => event,
-        None => std::future::pending().await,
+impl DirectQueries {
+    /// Runs a task, and reports its result.
+    pub(super) fn spawn(&mut self, task: impl Future<Output = Event> + Send + 'static) {
+        let reports = self.reports.clone();
+        self.tasks.spawn(async move { _ = reports.send(task.await) }); // the node may have ended
     }
 }
 
@@ -80,53 +76,49 @@ impl Node {
         };
         let target = Target { peer, addresses };
         if let Some(answer) = self.refusal_to_ask(&target) {
-            if let Some(event) =
-                answer.failure.clone().and_then(|why| empty_report(&query, target.peer, Duration::ZERO, why))
-            {
+            let report = answer.failure.clone().and_then(|why| empty_report(&query, peer, Duration::ZERO, why));
+            if let Some(event) = report {
                 self.say(event);
             }
             return self.done(n, answer);
         }
-        let (requester, addresses) = (self.requester(target.clone()), target.addresses);
-        let direct_queries = self.direct_queries.get_or_insert_default();
-        direct_queries.tasks.spawn(async move {
-            let answer = requester.carry_out(query).await;
-            requester.say(Event::CommandFinished { n, answer });
-        });
-        direct_queries.by_command.insert(n, addresses);
+        self.direct_queries.by_command.insert(n, target.addresses.clone());
+        let requester = self.requester(target);
+        self.direct_queries
+            .spawn(async move { Event::CommandFinished { n, answer: requester.carry_out(query).await } });
     }
 
     /// Asks the unconfirmed peers what they hold of a value that a query stored. All results are reported at once.
     /// Returns the peers that are asked.
     pub(super) fn check(&mut self, query: QueryId, stored: StoredValue) -> Vec<PeerId> {
         let StoredValue { key, value, unconfirmed, .. } = stored;
-        if unconfirmed.is_empty() || self.direct_queries.as_ref().is_some_and(|open| open.checks.len() >= MAX_CHECKS) {
+        if unconfirmed.is_empty() || self.direct_queries.checks.len() >= MAX_CHECKS {
             return Vec::new();
         }
-        let requesters: Vec<_> = unconfirmed
-            .iter()
-            .map(|&peer| {
-                let addresses = self.addresses_of(peer);
-                (peer, self.requester(Target { peer: Some(peer), addresses }))
-            })
-            .collect();
-        let direct_queries = self.direct_queries.get_or_insert_default();
-        direct_queries.checks.insert(query);
-        let reports = direct_queries.reports.clone();
-        direct_queries.tasks.spawn(async move {
+        let requesters: Vec<_> = unconfirmed.iter().map(|&peer| (peer, self.requester_of(peer, &[]))).collect();
+        self.direct_queries.checks.insert(query);
+        self.direct_queries.spawn(async move {
             let each =
                 requesters.iter().map(|(peer, requester)| async { (*peer, requester.check_value(&key, &value).await) });
             let mut held = futures::future::join_all(each).await;
             held.sort_by_key(|(_, held)| StoreCheck::ALL.iter().position(|one| one == held));
-            let _ = reports.send(Event::StoreChecked { query, held }); // the node may have ended
+            Event::StoreChecked { query, held }
         });
         unconfirmed
     }
 
     /// Returns a client for one peer, with its own identity.
-    pub(super) fn requester(&mut self, target: Target) -> Requester {
-        let setup = self.setup();
-        Requester { setup, target, reports: self.direct_queries.get_or_insert_default().reports.clone() }
+    fn requester(&self, target: Target) -> Requester {
+        Requester { setup: self.setup(), target, reports: self.direct_queries.reports.clone() }
+    }
+
+    /// Returns a client for a peer at its known addresses, or else where a lookup found it.
+    pub(super) fn requester_of(&mut self, peer: PeerId, found: &[Multiaddr]) -> Requester {
+        let mut addresses = self.addresses_of(peer);
+        if addresses.is_empty() {
+            addresses.extend_from_slice(found);
+        }
+        self.requester(Target { peer: Some(peer), addresses })
     }
 
     /// Returns the settings of clients with a new identity.
@@ -159,35 +151,34 @@ impl Node {
             };
             return Some(Answer { failure: Some(Failure::NoAddress), ..Answer::failed(text) });
         }
-        let open = self.direct_queries.as_ref().map_or(0, |direct_queries| direct_queries.by_command.len());
-        (open >= MAX_DIRECT_QUERIES).then(|| {
+        (self.direct_queries.by_command.len() >= MAX_DIRECT_QUERIES).then(|| {
             Answer::failed(format!("{MAX_DIRECT_QUERIES} direct queries are already running: wait until some finish"))
         })
     }
 
     /// Handles an event of a direct query.
     pub(super) fn on_report(&mut self, mut event: Event) {
-        if let Some(direct_queries) = &mut self.direct_queries {
-            while direct_queries.tasks.try_join_next().is_some() {} // removes finished tasks
-        }
+        while self.direct_queries.tasks.try_join_next().is_some() {} // removes finished tasks
         let crawled = self.note_crawl(&event);
-        self.note_copies(&event);
-        if let (Event::StoreChecked { query, .. }, Some(direct_queries)) = (&event, &mut self.direct_queries) {
-            direct_queries.checks.remove(query);
-        }
-        if let (Event::CommandFinished { n, answer }, Some(direct_queries)) = (&mut event, &mut self.direct_queries) {
-            let asked = direct_queries.by_command.remove(n);
-            if let (Some(Detail::Responded(peer) | Detail::TableRead(peer)), Some(addresses)) = (&answer.detail, asked)
-            {
-                if direct_queries.found.len() >= MAX_FOUND {
-                    direct_queries.found.clear();
+        match &mut event {
+            Event::Copies { query, .. } => _ = self.copies.asked.remove(query),
+            Event::StoreChecked { query, .. } => _ = self.direct_queries.checks.remove(query),
+            Event::CommandFinished { n, answer } => {
+                match (self.direct_queries.by_command.remove(n), &answer.detail, &answer.failure) {
+                    (Some(addresses), Some(Detail::Responded(peer) | Detail::TableRead(peer)), _) => {
+                        if self.direct_queries.found.len() >= MAX_FOUND {
+                            self.direct_queries.found.clear();
+                        }
+                        self.direct_queries.found.insert(*peer, addresses);
+                    }
+                    (_, Some(Detail::NotReached(Some(peer))), Some(failure)) => {
+                        let link = self.reached.get(peer).map(|reached| reached.link(failure));
+                        *answer = not_reached(Some(*peer), failure.clone(), link);
+                    }
+                    _ => {}
                 }
-                direct_queries.found.insert(*peer, addresses);
             }
-            if let (Some(Detail::NotReached(Some(peer))), Some(failure)) = (&answer.detail, &answer.failure) {
-                let link = self.reached.get(peer).map(|reached| reached.link(failure));
-                *answer = not_reached(Some(*peer), failure.clone(), link);
-            }
+            _ => {}
         }
         self.say(event);
         if let Some((n, answer)) = crawled {
@@ -199,7 +190,7 @@ impl Node {
     pub(super) fn end_direct_queries(&mut self) -> Vec<u64> {
         let crawl = self.leave_crawl();
         self.leave_copies();
-        let Some(direct_queries) = self.direct_queries.take() else { return Vec::new() }; // dropping it ends its tasks
+        let direct_queries = std::mem::take(&mut self.direct_queries); // dropping it ends its tasks
         for query in direct_queries.checks {
             self.say(Event::StoreChecked { query, held: Vec::new() });
         }
@@ -210,7 +201,7 @@ impl Node {
     /// direct queries found it.
     pub(super) fn addresses_of(&mut self, peer: PeerId) -> Vec<Multiaddr> {
         let known = self.swarm.behaviour_mut().known_addresses(peer);
-        let found = self.direct_queries.as_ref().and_then(|direct_queries| direct_queries.found.get(&peer)).cloned();
+        let found = self.direct_queries.found.get(&peer).cloned();
         let reached = self.reached.get(&peer).filter(|reached| reached.direction == Direction::Out);
         let mut all: Vec<Multiaddr> = reached.map(|reached| reached.address.clone()).into_iter().collect();
         all.extend(known);

@@ -8,7 +8,9 @@ use std::{
 };
 
 use parking_lot::Mutex;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval};
+
+use super::timing::every;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a former address is remembered: litep2p reports the one that it saw first, also after a change.
@@ -31,20 +33,10 @@ pub(super) struct InterfaceChange {
     pub(super) is_up: bool,
 }
 
-/// Waits for changed addresses; pends forever if this node does not watch them.
-pub(super) async fn changed(interfaces: &mut Option<Interfaces>) -> Vec<InterfaceChange> {
-    match interfaces {
-        Some(interfaces) => interfaces.next().await,
-        None => std::future::pending().await,
-    }
-}
-
 impl Interfaces {
     /// Reads the interfaces; none if the system does not report them, which does not mean that all are down.
     pub(super) fn new() -> Option<Self> {
-        let mut look = interval(CHECK_INTERVAL);
-        look.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        Some(Self { up: read()?, former: BTreeMap::new(), look })
+        Some(Self { up: read()?, former: BTreeMap::new(), look: every(CHECK_INTERVAL) })
     }
 
     /// Waits for a change.
@@ -122,7 +114,7 @@ mod tests {
             all.iter().map(|ip| (IpAddr::from(*ip), "lan".to_owned())).collect()
         };
         let (up, former) = (at(&[[10, 0, 0, 1], [10, 0, 0, 2]]), BTreeMap::new());
-        let mut interfaces = Interfaces { up, former, look: interval(CHECK_INTERVAL) };
+        let mut interfaces = Interfaces { up, former, look: every(CHECK_INTERVAL) };
         let change = |ip: [u8; 4], is_up| InterfaceChange { address: ip.into(), interface: "lan".to_owned(), is_up };
         let moved = at(&[[10, 0, 0, 2], [10, 0, 0, 3]]);
         assert_eq!(interfaces.replace(moved), [change([10, 0, 0, 1], false), change([10, 0, 0, 3], true)]);

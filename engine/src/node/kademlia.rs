@@ -8,14 +8,11 @@ mod announce;
 mod connections;
 mod delegate;
 mod elsewhere;
-mod event;
 mod handler;
 mod in_flight;
 mod limit;
 mod moved;
 mod pause;
-
-pub(super) use event::{Event, Started};
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -28,7 +25,7 @@ use libp2p::{
 use tokio::time::{Instant, Interval};
 
 use super::{lies::Lies, message_size, store::Store};
-use crate::dht::{Direction, Key, Phase, Rpc, RpcKind};
+use crate::dht::{Direction, Key, Kind, Phase, Rpc, RpcKind};
 use again::Closed;
 use announce::{Announcement, Learned};
 use connections::Connections;
@@ -37,6 +34,25 @@ use handler::Handler;
 use in_flight::{Delivery, InFlight};
 use moved::Moved;
 use pause::Pause;
+
+/// What is reported to the node's event loop.
+#[derive(Debug)]
+pub(super) enum Event {
+    /// An event of kad that is not about its queries.
+    Kad(kad::Event),
+    /// An intermediate result of a query.
+    Found { id: QueryId, result: QueryResult },
+    /// A query started.
+    Started { id: QueryId, kind: Kind, key: Key, known: Vec<PeerId> },
+    /// A peer returned a value; `answer` is the size of its response in bytes.
+    Given { id: QueryId, answer: usize },
+    /// A message was sent or received, or a request failed. Its query is `id`; the message has no number yet.
+    Rpc { id: Option<QueryId>, rpc: Rpc },
+    /// A step was made, and contacted these peers.
+    Stepped { step: u64, asks: Vec<PeerId> },
+    /// A query ended.
+    Finished { end: QueryEnd, timed_out: bool },
+}
 
 /// A query in flight.
 struct Running {
@@ -201,10 +217,10 @@ impl Kademlia {
                     let learned = kind.stores().then(Learned::new);
                     let running = Running { is_commanded: false, since, begun: since, timed_out: false, learned };
                     self.running.insert(id, running);
-                    self.report(Event::Started(Started { id, kind, key, known }));
+                    self.report(Event::Started { id, kind, key, known });
                 }
                 Report::NextPhase(id) => {
-                    self.forget_redials(id);
+                    self.end_redials(|(of, ..)| *of == id, &Phase::NotSent);
                     if let Some(running) = self.running.get_mut(&id) {
                         running.since = Instant::now();
                     }
@@ -215,7 +231,7 @@ impl Kademlia {
                     let id = end.id;
                     self.announcing.push(end);
                     self.release();
-                    self.forget_redials(id);
+                    self.end_redials(|(of, ..)| *of == id, &Phase::NotSent);
                 }
             }
         }

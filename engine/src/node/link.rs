@@ -54,6 +54,7 @@ pub struct Paths(Arc<Shaping>);
 
 /// The state that all links check. The numbers are atomic because every read and write loads them. To close or open a
 /// path, change them first and then take the wakers, so that no waiting task misses the change.
+#[derive(Default)]
 struct Shaping {
     /// Whether any latency, loss, partition or muted node exists. If not, bytes pass straight through.
     shaped: AtomicBool,
@@ -68,6 +69,7 @@ struct Shaping {
     sleepers: OnceLock<Sleepers>,
 }
 
+#[derive(Default)]
 struct Book {
     /// By address without the peer ID, because another peer may use the address later.
     lives: HashMap<Multiaddr, Arc<Liveness>>,
@@ -106,24 +108,8 @@ pub struct PathEnd {
 impl Paths {
     /// Returns paths without latency, loss or partition. The seed decides which writes are lost later.
     pub fn new(seed: u64) -> Self {
-        let chance = fastrand::Rng::with_seed(seed);
-        Self(Arc::new(Shaping {
-            shaped: AtomicBool::new(false),
-            latency_micros: AtomicU64::new(0),
-            loss: AtomicU8::new(0),
-            book: Mutex::new(Book {
-                lives: HashMap::new(),
-                sides: 0,
-                cut: false,
-                muted: false,
-                silenced: Vec::new(),
-                chance,
-            }),
-            waiting: Mutex::new(HashMap::new()),
-            next_place: AtomicU64::new(0),
-            hidden: Mutex::default(),
-            sleepers: OnceLock::new(),
-        }))
+        let book = Book { chance: fastrand::Rng::with_seed(seed), ..Book::default() };
+        Self(Arc::new(Shaping { book: Mutex::new(book), ..Shaping::default() }))
     }
 
     /// Sets the one-way latency. Bytes already on the way keep theirs.

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use libp2p::multiaddr::Protocol;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 use super::{CannotListen, Error, Node, translate, transport};
-use crate::dht::{Event, Multiaddr, Warning};
+use crate::dht::{Multiaddr, Warning};
 
 /// How often an address is tried that this machine does not have yet.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -15,16 +15,13 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct Awaited {
     addresses: Vec<Multiaddr>,
-    tried: Option<Instant>,
+    /// When they are tried again; none if there are none.
+    pub(super) due: Option<Instant>,
 }
 
 impl Awaited {
-    /// Completes when it is time to try them again; never if there are none.
-    pub(super) async fn is_due(&self) {
-        match self.tried {
-            Some(tried) if !self.addresses.is_empty() => sleep_until(tried + RETRY_INTERVAL).await,
-            _ => std::future::pending().await,
-        }
+    fn of(addresses: Vec<Multiaddr>) -> Self {
+        Self { due: (!addresses.is_empty()).then(|| Instant::now() + RETRY_INTERVAL), addresses }
     }
 }
 
@@ -35,21 +32,22 @@ impl Node {
         awaited.retain(|address| !self.config.listen.contains(&any_of(address))); // it listens there already
         for address in &awaited {
             let (address, any) = (address.to_string(), any_of(address).to_string());
-            self.say(Event::Notice { warning: Warning::AddressMissing { address, any } });
+            self.warn(Warning::AddressMissing { address, any });
         }
-        self.awaited = Awaited { addresses: awaited, tried: Some(Instant::now()) };
+        self.awaited = Awaited::of(awaited);
         Ok(())
     }
 
     /// Tries the addresses again that this machine did not have. If one cannot be used, the node runs on without it.
     pub(super) fn listen_again(&mut self) {
-        self.awaited.tried = Some(Instant::now());
+        let mut left = Vec::new();
         for address in std::mem::take(&mut self.awaited.addresses) {
             match self.listen_on(vec![address]) {
-                Ok(awaited) => self.awaited.addresses.extend(awaited),
-                Err(error) => self.say(Event::Notice { warning: Warning::Recorded(error.to_string()) }),
+                Ok(awaited) => left.extend(awaited),
+                Err(error) => self.warn(Warning::Recorded(error.to_string())),
             }
         }
+        self.awaited = Awaited::of(left);
     }
 
     /// Listens at these addresses. Returns those that this machine does not have yet, if the node waits for them.
@@ -70,7 +68,7 @@ impl Node {
     pub(super) fn check_listeners(&mut self) {
         self.is_about_to_listen = false;
         if self.swarm.listeners().next().is_none() && self.awaited.addresses.is_empty() {
-            self.say(Event::Notice { warning: Warning::NoInterface });
+            self.warn(Warning::NoInterface);
         }
     }
 }

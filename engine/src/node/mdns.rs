@@ -25,12 +25,9 @@ use std::{
 };
 
 use if_watch::Ipv4Net;
-use tokio::{
-    sync::mpsc,
-    time::{Instant, sleep_until},
-};
+use tokio::{sync::mpsc, time::Instant};
 
-use super::{discovery::MAX_ADDRESSES, transport};
+use super::{discovery::MAX_ADDRESSES, timing::until, transport};
 use crate::dht::{Announcement, Ignored, Interface, LAPSED_FOR, MdnsReport, Multiaddr, PeerId, Unusable};
 use packet::{Named, Packet};
 use socket::MdnsInput;
@@ -120,8 +117,7 @@ impl Mdns {
             let due = self.due();
             tokio::select! {
                 Some(input) = self.inputs.recv() => self.take(input),
-                () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => self.tick(Instant::now()),
-                else => std::future::pending().await,
+                () = until(due) => self.tick(Instant::now()),
             }
         }
     }

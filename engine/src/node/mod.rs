@@ -31,16 +31,16 @@ mod queries;
 mod reached;
 mod redial;
 mod region;
-mod seen;
 mod settle;
 mod sleep;
 mod statistics;
 mod stopped;
 mod store;
 mod table;
-mod time_limit;
+mod timing;
 mod translate;
 mod transport;
+mod warnings;
 
 pub use config::{Config, RecordRules};
 pub use kadscope_tap::Counter;
@@ -63,7 +63,7 @@ use futures::StreamExt as _;
 use libp2p::{Swarm, identity::KeyType, kad, swarm::ConnectionId};
 use tokio::{
     sync::{mpsc, oneshot},
-    time::{Instant, sleep_until},
+    time::{Instant, Interval, sleep_until},
 };
 
 use crate::{
@@ -74,7 +74,6 @@ use behaviour::Behaviour;
 use connections::Connections;
 use copies::AskedCopies;
 use crawl::Crawls;
-use dial::SameIdentity;
 use direct::{DirectQueries, lending::Loans};
 use interfaces::Interfaces;
 use lies::Lies;
@@ -85,6 +84,8 @@ use reached::Reached;
 use redial::Redials;
 use stopped::Stopped;
 use table::TableWatch;
+use timing::{or_never, until};
+use warnings::Warned;
 
 /// The shortest time between two reports of the routing table.
 const TABLE_REST: Duration = Duration::from_millis(500);
@@ -208,18 +209,8 @@ struct Node {
     requests: Requests<Instant>,
     /// Peers that announce themselves; none if mDNS is off.
     mdns: Option<Box<Mdns>>,
-    /// The last peer that queried for this node's own ID while the routing table contained no other peer.
-    checked_by: Option<PeerId>,
-    /// Whether the warning about `checked_by` was given.
-    is_rejected: bool,
-    /// Whether the warning was given that others see this node at an address where it does not listen.
-    is_seen_elsewhere: bool,
-    /// When the last warning was given that no file is left for a connection.
-    short_of_files: Option<Instant>,
-    /// Whether another node has this node's identity.
-    namesakes: SameIdentity,
-    /// Direct queries to single peers; none before the first one.
-    direct_queries: Option<Box<DirectQueries>>,
+    warned: Warned,
+    direct_queries: DirectQueries,
     loans: Loans,
     crawls: Crawls,
     /// Keys whose closest peers are queried for copies, once or repeatedly.
@@ -235,14 +226,6 @@ struct Node {
     /// The sum of the peers in the routing table that it was given.
     settled_with: Option<u64>,
     mode: Mode,
-}
-
-/// Waits for mDNS news; pends forever if mDNS is off.
-async fn next_news(mdns: &mut Option<Box<Mdns>>) -> mdns::News {
-    match mdns {
-        Some(mdns) => mdns.next().await,
-        None => std::future::pending().await,
-    }
 }
 
 impl Node {
@@ -281,15 +264,11 @@ impl Node {
             reached,
             listening_at,
             mdns: None,
-            checked_by: None,
-            direct_queries: None,
+            warned: Warned::default(),
+            direct_queries: DirectQueries::default(),
             loans: Loans::new(),
             crawls: Crawls::default(),
             copies: AskedCopies::default(),
-            is_rejected: false,
-            is_seen_elsewhere: false,
-            short_of_files: None,
-            namesakes: SameIdentity::default(),
             is_about_to_listen,
             table_due: None,
             table_seen: None,
@@ -341,16 +320,16 @@ impl Node {
                     None => return Ok(()),
                 },
                 event = self.swarm.select_next_some() => self.on_swarm_event(event),
-                news = next_news(&mut self.mdns) => self.on_news(news),
-                event = direct::next_report(&mut self.direct_queries) => self.on_report(event),
+                news = or_never(self.mdns.as_deref_mut().map(Mdns::next)) => self.on_news(news),
+                Some(event) = self.direct_queries.events.recv() => self.on_report(event),
                 Some((peer, loan)) = self.loans.wanted.recv() => self.lend(peer, loan),
                 () = &mut look, if self.table_due.is_some() => self.look_at_table(),
                 again = self.copies.next() => self.look_for_copies(again),
-                () = self.table_watch.is_due() => self.look_at_waiting(),
-                changes = interfaces::changed(&mut self.interfaces) => self.on_interfaces(changes),
+                () = until(self.table_watch.due) => self.look_at_waiting(),
+                changes = or_never(self.interfaces.as_mut().map(Interfaces::next)) => self.on_interfaces(changes),
                 () = self.redials.is_due() => self.dial_again(),
-                () = self.overdue.is_due() => self.send_overdue(),
-                () = self.awaited.is_due() => self.listen_again(),
+                _ = or_never(self.overdue.look.as_mut().map(Interval::tick)) => self.send_overdue(),
+                () = until(self.awaited.due) => self.listen_again(),
                 () = &mut listens, if self.is_about_to_listen => self.check_listeners(),
             }
             self.tell_stored();
@@ -363,15 +342,15 @@ impl Node {
         let mut warnings = std::mem::take(&mut self.config.warnings);
         warnings.extend(self.config.data.iter().flat_map(|data| data.lock().take_warnings()));
         for warning in warnings {
-            self.say(Event::Notice { warning });
+            self.warn(warning);
         }
         if self.config.identity.key_type() == KeyType::Ecdsa {
-            self.say(Event::Notice { warning: Warning::EcdsaIdentity });
+            self.warn(Warning::EcdsaIdentity);
         }
         if self.config.mdns {
             self.listen_to_mdns();
             if interfaces::is_in_wsl() {
-                self.say(Event::Notice { warning: Warning::InWsl });
+                self.warn(Warning::InWsl);
             }
         }
         self.listen()?;

@@ -6,7 +6,7 @@ use libp2p::kad::store::RecordStore as _;
 use super::{Node, RecordRules, perform::record_key, queries::FollowUp};
 use crate::{
     dht::{
-        Answer, Event, Key, SignedValue, Warning,
+        Answer, Key, SignedValue, Warning,
         name::{Namespace, spoken},
         value_in_words,
         verdict::Code,
@@ -68,7 +68,7 @@ impl Node {
             }
             (Some(why), None) => {
                 self.kad().store_mut().note_outdated(&record_key(&key));
-                self.say(Event::Notice { warning: Warning::NotRepublished { key, why } });
+                self.warn(Warning::NotRepublished { key, why });
             }
         }
     }

@@ -9,11 +9,11 @@ use std::time::{Duration, SystemTime};
 use libp2p::kad::{
     self, AddProviderOk, GetRecordOk, NodeStatus, PutRecordError, PutRecordOk, QueryResult, Quorum, Record, RecordKey,
 };
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::{Instant, Interval};
 
-use super::{Config, Node, perform::record_key, queries::FollowUp};
+use super::{Config, Node, perform::record_key, queries::FollowUp, store::Store, timing::every};
 use crate::{
-    dht::{CopyKind, DataWarning, Event, Key, Kind, Warning},
+    dht::{CopyKind, DataWarning, Key, Kind, Warning},
     time_of_day,
 };
 
@@ -33,8 +33,8 @@ pub(super) struct Overdue {
     records: Vec<Waiting>,
     /// Those that are being checked or published, by their query: few, whatever the folder has.
     running: Vec<(kad::QueryId, Waiting)>,
-    /// None without a data folder.
-    look: Option<Interval>,
+    /// When to look for due records, and at the data folder; none if there are neither.
+    pub(super) look: Option<Interval>,
 }
 
 struct Waiting {
@@ -87,15 +87,7 @@ impl Overdue {
             Waiting { kind, key: key.clone(), due, check, rests_until: None }
         };
         let records = data.records().map(waiting).collect();
-        Self { records, running: Vec::new(), look: Some(look()) }
-    }
-
-    /// Completes when it is time to look for due records, and at the data folder; never if there is none.
-    pub(super) async fn is_due(&mut self) {
-        match &mut self.look {
-            Some(look) => _ = look.tick().await,
-            None => std::future::pending().await,
-        }
+        Self { records, running: Vec::new(), look: Some(every(CHECK_INTERVAL)) }
     }
 
     /// Notes that this node publishes the value of a key again after some time.
@@ -103,7 +95,7 @@ impl Overdue {
         self.records.retain(|waiting| (waiting.kind, &waiting.key) != (CopyKind::Value, &key));
         let due = time_of_day::now() + interval;
         self.records.push(Waiting { kind: CopyKind::Value, key, due, check: None, rests_until: None });
-        self.look.get_or_insert_with(look);
+        self.look.get_or_insert_with(|| every(CHECK_INTERVAL));
     }
 
     /// Returns the kind of a query that republishes a record.
@@ -123,12 +115,6 @@ impl Overdue {
     }
 }
 
-fn look() -> Interval {
-    let mut look = interval(CHECK_INTERVAL);
-    look.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    look
-}
-
 impl Node {
     /// Checks the data folder. Publishes what is due, if a peer of the routing table is connected.
     pub(super) fn send_overdue(&mut self) {
@@ -138,7 +124,7 @@ impl Node {
             let warnings = data.take_warnings();
             drop(data);
             for warning in warnings {
-                self.say(Event::Notice { warning });
+                self.warn(warning);
             }
         }
         let is_reached = |kad: &mut kad::Behaviour<_>| {
@@ -156,35 +142,22 @@ impl Node {
                 }
                 continue;
             }
-            let query = match waiting.kind {
+            let query = self.start_own(|kad| match waiting.kind {
                 CopyKind::Value if waiting.check.is_some() => {
-                    let has_value = self.kad().store_mut().own_value(&key).is_some();
-                    has_value
-                        .then(|| self.swarm.behaviour_mut().kad.start(|kad| Ok::<_, ()>(kad.get_record(key))).ok())
-                        .flatten()
+                    kad.store_mut().own_value(&key).map(|_| kad.get_record(key))
                 }
-                CopyKind::Value => self.republish(key),
-                CopyKind::Provider => self
-                    .kad()
-                    .store_mut()
-                    .is_provided(&key)
-                    .then(|| self.swarm.behaviour_mut().kad.start(|kad| kad.start_providing(key)).ok())
-                    .flatten(),
-            };
+                CopyKind::Value => republish(kad, key),
+                CopyKind::Provider if kad.store_mut().is_provided(&key) => kad.start_providing(key).ok(),
+                CopyKind::Provider => None,
+            });
             // Without a query, it was removed, or another peer's value replaced it.
             self.overdue.running.extend(query.map(|query| (query, waiting)));
         }
     }
 
-    fn republish(&mut self, key: RecordKey) -> Option<kad::QueryId> {
-        let value = self.kad().store_mut().own_value(&key)?;
-        let record = Record { key, value, publisher: None, expires: None };
-        self.swarm.behaviour_mut().kad.start(|kad| kad.put_record(record, Quorum::All)).ok()
-    }
-
     /// Republishes the record of a name, after no peer had a newer one.
     pub(super) fn republish_compared(&mut self, key: Key) {
-        if let Some(query) = self.republish(record_key(&key)) {
+        if let Some(query) = self.start_own(|kad| republish(kad, record_key(&key))) {
             self.kad().store_mut().hold_back(&record_key(&key));
             let due = time_of_day::now();
             let waiting = Waiting { kind: CopyKind::Value, key, due, check: None, rests_until: None };
@@ -221,7 +194,7 @@ impl Node {
         match (ours, latest) {
             (Some(ours), Some((theirs, expires))) if ours != theirs && is_newer(expires) => {
                 self.kad().store_mut().note_outdated(&record);
-                self.say(Event::Notice { warning: Warning::Data(DataWarning::Outdated { key, ours, theirs, peers }) });
+                self.warn(Warning::Data(DataWarning::Outdated { key, ours, theirs, peers }));
             }
             _ => {
                 self.kad().store_mut().confirm(&record);
@@ -255,6 +228,11 @@ impl Node {
         waiting.rests_until = Some(Instant::now() + RETRY);
         self.overdue.records.push(waiting);
     }
+}
+
+fn republish(kad: &mut kad::Behaviour<Store>, key: RecordKey) -> Option<kad::QueryId> {
+    let value = kad.store_mut().own_value(&key)?;
+    kad.put_record(Record::new(key, value), Quorum::All).ok()
 }
 
 /// Returns what a finished query has published, if it reached any peer.

@@ -11,7 +11,7 @@ use super::{
     store::Store,
 };
 use crate::{
-    command::{DialTarget, ModeChoice, NodeCommand},
+    command::{ModeChoice, NodeCommand},
     dht::{
         Answer, Change, ChangeCause, Event, Key, Mode, Multiaddr, NodeEvent, PeerId, Quorum, SignedValue, Via, Warning,
         in_words, name::spoken, tail, verdict::Code,
@@ -43,8 +43,7 @@ impl Node {
             NodeCommand::Providers { key } => _ = self.query(n, |kad| Ok(kad.get_providers(record_key(&key)))),
             NodeCommand::Closest { key } => self.closest(n, &key),
             NodeCommand::Bootstrap => self.bootstrap(n),
-            NodeCommand::Dial(DialTarget::Address(address)) => self.dial_address(n, address),
-            NodeCommand::Dial(DialTarget::Peer(peer)) => self.dial_peer(n, peer),
+            NodeCommand::Dial(target) => self.dial(n, target),
             NodeCommand::Add { peer, address } => self.add(n, peer, address),
             NodeCommand::Forget { peer } => self.forget(n, peer),
             NodeCommand::Remove { key } => self.remove(n, &key),
@@ -99,9 +98,7 @@ impl Node {
             }
             None => {
                 if let Some(signed) = SignedValue::of(key, &value).filter(|_| self.config.is_demo()) {
-                    self.say(Event::Notice {
-                        warning: Warning::UncheckedRecord(signed.in_words(Some(time_of_day::now()))),
-                    });
+                    self.warn(Warning::UncheckedRecord(signed.in_words(Some(time_of_day::now()))));
                 }
                 self.store(n, key, value, in_region);
             }
@@ -110,21 +107,14 @@ impl Node {
 
     /// Stores a value here and at the closest peers.
     pub(super) fn store(&mut self, n: u64, key: &Key, value: Vec<u8>, in_region: bool) {
-        let record = Record { key: record_key(key), value: value.clone(), publisher: None, expires: None };
-        // Always `All`: with a smaller quorum kad ends at the first acknowledgements and forgets the rest.
+        let record = Record::new(record_key(key), value.clone());
+        // The store would also refuse a value that is too large, but no value that can be sent is.
         let most = self.config.max_records;
-        let full = || {
-            // it would also refuse a value that is too large, but no value that can be sent is
-            let text = format!(
-                "put {}: nothing sent, since this node's store is full: it keeps at most {most} values. `remove` one, \
-                 or start with a larger --max-records",
-                spoken(key)
-            );
-            Box::new(Answer::new(Code::Refused, text))
-        };
+        let limit = format!("at most {most} values. `remove` one, or start with a larger --max-records");
+        // Always `All`: with a smaller quorum kad ends at the first acknowledgements and forgets the rest.
         let put = self.query(n, |kad| {
             let put = kad.put_record(record, KadQuorum::All);
-            put.map_err(|_| not_written(kad, "put").map_or_else(full, Box::new))
+            put.map_err(|_| not_stored(kad, "put", key, &limit))
         });
         if let Some(id) = put {
             if self.config.records.compares(key.bytes()) {
@@ -139,21 +129,12 @@ impl Node {
 
     fn provide(&mut self, n: u64, key: &Key) {
         if self.swarm.external_addresses().next().is_none() {
-            self.say(Event::Notice { warning: Warning::NoAddress });
+            self.warn(Warning::NoAddress);
         }
         let most = self.config.max_records;
-        let full = || {
-            let text = format!(
-                "provide {}: nothing sent, since this node's store is full: it keeps providers of at most {most} \
-                 keys, this node's included. Start with a larger --max-records",
-                spoken(key)
-            );
-            Box::new(Answer::new(Code::Refused, text))
-        };
-        self.query(n, |kad| {
-            let provide = kad.start_providing(record_key(key));
-            provide.map_err(|_| not_written(kad, "provide").map_or_else(full, Box::new))
-        });
+        let limit =
+            format!("providers of at most {most} keys, this node's included. Start with a larger --max-records");
+        self.query(n, |kad| kad.start_providing(record_key(key)).map_err(|_| not_stored(kad, "provide", key, &limit)));
     }
 
     /// Returns why a value is not sent: every peer would refuse it.
@@ -236,8 +217,7 @@ impl Node {
 
     fn unprovide(&mut self, n: u64, key: &Key) {
         let at = record_key(key);
-        let provided = self.kad().store_mut().provided().any(|record| record.key == at);
-        if !provided {
+        if !self.kad().store_mut().is_provided(&at) {
             let text = format!("unprovide {}: this node does not provide it", spoken(key));
             return self.done(n, Answer::no_key(key, text));
         }
@@ -323,6 +303,12 @@ fn key_too_long(key: &Key) -> Answer {
         key.bytes().len()
     );
     Answer::new(Code::Refused, text)
+}
+
+/// Returns the answer to a command whose record this node's store has refused. `limit` says what it keeps.
+fn not_stored(kad: &mut kad::Behaviour<Store>, command: &str, key: &Key, limit: &str) -> Box<Answer> {
+    let full = format!("{command} {}: nothing sent, since this node's store is full: it keeps {limit}", spoken(key));
+    Box::new(not_written(kad, command).unwrap_or_else(|| Answer::new(Code::Refused, full)))
 }
 
 /// Returns the answer to a command whose change could not be written to the data folder.

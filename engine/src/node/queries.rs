@@ -4,10 +4,10 @@ use kadscope_tap::{QueryEnd, closest, found};
 use libp2p::kad::{self, GetRecordOk, QueryResult};
 
 use super::{
-    MAX_MESSAGE, Node, copies::CopyRound, kademlia, newer::Comparison, perform::record_key, region::Region,
-    store::Store, transport,
+    MAX_MESSAGE, Node, copies::CopyRound, newer::Comparison, perform::record_key, region::Region, store::Store,
+    transport,
 };
-use crate::dht::{Cause, Event, Key, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind};
+use crate::dht::{Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind};
 
 /// The size in bytes above which a value is fetched again. With 20 closer peers of some six addresses each, a response
 /// has room for about nine kilobytes of value.
@@ -41,18 +41,25 @@ pub(super) struct StoredValue {
 }
 
 impl Node {
-    /// Starts a query that is no command's own.
+    /// Starts a query that is no command's own, if there is one to start.
+    pub(super) fn start_own(
+        &mut self,
+        start: impl FnOnce(&mut kad::Behaviour<Store>) -> Option<kad::QueryId>,
+    ) -> Option<kad::QueryId> {
+        self.swarm.behaviour_mut().kad.start(|kad| start(kad).ok_or(())).ok()
+    }
+
+    /// Starts such a query, for what follows it.
     pub(super) fn start_for(
         &mut self,
         follow_up: FollowUp,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> kad::QueryId,
     ) {
-        if let Ok(id) = self.swarm.behaviour_mut().kad.start(|kad| Ok::<_, ()>(start(kad))) {
-            self.follow_ups.insert(id, follow_up);
-        }
+        let id = self.start_own(|kad| Some(start(kad)));
+        self.follow_ups.extend(id.map(|id| (id, follow_up)));
     }
 
-    pub(super) fn on_query_started(&mut self, kademlia::Started { id, kind, key, known }: kademlia::Started) {
+    pub(super) fn on_query_started(&mut self, id: kad::QueryId, kind: Kind, key: Key, known: Vec<PeerId>) {
         if self.observer.is_none() {
             return; // no observer will ever see it
         }
@@ -167,7 +174,7 @@ mod tests {
     use super::*;
     use crate::{
         dht::Direction,
-        node::{Config, behaviour::BehaviourEvent},
+        node::{Config, behaviour::BehaviourEvent, kademlia},
     };
 
     #[tokio::test]

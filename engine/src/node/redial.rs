@@ -13,15 +13,16 @@ use std::{
 };
 
 use libp2p::swarm::{ConnectionId, DialError, dial_opts::DialOpts};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 use super::{
     Node, Reached,
     dial::{dial_options, is_final},
     interfaces::Interfaces,
+    timing::until,
     transport,
 };
-use crate::dht::{ChangeCause, Event, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_of};
+use crate::dht::{ChangeCause, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_of};
 
 /// The shortest and the longest pause before a peer is dialed again.
 const SHORTEST: Duration = Duration::from_secs(1);
@@ -75,13 +76,17 @@ pub(super) struct Redials {
 }
 
 impl Redials {
+    /// Returns the peers that wait for a dial, and when they are due.
+    fn waiting(&self) -> impl Iterator<Item = (Instant, &Target)> {
+        self.all.iter().filter_map(|(target, redial)| match redial.stage {
+            Stage::Due(at) => Some((at, target)),
+            Stage::Dialing | Stage::Met => None,
+        })
+    }
+
     /// Waits until a peer is due.
     pub(super) async fn is_due(&self) {
-        let due = |redial: &Redial| if let Stage::Due(at) = redial.stage { Some(at) } else { None };
-        match self.all.values().filter_map(due).min() {
-            Some(due) if self.dialing.len() < AT_ONCE => sleep_until(due).await,
-            _ => std::future::pending().await,
-        }
+        until(self.waiting().map(|(at, _)| at).min().filter(|_| self.dialing.len() < AT_ONCE)).await;
     }
 
     /// Makes all lost peers due, because this machine has a new address.
@@ -96,13 +101,9 @@ impl Redials {
 
     fn take_due(&mut self) -> Vec<Target> {
         let (now, room) = (Instant::now(), AT_ONCE.saturating_sub(self.dialing.len()));
-        let due =
-            |redial: &Redial| if let Stage::Due(at) = redial.stage { Some(at).filter(|at| *at <= now) } else { None };
-        let mut due: Vec<(Instant, Target)> =
-            self.all.iter().filter_map(|(target, redial)| Some((due(redial)?, target.clone()))).collect();
+        let mut due: Vec<_> = self.waiting().filter(|(at, _)| *at <= now).collect();
         due.sort(); // peers that were never dialed come before those that did not respond
-        due.truncate(room);
-        let due: Vec<Target> = due.into_iter().map(|(_, target)| target).collect();
+        let due: Vec<Target> = due.into_iter().take(room).map(|(_, target)| target.clone()).collect();
         for target in &due {
             if let Some(redial) = self.all.get_mut(target) {
                 redial.stage = Stage::Dialing;
@@ -239,10 +240,7 @@ impl Node {
                     (redial.stage, redial.met) = (Stage::Met, peer_of(address)); // or about to be
                 }
             }
-            Err(error) => {
-                let failure = self.dial_failure(&error);
-                self.on_bootstrap_failed(target, address, &failure);
-            }
+            Err(error) => self.on_bootstrap_failed(target, address, &self.dial_failure(&error)),
         }
     }
 
@@ -261,7 +259,7 @@ impl Node {
             }
             None if reported.as_ref() != Some(failure) => {
                 let (address, failure) = (address.clone(), failure.clone());
-                self.say(Event::Notice { warning: Warning::PeerNotReached { address, failure } });
+                self.warn(Warning::PeerNotReached { address, failure });
             }
             _ => {} // a peer that was reached before is reported by its id
         }

@@ -1,11 +1,11 @@
 //! What a demo node reports to its network even if it is not observed: a few numbers, and the keys it holds. Unobserved
 //! nodes report nothing else.
 
-use std::{fmt, sync::Arc, time::Duration};
+use std::{fmt, sync::Arc};
 
-use crate::dht::{Failure, Key, Mode, Multiaddr, PeerId};
+use crate::dht::{Failure, Mode, Multiaddr, NodeEvent, PeerId};
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Debug)]
 pub enum Statistic {
     /// It has settled with the table it was given, or listens and is joining.
     Ready,
@@ -34,22 +34,8 @@ pub enum Statistic {
     Asks(PeerId),
     /// A peer could not be reached.
     Unreached { peer: PeerId, failure: Failure },
-    /// It holds the value or a provider of a key.
-    Holds {
-        key: Key,
-        /// None for a value.
-        provider: Option<PeerId>,
-        /// Whether it is a value that this node republishes.
-        is_published: bool,
-        /// None if it never expires.
-        expires_in: Option<Duration>,
-    },
-    /// It no longer holds such a record.
-    Dropped {
-        key: Key,
-        /// None for a value.
-        provider: Option<PeerId>,
-    },
+    /// Its store has added, removed or refused a record.
+    Store(NodeEvent),
 }
 
 /// Where a node sends its statistics.

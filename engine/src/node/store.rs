@@ -8,6 +8,7 @@ use std::{
     time::Instant,
 };
 
+use kadscope_tap::stored;
 use libp2p::{
     PeerId,
     kad::{
@@ -19,23 +20,8 @@ use libp2p::{
 use super::RecordRules;
 use crate::{
     data::{Data, SharedData},
-    dht::{CopyKind, Failure, Key, RemovalReason},
+    dht::{CopyKind, Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord},
 };
-
-/// A change in the store.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum News {
-    /// A value was stored; sent by this peer, if any.
-    Value(Record, Option<PeerId>),
-    /// A value was removed.
-    NoValue(RecordKey, RemovalReason),
-    /// A provider record was stored; sent by this peer, if any.
-    Provider(ProviderRecord, Option<PeerId>),
-    /// The record of this provider was removed.
-    NoProvider(RecordKey, PeerId, RemovalReason),
-    /// A value or a provider record was refused.
-    Refused { key: RecordKey, is_value: bool, from: PeerId, failure: Failure },
-}
 
 /// Why an own value of an earlier run is not republished.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,9 +39,9 @@ pub(super) struct Store {
     /// Copies of records that must be compared are not replicated: kad would not look for a newer one first.
     rules: RecordRules,
     memory: MemoryStore,
-    news: Vec<News>,
+    news: Vec<NodeEvent>,
     /// The sender of the message that kad is processing.
-    sender: Option<PeerId>,
+    pub(super) sender: Option<PeerId>,
     /// The senders of values that other peers stored.
     senders: HashMap<RecordKey, PeerId>,
     /// The keys with provider records: `MemoryStore` lists only this node's own.
@@ -163,32 +149,26 @@ impl Store {
     }
 
     /// Returns the changes since the last call.
-    pub(super) fn news(&mut self) -> Vec<News> {
+    pub(super) fn news(&mut self) -> Vec<NodeEvent> {
         std::mem::take(&mut self.news)
     }
 
-    /// Notes that kad starts to process a peer's message. Call [`clear_sender`](Self::clear_sender) afterwards.
-    pub(super) fn set_sender(&mut self, peer: PeerId) {
-        self.sender = Some(peer);
-    }
-
-    /// Notes that the message was processed.
-    pub(super) fn clear_sender(&mut self) {
-        self.sender = None;
-    }
-
     /// Returns the contents as if they had just been added: values sorted by key, then provider records sorted by key.
-    pub(super) fn kept(&self) -> Vec<News> {
-        let sender = |record: &Record| self.senders.get(&record.key).copied();
-        let mut values: Vec<_> = self.memory.records().map(Cow::into_owned).collect();
+    pub(super) fn kept(&self) -> Vec<NodeEvent> {
+        let how = Some(RecordOrigin::Held);
+        let mut values: Vec<_> = self.memory.records().collect();
         values.sort_unstable_by(|one, other| one.key.as_ref().cmp(other.key.as_ref()));
+        let values = values.into_iter().map(|record| {
+            let from = self.senders.get(&record.key).copied();
+            NodeEvent::RecordStored(Box::new(StoredRecord { how, ..stored::record(&record, from) }))
+        });
         let mut keys: Vec<_> = self.provided.iter().collect();
         keys.sort_unstable_by(|one, other| one.as_ref().cmp(other.as_ref()));
-        let values = values.into_iter().map(|record| (sender(&record), record));
-        let providers = keys.into_iter().flat_map(|key| self.memory.providers(key));
-        let providers = providers.map(|record| (self.sender_of(&record), record));
-        let values = values.map(|(from, record)| News::Value(record, from));
-        values.chain(providers.map(|(from, record)| News::Provider(record, from))).collect()
+        let providers = keys.into_iter().flat_map(|key| self.memory.providers(key)).map(|record| {
+            let from = (record.provider != self.me).then_some(record.provider); // kad accepts it from no other
+            NodeEvent::ProviderAdded(Box::new(StoredProvider { how, ..stored::provider(&record, from) }))
+        });
+        values.chain(providers).collect()
     }
 
     /// Returns whether all records have expired. kad drops a provider record only when it is requested.
@@ -198,15 +178,12 @@ impl Store {
         self.memory.records().all(|record| record.is_expired(now)) && providers.all(|record| record.is_expired(now))
     }
 
-    /// Returns the sender of a provider record: kad accepts them only from the provider itself.
-    fn sender_of(&self, record: &ProviderRecord) -> Option<PeerId> {
-        (record.provider != self.me).then_some(record.provider)
-    }
-
-    fn note_refusal(&mut self, key: &RecordKey, is_value: bool, failure: Failure) {
-        if let Some(from) = self.sender {
-            self.news.push(News::Refused { key: key.clone(), is_value, from, failure }); // commands report theirs
-        }
+    fn note_refusal(&mut self, kind: CopyKind, key: &RecordKey, failure: Failure) {
+        let Some(from) = self.sender else { return }; // commands report theirs
+        self.news.push(match kind {
+            CopyKind::Value => NodeEvent::RecordRefused { key: our(key), from, failure },
+            CopyKind::Provider => NodeEvent::ProviderRefused { key: our(key), from, failure },
+        });
     }
 
     fn provides(&self, key: &RecordKey, peer: &PeerId) -> Option<ProviderRecord> {
@@ -246,11 +223,8 @@ impl RecordStore for Store {
         let before = before.filter(|_| self.data.is_some()).map(Cow::into_owned);
         let key = record.key.clone();
         if let Err(error) = self.memory.put(record.clone()) {
-            self.note_refusal(
-                &key,
-                true,
-                if matches!(error, Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull },
-            );
+            let failure = if matches!(error, Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull };
+            self.note_refusal(CopyKind::Value, &key, failure);
             return Err(error);
         }
         if !self.is_value_kept(&record) {
@@ -266,9 +240,9 @@ impl RecordStore for Store {
             None => self.senders.remove(&key),
         };
         if replaces {
-            self.news.push(News::NoValue(key, RemovalReason::Replaced));
+            self.news.push(NodeEvent::RecordExpired { key: our(&key), why: Some(RemovalReason::Replaced) });
         }
-        self.news.push(News::Value(record, self.sender));
+        self.news.push(NodeEvent::RecordStored(Box::new(stored::record(&record, self.sender))));
         Ok(())
     }
 
@@ -282,7 +256,7 @@ impl RecordStore for Store {
         self.memory.remove(key);
         self.held_back.remove(key);
         self.senders.remove(key);
-        self.news.push(News::NoValue(key.clone(), why));
+        self.news.push(NodeEvent::RecordExpired { key: our(key), why: Some(why) });
     }
 
     /// Returns what kad may send to other peers, and what it drops because it has expired.
@@ -291,22 +265,20 @@ impl RecordStore for Store {
             let is_copy = record.publisher != Some(self.me) && !record.is_expired(Instant::now());
             is_copy && self.rules.compares(record.key.as_ref())
         };
-        Box::new(
-            self.memory
-                .records()
-                .filter(move |record| !self.held_back.contains_key(&record.key) && !may_be_older(record)),
-        )
+        let is_sent =
+            move |record: &Cow<'_, Record>| !self.held_back.contains_key(&record.key) && !may_be_older(record);
+        Box::new(self.memory.records().filter(is_sent))
     }
 
     fn add_provider(&mut self, record: ProviderRecord) -> Result<()> {
         let key = record.key.clone();
         if !self.has_place_for(&key, &record.provider) {
-            self.note_refusal(&key, false, Failure::TooManyProviders);
+            self.note_refusal(CopyKind::Provider, &key, Failure::TooManyProviders);
             return Ok(()); // as `MemoryStore` does
         }
         let is_known = self.provides(&key, &record.provider).is_some();
         if let Err(error) = self.memory.add_provider(record.clone()) {
-            self.note_refusal(&key, false, Failure::StoreFull);
+            self.note_refusal(CopyKind::Provider, &key, Failure::StoreFull);
             return Err(error);
         }
         if record.provider == self.me && !self.is_kept(|data| data.provide(&our(&key))) {
@@ -316,7 +288,7 @@ impl RecordStore for Store {
             return Err(Error::MaxProvidedKeys);
         }
         self.provided.insert(key);
-        self.news.push(News::Provider(record, self.sender));
+        self.news.push(NodeEvent::ProviderAdded(Box::new(stored::provider(&record, self.sender))));
         Ok(())
     }
 
@@ -341,6 +313,6 @@ impl RecordStore for Store {
             self.provided.remove(key);
         }
         let why = why(record.is_expired(Instant::now()));
-        self.news.push(News::NoProvider(key.clone(), *provider, why));
+        self.news.push(NodeEvent::ProviderExpired { key: our(key), peer: *provider, why: Some(why) });
     }
 }

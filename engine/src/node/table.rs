@@ -9,7 +9,7 @@
 use std::{collections::HashMap, time::Duration};
 
 use libp2p::kad::{KBucketRef, NodeStatus, RoutingUpdate};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 
 use super::Node;
 use crate::dht::{Change, ChangeCause, Multiaddr, PeerId, Position};
@@ -30,7 +30,7 @@ pub(super) struct TableWatch {
     /// The pending peers by bucket: kad keeps one per bucket.
     waiting: HashMap<u16, Waiting>,
     /// When pending peers are checked next.
-    due: Option<Instant>,
+    pub(super) due: Option<Instant>,
     /// When the refusal of each peer was last reported.
     turned_away: HashMap<PeerId, Instant>,
 }
@@ -41,16 +41,6 @@ struct Waiting {
     peer: PeerId,
     /// The bucket's least recently connected entry at that time; none if kad was done before this was checked.
     oldest: Option<PeerId>,
-}
-
-impl TableWatch {
-    /// Completes when pending peers are due for a check; pends forever if there are none.
-    pub(super) async fn is_due(&self) {
-        match self.due {
-            Some(due) => sleep_until(due).await,
-            None => std::future::pending().await,
-        }
-    }
 }
 
 impl Node {

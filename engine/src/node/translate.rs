@@ -1,6 +1,6 @@
 //! Converts the swarm's events.
 
-use std::{io, time::Duration};
+use std::io;
 
 use kadscope_tap::reason;
 use libp2p::{
@@ -13,12 +13,9 @@ use tokio::time::Instant;
 
 use super::{CannotListen, Node, Reached, behaviour::BehaviourEvent, kademlia, statistics::Statistic, transport};
 use crate::dht::{
-    Answer, Change, ChangeCause, Direction, Event, Failure, Mode, Multiaddr, NodeEvent, PeerId, RoutingChange, Rpc,
-    Warning, in_words, tail,
+    Answer, Change, ChangeCause, Direction, Event, Failure, Mode, NodeEvent, PeerId, RoutingChange, Rpc, Warning,
+    in_words, tail,
 };
-
-/// Time until another shortage of files is reported.
-const SHORTAGE_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 impl Node {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
@@ -26,7 +23,12 @@ impl Node {
             SwarmEvent::Behaviour(event) => self.on_behaviour_event(event),
             SwarmEvent::NewListenAddr { address, .. } => self.listening(address),
             SwarmEvent::ExpiredListenAddr { address, .. } => self.not_listening(vec![address]),
-            SwarmEvent::ListenerClosed { addresses, reason, .. } => self.listener_closed(addresses, reason),
+            SwarmEvent::ListenerClosed { addresses, reason, .. } => {
+                self.not_listening(addresses);
+                if let Err(error) = reason {
+                    self.warn(Warning::ListenerClosed(in_words(&error)));
+                }
+            }
             SwarmEvent::ListenerError { error, .. } => self.on_listener_error(&error),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, num_established, .. } => {
                 self.connected(peer_id, connection_id, &endpoint, num_established.get() == 1);
@@ -109,33 +111,10 @@ impl Node {
         self.table_changed();
     }
 
-    /// Reports an error of a listener. While no file is left, each attempt to accept a connection fails: that is reported
-    /// once per hour.
-    fn on_listener_error(&mut self, error: &io::Error) {
-        let reason = match reason::of_chain(error) {
-            failure @ Failure::OpenFiles(_) => {
-                if self.short_of_files.is_some_and(|last| last.elapsed() < SHORTAGE_INTERVAL) {
-                    return;
-                }
-                self.short_of_files = Some(Instant::now());
-                failure.to_string()
-            }
-            _ => in_words(error),
-        };
-        self.say(Event::Notice { warning: Warning::ListenerFailed(reason) });
-    }
-
-    fn listener_closed(&mut self, addresses: Vec<Multiaddr>, reason: io::Result<()>) {
-        self.not_listening(addresses);
-        if let Err(error) = reason {
-            self.say(Event::Notice { warning: Warning::ListenerClosed(in_words(&error)) });
-        }
-    }
-
     fn on_kademlia_event(&mut self, event: kademlia::Event) {
         match event {
             kademlia::Event::Kad(event) => self.on_kad_event(&event),
-            kademlia::Event::Started(started) => self.on_query_started(started),
+            kademlia::Event::Started { id, kind, key, known } => self.on_query_started(id, kind, key, known),
             kademlia::Event::Given { id, answer } => self.on_value_returned(id, answer),
             kademlia::Event::Found { id, result } => self.on_query_progressed(id, &result),
             kademlia::Event::Rpc { id, rpc } => self.message(id, rpc),
@@ -195,31 +174,6 @@ impl Node {
         }
         if id.is_none() || rpc.query.is_some() {
             self.say(NodeEvent::Rpc(rpc)); // queries that started without an observer are not reported
-        }
-    }
-
-    /// Handles a request for the peers closest to this node's own id. Some programs send it before they add a newcomer
-    /// to their routing table, and ignore the newcomer if it returns no peers. (rust-libp2p leaves the requester out of
-    /// its response, so this node must know a third peer.)
-    fn note_check(&mut self, rpc: &Rpc) {
-        if !rpc.is_about(&self.me) {
-            return;
-        }
-        let contains_only =
-            self.kad().kbuckets().all(|bucket| bucket.iter().all(|entry| *entry.node.key.preimage() == rpc.peer));
-        self.checked_by = contains_only.then_some(rpc.peer);
-        if !contains_only {
-            self.is_rejected = false;
-        }
-        self.warn_of_check();
-    }
-
-    /// Warns once if the peer that sent such a request is known to ignore newcomers that return no peers.
-    pub(super) fn warn_of_check(&mut self) {
-        let Some(by) = self.checked_by else { return };
-        if !self.is_rejected && self.reached.get(&by).is_some_and(|reached| reached.program.checks_newcomers) {
-            self.is_rejected = true;
-            self.say(Event::Notice { warning: Warning::ReturnsNoPeers(by) });
         }
     }
 }

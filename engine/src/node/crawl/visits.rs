@@ -6,7 +6,7 @@ use futures::{StreamExt as _, stream::FuturesUnordered};
 use parking_lot::Mutex;
 use tokio::{
     sync::{Notify, oneshot},
-    time::{Instant, MissedTickBehavior, interval},
+    time::Instant,
 };
 
 use super::walk::{Turn, Walk};
@@ -18,7 +18,7 @@ use crate::{
             reading::Reading,
         },
         open_files,
-        time_limit::within,
+        timing::{every, within},
     },
 };
 
@@ -52,8 +52,7 @@ impl Visits {
         let (begun, mut answered) = (Instant::now(), 0);
         let (mut running, mut postponed) = (FuturesUnordered::new(), Vec::new());
         let mut parallel = open_files::share(4, self.plan.parallel);
-        let mut progress = interval(PROGRESS_INTERVAL);
-        progress.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut progress = every(PROGRESS_INTERVAL);
         let end = loop {
             while running.len() < parallel {
                 let Some(turn) = postponed.pop().or_else(|| self.walk.lock().next()) else { break };

@@ -31,7 +31,7 @@ use crate::{
     node::{
         behaviour,
         link::PathEnd,
-        time_limit::within,
+        timing::within,
         transport::{self, Connection, Shared},
     },
 };

@@ -19,7 +19,7 @@ use crate::{
         PeerId, Phase, Pinged, ProgramTraits, ROUND_TRIPS, RemoteEntry, RemoteTable, Rpc, RpcKind, StoreCheck,
         buckets_of, verdict::Code,
     },
-    node::time_limit::within,
+    node::timing::within,
 };
 
 /// The time limit for all addresses together. The transport tries several at once, each with its own limit.
@@ -28,8 +28,6 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time limit for reading a table. A peer that delays each response could take half an hour.
 const TABLE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The time limit for finding out whether a provider can be reached.
-const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time limit for checking unconfirmed peers; the user waits for the result.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -73,29 +71,7 @@ impl Requester {
         self.target.addresses.iter().map(reach).max().unwrap_or(AddressScope::Public)
     }
 
-    /// Finds out whether another peer can be reached; this node itself need not be tried. Returns why not, if it
-    /// cannot.
-    pub(in crate::node) async fn check_reachable(
-        &self,
-        peer: PeerId,
-        at: Result<Vec<Multiaddr>, Failure>,
-        me: PeerId,
-    ) -> (PeerId, Option<Failure>) {
-        if peer == me {
-            return (peer, None);
-        }
-        let addresses = match at {
-            Ok(addresses) => addresses,
-            Err(why) => return (peer, Some(why)),
-        };
-        if addresses.is_empty() {
-            return (peer, None); // connected to this node
-        }
-        let target = Target { peer: Some(peer), addresses };
-        (peer, Client::connect(&self.setup, &target, false, DIAL_TIMEOUT).await.err())
-    }
-
-    pub(super) fn say(&self, event: Event) {
+    fn say(&self, event: Event) {
         let _ = self.reports.send(event); // the node may have ended
     }
 
@@ -107,11 +83,8 @@ impl Requester {
         let (identify, round_trips, failure) = client.measure(ROUND_TRIPS).await;
         let (peer, connect) = (Some(client.peer), client.connect);
         let pinged = Box::new(Pinged { peer, connect, identify, round_trips, failure });
-        let answer = Answer {
-            failure: pinged.failure.clone(),
-            detail: Some(Detail::Responded(client.peer)),
-            ..report(pinged.failure.is_none() || !pinged.round_trips.is_empty(), &pinged)
-        };
+        let has_responded = pinged.failure.is_none() || !pinged.round_trips.is_empty();
+        let answer = answer_of(&pinged, has_responded, pinged.failure.clone(), Detail::Responded(client.peer));
         self.say(Event::Pinged(pinged));
         answer
     }
@@ -130,11 +103,8 @@ impl Requester {
             }
         }
         key_report.took = begun.elapsed();
-        let answer = Answer {
-            failure: key_report.failure.clone(),
-            detail: Some(Detail::Responded(key_report.peer)),
-            ..report(key_report.has_answer(), &key_report)
-        };
+        let detail = Detail::Responded(key_report.peer);
+        let answer = answer_of(&key_report, key_report.has_answer(), key_report.failure.clone(), detail);
         self.say(Event::KeyReport(key_report));
         answer
     }
@@ -182,11 +152,7 @@ impl Requester {
             contradictions: u32::try_from(reading.contradictions()).unwrap_or(u32::MAX),
             failure,
         };
-        let answer = Answer {
-            failure: table.failure.clone(),
-            detail: Some(Detail::TableRead(peer)),
-            ..report(table.failure.is_none(), &table)
-        };
+        let answer = answer_of(&table, table.failure.is_none(), table.failure.clone(), Detail::TableRead(peer));
         self.say(Event::RemoteTable(Arc::new(table)));
         answer
     }
@@ -223,8 +189,9 @@ impl Requester {
 }
 
 /// Returns the answer for what a peer reported, or did not.
-fn report(has_responded: bool, report: &impl ToString) -> Answer {
-    Answer::new(if has_responded { Code::Ok } else { Code::NoAnswer }, report.to_string())
+fn answer_of(report: &impl ToString, has_responded: bool, failure: Option<Failure>, detail: Detail) -> Answer {
+    let code = if has_responded { Code::Ok } else { Code::NoAnswer };
+    Answer { code, text: report.to_string(), failure, detail: Some(detail) }
 }
 
 /// Adds a response to the report of a key; a value of another key is ignored.

@@ -78,11 +78,6 @@ fn number(kind: RpcKind) -> i32 {
     }
 }
 
-fn written(request: &Request) -> Vec<u8> {
-    let message = Message { kind: number(request.kind), key: request.key.bytes().to_vec(), ..Message::default() };
-    message.encode_length_delimited_to_vec()
-}
-
 /// The most closer peers read from one response; honest peers return 20.
 const MAX_CLOSER: usize = 100;
 /// The most providers read from one response: with one address each, more do not fit.
@@ -170,7 +165,8 @@ impl request_response::Codec for Codec {
     where
         T: AsyncWrite + Unpin + Send,
     {
-        io.write_all(&written(&request)).await?;
+        let message = Message { kind: number(request.kind), key: request.key.bytes().to_vec(), ..Message::default() };
+        io.write_all(&message.encode_length_delimited_to_vec()).await?;
         io.close().await
     }
 
@@ -192,13 +188,8 @@ async fn length(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usize> {
             return Ok(length);
         }
     }
-    Err(io::Error::new(io::ErrorKind::InvalidData, TooLong))
+    Err(io::Error::new(io::ErrorKind::InvalidData, Failure::WrongMessage.to_string()))
 }
-
-/// A response is longer than the limit.
-#[derive(Debug, thiserror::Error)]
-#[error("{}", Failure::WrongMessage)]
-struct TooLong;
 
 #[cfg(test)]
 mod tests {

@@ -12,7 +12,7 @@ use libp2p::{
     },
 };
 
-use super::{Event, Handler, Kademlia, elsewhere::leave_out_excess};
+use super::{Event, Handler, Kademlia};
 
 /// Events in a row after which `poll` returns `Pending` once. The swarm polls its connections only then; otherwise
 /// responses would wait, and time out, while kad gives up thousands of peers without an address one by one.
@@ -82,11 +82,10 @@ impl NetworkBehaviour for Kademlia {
             return;
         }
         self.elsewhere.leave_out_misleading(&peer, &mut event);
-        leave_out_excess(&mut event);
         self.heard(&event);
-        self.tap.store_mut().set_sender(peer);
+        self.tap.store_mut().sender = Some(peer);
         self.tap.on_connection_handler_event(peer, id, event);
-        self.tap.store_mut().clear_sender();
+        self.tap.store_mut().sender = None;
         self.read();
     }
 

@@ -1,7 +1,7 @@
 //! Removes from responses what would mislead kad: loopback addresses from a peer on another machine (here they lead to
 //! this machine), addresses that lead nowhere, and more peers than an honest program returns.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, net::IpAddr};
 
 use kadscope_tap::FromHandler;
 use libp2p::{
@@ -45,38 +45,26 @@ impl Elsewhere {
         }
     }
 
-    /// Removes addresses that lead nowhere, or to this machine instead of the peer's.
+    /// Removes addresses that lead nowhere, or to this machine instead of the peer's; and peers beyond the limits.
     pub(super) fn leave_out_misleading(&self, from: &PeerId, event: &mut FromHandler) {
         let is_far = self.has(from);
-        let misleads = |address: &Multiaddr| match transport::ip_of(address) {
-            Some(ip) => ip.is_unspecified() || is_far && ip.is_loopback(),
-            None => false,
+        let misleads = |ip: IpAddr| ip.is_unspecified() || is_far && ip.is_loopback();
+        let clean = |peers: &mut Vec<KadPeer>, most| {
+            peers.truncate(most);
+            for peer in peers {
+                peer.multiaddrs.retain(|address| !transport::ip_of(address).is_some_and(misleads));
+            }
         };
-        for peer in lists(event).into_iter().flatten().flat_map(|list| list.iter_mut()) {
-            peer.multiaddrs.retain(|address| !misleads(address));
+        match event {
+            FromHandler::FindNodeRes { closer_peers, .. } | FromHandler::GetRecordRes { closer_peers, .. } => {
+                clean(closer_peers, MAX_CLOSER);
+            }
+            FromHandler::GetProvidersRes { closer_peers, provider_peers, .. } => {
+                clean(closer_peers, MAX_CLOSER);
+                clean(provider_peers, MAX_PROVIDERS);
+            }
+            _ => {}
         }
-    }
-}
-
-/// Removes the peers beyond the limits.
-pub(super) fn leave_out_excess(event: &mut FromHandler) {
-    let [closer, providers] = lists(event);
-    if let Some(closer) = closer {
-        closer.truncate(MAX_CLOSER);
-    }
-    if let Some(providers) = providers {
-        providers.truncate(MAX_PROVIDERS);
-    }
-}
-
-/// Returns the closer peers and the providers of a response.
-fn lists(event: &mut FromHandler) -> [Option<&mut Vec<KadPeer>>; 2] {
-    match event {
-        FromHandler::FindNodeRes { closer_peers, .. } | FromHandler::GetRecordRes { closer_peers, .. } => {
-            [Some(closer_peers), None]
-        }
-        FromHandler::GetProvidersRes { closer_peers, provider_peers, .. } => [Some(closer_peers), Some(provider_peers)],
-        _ => [None, None],
     }
 }
 

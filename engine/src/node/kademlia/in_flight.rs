@@ -2,7 +2,6 @@
 
 use libp2p::{
     PeerId,
-    kad::QueryId,
     swarm::{ConnectionHandler as _, ConnectionId, ToSwarm},
 };
 
@@ -62,27 +61,20 @@ impl Kademlia {
 
     /// Handles a failed dial: what waited for it fails.
     pub(super) fn not_connected(&mut self, peer: PeerId, failure: &Failure) {
-        let waited = |((_, to, _), open): &(&RequestId, &InFlight)| *to == peer && open.delivery == Delivery::Redialing;
-        let lost: Vec<RequestId> = self.open.iter().filter(waited).map(|(request, _)| *request).collect();
-        for request in lost {
-            let key = self.open.remove(&request).and_then(|open| open.key);
-            self.correct(request, key, Phase::Failed { failure: failure.clone() });
-        }
+        let failed = Phase::Failed { failure: failure.clone() };
+        self.end_redials(|(_, to, _)| *to == peer, &failed);
         for announcement in self.announcements.extract_if(.., |waiting| waiting.peer == peer).collect::<Vec<_>>() {
             let request = (announcement.id, peer, RpcKind::AddProvider);
-            self.correct(request, Some(announcement.key), Phase::Failed { failure: failure.clone() });
+            self.correct(request, Some(announcement.key), failed.clone());
         }
         self.release();
     }
 
-    /// Drops a query's requests that wait for another connection when their phase ends.
-    pub(super) fn forget_redials(&mut self, id: QueryId) {
-        let is_redialing =
-            |((of, ..), open): &(&RequestId, &InFlight)| *of == id && open.delivery == Delivery::Redialing;
-        let never_left: Vec<RequestId> = self.open.iter().filter(is_redialing).map(|(request, _)| *request).collect();
-        for request in never_left {
-            let key = self.open.remove(&request).and_then(|open| open.key);
-            self.correct(request, key, Phase::NotSent);
+    /// Ends requests that wait for another connection: their dial has failed, or their phase is over.
+    pub(super) fn end_redials(&mut self, is_ended: impl Fn(&RequestId) -> bool, phase: &Phase) {
+        let ended = self.open.extract_if(|request, open| is_ended(request) && open.delivery == Delivery::Redialing);
+        for (request, open) in ended.collect::<Vec<_>>() {
+            self.correct(request, open.key, phase.clone());
         }
     }
 }

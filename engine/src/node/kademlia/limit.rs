@@ -2,9 +2,10 @@
 
 use std::{task::Context, time::Duration};
 
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
+use tokio::time::Instant;
 
 use super::{Kademlia, Running};
+use crate::node::timing::every;
 
 /// Limit per phase: kad's own default.
 const QUERY_LIMIT: Duration = Duration::from_secs(60);
@@ -21,7 +22,7 @@ impl Kademlia {
             self.look = None;
             return;
         }
-        let look = self.look.get_or_insert_with(every_second);
+        let look = self.look.get_or_insert_with(|| every(LIMIT_CHECK_INTERVAL));
         while look.poll_tick(cx).is_ready() {
             let now = Instant::now();
             let is_over = |running: &Running| {
@@ -35,10 +36,4 @@ impl Kademlia {
             }
         }
     }
-}
-
-fn every_second() -> Interval {
-    let mut look = interval(LIMIT_CHECK_INTERVAL);
-    look.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    look
 }

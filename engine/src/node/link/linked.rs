@@ -1,13 +1,13 @@
 //! A transport whose streams are links: dials take the path's time, and accepted streams get a queue.
 
 use std::{
-    future::{Future, pending},
+    future::pending,
     pin::Pin,
     sync::{Arc, Weak},
     task::{Context, Poll, ready},
 };
 
-use futures::future::BoxFuture;
+use futures::{FutureExt as _, TryFutureExt as _, future::BoxFuture};
 use libp2p::{
     Transport,
     core::transport::{DialOpts, ListenerId, TransportError, TransportEvent},
@@ -60,12 +60,12 @@ impl<T: Transport> Drop for Inner<T> {
 
 impl<T> Transport for Linked<T>
 where
-    T: Transport<Output: Stream, Error: Send, Dial: Send + Unpin, ListenerUpgrade: Unpin> + Send + Unpin + 'static,
+    T: Transport<Output: Stream, Error: Send, Dial: Send, ListenerUpgrade: Send> + Send + Unpin + 'static,
 {
     type Output = Link<T::Output>;
     type Error = T::Error;
-    type ListenerUpgrade = Upgrade<T::ListenerUpgrade>;
-    type Dial = Dial<T>;
+    type ListenerUpgrade = BoxFuture<'static, Result<Self::Output, Self::Error>>;
+    type Dial = Self::ListenerUpgrade;
 
     fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<Self::Error>> {
         let mut inner = self.inner.lock();
@@ -85,16 +85,16 @@ where
             address = Protocol::Memory(NOBODY).into();
         }
         if self.end.paths.may_sleep(&address) {
-            return Ok(Dial::Far(Box::pin(far(Arc::downgrade(&self.inner), self.end.clone(), address, opts))));
+            return Ok(far(Arc::downgrade(&self.inner), self.end.clone(), address, opts).boxed());
         }
         let dial = self.inner.lock().transport.dial(address.clone(), opts);
         let path = Path::to(&self.end, &address);
         match dial {
             // another transport may support it
             Err(TransportError::MultiaddrNotSupported(address)) => Err(TransportError::MultiaddrNotSupported(address)),
-            dial if path.is_straight() => dial.map(|dial| Dial::Straight(Upgrade { inner: dial, path: Some(path) })),
+            dial if path.is_straight() => Ok(dial?.map_ok(|stream| Link::new(stream, path)).boxed()),
             // the result, even an error, comes from the other end of the path: the dial is repeated from there
-            _ => Ok(Dial::Far(Box::pin(far(Arc::downgrade(&self.inner), self.end.clone(), address, opts)))),
+            _ => Ok(far(Arc::downgrade(&self.inner), self.end.clone(), address, opts).boxed()),
         }
     }
 
@@ -103,8 +103,10 @@ where
         if let TransportEvent::NewAddress { listen_addr, .. } = &event {
             self.end.listens_at(listen_addr);
         }
-        let path = || Some(Path::new(self.end.clone(), None));
-        Poll::Ready(event.map_upgrade(|inner| Upgrade { inner, path: path() }))
+        Poll::Ready(event.map_upgrade(|upgrade| {
+            let path = Path::new(self.end.clone(), None);
+            upgrade.map_ok(|stream| Link::new(stream, path)).boxed()
+        }))
     }
 }
 
@@ -132,45 +134,4 @@ where
     drop(arrival);
     end.return_from(&address).await;
     answer
-}
-
-pub(in crate::node) enum Dial<T: Transport<Output: Stream>> {
-    /// Without delay.
-    Straight(Upgrade<T::Dial>),
-    /// Over a path that takes time, or to a node that may sleep.
-    Far(BoxFuture<'static, Result<Link<T::Output>, T::Error>>),
-}
-
-impl<T> Future for Dial<T>
-where
-    T: Transport<Output: Stream, Dial: Unpin>,
-{
-    type Output = Result<Link<T::Output>, T::Error>;
-
-    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        match self.get_mut() {
-            Self::Straight(dial) => Pin::new(dial).poll(cx),
-            Self::Far(dial) => dial.as_mut().poll(cx),
-        }
-    }
-}
-
-/// A stream that is being set up and becomes a link.
-pub(in crate::node) struct Upgrade<F> {
-    inner: F,
-    path: Option<Path>,
-}
-
-impl<F, S, E> Future for Upgrade<F>
-where
-    F: Future<Output = Result<S, E>> + Unpin,
-    S: Stream,
-{
-    type Output = Result<Link<S>, E>;
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let stream = ready!(Pin::new(&mut self.inner).poll(cx));
-        let path = self.path.take().expect("it is done once");
-        Poll::Ready(stream.map(|stream| Link::new(stream, path)))
-    }
 }

@@ -27,10 +27,10 @@ impl Node {
             }
             News::Forgotten(peer) => self.say(Event::PeerForgotten { peer }),
             News::Report(report) => self.say(Event::Mdns(report)),
-            News::Twin(at) => self.say(Event::Notice { warning: Warning::Twin { at: at.to_string() } }),
+            News::Twin(at) => self.warn(Warning::Twin { at: at.to_string() }),
             News::Deaf { at, reason } => {
                 let at = at.map(|net| net.to_string());
-                self.say(Event::Notice { warning: Warning::MdnsDeaf { at, reason } });
+                self.warn(Warning::MdnsDeaf { at, reason });
             }
         }
     }
@@ -66,7 +66,7 @@ impl Node {
         match Mdns::new(self.me) {
             Ok(mdns) => self.mdns = Some(Box::new(mdns)),
             Err(error) => {
-                self.say(Event::Notice { warning: Warning::MdnsDeaf { at: None, reason: in_words(&error) } });
+                self.warn(Warning::MdnsDeaf { at: None, reason: in_words(&error) });
             }
         }
     }

@@ -1,14 +1,39 @@
-//! Time limits for other programs that leave out the time in which this program did not run. On a busy machine, or
-//! after sleep, a response that arrived in time may still wait to be read when the clock says that it is late.
+//! Waiting for a time, or for at most a time.
 
-use std::{future::Future, time::Duration};
+use std::{future::pending, time::Duration};
 
-use tokio::{select, time::sleep};
+use tokio::{
+    select,
+    time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until},
+};
 
 /// The number of steps in which a limit is waited for. Each step starts only when this program runs again.
 const PARTS: u32 = 50;
 
+/// Waits for something; forever if there is nothing to wait for.
+pub(super) async fn or_never<T>(awaited: Option<impl Future<Output = T>>) -> T {
+    match awaited {
+        Some(awaited) => awaited.await,
+        None => pending().await,
+    }
+}
+
+/// Waits until something is due; forever if nothing is.
+pub(super) async fn until(due: Option<Instant>) {
+    or_never(due.map(sleep_until)).await;
+}
+
+/// Returns a timer that does not catch up on missed ticks.
+pub(super) fn every(period: Duration) -> Interval {
+    let mut ticks = interval(period);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    ticks
+}
+
 /// Returns the result of `work`; none if it takes longer than `limit`.
+///
+/// The time in which this program did not run is left out. On a busy machine, or after sleep, a response that arrived in
+/// time may still wait to be read when the clock says that it is late.
 pub(super) async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Option<T> {
     let is_over = async {
         for _ in 0..PARTS {
