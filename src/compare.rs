@@ -68,7 +68,7 @@ struct Measured {
     failed: u32,
     rounds: u16,
     ms: f64,
-    /// When it ended.
+    /// When it ended, in seconds.
     #[serde(skip_serializing)]
     t: f64,
     /// The rounds that further queries have added.
@@ -81,7 +81,7 @@ impl Measured {
     fn followed_by(self, more: Self) -> Self {
         let (asked, failed) = (self.asked + more.asked, self.failed + more.failed);
         let further = self.further.max(more.rounds);
-        let (rounds, ms) = (self.rounds - self.further + further, self.ms + more.t - self.t);
+        let (rounds, ms) = (self.rounds - self.further + further, self.ms + (more.t - self.t) * 1_000.0);
         Self { asked, failed, rounds, ms, t: more.t, further, ..self }
     }
 }

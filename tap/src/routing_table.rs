@@ -181,12 +181,17 @@ impl<'de> Deserialize<'de> for Change {
             replaced: Option<PeerId>,
         }
         let Fields { change, replaced } = Fields::deserialize(from)?;
-        if change == "evicted" {
-            return replaced.map(Self::Evicted).ok_or_else(|| D::Error::missing_field("replaced"));
-        }
-        let others = [Self::Inserted, Self::Pending, Self::Full, Self::Removed, Self::Lost, Self::Back, Self::Updated];
-        let known = others.into_iter().find(|other| other.word() == change);
-        known.ok_or_else(|| wrong(&change, "a change to a routing table"))
+        Ok(match &*change {
+            "inserted" => Self::Inserted,
+            "pending" => Self::Pending,
+            "full" => Self::Full,
+            "evicted" => Self::Evicted(replaced.ok_or_else(|| D::Error::missing_field("replaced"))?),
+            "removed" => Self::Removed,
+            "lost" => Self::Lost,
+            "back" => Self::Back,
+            "updated" => Self::Updated,
+            other => return Err(wrong(other, "a change to a routing table")),
+        })
     }
 }
 

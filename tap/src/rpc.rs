@@ -94,9 +94,16 @@ impl Reply {
     /// Returns the reply with this code.
     #[must_use]
     pub fn of_word(word: &str, count: usize) -> Option<Self> {
-        let (providers, closer) = (Self::Providers(count), Self::Closer(count));
-        let all = [closer, Self::Value, providers, Self::Stored, Self::Refused, Self::Ignored, Self::Passed];
-        all.into_iter().find(|reply| reply.word() == word)
+        Some(match word {
+            "value" => Self::Value,
+            "providers" => Self::Providers(count),
+            "closer" => Self::Closer(count),
+            "stored" => Self::Stored,
+            "refused" => Self::Refused,
+            "ignored" => Self::Ignored,
+            "passed" => Self::Passed,
+            _ => return None,
+        })
     }
 }
 

@@ -131,7 +131,8 @@ fn lookups_of_a_region_count_once_for_time_and_steps() {
     let number = |line: &Value, field: &str| line[field].as_f64().expect("a number");
     let (run, last) = (&objects(&out)[0]["each"][0], ends[ends.len() - 1]);
     let further = ends[1..].iter().map(|end| number(end, "rounds")).fold(0.0, f64::max);
-    let lasted = number(ends[0], "ms") + number(last, "t") - number(ends[0], "t");
+    let first = lines.iter().find(|line| line["event"] == "query_started").expect("it ran");
+    let lasted = (number(last, "t") - number(first, "t")) * 1_000.0;
     assert!(ends.len() >= 4 && (number(run, "ms") - lasted).abs() < 1.0, "{run} {ends:?}");
     assert!((number(run, "rounds") - number(ends[0], "rounds") - further).abs() < 0.5, "{run} {ends:?}");
 }

@@ -26,15 +26,21 @@ impl Lookup {
     /// Returns where its time went, once it has ended. Pauses without an open request count for nothing.
     pub fn time_spent(&self) -> Option<TimeSpent> {
         let (end, mut responses, mut requests, mut in_vain) = (self.ended?, Vec::new(), Vec::new(), Vec::new());
-        // After the last response of the closest, it only asks others because it still waits for a closer one.
         let is_complete = self.end == Some(HopEnd::ClosestAnswered);
-        let needed = self.closest().filter_map(|hop| hop.ended).max().filter(|_| is_complete).unwrap_or(end).min(end);
+        let needed = self.closest().filter_map(|hop| hop.ended).max().unwrap_or(end);
+        // After the last response of the closest, it only asks others because it still waits for a closer one.
+        let last = self.closest().last().map(|hop| hop.peer);
+        let closer = self.hops.values().take_while(|hop| Some(hop.peer) != last);
+        let awaited = closer.filter(|hop| is_complete && hop.stage != Stage::Answered);
+        let held = awaited.filter_map(|hop| Some(hop.ended.unwrap_or(end).min(hop.asked?.after(PEER_TIMEOUT)))).max();
+        let without_wait =
+            |(from, until): Span| [(from, until.min(needed)), (from.max(needed).max(held.unwrap_or(needed)), until)];
         for (hop, asked) in self.hops.values().filter_map(|hop| Some((hop, hop.asked?))) {
             let until = hop.ended.unwrap_or(end).min(end);
             let is_needless = is_complete && hop.stage != Stage::Failed && end.since(asked) < PEER_TIMEOUT / 2;
             if hop.stage == Stage::Answered {
-                responses.push((hop.sent.unwrap_or(asked), until.min(needed)));
-                requests.push((asked, until.min(needed)));
+                responses.extend(without_wait((hop.sent.unwrap_or(asked), until)));
+                requests.extend(without_wait((asked, until)));
             } else if !is_needless {
                 in_vain.push((hop.peer, (asked, until.min(asked.after(PEER_TIMEOUT)))));
             }
