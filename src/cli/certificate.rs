@@ -24,7 +24,9 @@ pub(super) fn read(path: &Path) -> Result<tls::Config, String> {
     let chain = chain.ok_or("expected a certificate in PEM format, which begins with -----BEGIN CERTIFICATE-----")?;
     let chain: Vec<_> = chain.iter().map(|certificate| tls::Certificate::new(certificate.to_vec())).collect();
     let mut config = tls::Config::builder();
-    config.add_trust(&chain[0]).map_err(|_| "the certificate is damaged")?;
+    for certificate in &chain {
+        config.add_trust(certificate).map_err(|_| "a certificate is damaged")?;
+    }
     let key = match PrivateKeyDer::from_pem_slice(text.as_bytes()) {
         Err(pem::Error::NoItemsFound) if !text.contains(PRIVATE) => return Ok(config.finish()),
         key => key.ok().map(|key| key.secret_der().to_vec()),
