@@ -60,12 +60,22 @@ async fn sybils_are_never_selected() {
     says(&mut network, "kill holders:1", false, "hold").await;
     says(&mut network, "kill closest:118:coffee", true, "stopped").await;
     says(&mut network, "kill far:1:coffee", true, "stopped").await;
-    says(&mut network, "kill far:1:coffee", false, "").await;
+    says(&mut network, "kill far:1:coffee", false, "no other running node lacks coffee").await;
     assert_eq!(network.demo.borrow().sybils().count(), 4);
     says(&mut network, "sybils off", true, "stopped n120-n123").await;
     says(&mut network, "restart n120", false, "n120 was a sybil").await;
     says(&mut network, "restart random:120", false, "only 119 nodes are stopped").await;
-    says(&mut network, "sybils off", false, "no sybil is running").await;
+    says(&mut network, "sybils off", true, "no sybil is running").await;
+}
+
+/// kad sends it to the closest of each path, and ends at the first k acknowledgments.
+#[tokio::test(flavor = "multi_thread")]
+async fn value_on_its_way_to_honest_nodes_is_not_called_lost() {
+    let node = Config { k: 4, disjoint_paths: true, ..Config::new(Keypair::generate_ed25519()) };
+    let mut network = Watched::demo_with(demo::Config::new(1_000, 1, node)).await;
+    says(&mut network, "sybils key1x0 8", true, "started").await;
+    let (_, said) = network.line("put key1x0 v").await;
+    assert!(said.contains("sybil") && !(said.contains("not responded") && said.contains("no other node")), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -85,7 +95,7 @@ async fn killed_sybils_leave_the_tables_too() {
     says(&mut network, "sybils coffee 2", true, "started n2-n3").await;
     network.until_table(3).await;
     says(&mut network, "kill n2-n3", true, "stopped").await;
-    says(&mut network, "sybils off", false, "no sybil is running").await;
+    says(&mut network, "sybils off", true, "no sybil is running").await;
     network.until_state(|state| state.buckets.entries() == 1).await;
 }
 

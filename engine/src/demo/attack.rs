@@ -105,7 +105,7 @@ impl Network {
         let peers = Arc::new(roles.sybils.iter().map(|number| self.plan.peer(*number)).collect()); // also those killed
         self.supervisor.reroute(&peers, |_| Arc::default()).await;
         if sybils.is_empty() {
-            return Err("no sybil is running".to_owned());
+            return Ok("no sybil is running, and no routing table has one".to_owned());
         }
         self.set_roles(roles);
         self.tell_roles();

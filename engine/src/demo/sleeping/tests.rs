@@ -12,6 +12,8 @@ use crate::{
     state::DemoNetwork,
 };
 
+const TIME_LIMIT: Duration = Duration::from_secs(180);
+
 struct Reporter(mpsc::UnboundedSender<Event>);
 
 impl Observers for Reporter {
@@ -68,7 +70,7 @@ impl Case {
                 }
             }
         };
-        timeout(Duration::from_secs(180), run).await.expect("in time");
+        timeout(TIME_LIMIT, run).await.expect("in time");
     }
 
     async fn query(&mut self, line: &str) {
@@ -132,7 +134,8 @@ async fn dial_that_cannot_arrive_starts_nothing() {
 async fn waiting_dial_is_refused_when_its_node_is_killed() {
     let mut case = Case::new(4).await;
     case.type_line("dial n1").await;
-    while !matches!(case.network.sleeping.next().await, SleepNews::Wanted(1)) {}
+    let wanted = timeout(TIME_LIMIT, case.network.sleeping.wanted.recv()).await;
+    assert_eq!(wanted, Ok(Some(1)));
     case.type_line("kill n1").await;
     let failure = |case: &Case| {
         case.seen.iter().find_map(|event| {

@@ -8,7 +8,7 @@ use crate::{
     state::{
         Query, State,
         crawl::KnownClosest,
-        lookup::Stage,
+        lookup::{Stage, Storing},
         score::{Score, score},
     },
 };
@@ -77,6 +77,7 @@ pub(super) fn lies(query: &Query, state: &State) -> Option<String> {
         (..) => "are sybils or liars",
     };
     let is_anywhere = query.region.is_some_and(|region| region.acknowledged > 0)
+        || query.hops().any(|hop| hop.store == Some(Storing::Asked))
         || truth.holders.iter().any(|holder| *holder != state.session.peer);
     let knows = if query.kind.is_provide() { "knows" } else { "has" };
     Some(match (is_stored, sybils + liars) {
