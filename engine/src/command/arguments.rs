@@ -242,7 +242,7 @@ impl<'a> ArgumentReader<'a> {
         let first = self.word("node")?;
         let mut nodes = vec![self.nodes_of(&first)?];
         while let Some(word) = self.words.next() {
-            nodes.push(self.nodes_of(&word)?);
+            nodes.push(self.nodes_of(&self.checked(Some(word), "node")?)?);
         }
         Ok(nodes)
     }

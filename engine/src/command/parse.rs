@@ -424,6 +424,7 @@ mod tests {
             ("quorum 0", "0"),
             ("quorum few", "few"),
             ("kill n9-n3", "n9-n3"),
+            ("kill n1 \"n2", "\"n2"),
             ("kill holders:0", "holders:0"),
             ("kill holders:", "holders:"),
             ("be holders:2", "holders:2"),

@@ -119,6 +119,8 @@ impl Past {
         if session.is_demo() && !self.demo.exists() {
             let demo = Arc::make_mut(&mut self.demo);
             (demo.wanted, demo.started) = (session.nodes, session.nodes);
+        } else if !session.is_demo() && self.demo.exists() {
+            self.demo = Arc::default(); // the file goes on with another session
         }
     }
 
@@ -277,6 +279,16 @@ mod tests {
         let mut past = Past::default();
         past.apply(Event::Node(NodeEvent::Session(SessionInfo::of(PeerId::random()))), Timestamp(0));
         events.into_iter().zip(1..).map(|(event, at)| past.apply(event, Timestamp(at)).round).collect()
+    }
+
+    #[test]
+    fn demo_network_ends_when_a_normal_session_follows() {
+        let mut past = Past::default();
+        for nodes in [200, 0] {
+            let session = SessionInfo { nodes, ..SessionInfo::of(PeerId::random()) };
+            past.apply(NodeEvent::Session(session).into(), Timestamp::default());
+            assert_eq!(past.demo().exists(), nodes > 0);
+        }
     }
 
     #[test]
