@@ -270,11 +270,11 @@ impl Network {
         let address = |text: &Spanned<String>| values::multiaddr(text.get_ref()).map_err(|why| (text.span(), why));
         let bootstrap = self.bootstrap.iter().map(address).collect::<Result<_, _>>()?;
         let mode = self.mode.as_ref().map_or("server", |mode| mode.get_ref());
-        if !values::MODES.contains(&mode) {
+        let mode = mode.parse().map_err(|_| {
             let span = self.mode.as_ref().map(Spanned::span).unwrap_or_default();
-            return Err((span, format!("expected one of: {}", values::MODES.join(", "))));
-        }
-        Ok(NamedNetwork::own(name.to_owned(), protocol, bootstrap, values::mode(mode)))
+            (span, format!("expected one of: {}", values::MODES.join(", ")))
+        })?;
+        Ok(NamedNetwork::own(name.to_owned(), protocol, bootstrap, mode))
     }
 }
 

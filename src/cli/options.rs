@@ -20,9 +20,7 @@ use super::{
     contradiction::here,
     networks::NamedNetwork,
     peers::{Peers, peers},
-    values::{
-        MODES, bucket_size, dialable, duration, maybe_nothing, metrics_address, mode, multiaddr, path, protocol, size,
-    },
+    values::{MODES, bucket_size, dialable, duration, maybe_nothing, metrics_address, multiaddr, path, protocol, size},
 };
 use crate::{identity, lifecycle::Error, metrics, stderr::say};
 use kadscope_engine::{
@@ -75,7 +73,7 @@ pub(super) struct Options {
     pub(super) protocol: Option<String>,
     /// Respond to other peers (server), or only send requests (client); auto: server only with
     /// --external [default: server]
-    #[arg(long, value_parser = PossibleValuesParser::new(MODES).map(|word| mode(&word)))]
+    #[arg(long, value_parser = PossibleValuesParser::new(MODES).try_map(|word| word.parse::<ModeChoice>()))]
     pub(super) mode: Option<ModeChoice>,
     /// Do not use mDNS to find peers on the local network
     #[arg(long)]

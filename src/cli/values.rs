@@ -15,7 +15,6 @@ use clap::{
 
 use super::Arguments;
 use kadscope_engine::{
-    command::ModeChoice,
     demo::MAX_NODES,
     dht::{Failure, MAX_K, Multiaddr, Way, name, parse_address, without_peer},
     files::typed_path,
@@ -187,14 +186,6 @@ pub(super) fn language(tag: &str) -> Result<(), String> {
 
 /// The words for `--mode`.
 pub(super) const MODES: [&str; 3] = ["server", "client", "auto"];
-
-pub(super) fn mode(word: &str) -> ModeChoice {
-    match word {
-        "client" => ModeChoice::Client,
-        "auto" => ModeChoice::Auto,
-        _ => ModeChoice::Server,
-    }
-}
 
 fn address_expected(reason: &dyn Display) -> String {
     format!("{reason}; expected a multiaddr, e.g. /ip4/192.168.1.7/tcp/4001")

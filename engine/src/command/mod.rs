@@ -110,16 +110,29 @@ pub enum DirectQuery {
 impl NodeCommand {
     /// Returns whether it starts a query.
     pub fn is_query(&self) -> bool {
-        matches!(
-            self,
+        match self {
             Self::Get { .. }
-                | Self::Put { .. }
-                | Self::Provide { .. }
-                | Self::Providers { .. }
-                | Self::Closest { .. }
-                | Self::Copies { .. }
-                | Self::Bootstrap
-        )
+            | Self::Put { .. }
+            | Self::Provide { .. }
+            | Self::Providers { .. }
+            | Self::Closest { .. }
+            | Self::Copies { .. }
+            | Self::Bootstrap => true,
+            Self::Dial(_)
+            | Self::Add { .. }
+            | Self::Forget { .. }
+            | Self::Remove { .. }
+            | Self::Unprovide { .. }
+            | Self::Mode(_)
+            | Self::Quorum(_)
+            | Self::Pause
+            | Self::Step { .. }
+            | Self::Resume
+            | Self::Ask { .. }
+            | Self::EndCopies
+            | Self::Crawl(_)
+            | Self::EndCrawl => false,
+        }
     }
 }
 

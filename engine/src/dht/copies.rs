@@ -80,7 +80,8 @@ impl HeldCopy {
 }
 
 /// What one of the closest peers has, in short.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
 pub enum CopyMark {
     Has,
     /// A value other than the best one.

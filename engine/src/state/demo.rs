@@ -187,7 +187,13 @@ impl Holding {
     pub fn of(kind: Kind) -> Self {
         match kind {
             Kind::Provide | Kind::Providers | Kind::ProviderCopies | Kind::Reprovide => Self::Provider,
-            _ => Self::Value,
+            Kind::Get
+            | Kind::Put
+            | Kind::Copies
+            | Kind::Closest
+            | Kind::Bootstrap
+            | Kind::Republish
+            | Kind::Replicate => Self::Value,
         }
     }
 }

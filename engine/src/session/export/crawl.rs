@@ -59,7 +59,7 @@ pub(super) fn of_copies(state: &State) -> Vec<Value> {
         })
     };
     let marks = |round: &RoundMarks| {
-        let mark = |(peer, mark): &(PeerId, CopyMark)| json!({ "peer": text(peer), "mark": word(*mark) });
+        let mark = |(peer, mark): &(PeerId, CopyMark)| json!({ "peer": text(peer), "mark": mark });
         json!({
             "at": seconds(round.at),
             "held": round.held,
@@ -76,16 +76,6 @@ pub(super) fn of_copies(state: &State) -> Vec<Value> {
         })
     };
     state.copies.iter().map(of_key).collect()
-}
-
-fn word(mark: CopyMark) -> &'static str {
-    match mark {
-        CopyMark::Has => "has",
-        CopyMark::HasOther => "has_other",
-        CopyMark::HasNot => "has_not",
-        CopyMark::NoAnswer => "no_answer",
-        CopyMark::GivenUp => "given_up",
-    }
 }
 
 /// Returns whether a peer was reached, or that it is the node that crawled.

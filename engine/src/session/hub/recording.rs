@@ -87,6 +87,9 @@ impl Hub {
     /// Begins a new file if that of the recording was moved or emptied, or is full. It begins with all events after
     /// `since`, as far as they are kept, or with the current state.
     pub fn renew_recording(&self, since: Option<Timestamp>) {
+        if self.sinks().file.is_none() {
+            return;
+        }
         let (sinks, beginning) = self.lock_beginning(since);
         if let Some(file) = sinks.file.as_ref().filter(|_| !beginning.entries.is_empty()) {
             file.tape.write(TapeEntry::Snapshot(beginning)); // if it is too busy, it asks again
