@@ -218,7 +218,7 @@ impl Data {
             .length
             .filter(|_| !lock.is_exclusive && found.damage.is_none())
             .and_then(|length| reopen(&path, length));
-        let (file, length) = kept.map_or_else(|| write(folder, &found.records), Ok).map_err(unusable)?;
+        let (file, length) = kept.map_or_else(|| write(folder, &found.records, None), Ok).map_err(unusable)?;
         let (folder, records, most) = (folder.to_owned(), found.records, most(length));
         Ok(Self { folder, records, file, length, most, warnings, is_failing: false, lock })
     }
@@ -390,7 +390,7 @@ impl Data {
     }
 
     fn renew(&mut self) -> io::Result<()> {
-        (self.file, self.length) = write(&self.folder, &self.records)?;
+        (self.file, self.length) = write(&self.folder, &self.records, Some(&mut self.file))?;
         self.most = most(self.length);
         Ok(())
     }
@@ -472,8 +472,8 @@ fn text(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Replaces the file with a new one, which has no outdated lines. Returns it with its length.
-fn write(folder: &Path, records: &Records) -> io::Result<(File, u64)> {
+/// Replaces the file with a new one, which has no outdated lines. Returns it with its length. `open` is the old one.
+fn write(folder: &Path, records: &Records, open: Option<&mut File>) -> io::Result<(File, u64)> {
     let next = folder.join(NEXT);
     match fs::remove_file(&next) {
         Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
@@ -488,7 +488,17 @@ fn write(folder: &Path, records: &Records) -> io::Result<(File, u64)> {
         let _ = fs::remove_file(&next); // the disk may be full
         return Err(error);
     }
-    fs::rename(&next, folder.join(RECORDS))?;
+    let path = folder.join(RECORDS);
+    match (fs::rename(&next, &path), open) {
+        // On some disks, Windows replaces a file only if it is closed.
+        (Err(_), Some(open)) if cfg!(windows) => {
+            *open = file.try_clone()?;
+            let renamed = fs::rename(&next, &path);
+            *open = files::append(&path, PRIVATE, WRITE_TIMEOUT)?;
+            renamed?;
+        }
+        (renamed, _) => renamed?,
+    }
     #[cfg(unix)]
     match File::open(folder)?.sync_all() {
         // a new name counts only then, but not all file systems can sync a folder

@@ -122,7 +122,10 @@ pub fn is_closing(error: &dyn Error) -> bool {
 /// Returns whether a dial failed because another program uses the port that it was to leave from.
 #[must_use]
 pub fn is_port_taken(error: &io::Error) -> bool {
-    let is_taken = |error: &io::Error| error.kind() == io::ErrorKind::AddrInUse;
+    let is_taken = |error: &io::Error| match error.kind() {
+        io::ErrorKind::PermissionDenied => cfg!(windows), // its word for a port that may not be shared
+        kind => kind == io::ErrorKind::AddrInUse,
+    };
     chain(error).any(|error| error.downcast_ref().is_some_and(is_taken))
 }
 

@@ -127,7 +127,7 @@ fn checked(texts: &[&str], change: impl FnOnce(&mut Config)) -> (Outcome, String
     let mut printed = Vec::new();
     let outcome = check::run(&config, &mut printed).expect("memory takes everything");
     let printed = String::from_utf8(printed).expect("is text");
-    (outcome, printed.replace(&format!("{}/", folder.path().display()), ""))
+    (outcome, printed.replace(&format!("{}{}", folder.path().display(), std::path::MAIN_SEPARATOR), ""))
 }
 
 /// A put that does everything right: 5, 6 and 7 are known, and lead to the closest peers.

@@ -27,7 +27,9 @@ use libp2p::{
     swarm::{NetworkBehaviour, SwarmEvent},
     tcp, yamux,
 };
+#[cfg(unix)]
 use portable_pty::CommandBuilder;
+#[cfg(unix)]
 use tempfile::TempDir;
 use tokio::{
     sync::{mpsc, oneshot},
@@ -35,7 +37,9 @@ use tokio::{
     time::timeout,
 };
 
-use crate::common::{TIME_LIMIT, terminal::Terminal};
+use crate::common::TIME_LIMIT;
+#[cfg(unix)]
+use crate::common::terminal::Terminal;
 
 type Kad = kad::Behaviour<MemoryStore>;
 type Query = Box<dyn FnOnce(&mut Kad) -> kad::QueryId + Send>;
@@ -252,6 +256,7 @@ async fn program_receives_the_same_events_with_and_without_tap() {
     assert!(received[0].iter().all(|events| !events.is_empty()), "{received:?}");
 }
 
+#[cfg(unix)]
 fn attach(folder: &TempDir, name: &str) -> Terminal {
     let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
     command.arg("attach");
@@ -343,6 +348,7 @@ fn javascript_glue_in_manual_shows_a_lookup() {
     assert_eq!((query.asked, query.answered, query.lookup().expect("a lookup").hops.len()), (2, 2, 2));
 }
 
+#[cfg(unix)]
 #[test]
 fn program_in_another_language_gets_no_advice_for_rust() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -354,6 +360,7 @@ fn program_in_another_language_gets_no_advice_for_rust() {
     window.wait_for("does not report its routing");
 }
 
+#[cfg(unix)]
 #[test]
 fn program_that_reports_only_requests_has_a_true_result_and_no_number_of_connections() {
     let folder = tempfile::tempdir().expect("a folder");

@@ -95,13 +95,14 @@ fn try_lock(path: &Path, lock: fn(&File) -> io::Result<bool>) -> io::Result<Opti
     Ok(lock(&file).ok().map(|is_exclusive| (file, is_exclusive)))
 }
 
-/// On this system, no other process can open the file meanwhile, not even to read who uses the folder.
+/// On this system, other processes can open the file only to read it.
 #[cfg(not(unix))]
 fn try_lock(path: &Path, _: fn(&File) -> io::Result<bool>) -> io::Result<Option<(File, bool)>> {
     use std::os::windows::fs::OpenOptionsExt as _;
 
+    const READ: u32 = 1;
     const SHARING_VIOLATION: i32 = 32;
-    match File::options().create(true).append(true).share_mode(0).open(path) {
+    match File::options().create(true).truncate(false).write(true).share_mode(READ).open(path) {
         Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Ok(None),
         opened => opened.map(|file| Some((file, true))),
     }

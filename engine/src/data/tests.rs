@@ -128,18 +128,20 @@ fn folder_has_one_user_at_a_time() {
     let first = open(folder.path());
     let said = Data::open(folder.path(), &user()).expect_err("is in use").to_string();
     let [process, folder_name] = [std::process::id().to_string(), folder.path().display().to_string()];
+    let socket = std::path::absolute("/run/kadscope/socket").expect("a path").display().to_string();
     assert_eq!(
         said,
         format!(
             "process {process} (`kadscope serve`) uses the data folder {folder_name}. Look into it with `kadscope \
-             attach /run/kadscope/socket`, or give this node another folder"
+             attach {socket}`, or give this node another folder"
         )
     );
     drop(first);
     open(folder.path());
 }
 
-/// What log rotation and people do to a file that is in use.
+/// What log rotation and people do to a file that is in use. On Windows, kadscope knows a file only by its age.
+#[cfg(unix)]
 #[test]
 fn moved_or_changed_file_is_written_again() {
     type Change = fn(&Path) -> io::Result<()>;
@@ -212,6 +214,8 @@ fn file_with_another_name_is_reported() {
     assert_eq!(open(folder.path()).take_warnings(), [Warning::Data(DataWarning::Missing { file, found })]);
 }
 
+/// Windows locks on every disk.
+#[cfg(unix)]
 #[test]
 fn nodes_that_share_folder_without_locks_lose_nothing() {
     let folder = tempfile::tempdir().expect("a folder");
