@@ -124,6 +124,7 @@ impl Ui {
             if state.paused.is_none_or(|made| playing.step_after.replace(made) == Some(made)) {
                 return self.refuse("waiting for responses"); // it runs by itself, or the step before is not over
             }
+            script.answer.clear(); // it was about the step before
             return self.step_on(state);
         }
         if script.has_ended() {

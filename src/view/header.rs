@@ -152,7 +152,7 @@ fn second_line(scene: &Scene) -> Vec<Part> {
         parts.push(part(0, format!("crawl: {} of {} asked", crawl.counts.done(), crawl.known()), theme.mark));
     }
     let is_taught = ui.caption().is_some(); // then the caption says what matters
-    parts.extend(unusual(&state.session).filter(|_| !is_taught).map(|words| part(0, words, scene.theme.mark)));
+    parts.extend(unusual(&state.session).filter(|_| !is_taught).map(|words| part(1, words, scene.theme.mark)));
     parts.extend(unusual_times(&state.session).map(|words| part(2, words, scene.theme.mark)));
     parts.extend(nodes::conditions(scene).map(|words| part(0, words, theme.mark)));
     parts.extend((!ui.presents).then(|| part(1, listening(scene), theme.quiet)));

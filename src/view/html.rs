@@ -15,8 +15,8 @@ use kadscope_engine::{
 const TEMPLATE: &str = include_str!("../../assets/page.html");
 /// The most steps: some megabytes, and more than anybody clicks through.
 pub const MAX_STEPS: usize = 2_000;
-/// Columns of a picture. More could not be read on a phone.
-const COLUMNS: u16 = 66;
+/// Columns of a picture, and of its form for phones, which has fewer names.
+const COLUMNS: [u16; 2] = [80, 66];
 /// Columns of a text at most: a value may have kilobytes.
 const MAX_TEXT: usize = 2_000;
 
@@ -51,14 +51,17 @@ impl Page {
             None => paragraph(&mut step, "why", map::COMPARED),
         }
         let mut legend = Line::default();
-        let picture = capture::cut_out(COLUMNS, |canvas, area| {
-            if is_opened {
-                draw_opened(canvas, area, scene);
-            } else {
-                legend = capture::draw_picture(canvas, area, scene);
-            }
+        let [wide, narrow] = COLUMNS.map(|columns| {
+            svg::inline(&capture::cut_out(columns, |canvas, area| {
+                if is_opened {
+                    draw_opened(canvas, area, scene);
+                } else {
+                    legend = capture::draw_picture(canvas, area, scene);
+                }
+            }))
         });
-        let (picture, legend) = (svg::inline(&picture), svg::escaped(legend.to_string().trim()));
+        let picture = if wide == narrow { wide } else { wide + &narrow };
+        let legend = svg::escaped(legend.to_string().trim());
         let _ =
             writeln!(step, "<figure aria-label=Picture><div>{picture}</div><figcaption>{legend}</figcaption></figure>");
         if !ui.asks_for_number() {

@@ -81,7 +81,7 @@ fn answers_come_with_next_press() {
     let end = question + page[question..].find("</section>").expect("it ends");
     assert!(!page[..end].contains("asked next") && !page[..end].contains('▸'), "{}", &page[..end]);
     let next = page[end..].split("</section>").nth(1).expect("a step follows");
-    assert!(next.contains("The step asked n"), "{next}");
+    assert!(next.contains("The step asked n") && page.matches("The step asked").count() == 1, "{steps:#?}");
     assert!(page[end..].contains("✓ closest tea: 4 found"), "{steps:#?}");
 }
 
