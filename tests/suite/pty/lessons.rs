@@ -10,8 +10,8 @@ enum Viewer {
     Silent,
 }
 
-/// Returns the questions of a lesson, with the answers that it computes for this seed, and checks what it expects.
-fn answers(lesson: &str, seed: &str) -> Vec<(String, String)> {
+/// Runs a lesson as a script, and checks what it expects. Returns what it prints.
+fn checked(lesson: &str, seed: &str) -> String {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("assets/lessons/{lesson}.txt"));
     let text = fs::read_to_string(&file).expect("a lesson");
     let options = text.lines().next().and_then(|line| line.split_once("kadscope run ")).expect("options").1;
@@ -26,6 +26,12 @@ fn answers(lesson: &str, seed: &str) -> Vec<(String, String)> {
     let said = String::from_utf8_lossy(&output.stdout).into_owned();
     let unexpected = said.lines().find(|line| line.starts_with("not ok: expect"));
     assert_eq!(unexpected, None, "{lesson} with seed {seed} is not true: {said}");
+    said
+}
+
+/// Returns the questions of a lesson, with the answers that it computes for this seed.
+fn answers(lesson: &str, seed: &str) -> Vec<(String, String)> {
+    let said = checked(lesson, seed);
     let questions = said.lines().filter_map(|line| line.strip_prefix("ok: ")?.rsplit_once("? "));
     questions.map(|(question, answer)| (format!("{question}?"), answer.to_owned())).collect()
 }
@@ -222,6 +228,14 @@ fn churn_lesson_can_be_played() {
 #[test]
 fn attack_lesson_can_be_played() {
     play_for_all("attack", "8");
+}
+
+/// Whether liars win depends on who responds first, except step by step, as lessons are played. `expect` cannot check this
+/// query: the last result is that of the step.
+#[test]
+fn liars_of_attack_lesson_hide_the_value() {
+    let said = checked("attack", "8");
+    assert!(said.contains("none has it. All 4 closest nodes found are liars"), "{said}");
 }
 
 mod slow {
