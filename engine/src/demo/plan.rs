@@ -1,9 +1,9 @@
 //! The addresses and configurations of the nodes in a demo network.
 
 use std::{
-    collections::HashSet,
+    collections::{HashMap, HashSet},
     io,
-    net::{IpAddr, TcpListener},
+    net::{IpAddr, TcpListener, UdpSocket},
     ops::Range,
     sync::atomic::{AtomicU64, Ordering},
 };
@@ -20,6 +20,8 @@ use crate::{
 /// TCP ports for nodes. They are below the range from which systems assign ports, so that none is taken before its node
 /// starts.
 const PORTS: Range<u16> = 10_000..32_768;
+/// A network claims so many ports at a time by binding UDP to the first: another that starts now cannot plan the same.
+const BLOCK: u16 = 100;
 
 /// Memory ports of a network: more than it ever has nodes.
 const MEMORY_PORTS: u64 = 1 << 24;
@@ -39,6 +41,8 @@ pub(super) struct Plan {
     tcp_ports: Vec<u16>,
     /// The first TCP port to try for the next node.
     next_port: u16,
+    /// The claims of blocks, by their first port.
+    claims: HashMap<u16, UdpSocket>,
 }
 
 impl Plan {
@@ -55,6 +59,7 @@ impl Plan {
             first_port,
             tcp_ports: Vec::new(),
             next_port,
+            claims: HashMap::new(),
         }
     }
 
@@ -84,7 +89,11 @@ impl Plan {
         for _ in PORTS {
             let port = self.next_port;
             self.next_port = if port + 1 == PORTS.end { PORTS.start } else { port + 1 };
-            if TcpListener::bind((ip, port)).is_ok() {
+            let first = port - port % BLOCK;
+            if port == first {
+                self.claims.extend(UdpSocket::bind((ip, port)).map(|claim| (port, claim)));
+            }
+            if self.claims.contains_key(&first) && TcpListener::bind((ip, port)).is_ok() {
                 return Ok(port);
             }
         }
@@ -141,12 +150,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_node_has_its_own_port() {
+    fn each_node_has_its_own_port_also_if_two_networks_start_at_once() {
         let node = node::Config::new(identity(0, 0));
         let config = Config { tcp: Some([127, 0, 0, 1].into()), ..Config::new(500, 7, node) };
-        let mut plan = Plan::new(&config);
-        let planned: HashSet<_> = (0..500).map(|_| plan.another().expect("a free port")).collect();
-        let addresses: HashSet<_> = planned.iter().map(|number| plan.address(*number)).collect();
-        assert_eq!(addresses.len(), 500);
+        let mut plans = [(); 2].map(|()| Plan { next_port: PORTS.start, ..Plan::new(&config) });
+        let mut addresses = HashSet::new();
+        for which in [0, 1].repeat(500) {
+            let number = plans[which].another().expect("a free port");
+            addresses.insert(plans[which].address(number));
+        }
+        assert_eq!(addresses.len(), 1_000);
     }
 }
