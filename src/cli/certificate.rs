@@ -21,7 +21,8 @@ pub(super) fn read(path: &Path) -> Result<tls::Config, String> {
     let text = text::decode(&bytes).unwrap_or_default();
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let chain = chain.ok().filter(|chain| !chain.is_empty());
-    let chain = chain.ok_or("expected a certificate in PEM format, which begins with -----BEGIN CERTIFICATE-----")?;
+    let chain =
+        chain.ok_or("expected a certificate in PEM format, from its line BEGIN CERTIFICATE to END CERTIFICATE")?;
     let chain: Vec<_> = chain.iter().map(|certificate| tls::Certificate::new(certificate.to_vec())).collect();
     let mut config = tls::Config::builder();
     for certificate in &chain {
@@ -33,7 +34,7 @@ pub(super) fn read(path: &Path) -> Result<tls::Config, String> {
     };
     let key = key.filter(|key| PrivateKeyDer::try_from(key.as_slice()).is_ok()); // libp2p panics at others
     let key = tls::PrivateKey::new(key.ok_or("the private key is damaged or encrypted")?);
-    config.server(key, chain).map_err(|_| "the private key is not that of the first certificate")?;
+    config.server(key, chain).map_err(|_| "the private key is not that of the first certificate, or is too short")?;
     Ok(config.finish())
 }
 

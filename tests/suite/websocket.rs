@@ -62,7 +62,7 @@ fn secure_websocket_needs_a_trusted_certificate() {
         let address = listening["address"].as_str().expect("an address");
         let plain = ["--listen", "/ip4/127.0.0.1/tcp/0"];
         let (is_ok, text) = said(run(&plain, &[&format!("dial {address}")]));
-        assert!(!is_ok && text.contains("the TLS handshake failed"), "{text}");
+        assert!(!is_ok && text.contains("the TLS handshake failed: unknown certificate; trust it"), "{text}");
         let options = [&plain[..], &CERTIFICATE, &["--peer", address]].concat();
         let (is_ok, text) = said(run(&options, &["put a b", "crawl", &format!("ask {address} a")]));
         assert!(is_ok && text.contains("1 reached") && text.contains("value b"), "{text}");

@@ -92,12 +92,27 @@ fn web_socket(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> i
     }
     let web_socket = web_socket.map_err(|error| match error {
         websocket::error::Error::Tls(tls::Error::Io(error)) => {
-            io::Error::other(format!("the TLS handshake failed: {error}"))
+            io::Error::other(format!("the TLS handshake failed: {}", of_tls(&error)))
         }
         websocket::error::Error::Handshake(error) => io::Error::new(io::ErrorKind::InvalidData, error),
         other => io::Error::other(other),
     });
     upgraded(Linked::new(web_socket, end.clone()), identity)
+}
+
+/// Returns why a handshake of TLS failed, in so few words that they are not cut.
+fn of_tls(error: &io::Error) -> String {
+    use rustls::{CertificateError as E, Error::InvalidCertificate};
+    let Some(InvalidCertificate(flaw)) = error.get_ref().and_then(|inner| inner.downcast_ref()) else {
+        return error.to_string();
+    };
+    match flaw {
+        E::UnknownIssuer | E::BadSignature => "unknown certificate; trust it with --certificate",
+        E::NotValidForName | E::NotValidForNameContext { .. } => "the certificate is not for this name or IP address",
+        E::Expired | E::ExpiredContext { .. } => "the certificate has expired",
+        _ => "not a valid certificate of a server, e.g. CA:TRUE",
+    }
+    .to_owned()
 }
 
 /// Closes a connection when sent data stays unacknowledged for [`UNACKNOWLEDGED`]. Only Linux supports this; elsewhere
