@@ -32,11 +32,14 @@ use crate::{
 };
 use kadscope_engine::{
     command::{COMMANDS, Command, Drawing, NameMatch, NodeCommand, Offer, SessionCommand, doubt, explaining, parse},
-    dht::{Answer, Detail, LISTEN_TIMEOUT, Multiaddr, PeerId, STEP_TIMEOUT, Timestamp, tail, verdict::Code, visible},
+    dht::{
+        Answer, Detail, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, PeerId, STEP_TIMEOUT, Timestamp, tail,
+        verdict::Code, visible,
+    },
     glossary,
     recording::{Tape, TapeEntry},
     session::{self, CommandOutcome, Commands, Observed, Progress, perform},
-    state::{DemoNetwork, State, find, notices::What},
+    state::{DemoNetwork, Peer, State, Status, find, notices::What},
 };
 
 /// How long a crawl may take to stop after its time is up.
@@ -204,6 +207,7 @@ impl Runner {
         self.results.held = command.as_ref().ok().and_then(held_by).or(self.results.held.take());
         let is_guess = matches!(command, Ok(Command::Session(SessionCommand::Guess { .. })));
         let counts = is_guess || !matches!(command, Ok(Command::Session(_)));
+        let is_dial = matches!(command, Ok(Command::Node(NodeCommand::Dial(_))));
         let given = match command {
             Ok(Command::Session(SessionCommand::Quit)) => return ControlFlow::Break(()),
             Ok(Command::Session(command)) => Ok(self.own(command, line.clone()).await),
@@ -217,6 +221,9 @@ impl Runner {
         self.results.open.insert(n, (line, counts));
         self.finish(n).await;
         self.arrive(given_at).await;
+        if is_dial {
+            self.identify(given_at).await;
+        }
         if !self.is_paused() {
             self.settle().await;
         }
@@ -344,6 +351,14 @@ impl Runner {
         while !self.state(has_arrived) && Instant::now() < deadline {
             sleep(STATE_CHECK_INTERVAL).await;
         }
+    }
+
+    /// After `dial`, waits until the peer has said what it serves: until then, no query would ask it.
+    async fn identify(&mut self, since: Timestamp) {
+        let is_new = |peer: &Peer| peer.status == Status::Connected && peer.connected >= Some(since);
+        let is_known = |state: &Arc<State>| !state.peers.iter().any(|peer| is_new(peer) && peer.identified.is_none());
+        let (mut state, deadline) = (self.observed.borrow().clone(), Instant::now() + IDENTIFY_TIMEOUT);
+        wait_for(&mut state, is_known, Some(deadline), |_| "waiting for the peer to identify itself".to_owned()).await;
     }
 
     /// Waits for all unfinished commands.

@@ -267,6 +267,9 @@ fn first_command_waits_for_given_peer() {
     let first_of = |event: &str| said.lines().position(|line| line.contains(event)).expect("it is reported");
     let [met, given] = [r#""event":"identified""#, r#""event":"command""#].map(first_of);
     assert!(met < given, "the first command waits until the peer is identified");
+    let dial = format!("dial {address}");
+    let output = run(&[&isolated[..3], &["--ready", "0", "-c", &dial, "-c", "put c d"]].concat());
+    assert_eq!(output.status.code(), Some(0), "so does the one after `dial`: {}", text(&output.stdout));
     drop(first.stdin.take());
     assert_eq!(wait_for_exit(&mut first), Some(0), "it ends with its input");
 }

@@ -73,9 +73,7 @@ impl Node {
 
     fn connected(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint, first: bool) {
         let address = endpoint.get_remote_address().clone();
-        if let Some(n) = self.dials.remove(&id) {
-            self.done(n, Answer::ok(format!("connected to {} at {address}", tail(&peer))));
-        }
+        let dialed = self.dials.remove(&id).map(|n| (n, format!("connected to {} at {address}", tail(&peer))));
         if self.connections.opened(peer, id, endpoint) {
             self.swarm.behaviour_mut().kad.replace_older(peer);
         }
@@ -95,6 +93,9 @@ impl Node {
             }
             self.say(NodeEvent::Connected { peer, direction, address });
             self.table_changed();
+        }
+        if let Some((n, text)) = dialed {
+            self.done(n, Answer::ok(text)); // last: whoever waits for it then finds the peer connected
         }
     }
 
