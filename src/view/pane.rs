@@ -135,8 +135,8 @@ pub(super) fn say_unmatched(canvas: &mut Canvas, area: Rect, scene: &Scene, what
 /// Writes a text, such as why a pane is empty. Returns the number of its lines.
 pub(super) fn say(canvas: &mut Canvas, area: Rect, style: Style, words: &str) -> u16 {
     let area = area.inner(Margin::new(1.min(area.width / 4), 0));
-    let lines = text::wrap(words, area.width.into());
-    let taken = u16::try_from(lines.len()).unwrap_or(u16::MAX).min(area.height);
+    let lines = text::wrap_to(words, area.width.into(), area.height.into());
+    let taken = u16::try_from(lines.len()).unwrap_or(u16::MAX);
     let lines = lines.into_iter().map(|line| Line::styled(line, style)).collect::<Vec<_>>();
     canvas.write(area, lines);
     taken
