@@ -165,11 +165,19 @@ impl Reporter {
                 self.table_changed();
             }
             FromSwarm::ConnectionClosed(closed) if closed.remaining_established == 0 => {
-                self.connected.remove(&closed.peer_id);
-                self.servers.remove(&closed.peer_id);
-                self.protocols.remove(&closed.peer_id);
-                let failure = reason::of_closing(closed.cause, None);
-                self.write(NodeEvent::Disconnected { peer: closed.peer_id, failure });
+                let (peer, failure) = (closed.peer_id, reason::of_closing(closed.cause, None));
+                let gone = NodeEvent::Disconnected { peer, failure };
+                self.past.departed([
+                    self.connected.remove(&peer).map(|(direction, address)| NodeEvent::Connected {
+                        peer,
+                        direction,
+                        address,
+                    }),
+                    self.protocols.remove(&peer).map(|protocols| identified((&peer, &protocols))),
+                    self.servers.remove(&peer).map(|obstacle| NodeEvent::Serving { peer, obstacle }),
+                    Some(gone.clone()),
+                ]);
+                self.write(gone);
                 self.table_changed();
             }
             FromSwarm::DialFailure(_) => {

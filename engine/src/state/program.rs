@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{HashMap, Query, State, Status, notices::What};
+use super::{HashMap, Peer, Query, State, Status, notices::What};
 use crate::dht::{AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, peers, quoted};
 
 /// Expired copies kept: as many as the first lines of the tap can have.
@@ -76,8 +76,9 @@ impl State {
         if !report.has_table {
             return Some("This program does not report its routing table".to_owned());
         }
-        let connected = || self.peers.iter().take_while(|peer| peer.status == Status::Connected);
-        let (all, protocol) = (peers(self.peers.connected_count()), quoted(&self.session.protocol));
+        let connected = || self.peers_met();
+        let (all, protocol) = (peers(connected().count()), quoted(&self.session.protocol));
+        let all = if self.peers.connected_count() == 0 { all + " had" } else { all };
         let servers = connected().filter(|peer| report.servers.contains_key(&peer.id)).count();
         let other = connected().find_map(|peer| peer.kademlia().filter(|_| peer.stranger));
         let none_serves = format!("{all} connected, but none serves {protocol}");
@@ -88,17 +89,25 @@ impl State {
             _ if servers > 0 => format!("{}, but none is in the table", serve(servers)),
             Some(other) => format!("{none_serves}. One serves another DHT: {}", quoted(other)),
             None if connected().all(|peer| peer.identified.is_none()) => format!(
-                "{all} connected, but none has reported a protocol. kad learns from identify who serves \
-                 {protocol}: is `identify::Behaviour` in the behaviour?"
+                "{all} connected, but none has reported a protocol. Add `identify::Behaviour` to all nodes: kad \
+                 learns from it who serves {protocol}"
             ),
             None => format!("{none_serves}. A peer serves it in server mode, and with the same protocol name"),
         }))
     }
 
+    /// Returns the connected peers. While the routing table is empty, these may be peers whose connections have closed
+    /// meanwhile, as idle ones do after ten seconds.
+    fn peers_met(&self) -> impl Iterator<Item = &Peer> {
+        let is_alone = self.peers.connected_count() == 0 && self.buckets.entries() == 0;
+        let status = if is_alone { Status::Known } else { Status::Connected };
+        self.peers.iter().take_while(move |peer| peer.status == status).filter(|peer| peer.connected.is_some())
+    }
+
     /// Returns why connected servers are not in the routing table of another program, if any are not.
     pub fn why_servers_are_left_out(&self) -> Option<String> {
-        let connected = || self.peers.iter().take_while(|peer| peer.status == Status::Connected);
-        let count = |obstacle| connected().filter(|peer| self.program.obstacle(&peer.id) == Some(obstacle)).count();
+        let count =
+            |obstacle| self.peers_met().filter(|peer| self.program.obstacle(&peer.id) == Some(obstacle)).count();
         Some(match (count(Obstacle::NoAddress), count(Obstacle::Manual)) {
             (0, 0) => return None,
             (0, n) => {

@@ -167,13 +167,18 @@ fn unseen(query: &Query, state: &State) -> Verdict {
     let was_ok = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
     // other kinds need more than a response, and their result is not known
     let is_lookup = matches!(query.kind, Kind::Closest | Kind::Bootstrap);
+    let needs_response = query.kind == Kind::Providers || is_lookup && query.asked > 0;
     let code = match query.returned_error() {
         Some("QuorumFailed") => Code::QuorumMissed,
         Some("NotFound") => Code::NotFound,
         Some("Timeout") => Code::TimedOut,
         // kad returns `Ok` even so
-        None if query.kind == Kind::Providers && query.returned.is_some() && query.answered == 0 => {
-            if query.asked == 0 { Code::NoneQueried } else { Code::NoAnswer }
+        None if needs_response && query.returned.is_some() && query.answered == 0 => {
+            if query.asked == 0 {
+                Code::NoneQueried
+            } else {
+                Code::NoAnswer
+            }
         }
         None if query.is_partly_seen() && query.returned.is_some() => Code::Ok,
         _ if was_ok || query.is_past() || (is_lookup && query.answered > 0) => Code::Ok,

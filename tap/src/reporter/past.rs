@@ -15,6 +15,8 @@ use crate::{
 /// Changes of the routing table kept: those of a bootstrap.
 const MAX_CHANGES: usize = 200;
 const MAX_QUERIES: usize = 30;
+/// Closed connections kept: enough to tell why no peer entered the routing table.
+const MAX_VISITS: usize = 20;
 /// Expired values kept: as many as a `MemoryStore` holds by default.
 const MAX_EXPIRED: usize = 1_024;
 /// Announcements of other peers kept, to find their records in the store. kad does not list those.
@@ -26,7 +28,11 @@ pub(super) struct Past {
     queries: VecDeque<PastQuery>,
     expired: VecDeque<(Key, Instant)>,
     announced: VecDeque<(kad::RecordKey, PeerId)>,
+    visits: VecDeque<Visit>,
 }
+
+/// The events of a connection, from its start to its end.
+type Visit = [Option<NodeEvent>; 4];
 
 pub(super) struct PastQuery {
     pub(super) at: Instant,
@@ -44,6 +50,14 @@ impl Past {
         if change.change != Change::Updated {
             push_latest(&mut self.changes, (Instant::now(), *change), MAX_CHANGES);
         }
+    }
+
+    pub(super) fn departed(&mut self, visit: Visit) {
+        push_latest(&mut self.visits, visit, MAX_VISITS);
+    }
+
+    pub(super) fn visits(&self) -> impl Iterator<Item = NodeEvent> {
+        self.visits.iter().flatten().flatten().cloned()
     }
 
     pub(super) fn ended(&mut self, query: PastQuery) {

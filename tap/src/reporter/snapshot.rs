@@ -33,6 +33,9 @@ impl Reporter {
         events.extend(self.listening.iter().map(|address| NodeEvent::Listening { address: address.clone() }));
         events.push(self.external_addresses());
         let known = entries(kad).into_iter();
+        if known.len() == 0 {
+            events.extend(self.past.visits()); // they show why, also after idle connections have closed
+        }
         events.extend(known.map(|(peer, addresses)| NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses }));
         events.extend(self.connected.iter().map(|(peer, (direction, address))| NodeEvent::Connected {
             peer: *peer,

@@ -8,6 +8,7 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
+use futures::StreamExt as _;
 use kadscope_engine::{
     dht::{Change, NodeEvent, Obstacle, Position, RemovalReason, Verdict},
     recording::Player,
@@ -20,6 +21,7 @@ use libp2p::{
         self, Record, RecordKey,
         store::{MemoryStore, RecordStore as _},
     },
+    swarm::SwarmEvent,
 };
 use serde_json::Value;
 use tempfile::{TempDir, tempdir};
@@ -81,6 +83,23 @@ async fn missing_identify_is_named() {
     swarm.dial(other.address.clone()).expect("is not connected");
     idle(swarm);
     attach(&folder, "socket").wait_for("`identify::Behaviour`");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn missing_identify_is_named_after_the_connection_has_closed() {
+    let (other, (mut swarm, folder)) = (Program::start(&[], |kad| kad, |kad| kad).await, program().await);
+    swarm.dial(other.address.clone()).expect("is not connected");
+    loop {
+        match swarm.select_next_some().await {
+            SwarmEvent::ConnectionEstablished { connection_id, .. } => _ = swarm.close_connection(connection_id),
+            SwarmEvent::ConnectionClosed { .. } => break,
+            _ => {}
+        }
+    }
+    idle(swarm);
+    let window = attach(&folder, "socket");
+    window.wait_for("1 peer had connected");
+    window.wait_for("`identify::Behaviour`");
 }
 
 #[tokio::test(flavor = "multi_thread")]
