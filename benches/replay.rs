@@ -2,7 +2,7 @@
 //! memory that needs. Also how long `kadscope check` takes.
 //!
 //! `cargo bench --bench replay`. The events come from a real session in a demo network, repeated with other query
-//! numbers and keys.
+//! numbers. The keys stay: with others, each lookup would break the rules, and keep what it broke.
 
 #![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
 
@@ -19,7 +19,7 @@ use std::{
 
 use kadscope::check::{self, Config};
 use kadscope_engine::{
-    dht::{Cause, Event, Key, NodeEvent, QueryId, Rpc, Timestamp},
+    dht::{Cause, Event, NodeEvent, QueryId, Rpc, Timestamp},
     recording::{
         Player,
         line::{Derived, Encoder, Read, read},
@@ -111,9 +111,8 @@ fn multiply(from: &Path, to: &Path) -> u64 {
         let (time, mut event) = events[at].clone();
         match &mut event {
             Event::Command { n, .. } => *n += lap * queries,
-            Event::Node(NodeEvent::QueryStarted { query, key, cause, .. }) => {
+            Event::Node(NodeEvent::QueryStarted { query, cause, .. }) => {
                 query.0 += lap * queries;
-                *key = Key::new([key.bytes(), lap.to_string().as_bytes()].concat());
                 if let Cause::Command(n) = cause {
                     *n += lap * queries;
                 }
