@@ -90,9 +90,9 @@ pub trait Screen {
 /// Why the full-screen explorer cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum NoTerminal {
-    #[error("standard input is not a terminal, which the full-screen explorer needs")]
+    #[error("standard input is not a terminal, which the full-screen explorer needs. In scripts, use `kadscope run`")]
     Input,
-    #[error("standard output is not a terminal, which the full-screen explorer needs")]
+    #[error("standard output is not a terminal, which the full-screen explorer needs. In scripts, use `kadscope run`")]
     Output,
     #[error(
         "TERM=dumb: this terminal can only print lines, but the explorer draws a full screen. Set TERM to the type of \
