@@ -270,8 +270,9 @@ pub async fn run(
                 commands.look_into(picture.looks_into(ui));
                 if ui.replay.is_none() {
                     commands.hub.check_time_of_day();
-                    // recordings contain it
-                    if let Some(now) = picture.with(ui, caption_to_report).filter(|now| *now != caption) {
+                    // recordings contain it, after the command that led to it
+                    let now = picture.with(ui, caption_to_report).filter(|now| *now != caption);
+                    if let Some(now) = now.filter(|_| commands.has_last_begun()) {
                         caption.clone_from(&now);
                         commands.hub.say(dht::Event::Caption { text: now.0, guess: now.1 });
                     }

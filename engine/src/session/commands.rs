@@ -79,6 +79,11 @@ impl Commands {
         self.hub.recording().is_some() || self.remote().is_some_and(Remote::is_recording)
     }
 
+    /// Returns whether the start of the last command was reported. Its receiver does that, a moment after it was given.
+    pub fn has_last_begun(&self) -> bool {
+        self.hub.begun() >= self.given
+    }
+
     /// Handles a command in the program itself: reports its start, runs `act`, and reports the result.
     pub fn answer(&mut self, line: String, act: impl FnOnce() -> Answer) -> Given {
         let n = self.begin(line);

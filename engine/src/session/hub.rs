@@ -94,6 +94,8 @@ struct Subscribers {
     started: HashSet<PeerId>,
     /// How many of the first nodes started together.
     settled: usize,
+    /// The highest number of a command whose start was reported.
+    begun: u64,
 }
 
 impl Hub {
@@ -223,6 +225,11 @@ impl Hub {
         Ok(waits_for)
     }
 
+    /// Returns the highest number of a command whose start was reported.
+    pub(super) fn begun(&self) -> u64 {
+        self.sinks().begun
+    }
+
     /// Returns the session info with the system time of its start.
     pub(super) fn dated(&self, session: &SessionInfo) -> SessionInfo {
         SessionInfo { started: Some(self.0.started), ..session.clone() }
@@ -266,6 +273,7 @@ impl Hub {
             }
             sinks.windows.retain(|tape| tape.write(entry()));
             match &event {
+                Event::Command { n, .. } => sinks.begun = sinks.begun.max(*n),
                 Event::NodeStarted { peer, .. } => _ = sinks.started.insert(*peer),
                 Event::NetworkStarted(started) => sinks.settled = started.peers.len(),
                 _ => {}

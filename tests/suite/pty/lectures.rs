@@ -22,12 +22,23 @@ fn press_until(session: &mut Session, key: &str, words: &str) {
             return;
         }
         assert!(Instant::now() < deadline, "no {words:?} in\n{}", session.contents());
-        session.type_keys(key);
-        let pressed = Instant::now(); // without an effect, the key came too early
-        while lessons::without_digits(&session.text()) == text && pressed.elapsed() < Duration::from_secs(10) {
-            thread::sleep(Duration::from_millis(10));
+        // A step that runs may bring the next caption. In a recording, it stands still.
+        let runs = text.contains("and wait for") || text.contains("You sent the value");
+        if runs && changes(session, &text) {
+            continue;
         }
+        session.type_keys(key);
+        changes(session, &text); // without an effect, the key came too early
     }
+}
+
+/// Returns whether the screen becomes another than this within ten seconds, apart from its numbers.
+fn changes(session: &Session, text: &str) -> bool {
+    let (since, has_changed) = (Instant::now(), || lessons::without_digits(&session.text()) != text);
+    while !has_changed() && since.elapsed() < Duration::from_secs(10) {
+        thread::sleep(Duration::from_millis(10));
+    }
+    has_changed()
 }
 
 /// Starts a lecture with this script in a folder, with further arguments.
@@ -109,6 +120,7 @@ fn page_for_question_is_large_and_presenter_key_goes_on() {
         session.wait_for(shown);
         assert!(!session.shows("F2 "), "only the page is shown: {}", session.contents());
     }
+    session.wait_for("eld by 4 of the 4 closest"); // only the latest result is shown
     press_until(&mut session, ON, "The end.");
     session.wait_for("✓ stopped n");
     assert!(!session.shows("Copies"), "{}", session.contents());
