@@ -260,6 +260,7 @@ pub async fn run(
                 if let Some(why) = commands.remote().and_then(session::Remote::recording_failed) {
                     ui.remark = Some(why.into()); // the last remark may be that it has begun
                 }
+                ui.remark.take_if(|remark| remark.awaits_turn && commands.has_last_begun());
                 if ui.remark.is_none() {
                     ui.remark = history.problem().or_else(log::problem).map(StatusMessage::bad);
                 }
@@ -381,7 +382,7 @@ fn carry_out(
         Effect::Run { line, command: Command::Session(command) } => use_file(line, command, ui, commands, picture),
         Effect::Run { line, command } => match commands.give_in_turn(line, command) {
             Ok(None) => {}
-            Ok(Some(waits)) => ui.remark = Some(StatusMessage::good(waits)),
+            Ok(Some(waits)) => ui.remark = Some(StatusMessage { awaits_turn: true, ..StatusMessage::good(waits) }),
             Err(refusal) => ui.remark = Some(StatusMessage::bad(refusal)),
         },
         Effect::Play(transport) => commands.play(transport),

@@ -11,11 +11,13 @@ pub struct StatusMessage {
     pub is_good: bool,
     /// Whether it is over once the demo network is ready.
     pub awaits_network: bool,
+    /// Whether it is over once the last command has begun.
+    pub awaits_turn: bool,
 }
 
 impl StatusMessage {
     pub fn good(text: impl Into<String>) -> Self {
-        Self { text: text.into(), is_good: true, awaits_network: false }
+        Self { text: text.into(), is_good: true, awaits_network: false, awaits_turn: false }
     }
 
     pub fn bad(text: impl Into<String>) -> Self {

@@ -111,6 +111,7 @@ fn pasted_lines_about_same_key_run_one_after_another() {
     session.type_keys("\x1b[200~# my homework\nput a b\n```\nkill holders:2:a\nget a\n\x1b[201~\r\r\r");
     session.wait_for("`get a` starts when `kill holders:2:a` has ended");
     session.wait_for("get a: b (found here and at 18 ");
+    wait_until(|| !session.shows("starts when"), || session.contents());
     session.type_keys("# a note\r");
     session.type_keys("quit\r");
     session.end();
