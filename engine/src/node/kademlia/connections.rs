@@ -23,7 +23,7 @@ pub(super) struct Connections {
 }
 
 impl Connections {
-    fn newest(&self, peer: &PeerId) -> Option<ConnectionId> {
+    pub(super) fn newest(&self, peer: &PeerId) -> Option<ConnectionId> {
         self.by_peer.get(peer)?.last().copied()
     }
 }
