@@ -204,9 +204,11 @@ impl Crawl {
     pub fn closest(&self, to: &Position, k: usize) -> Vec<PeerId> {
         let mut near: BinaryHeap<(Distance, PeerId)> = BinaryHeap::new(); // the farthest first
         for found in self.answered() {
-            near.push((found.position.distance(to), found.peer));
-            if near.len() > k {
-                near.pop();
+            let distance = found.position.distance(to);
+            if near.len() < k {
+                near.push((distance, found.peer));
+            } else if let Some(mut farthest) = near.peek_mut().filter(|farthest| distance < farthest.0) {
+                *farthest = (distance, found.peer);
             }
         }
         near.into_sorted_vec().into_iter().map(|(_, peer)| peer).collect()

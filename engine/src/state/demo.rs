@@ -499,6 +499,9 @@ impl DemoNetwork {
 
     /// Returns a peer's node number, if it is a demo node.
     pub fn number(&self, peer: &PeerId) -> Option<usize> {
+        if self.nodes.is_empty() {
+            return None; // without the hash: a filter asks for every peer of a crawl
+        }
         let number = self.by_position.number_at(&Position::of_peer(peer))?;
         (self.nodes[number].peer == *peer).then_some(number)
     }
