@@ -2,7 +2,7 @@
 //! memory that needs. Also how long `kadscope check` takes.
 //!
 //! `cargo bench --bench replay`. The events come from a real session in a demo network, repeated with other query
-//! numbers. The keys stay: with others, each lookup would break the rules, and keep what it broke.
+//! numbers. The keys stay the same: otherwise each lookup would break rules, and their list would take memory.
 
 #![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
 

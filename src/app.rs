@@ -260,7 +260,7 @@ pub async fn run(
                 if let Some(why) = commands.remote().and_then(session::Remote::recording_failed) {
                     ui.remark = Some(why.into()); // the last remark may be that it has begun
                 }
-                ui.remark.take_if(|remark| remark.awaits_turn && commands.has_last_begun());
+                ui.remark.take_if(|remark| remark.awaits_turn && commands.has_last_command_begun());
                 if ui.remark.is_none() {
                     ui.remark = history.problem().or_else(log::problem).map(StatusMessage::bad);
                 }
@@ -273,7 +273,7 @@ pub async fn run(
                     commands.hub.check_time_of_day();
                     // recordings contain it, after the command that led to it
                     let now = picture.with(ui, caption_to_report).filter(|now| *now != caption);
-                    if let Some(now) = now.filter(|_| commands.has_last_begun()) {
+                    if let Some(now) = now.filter(|_| commands.has_last_command_begun()) {
                         caption.clone_from(&now);
                         commands.hub.say(dht::Event::Caption { text: now.0, guess: now.1 });
                     }

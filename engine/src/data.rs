@@ -472,7 +472,7 @@ fn text(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Replaces the file with a new one, which has no outdated lines. Returns it with its length. `open` is the old one.
+/// Replaces the file with a new one, which has no outdated lines. Returns it with its length. `open` is the old file, if it is open.
 fn write(folder: &Path, records: &Records, open: Option<&mut File>) -> io::Result<(File, u64)> {
     let next = folder.join(NEXT);
     match fs::remove_file(&next) {

@@ -22,7 +22,7 @@ pub(super) fn read(path: &Path) -> Result<tls::Config, String> {
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let chain = chain.ok().filter(|chain| !chain.is_empty());
     let chain =
-        chain.ok_or("expected a certificate in PEM format, from its line BEGIN CERTIFICATE to END CERTIFICATE")?;
+        chain.ok_or("expected a certificate in PEM format, with the lines BEGIN CERTIFICATE and END CERTIFICATE")?;
     let chain: Vec<_> = chain.iter().map(|certificate| tls::Certificate::new(certificate.to_vec())).collect();
     let mut config = tls::Config::builder();
     for certificate in &chain {

@@ -123,7 +123,7 @@ pub fn is_closing(error: &dyn Error) -> bool {
 #[must_use]
 pub fn is_port_taken(error: &io::Error) -> bool {
     let is_taken = |error: &io::Error| match error.kind() {
-        io::ErrorKind::PermissionDenied => cfg!(windows), // its word for a port that may not be shared
+        io::ErrorKind::PermissionDenied => cfg!(windows), // Windows returns this if a port may not be shared
         kind => kind == io::ErrorKind::AddrInUse,
     };
     chain(error).any(|error| error.downcast_ref().is_some_and(is_taken))

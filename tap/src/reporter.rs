@@ -167,7 +167,7 @@ impl Reporter {
             FromSwarm::ConnectionClosed(closed) if closed.remaining_established == 0 => {
                 let (peer, failure) = (closed.peer_id, reason::of_closing(closed.cause, None));
                 let gone = NodeEvent::Disconnected { peer, failure };
-                self.past.departed([
+                self.past.on_closed([
                     self.connected.remove(&peer).map(|(direction, address)| NodeEvent::Connected {
                         peer,
                         direction,

@@ -20,7 +20,7 @@ use crate::{
 /// TCP ports for nodes. They are below the range from which systems assign ports, so that none is taken before its node
 /// starts.
 const PORTS: Range<u16> = 10_000..32_768;
-/// A network claims so many ports at a time by binding UDP to the first: another that starts now cannot plan the same.
+/// Ports per block. A network claims a block with a UDP socket on its first port, so that other networks skip it.
 const BLOCK: u16 = 100;
 
 /// Memory ports of a network: more than it ever has nodes.
@@ -41,7 +41,7 @@ pub(super) struct Plan {
     tcp_ports: Vec<u16>,
     /// The first TCP port to try for the next node.
     next_port: u16,
-    /// The claims of blocks, by their first port.
+    /// The sockets that claim blocks, by port.
     claims: HashMap<u16, UdpSocket>,
 }
 

@@ -95,7 +95,7 @@ impl Node {
             self.table_changed();
         }
         if let Some((n, text)) = dialed {
-            self.done(n, Answer::ok(text)); // last: whoever waits for it then finds the peer connected
+            self.done(n, Answer::ok(text)); // after `Connected`, since a script then looks for the peer
         }
     }
 

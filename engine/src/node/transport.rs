@@ -92,7 +92,7 @@ fn web_socket(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> i
     }
     let web_socket = web_socket.map_err(|error| match error {
         websocket::error::Error::Tls(tls::Error::Io(error)) => {
-            io::Error::other(format!("the TLS handshake failed: {}", of_tls(&error)))
+            io::Error::other(format!("the TLS handshake failed: {}", describe_tls_error(&error)))
         }
         websocket::error::Error::Handshake(error) => io::Error::new(io::ErrorKind::InvalidData, error),
         other => io::Error::other(other),
@@ -100,8 +100,8 @@ fn web_socket(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> i
     upgraded(Linked::new(web_socket, end.clone()), identity)
 }
 
-/// Returns why a handshake of TLS failed, in so few words that they are not cut.
-fn of_tls(error: &io::Error) -> String {
+/// Returns why a TLS handshake failed. The texts of rustls are so long that their cause would be cut off.
+fn describe_tls_error(error: &io::Error) -> String {
     use rustls::{CertificateError as E, Error::InvalidCertificate};
     let Some(InvalidCertificate(flaw)) = error.get_ref().and_then(|inner| inner.downcast_ref()) else {
         return error.to_string();
@@ -110,7 +110,7 @@ fn of_tls(error: &io::Error) -> String {
         E::UnknownIssuer | E::BadSignature => "unknown certificate; trust it with --certificate",
         E::NotValidForName | E::NotValidForNameContext { .. } => "the certificate is not for this name or IP address",
         E::Expired | E::ExpiredContext { .. } => "the certificate has expired",
-        _ => "not a valid certificate of a server, e.g. CA:TRUE",
+        _ => "not a valid server certificate, e.g. it has CA:TRUE",
     }
     .to_owned()
 }

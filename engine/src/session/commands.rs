@@ -79,8 +79,8 @@ impl Commands {
         self.hub.recording().is_some() || self.remote().is_some_and(Remote::is_recording)
     }
 
-    /// Returns whether the start of the last command was reported. Its receiver does that, a moment after it was given.
-    pub fn has_last_begun(&self) -> bool {
+    /// Returns whether the start of the last command was reported. The node reports it a moment after it was given.
+    pub fn has_last_command_begun(&self) -> bool {
         self.hub.begun() >= self.given
     }
 

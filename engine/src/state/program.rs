@@ -76,19 +76,18 @@ impl State {
         if !report.has_table {
             return Some("This program does not report its routing table".to_owned());
         }
-        let connected = || self.peers_met();
-        let (all, protocol) = (peers(connected().count()), quoted(&self.session.protocol));
+        let (all, protocol) = (peers(self.peers_met().count()), quoted(&self.session.protocol));
         let all = if self.peers.connected_count() == 0 { all + " had" } else { all };
-        let servers = connected().filter(|peer| report.servers.contains_key(&peer.id)).count();
-        let other = connected().find_map(|peer| peer.kademlia().filter(|_| peer.stranger));
+        let servers = self.peers_met().filter(|peer| report.servers.contains_key(&peer.id)).count();
+        let other = self.peers_met().find_map(|peer| peer.kademlia().filter(|_| peer.stranger));
         let none_serves = format!("{all} connected, but none serves {protocol}");
         Some(self.why_servers_are_left_out().unwrap_or_else(|| match other {
-            _ if connected().next().is_none() => {
+            _ if self.peers_met().next().is_none() => {
                 "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned()
             }
             _ if servers > 0 => format!("{}, but none is in the table", serve(servers)),
             Some(other) => format!("{none_serves}. One serves another DHT: {}", quoted(other)),
-            None if connected().all(|peer| peer.identified.is_none()) => format!(
+            None if self.peers_met().all(|peer| peer.identified.is_none()) => format!(
                 "{all} connected, but none has reported a protocol. Add `identify::Behaviour` to all nodes: kad \
                  learns from it who serves {protocol}"
             ),
@@ -96,8 +95,8 @@ impl State {
         }))
     }
 
-    /// Returns the connected peers. While the routing table is empty, these may be peers whose connections have closed
-    /// meanwhile, as idle ones do after ten seconds.
+    /// Returns the connected peers. If there are none and the routing table is empty, returns those that were connected:
+    /// idle connections close after ten seconds.
     fn peers_met(&self) -> impl Iterator<Item = &Peer> {
         let is_alone = self.peers.connected_count() == 0 && self.buckets.entries() == 0;
         let status = if is_alone { Status::Known } else { Status::Connected };

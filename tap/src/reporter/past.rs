@@ -16,7 +16,7 @@ use crate::{
 const MAX_CHANGES: usize = 200;
 const MAX_QUERIES: usize = 30;
 /// Closed connections kept: enough to tell why no peer entered the routing table.
-const MAX_VISITS: usize = 20;
+const MAX_CLOSED: usize = 20;
 /// Expired values kept: as many as a `MemoryStore` holds by default.
 const MAX_EXPIRED: usize = 1_024;
 /// Announcements of other peers kept, to find their records in the store. kad does not list those.
@@ -28,11 +28,11 @@ pub(super) struct Past {
     queries: VecDeque<PastQuery>,
     expired: VecDeque<(Key, Instant)>,
     announced: VecDeque<(kad::RecordKey, PeerId)>,
-    visits: VecDeque<Visit>,
+    closed: VecDeque<ClosedConnection>,
 }
 
 /// The events of a connection, from its start to its end.
-type Visit = [Option<NodeEvent>; 4];
+type ClosedConnection = [Option<NodeEvent>; 4];
 
 pub(super) struct PastQuery {
     pub(super) at: Instant,
@@ -52,12 +52,12 @@ impl Past {
         }
     }
 
-    pub(super) fn departed(&mut self, visit: Visit) {
-        push_latest(&mut self.visits, visit, MAX_VISITS);
+    pub(super) fn on_closed(&mut self, connection: ClosedConnection) {
+        push_latest(&mut self.closed, connection, MAX_CLOSED);
     }
 
-    pub(super) fn visits(&self) -> impl Iterator<Item = NodeEvent> {
-        self.visits.iter().flatten().flatten().cloned()
+    pub(super) fn closed_connections(&self) -> impl Iterator<Item = NodeEvent> {
+        self.closed.iter().flatten().flatten().cloned()
     }
 
     pub(super) fn ended(&mut self, query: PastQuery) {

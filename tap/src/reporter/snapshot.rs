@@ -34,7 +34,7 @@ impl Reporter {
         events.push(self.external_addresses());
         let known = entries(kad).into_iter();
         if known.len() == 0 {
-            events.extend(self.past.visits()); // they show why, also after idle connections have closed
+            events.extend(self.past.closed_connections()); // they show why the table is empty
         }
         events.extend(known.map(|(peer, addresses)| NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses }));
         events.extend(self.connected.iter().map(|(peer, (direction, address))| NodeEvent::Connected {

@@ -16,29 +16,21 @@ const LECTURE: &str = "\
 /// Presses a key until this is shown. One press too many would run the next command, so each waits for the one before.
 fn press_until(session: &mut Session, key: &str, words: &str) {
     let deadline = Instant::now() + TIME_LIMIT;
+    let screen = |session: &Session| lessons::without_digits(&session.text());
     loop {
-        let text = lessons::settled(|| lessons::without_digits(&session.text()));
+        let text = lessons::settled(|| screen(session));
         if text.contains(&lessons::without_digits(words)) {
             return;
         }
         assert!(Instant::now() < deadline, "no {words:?} in\n{}", session.contents());
-        // A step that runs may bring the next caption. In a recording, it stands still.
+        // The next caption may follow a running step without a key. In a replay, the screen does not change.
         let runs = text.contains("and wait for") || text.contains("You sent the value");
-        if runs && changes(session, &text) {
+        if runs && lessons::changes(|| screen(session), &text) {
             continue;
         }
         session.type_keys(key);
-        changes(session, &text); // without an effect, the key came too early
+        lessons::changes(|| screen(session), &text); // without an effect, the key came too early
     }
-}
-
-/// Returns whether the screen becomes another than this within ten seconds, apart from its numbers.
-fn changes(session: &Session, text: &str) -> bool {
-    let (since, has_changed) = (Instant::now(), || lessons::without_digits(&session.text()) != text);
-    while !has_changed() && since.elapsed() < Duration::from_secs(10) {
-        thread::sleep(Duration::from_millis(10));
-    }
-    has_changed()
 }
 
 /// Starts a lecture with this script in a folder, with further arguments.
@@ -120,7 +112,7 @@ fn page_for_question_is_large_and_presenter_key_goes_on() {
         session.wait_for(shown);
         assert!(!session.shows("F2 "), "only the page is shown: {}", session.contents());
     }
-    session.wait_for("eld by 4 of the 4 closest"); // only the latest result is shown
+    session.wait_for("held by 4 of the 4 closest"); // so that `kill` need not wait for it
     press_until(&mut session, ON, "The end.");
     session.wait_for("✓ stopped n");
     assert!(!session.shows("Copies"), "{}", session.contents());

@@ -93,6 +93,15 @@ pub(super) fn settled(text: impl Fn() -> String) -> String {
     }
 }
 
+/// Returns whether a text of the screen changes within ten seconds.
+pub(super) fn changes(text: impl Fn() -> String, before: &str) -> bool {
+    let since = Instant::now();
+    while text() == before && since.elapsed() < Duration::from_secs(10) {
+        thread::sleep(Duration::from_millis(10));
+    }
+    text() != before
+}
+
 /// Leaves out numbers: times always change.
 pub(super) fn without_digits(text: &str) -> String {
     text.replace(|character: char| character.is_ascii_digit(), "")
@@ -112,10 +121,7 @@ pub(super) fn press_enter(session: &mut Session) {
         return;
     }
     session.type_keys("\r");
-    let pressed = Instant::now();
-    while lower(session) == before && pressed.elapsed() < Duration::from_secs(10) {
-        thread::sleep(Duration::from_millis(10));
-    }
+    changes(|| lower(session), &before);
 }
 
 /// What the page of a guess says first, and when it is complete.
@@ -230,8 +236,8 @@ fn attack_lesson_can_be_played() {
     play_for_all("attack", "8");
 }
 
-/// Whether liars win depends on who responds first, except step by step, as lessons are played. `expect` cannot check this
-/// query: the last result is that of the step.
+/// The lesson pauses this query, so that its result does not depend on who responds first. Its `expect` would then check
+/// `step`, not the query.
 #[test]
 fn liars_of_attack_lesson_hide_the_value() {
     let said = checked("attack", "8");

@@ -100,7 +100,7 @@ impl NetworkBehaviour for Kademlia {
                 self.tap.on_swarm_event(event);
                 self.admit_closing(established.peer_id, established.other_established + 1);
             }
-            // Another dial has succeeded. kad would fail the requests that it has sent over that connection.
+            // The peer is connected all the same. kad would count its pending requests as failed.
             FromSwarm::DialFailure(DialFailure { peer_id: Some(peer), .. })
                 if self.connections.newest(&peer).is_some() => {}
             FromSwarm::DialFailure(DialFailure { peer_id: Some(peer), error, .. })

@@ -123,9 +123,9 @@ fn command_has_begun_only_when_its_receiver_reports_it() {
     let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
     let (inbox, _orders) = mpsc::channel(1);
     let mut commands = Commands::new(Inbox::Node(inbox), hub.clone());
-    assert!(commands.has_last_begun(), "there is none to wait for");
+    assert!(commands.has_last_command_begun(), "there is none to wait for");
     let n = commands.give("pause".to_owned(), Command::Node(NodeCommand::Pause)).expect("there is room");
-    assert!(!commands.has_last_begun());
+    assert!(!commands.has_last_command_begun());
     hub.deliver(peer, &state, Event::Command { n, line: "pause".to_owned() });
-    assert!(commands.has_last_begun());
+    assert!(commands.has_last_command_begun());
 }

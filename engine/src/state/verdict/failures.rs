@@ -126,7 +126,7 @@ pub(super) fn no_response(query: &Query, state: &State) -> (Code, String) {
 pub(super) fn not_dialable(query: &Query, state: &State) -> Option<String> {
     let has_failed = |hop: &&Hop| {
         let is_lost = matches!(hop.failure, None | Some(Failure::TimedOut | Failure::Unreachable));
-        // without any response, kad has given up on all: its clock starts a moment before `asked`
+        // If no peer responded, kad has given up on all, even if `is_waiting`: its timeout starts before `asked`.
         let is_given_up = query.finished.is_some_and(|end| query.answered == 0 || !hop.is_waiting(end));
         is_lost && hop.sent.is_none() && hop.asked.is_some() && is_given_up
     };
