@@ -52,6 +52,9 @@ const FRAME: Duration = Duration::from_millis(33);
 /// How often the screen is drawn if nothing happens, since it shows ages. Only cells that differ are written.
 const AGES: Duration = Duration::from_secs(1);
 
+/// How often the screen is drawn while it shows a spinner.
+const SPINNER_REDRAW_INTERVAL: Duration = Duration::from_millis(100);
+
 /// How often timed steps, such as those of a script, are checked while one is pending.
 const TICK: Duration = FRAME;
 
@@ -188,7 +191,7 @@ async fn show(
 fn theme(settings: &Settings) -> Theme {
     let charset = match (terminal::has_utf8(), settings.is_ascii) {
         (true, false) => Charset::Unicode,
-        (true, true) => Charset::Texts,
+        (true, true) => Charset::AsciiSymbols,
         (false, _) => Charset::Ascii,
     };
     let usual = if settings.presents { Colors::PROJECTOR } else { Colors::TERMINAL };
@@ -198,7 +201,7 @@ fn theme(settings: &Settings) -> Theme {
             if chosen.is_some() {
                 terminal::force_color();
             }
-            Theme::of(&chosen.unwrap_or(usual).limited(terminal::color_count()))
+            Theme::new(&chosen.unwrap_or(usual).limited(terminal::color_count()))
         }
     };
     let theme = if settings.presents { theme.undimmed() } else { theme };
@@ -248,6 +251,7 @@ pub async fn run(
     let (mut stale, mut resized) = (true, false);
     let mut caption = (String::new(), false);
     loop {
+        let redraw_interval = if picture.is_animated() { SPINNER_REDRAW_INTERVAL } else { AGES };
         select! {
             biased;
             end = &mut stop => return end,
@@ -330,7 +334,7 @@ pub async fn run(
                 stale = true;
             }
             () = commands.closed() => return Ok(End::Closed),
-            () = sleep_until(drawn + AGES), if !picture.is_frozen() && !stale => stale = true,
+            () = sleep_until(drawn + redraw_interval), if !picture.is_frozen() && !stale => stale = true,
         }
     }
 }
@@ -365,7 +369,7 @@ fn change_theme(theme: &mut Theme, themes: &Themes, name: Option<String>) -> Res
         return Err(format!("unknown theme {name}. Available: {}", themes.names().join(", ")));
     };
     terminal::force_color();
-    *theme = theme.colored(&colors.limited(terminal::color_count()));
+    *theme = theme.with_colors(&colors.limited(terminal::color_count()));
     Ok(format!("theme {name}"))
 }
 

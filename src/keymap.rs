@@ -44,6 +44,8 @@ pub enum When {
     Panes,
     /// No page is open, and the demo network or a crawl is shown.
     Nodes,
+    /// The Queries pane or the page of a query is shown.
+    Timeline,
     Replay,
     /// A recording is shown to an audience.
     Lecture,
@@ -65,6 +67,7 @@ impl When {
             Self::Help => matches!(ui.page(), Some(Page::Help { topic: None } | Page::Words(_))),
             Self::Panes => ui.pages.is_empty() && !ui.pane.is_alone(),
             Self::Nodes => ui.pages.is_empty() && ui.pane == Pane::Nodes,
+            Self::Timeline => ui.page().map_or(ui.pane == Pane::Queries, |page| matches!(page, Page::Query(_))),
             Self::Replay => ui.replay.is_some(),
             Self::Lecture => is_lecture(ui),
             Self::Live => ui.replay.is_none(),
@@ -116,7 +119,47 @@ pub struct Hint {
 /// Rows scrolled per wheel notch.
 const NOTCH: i32 = 3;
 
-/// Returns the footer's entries for the current state, most useful first.
+/// The footer has at most this many entries. Help lists all keys.
+const MAX_FOOTER_HINTS: usize = 6;
+
+/// Returns the few keys that matter most where the focus is.
+pub fn footer_hints(ui: &Ui, state: &State) -> Vec<Hint> {
+    const FIRST: &[Does] = &[Does::GoOn, Does::Next, Does::Step, Does::Play, Does::Stop, Does::Hold, Does::Connect];
+    const IN_RECORDING: &[Does] = &[Does::Event, Does::Query, Does::Now, Does::Ends];
+    const AT_PROMPT: &[Does] = &[Does::Panes, Does::History, Does::Help, Does::Pause];
+    const IN_LIST: &[Does] =
+        &[Does::Open, Does::SwitchTo, Does::Mark, Does::Filter, Does::Search, Does::Copy, Does::Sort, Does::Picture];
+    const LAST: &[Does] = &[Does::Back, Does::ShowAll, Does::Close, Does::Quit];
+
+    let mut available = hints(ui, state);
+    if !matches!(ui.focus, Focus::Prompt | Focus::Pane) || !ui.prompt.is_empty() {
+        available.truncate(MAX_FOOTER_HINTS);
+        return available;
+    }
+    let has_row_selected = ui.page().is_some() || ui.selected.contains_key(&ui.pane) || ui.pane.is_alone();
+    let middle: &[&[Does]] = match ui.focus {
+        Focus::Pane if has_row_selected => &[IN_LIST, &[Does::Select, Does::Scroll, Does::Words]],
+        _ if ui.replay.is_some() => &[IN_RECORDING, &[Does::Help, Does::Words]],
+        Focus::Pane => &[&[Does::Select], IN_LIST, &[Does::Words]],
+        _ => &[AT_PROMPT],
+    };
+    let has_views = ui.page().is_some() || matches!(ui.pane, Pane::Queries | Pane::Nodes);
+    let find = |does: &Does| {
+        available.iter().find(|hint| hint.does == *does && (*does != Does::Picture || has_views)).copied()
+    };
+
+    // The footer always ends with the way out.
+    let way_out = LAST
+        .iter()
+        .filter(|does| !(ui.focus == Focus::Prompt && ui.caption().is_some() && **does == Does::Back))
+        .find_map(find);
+    let mut chosen: Vec<Hint> = FIRST.iter().chain(middle.iter().copied().flatten()).filter_map(find).collect();
+    chosen.truncate(MAX_FOOTER_HINTS - 1);
+    chosen.extend(way_out);
+    chosen
+}
+
+/// Returns all keys that currently do something, in the order of the table.
 pub fn hints(ui: &Ui, state: &State) -> Vec<Hint> {
     let mut hints: Vec<Hint> = Vec::new();
     let has_no_effect = |hint: &Hint| match hint.does {
@@ -124,6 +167,7 @@ pub fn hints(ui: &Ui, state: &State) -> Vec<Hint> {
         Does::Back => !ui.has_way_back(),
         Does::Suggested => ui.prompt.suggestion().is_none(),
         Does::Open => !ui.has_something_to_open(state),
+        Does::Sort => ui.pane != Pane::Nodes && ui.followed(state).is_none() || ui.is_guessing(),
         Does::Picture => ui.pane != Pane::Nodes && (ui.pane.is_alone() || ui.followed(state).is_none()),
         _ => false,
     };
@@ -269,6 +313,7 @@ pub enum Does {
     Picture,
     /// Continues a script.
     Next,
+    #[strum(serialize = "next pane")]
     Panes,
     Network,
     Prompt,
@@ -326,6 +371,7 @@ pub enum Does {
     /// Unfreezes the screen.
     #[strum(serialize = "unfreeze")]
     GoOn,
+    #[strum(serialize = "pause queries")]
     Pause,
     Back,
 }

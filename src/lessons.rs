@@ -27,6 +27,11 @@ pub fn aims() -> impl Iterator<Item = (&'static str, &'static str)> {
     LESSONS.iter().map(move |(name, text)| (*name, aim(text)))
 }
 
+/// Returns the name of the lesson with this text.
+pub fn name_of(text: &str) -> Option<&'static str> {
+    LESSONS.iter().find(|(_, other)| *other == text).map(|(name, _)| *name)
+}
+
 /// Returns the name of the lesson after the one with this text.
 pub fn after(text: &str) -> Option<&'static str> {
     let at = LESSONS.iter().position(|(_, other)| *other == text)?;

@@ -51,6 +51,10 @@ impl Picture {
         self.frozen.is_some()
     }
 
+    pub(super) fn is_animated(&self) -> bool {
+        self.drawn.is_animated
+    }
+
     /// Applies an action to what is displayed, which may freeze or unfreeze it.
     pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Option<Effect> {
         let now = self.hub.now();
@@ -84,7 +88,7 @@ impl Picture {
     /// Returns the click target under the mouse, if this is a mouse event.
     pub(super) fn under(&self, event: &Event) -> Option<ClickTarget> {
         let Event::Mouse(mouse) = event else { return None };
-        self.drawn.spot_at(mouse.column, mouse.row).copied()
+        self.drawn.click_target_at(mouse.column, mouse.row).copied()
     }
 
     /// Draws a frame. The `watch` guards live in the closure, which only fills a buffer; the terminal is written after
@@ -95,7 +99,7 @@ impl Picture {
             self.demo.mark_unchanged();
         }
         screen.draw(|frame| self.drawn = self.with(ui, |scene| view::draw(frame, scene)))?;
-        ui.scrolled_at_most(self.drawn.last_line);
+        ui.scrolled_at_most(self.drawn.max_scroll);
         Ok(())
     }
 }

@@ -117,7 +117,7 @@ pub static BINDINGS: &[Binding] = &[
     row!(Idle, Always, "Tab Shift-Tab", "next pane, previous pane; the prompt comes after the last one", Some(hint("Tab", D::Panes)), [
         K::Tab, NONE => A::NextPane; K::BackTab, NONE => A::PreviousPane;
     ]),
-    row!(Idle, Always, "?", "explain the focused pane or page; at the prompt, the picture, and then all keys and commands", Some(hint("?", D::Words)), [K::Char('?'), NONE => A::Explain]),
+    row!(Idle, Always, "?", "explain the focused pane or page; at the prompt, the diagram or map, and then all keys and commands", Some(hint("?", D::Words)), [K::Char('?'), NONE => A::Explain]),
     row!(Idle, Always, "Ctrl-C Ctrl-D", "quit", Some(hint("Ctrl-C", D::Quit)), [
         K::Char('c'), CTRL => A::ClearOrQuit; K::Char('d'), CTRL => A::Quit;
     ]),
@@ -140,9 +140,12 @@ pub static BINDINGS: &[Binding] = &[
     row!(Idle, Nodes, "< >", "in the demo network or a crawl: reverse the sort order, sort by the next column", Some(hint("< >", D::Sort)), [
         K::Char('>'), NONE => A::Sort; K::Char('<'), NONE => A::SortReversed;
     ]),
+    row!(Panes, Timeline, "< >", "in the request timeline: reverse the order; sort by start, distance or duration", Some(hint("< >", D::Sort)), [
+        K::Char('>'), NONE => A::Sort; K::Char('<'), NONE => A::SortReversed;
+    ]),
     row!(Idle, Panes, "+", "zoom the pane to full screen, and back", Some(hint("+", D::Zoom)), [K::Char('+'), NONE => A::Zoom]),
-    row!(Idle, NoPage, ";", "change what shows the lookup: picture and list, list, picture, or only the queries; on F6: list, tree or last crawl", Some(hint(";", D::Picture)), [K::Char(';'), NONE => A::NextPicture]),
-    row!(Idle, Query, ";", "on a query's page: picture and list, list, or picture", Some(hint(";", D::Picture)), [K::Char(';'), NONE => A::NextPicture]),
+    row!(Idle, NoPage, ";", "switch between diagram and timeline, timeline, diagram, and the table of queries; on F6: map, list, last crawl", Some(hint(";", D::Picture)), [K::Char(';'), NONE => A::NextPicture]),
+    row!(Idle, Query, ";", "on a query's page: diagram and timeline, timeline, or diagram", Some(hint(";", D::Picture)), [K::Char(';'), NONE => A::NextPicture]),
     row!(Idle, Always, "=", "copy the peer id, key or value", Some(hint("=", D::Copy)), [K::Char('='), NONE => A::Copy]),
     row!(Idle, Always, "!", "freeze the screen, or unfreeze it", Some(hint("!", D::Freeze)), [K::Char('!'), NONE => A::Freeze]),
     row!(Idle, Live, "Alt-P", "pause this node's queries, or resume them", Some(hint("Alt-P", D::Pause)), [K::Char('p'), ALT => A::Pause]),

@@ -20,17 +20,20 @@ mod script;
 mod script_player;
 mod selection;
 mod sort;
+mod spotlight;
 pub mod status_message;
+pub mod timeline;
 mod typing;
 
 pub use lists::MAX_FILTERED;
 pub use mouse::ClickTarget;
 pub use pages::{MAX_CHANGED, OpenPage, Page, Topic};
-pub use panes::{LookupPicture, Pane, VIEWS};
+pub use panes::{LookupView, Pane, VIEWS};
 pub use prompt::Prompt;
 pub use rows::{Place, Row, Rows};
-pub use script::Script;
+pub use script::{Progress, Script};
 pub use sort::Sort;
+pub use spotlight::Spotlight;
 
 use std::{collections::HashMap, time::Duration};
 
@@ -45,6 +48,7 @@ use kadscope_engine::{
 use node_list::NodeListState;
 use selection::Step;
 use status_message::StatusMessage;
+use timeline::TimelineColumn;
 use tui_input::InputRequest;
 
 /// Rows per screenful: fewer than any pane has in a large window, so that no row is skipped unseen.
@@ -120,7 +124,8 @@ pub struct Ui {
     /// Line of the selected row in the pane's list, if the row was clicked; otherwise the row is centered.
     pub line: Option<u16>,
     /// How the followed lookup is shown.
-    pub picture: LookupPicture,
+    pub lookup_view: LookupView,
+    pub timeline_sort: Sort<TimelineColumn>,
     /// Whether the screen is shown to an audience: no addresses, agents or indexes, and more room for the rest.
     pub presents: bool,
     /// The last script that was played, such as the guided tour.
@@ -212,10 +217,10 @@ impl Ui {
             Action::Back => self.back(ends_script),
             Action::Zoom => self.zoomed = !self.zoomed,
             Action::NextPicture if self.pane == Pane::Nodes && self.pages.is_empty() => {
-                self.nodes.view = self.nodes.view.next(state.crawls.last.is_some());
+                self.nodes.view = self.nodes.view.next(state, demo);
             }
             Action::NextPicture if self.followed(state).is_none() => {} // there is no lookup to show
-            Action::NextPicture => self.picture = sort::next_variant(self.picture),
+            Action::NextPicture => self.lookup_view = sort::next_variant(self.lookup_view),
             Action::Filter => self.focus = Focus::Filter,
             Action::Search => self.search(),
             Action::Copy => return self.copy(state, demo),
@@ -309,10 +314,11 @@ impl Ui {
     /// Returns the notices that are shown, newest first. An audience sees only results. In the tour, those of queries are in
     /// the picture. A question for a number hides them, since they may have its answer.
     pub fn notices<'a>(&self, state: &'a State) -> impl Iterator<Item = &'a Notice> {
-        let (cleared, has_one_picture, is_in_tour) = (self.cleared, self.has_one_picture(), self.is_in_tour());
-        let hides_queries = is_in_tour || self.asks_for_number();
+        let cleared = self.cleared;
+        let shows_only_results = self.presents || self.is_in_tour();
+        let hides_queries = self.is_in_tour() || self.asks_for_number();
         let is_shown = move |notice: &&Notice| {
-            (!has_one_picture || notice.what.is_result())
+            (!shows_only_results || notice.what.is_result())
                 && !(hides_queries && matches!(notice.what, What::Ended { .. }))
         };
         state.notices.newest_first().take_while(move |notice| cleared.is_none_or(|at| notice.at > at)).filter(is_shown)
@@ -330,7 +336,6 @@ impl Ui {
 
     /// Focuses the next of these panes; from the prompt the first, and after the last the prompt.
     fn next_pane(&mut self, panes: impl Iterator<Item = &'static Pane>) {
-        self.end_picture_alone();
         let next = match self.focus {
             Focus::Prompt => panes.copied().next(),
             _ => panes.copied().skip_while(|pane| *pane != self.pane).nth(1),
@@ -357,7 +362,6 @@ impl Ui {
 
     /// Shows what a function key stands for. If its pane has the focus already, zooms it, or shows all panes again.
     fn view(&mut self, number: u8, state: &State, demo: &DemoNetwork) {
-        self.end_picture_alone();
         let focused = Some(self.pane).filter(|_| self.pages.is_empty() && !self.focus.is_at_prompt());
         match usize::from(number).checked_sub(1).and_then(|at| VIEWS.get(at).copied()) {
             Some(Some(pane)) if focused == Some(pane) && pane.is_alone() => self.go(self.former),

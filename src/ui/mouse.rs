@@ -48,7 +48,6 @@ impl Ui {
             ClickTarget::Notices => self.show(Page::Notices, state, demo),
             ClickTarget::View(number) => self.view(number, state, demo),
             ClickTarget::Pane(_) | ClickTarget::Row(..) | ClickTarget::Lookup(..) if !self.pages.is_empty() => {} // hidden by a page
-            ClickTarget::Lookup(query, _) if state.queries.get(query).is_none() => {} // the tour's first picture
             ClickTarget::Pane(pane) => self.go(pane),
             ClickTarget::Row(pane, row, _)
                 if had_focus && self.pane == pane && self.selected.get(&pane) == Some(&row) =>

@@ -48,23 +48,23 @@ pub struct NodeListState {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum NodesView {
-    /// The demo network's nodes.
+    /// The map, with the list beside it in a wide window.
     #[default]
+    Map,
+    /// Only the list of the demo network's nodes.
     List,
-    /// The routing table as a tree.
-    Tree,
-    /// The peers found by a crawl; without a demo network, the only view.
+    /// Only the list of the peers that a crawl found.
     Crawl,
 }
 
 impl NodesView {
-    /// Returns the next view; that of a crawl only if there was one.
+    /// Returns the next view that has something to show.
     #[must_use]
-    pub fn next(self, has_crawl: bool) -> Self {
+    pub fn next(self, state: &State, demo: &DemoNetwork) -> Self {
         match self {
-            Self::List => Self::Tree,
-            Self::Tree if has_crawl => Self::Crawl,
-            Self::Tree | Self::Crawl => Self::List,
+            Self::Map if demo.exists() => Self::List,
+            Self::Map | Self::List if state.crawls.last.is_some() => Self::Crawl,
+            Self::Map | Self::List | Self::Crawl => Self::Map,
         }
     }
 }
@@ -132,8 +132,12 @@ impl Ui {
         self.nodes.aim(self.query(), &state.queries)
     }
 
-    /// Sorts the list by the next column, or reverses its order.
+    /// Sorts the list of nodes or the timeline by the next column, or reverses its order.
     pub(super) fn sort(&mut self, reverse: bool, state: &State, demo: &DemoNetwork) {
+        if self.pane != Pane::Nodes || self.page().is_some() {
+            self.timeline_sort = self.timeline_sort.changed(reverse);
+            return;
+        }
         match self.crawl_shown(state, demo) {
             Some(_) => self.nodes.crawl_sort = self.nodes.crawl_sort.changed(reverse),
             None => self.nodes.sort = Some(self.nodes.sorted(self.aim(state).as_ref()).changed(reverse)),

@@ -6,6 +6,7 @@ use super::{
     Focus, Pane, Row, Rows, Ui,
     action::Effect,
     selection::{Step, stepped},
+    timeline,
 };
 use kadscope_engine::{
     dht::{CopyKind, Key, PeerId, QueryId},
@@ -254,7 +255,8 @@ impl Ui {
             }
             Some(Page::Query(id)) => {
                 let lookup = state.queries.get(*id).and_then(|query| query.lookup());
-                lookup.into_iter().flat_map(|lookup| lookup.hops.values()).map(|hop| Row::Peer(hop.peer)).collect()
+                let rows = lookup.into_iter().flat_map(|lookup| timeline::sorted(lookup, self.timeline_sort, self.now));
+                rows.map(|(_, hop)| Row::Peer(hop.peer)).collect()
             }
             Some(Page::Record(id)) => {
                 let key = record_key(*id, state);

@@ -48,13 +48,12 @@ impl Pane {
 
 /// How the followed lookup is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, VariantArray)]
-pub enum LookupPicture {
-    /// Its picture, and the list of its peers if there is room.
+pub enum LookupView {
+    /// The diagram, and the request timeline if there is room.
     #[default]
     Both,
-    /// Only the list of its peers, the closest first.
-    List,
-    Picture,
-    /// Not at all, to leave the room to the queries.
+    Timeline,
+    Diagram,
+    /// Not at all, which leaves the room to the list of queries.
     Off,
 }

@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use super::{
+    Spotlight,
     figures::{Held, held_by},
     status_message::StatusMessage,
 };
@@ -21,10 +22,13 @@ const KEYS: [&str; 2] = ["greeting", "message"];
 /// How many of the nodes that keep the value are stopped in the tour.
 const STOPPED: usize = 2;
 /// What the tour says after that, and what it says instead if they may have been all.
-const SURVIVES: &str = "Found again: the others still have it. That is why {k} nodes keep a value.";
-const MAY_BE_LOST: &str = "{verdict}. More copies would be safer: 20 are usual.";
+const SURVIVES: &str =
+    "The value survived, because the other nodes still hold it. This is why every value is stored {k} times.";
+const MAY_BE_LOST: &str = "{verdict}. More copies would be safer: real networks store 20.";
 /// The caption while a query runs on after the last guess.
-const NO_GUESS_LEFT: &str = "The lookup goes on, step by step.";
+const NO_GUESS_LEFT: &str = "Press Enter to finish the lookup step by step.";
+/// The share of the progress bar that a query gets if it is stepped through. Few lookups take more key presses.
+const PRESSES_PER_STEPPED_QUERY: usize = 9;
 /// How long nothing is offered after a query has ended: Enter may have been meant for a further step.
 pub(super) const REST: Duration = Duration::from_millis(400);
 /// A command that has started no query by then never will.
@@ -40,9 +44,31 @@ pub struct Cue {
     /// Empty after the last command.
     pub line: String,
     pub part: Part,
+    /// What the caption is about, if the script says so with `#! show NAME`.
+    spotlight: Option<Spotlight>,
+    /// Whether the query runs to its end at once, because of `#! no-steps`.
+    pub(super) skips_steps: bool,
+}
+
+/// How much of a script has been played.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Progress {
+    pub done: usize,
+    pub total: usize,
 }
 
 impl Cue {
+    fn new(part: Part) -> Self {
+        Self { caption: String::new(), line: String::new(), part, spotlight: None, skips_steps: false }
+    }
+
+    /// Returns about how many key presses it takes.
+    fn weight(&self) -> usize {
+        let is_query =
+            matches!(parse(&self.line, &|_| NameMatch::None), Ok(Command::Node(command)) if command.is_query());
+        if is_query && !self.skips_steps { PRESSES_PER_STEPPED_QUERY } else { 1 }
+    }
+
     /// Returns what its command stores or looks for.
     fn held(&self) -> Option<Held> {
         held_by(&parse(&self.line, &|_| NameMatch::None).ok()?)
@@ -62,6 +88,8 @@ pub enum Part {
     Guess,
     /// Asks for a number.
     Quiz(Figure, String),
+    /// Only shows its caption, until Enter is pressed.
+    Slide,
     /// Continues after this time.
     Wait(Duration),
     End,
@@ -93,8 +121,12 @@ pub struct Script {
     /// Whether it has paused the queries, and must resume them.
     pub(super) has_paused: bool,
     pub(super) is_closed: bool,
-    /// Whether the viewer has asked the tour for more than its picture.
-    pub(super) has_panes: bool,
+    /// Whether the viewer has paused the tour by typing a command.
+    pub(super) is_suspended: bool,
+    /// Whether the viewer has typed a command since the current caption appeared.
+    is_exploring: bool,
+    /// The name of the lesson.
+    name: Option<&'static str>,
     /// The place of the earlier caption that is shown.
     looks_at: Option<usize>,
     /// Until when nothing is offered.
@@ -129,24 +161,37 @@ pub(super) struct Playing {
 impl Script {
     /// Reads the lines of a script file. Commands that only make sense without a screen are left out.
     pub fn new(lines: &[impl AsRef<str>]) -> Self {
-        let (mut cues, mut caption) = (Vec::new(), Vec::new());
+        let mut cues = Vec::new();
+        let mut next = Cue::new(Part::End);
         let mut is_after_blank = false;
-        for line in lines.iter().map(|line| line.as_ref().trim()).filter(|line| !line.starts_with("#!")) {
+        for line in lines.iter().map(|line| line.as_ref().trim()) {
             if line.is_empty() {
                 is_after_blank = true;
-                continue;
-            }
-            let Some(part) = Part::of(line) else { continue };
-            let comment = line.strip_prefix('#');
-            if std::mem::take(&mut is_after_blank) && comment.is_some() {
-                caption.clear(); // only the last paragraph above a command is its caption
-            }
-            match comment {
-                Some(comment) => caption.push(comment.trim()),
-                None => cues.push(Cue { caption: std::mem::take(&mut caption).join(" "), line: line.to_owned(), part }),
+            } else if let Some(directive) = line.strip_prefix("#!") {
+                // Unknown directives are ignored, and so is the shebang.
+                match directive.split_whitespace().collect::<Vec<_>>()[..] {
+                    ["show", name] => next.spotlight = name.parse().ok(),
+                    ["no-steps"] => next.skips_steps = true,
+                    ["slide"] => {
+                        cues.push(Cue { part: Part::Slide, ..std::mem::replace(&mut next, Cue::new(Part::End)) })
+                    }
+                    _ => {}
+                }
+            } else if let Some(comment) = line.strip_prefix('#') {
+                // Only the last paragraph above a command is its caption.
+                if std::mem::take(&mut is_after_blank) {
+                    next.caption.clear();
+                }
+                if !next.caption.is_empty() {
+                    next.caption.push(' ');
+                }
+                next.caption.push_str(comment.trim());
+            } else if let Some(part) = Part::of(line) {
+                is_after_blank = false;
+                cues.push(Cue { line: line.to_owned(), part, ..std::mem::replace(&mut next, Cue::new(Part::End)) });
             }
         }
-        cues.push(Cue { caption: caption.join(" "), line: String::new(), part: Part::End });
+        cues.push(next);
         Self { cues: cues.into(), ..Self::default() }
     }
 
@@ -154,7 +199,13 @@ impl Script {
     pub fn lesson(text: &'static str) -> Self {
         let (origin, next_lesson) = (Origin::Lesson, lessons::after(text));
         let rests_until = Some(Timestamp::from(REST)); // a second Enter was meant for the lesson before
-        Self { origin, rests_until, next_lesson, ..Self::new(&text.lines().collect::<Vec<_>>()) }
+        Self {
+            origin,
+            rests_until,
+            next_lesson,
+            name: lessons::name_of(text),
+            ..Self::new(&text.lines().collect::<Vec<_>>())
+        }
     }
 
     /// Returns whether the tour's usual key is far from a node at this position.
@@ -175,8 +226,8 @@ impl Script {
     /// Returns the script from its start. Queries that it has paused stay so for now.
     #[must_use]
     pub(super) fn restarted(self) -> Self {
-        let Self { cues, origin, has_paused, rests_until, next_lesson, .. } = self;
-        Self { cues, origin, has_paused, rests_until, next_lesson, ..Self::default() }
+        let Self { cues, origin, has_paused, rests_until, next_lesson, name, .. } = self;
+        Self { cues, origin, has_paused, rests_until, next_lesson, name, ..Self::default() }
     }
 
     /// Returns the current command with its caption, unless the script was closed.
@@ -203,9 +254,85 @@ impl Script {
         self.cues[..self.at].iter().rev().find_map(Cue::held)
     }
 
-    /// Returns the key of its first query: that of the whole tour.
-    pub fn first_key(&self) -> Option<Key> {
-        self.cues.iter().find_map(Cue::held).map(|(_, key)| key)
+    /// Returns the key of the next command that stores or fetches a record.
+    pub fn upcoming_key(&self) -> Option<Key> {
+        self.cues[self.at..].iter().find_map(Cue::held).map(|(_, key)| key)
+    }
+
+    pub fn title(&self) -> String {
+        match (self.origin, self.name) {
+            (Origin::Tour, _) => "Tour".to_owned(),
+            (Origin::Lesson, Some(name)) => format!("Lesson: {name}"),
+            (Origin::Lesson | Origin::File, _) => "Script".to_owned(),
+        }
+    }
+
+    /// Returns the progress in key presses, so that it advances with every step of a query too.
+    pub fn progress(&self, state: &State) -> Progress {
+        let weight = |cues: &[Cue]| cues.iter().map(Cue::weight).sum::<usize>();
+        let total = weight(&self.cues);
+        let Some(playing) = self.playing.as_ref().filter(|_| self.looks_at.is_none()) else {
+            return Progress { done: weight(&self.cues[..self.looks_at.unwrap_or(self.at)]) + 1, total };
+        };
+
+        let query = playing.query(state);
+        let steps = query.and_then(Query::lookup).map_or(0, |lookup| usize::from(lookup.steps.last));
+        let is_storing = query.is_some_and(|query| query.stores > 0);
+        let within_query = (1 + steps + usize::from(is_storing)).min(self.cues[playing.cue].weight() - 1);
+        let guesses = self.at - playing.cue;
+        Progress { done: weight(&self.cues[..playing.cue]) + 1 + within_query + guesses, total }
+    }
+
+    /// Returns the query that the script is stepping through.
+    pub fn stepped_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
+        let query = self.playing.as_ref()?.query(state)?;
+        (self.has_paused && self.looks_at.is_none()).then_some(query)
+    }
+
+    /// Returns what the current caption is about, or `None` if the script leaves the screen as it is.
+    pub(super) fn spotlight(&self, state: &State) -> Option<Spotlight> {
+        if self.is_suspended || self.is_exploring {
+            return None;
+        }
+        let usual = (self.origin != Origin::File).then_some(Spotlight::Queries);
+        if self.playing.as_ref().is_none_or(|playing| playing.query(state).is_none()) {
+            return self.cue()?.spotlight.or(usual);
+        }
+
+        // The tour introduces the other panes during the first steps of its lookup.
+        let step = self.stepped_query(state).and_then(Query::lookup).map(|lookup| lookup.steps.last);
+        match step {
+            Some(0) if self.is_tour() => Some(Spotlight::BucketsAndQueries),
+            Some(1) if self.is_tour() => Some(Spotlight::PeersAndQueries),
+            _ => usual,
+        }
+    }
+
+    /// Brightens all panes for the result of a command that the viewer typed. The tour also pauses.
+    pub(super) fn on_own_command(&mut self) {
+        self.is_exploring = true;
+        self.is_suspended = self.origin == Origin::Tour;
+    }
+
+    pub fn is_suspended(&self) -> bool {
+        self.is_suspended
+    }
+
+    /// Returns whether the current caption only waits for Enter.
+    pub fn is_at_slide(&self) -> bool {
+        self.is_ready() && self.cue().is_some_and(|cue| cue.part == Part::Slide)
+    }
+
+    /// Returns whether the prompt should say what Enter does, instead of suggesting commands.
+    pub fn is_waiting_for_viewer(&self) -> bool {
+        self.takes_enter() && !self.is_suspended && !self.has_ended()
+    }
+
+    /// At the end of the script, offers the next lesson only from some time on: an extra Enter would end this network.
+    pub(super) fn rest_before_next_lesson(&mut self, until: Timestamp) {
+        if self.is_at_end() && self.next_lesson.is_some() {
+            self.rests_until = Some(until);
+        }
     }
 
     /// Returns the number of the current command, counted from 1, and of all commands.
@@ -219,9 +346,9 @@ impl Script {
         self.origin == Origin::Tour && self.cue().is_some_and(|cue| cue.part != Part::End)
     }
 
-    /// Returns whether Enter continues it: with a command, a step of its query, or at its end with the next lesson.
+    /// Returns whether Enter belongs to the script. After the last lesson it still does, so that an extra press opens nothing.
     pub fn takes_enter(&self) -> bool {
-        self.cue().is_some_and(|cue| cue.part != Part::End || self.next_lesson.is_some())
+        self.cue().is_some_and(|cue| cue.part != Part::End || self.origin != Origin::File)
     }
 
     /// Returns the lesson that Enter starts now.
@@ -235,7 +362,7 @@ impl Script {
     }
 
     /// Returns whether Enter has nothing more to do.
-    pub(super) fn has_ended(&self) -> bool {
+    pub fn has_ended(&self) -> bool {
         self.is_at_end() && self.is_ready() && self.next_lesson.is_none()
     }
 
@@ -308,7 +435,7 @@ impl Script {
             self.at += 1;
         }
         self.at = self.at.min(self.cues.len() - 1);
-        self.has_panes &= !self.is_at_end(); // there they are introduced
+        self.is_exploring = false;
     }
 
     /// Shows the caption before. Its command has run, and does not run again.

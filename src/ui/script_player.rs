@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use super::{
-    Focus, Page, Pane, Script, Ui,
+    Focus, Page, Pane, Script, Spotlight, Ui,
     action::Effect,
     figures,
     guess::{Guess, NoGuess},
     run,
-    script::{Origin, REST},
+    script::REST,
     status_message::StatusMessage,
 };
 use kadscope_engine::{
@@ -33,29 +33,23 @@ impl Ui {
         self.script.as_ref().filter(|script| script.cue().is_some())
     }
 
-    /// Returns whether one picture is shown instead of the panes: to an audience, and in the guided tour until the viewer
-    /// asks for more.
-    pub fn has_one_picture(&self) -> bool {
-        self.presents || self.is_in_tour()
-    }
-
-    /// Returns whether the guided tour shows its picture alone.
+    /// Returns whether the guided tour is under way, and has not been paused by a command of the viewer.
     pub fn is_in_tour(&self) -> bool {
-        self.script.as_ref().is_some_and(|script| script.is_tour() && !script.has_panes)
+        self.script.as_ref().is_some_and(|script| script.is_tour() && !script.is_suspended)
     }
 
-    /// Returns whether it is the end of the guided tour, where the panes are introduced until a command is typed.
-    pub fn introduces_panes(&self) -> bool {
-        self.script
-            .as_ref()
-            .is_some_and(|script| script.origin == Origin::Tour && script.is_at_end() && !script.has_panes)
+    /// Returns whether the queries are paused because a script steps through one of them.
+    pub fn is_script_stepping(&self) -> bool {
+        self.caption().is_some_and(|script| script.has_paused)
     }
 
-    /// Shows the panes from now on, beside the tour.
-    pub(super) fn end_picture_alone(&mut self) {
-        if let Some(script) = self.script.as_mut().filter(|script| !script.is_at_end()) {
-            script.has_panes = true;
+    /// Returns what the current caption is about, or `None` if the screen is not following a script.
+    pub fn spotlight(&self, state: &State) -> Option<Spotlight> {
+        // A viewer who looks around in the panes must be able to read them.
+        if !self.focus.is_at_prompt() {
+            return None;
         }
+        self.caption()?.spotlight(state)
     }
 
     /// Plays a script from its start.
@@ -78,7 +72,7 @@ impl Ui {
     }
 
     /// Runs a command of the script, or for an audience. What it opens is large and stays until the next caption, and
-    /// Enter belongs to the script. At its end, the tour shows all panes.
+    /// Enter belongs to the script.
     pub(super) fn perform_large(
         &mut self,
         line: String,
@@ -92,7 +86,7 @@ impl Ui {
         if !is_read && !self.is_guessing() {
             self.focus = Focus::Prompt;
         }
-        self.zoomed |= shows_pane && !self.introduces_panes();
+        self.zoomed |= shows_pane;
         effect
     }
 
@@ -101,7 +95,12 @@ impl Ui {
         self.show_queries();
         self.frozen = false; // the result must be visible
         let script = self.script.as_mut()?;
-        if script.look_on() {
+        if std::mem::take(&mut script.is_suspended) || script.look_on() {
+            return None;
+        }
+        if script.is_at_slide() {
+            script.advance();
+            script.rest_before_next_lesson(self.now.after(LAST_REST));
             return None;
         }
         if let Some(lesson) = script.offered_lesson() {
@@ -234,7 +233,7 @@ impl Ui {
     }
 
     /// Runs the suggested command. A query starts on a later tick, when all queries are paused. One with a page of its own
-    /// runs to its end there. So do those of the tour that were typed, and all after its first, whose steps are the same.
+    /// runs to its end there. So do those of the tour that were typed, and those after `#! no-steps`.
     pub(super) fn run_cue(
         &mut self,
         line: String,
@@ -244,18 +243,17 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         let script = self.script.as_mut()?;
+        script.is_suspended = false;
         let is_stepped = |command: &NodeCommand| command.is_query() && !matches!(command, NodeCommand::Copies { .. });
         if !matches!(&command, Command::Node(command) if is_stepped(command)) {
             script.advance();
-            if script.is_at_end() && script.next_lesson.is_some() {
-                script.rests_until = Some(self.now.after(LAST_REST));
-            }
+            script.rest_before_next_lesson(self.now.after(LAST_REST));
             let effect = self.perform_large(line, command, state, demo);
             self.focus = Focus::Prompt; // also on pages to read: Enter belongs to the script
             return effect;
         }
         script.begin_query();
-        if script.is_tour() && (is_typed || script.place().0 > 1) {
+        if script.is_tour() && is_typed || script.cue().is_some_and(|cue| cue.skips_steps) {
             self.resumes_first = std::mem::take(&mut script.has_paused);
             return self.start_query(line, command, state, demo);
         }

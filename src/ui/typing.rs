@@ -135,7 +135,7 @@ impl Ui {
         if !matches!(command, Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume))
             && let Some(script) = &mut self.script
         {
-            script.has_panes = true; // also at the end of the tour, which introduces them until then
+            script.on_own_command();
         }
         if self.presents && matches!(command, Command::Node(_) | Command::Demo(_)) {
             self.show_queries();

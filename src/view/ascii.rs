@@ -16,7 +16,7 @@ pub(super) fn replace(buffer: &mut Buffer, charset: Charset) {
             (Some(_), Some(_)) => None, // of several code points, like a flag
             _ => continue,
         };
-        if charset == Charset::Texts && (plain.is_none() || is_in_word(buffer, at)) {
+        if charset == Charset::AsciiSymbols && (plain.is_none() || is_in_word(buffer, at)) {
             continue;
         }
         buffer.content[at].set_char(plain.unwrap_or('?'));
@@ -33,8 +33,9 @@ fn is_in_word(buffer: &Buffer, at: usize) -> bool {
 /// Returns the most similar ASCII character, for characters that the views draw.
 fn of(c: char) -> Option<char> {
     Some(match c {
-        '─' | '━' | '═' | '╸' | '╺' | '–' | '—' | '−' | '▃' | '▄' => '-',
-        '│' | '┃' | '║' | '▏' | '▎' | '▕' => '|',
+        '━' | '═' => '=',
+        '─' | '╸' | '╺' | '–' | '—' | '−' | '▃' | '▄' => '-',
+        '│' | '┃' | '║' | '‖' | '▐' | '▏' | '▎' | '▕' => '|',
         '\u{2500}'..='\u{257f}' => '+',
         '█' | '▇' | '▓' | '■' => '#',
         '▅' | '▆' => '=',
@@ -43,8 +44,13 @@ fn of(c: char) -> Option<char> {
         '◆' => '%',
         '○' | '◇' | '□' => 'o',
         '◌' | '≈' => '~',
-        '▒' | '\u{2801}'..='\u{28ff}' => ':', // all Braille patterns except the empty one
-        '·' | '…' | '•' | '░' => '.',
+        // The frames of the spinner.
+        '⠋' | '⠼' => '|',
+        '⠙' | '⠴' => '/',
+        '⠹' | '⠦' => '-',
+        '⠸' | '⠧' => '\\',
+        '▒' | '░' | '\u{2801}'..='\u{28ff}' => ':',
+        '·' | '…' | '•' => '.',
         '✓' | '↓' | '▼' => 'v',
         '✗' | '×' => 'x',
         '≠' => '!',
@@ -68,7 +74,7 @@ mod tests {
     fn replaced(keeps_texts: bool) -> String {
         let mut buffer = Buffer::empty(Rect::new(0, 0, 24, 1));
         buffer.set_string(0, 0, "┌─●✓ grün 漢 α αβ…▶⠿│", ratatui::style::Style::new());
-        replace(&mut buffer, if keeps_texts { Charset::Texts } else { Charset::Ascii });
+        replace(&mut buffer, if keeps_texts { Charset::AsciiSymbols } else { Charset::Ascii });
         buffer.content.iter().map(ratatui::buffer::Cell::symbol).collect()
     }
 

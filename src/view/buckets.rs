@@ -1,282 +1,401 @@
-//! The routing table, bucket by bucket: the share of the keyspace that each covers, and how full it is.
+//! The routing table pane: one row per bucket, with its prefix and one glyph per slot.
+//!
+//! Zoomed, the pane shows the map of the buckets, and in a wide window their details and latest changes beside it.
+
+use std::time::Duration;
 
 use ratatui::{
-    layout::{Constraint, Layout, Rect},
+    layout::Rect,
     style::Style,
     text::{Line, Span},
 };
 
 use super::{
-    Scene,
-    bucket_tree::BucketTree,
-    canvas::Canvas,
+    Scene, bits,
+    canvas::{Canvas, padded, split_left, split_top, to_u16},
     changes,
-    columns::Columns,
+    layout::TABLE_OVERHEAD,
     line::{self, Part, part},
-    list::RowWindow,
-    names, pane,
+    list::{self, Overflow},
+    map, names,
+    pane::{self, Legend, Searched},
     peers::{self, PeerRow},
-    text::{self, equal_bits},
-    theme::Theme,
+    text,
 };
-use crate::ui::{Pane, Place, Row};
+use crate::ui::{ClickTarget, Pane, Place, Row};
 use kadscope_engine::{
-    dht::{Bucket, Change, KEY_BITS, kad_index, times},
-    state::demo::Life,
+    dht::{Bucket, Change, PeerId, kad_index, times},
+    state::{Query, Status},
 };
 
-/// Minimum height for listing a bucket's peers below the buckets.
-const TALL: u16 = 16;
-/// Minimum lines for those peers.
-const LISTED: u16 = 6;
-/// Lines for the latest changes, with their title.
-const CHANGES: u16 = 6;
-const LEAST_CHANGES: u16 = 2;
-/// Glyphs of a bar: connected, known, free.
-const GLYPHS: [&str; 3] = ["█", "▒", "·"];
+/// How long a slot is highlighted after a peer was inserted into it or removed from it.
+const HIGHLIGHT_DURATION: Duration = Duration::from_secs(2);
+/// Buckets with at most this many slots have a blank between their glyphs.
+const MAX_SPACED_SLOTS: usize = 8;
+/// The zoomed pane has the details beside the map from this width on.
+const MIN_WIDTH_FOR_DETAILS: u16 = 110;
+/// The width of those details.
+const DETAILS_WIDTH: u16 = 60;
+/// Columns of kad's index and the share of the keyspace, in the details.
+const EXTRA_COLUMNS_WIDTH: usize = 13;
+/// Lines of the latest changes in the details, including their title.
+const CHANGES_HEIGHT: u16 = 6;
+
+/// Returns the height at which the pane, including its frame, shows everything.
+pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
+    let buckets = &scene.state.buckets;
+    if let Some(cpl) = scene.ui.open_bucket {
+        let entries = buckets.get(cpl).map_or(1, |bucket| bucket.entries.len());
+        return TABLE_OVERHEAD + 1 + to_u16(entries);
+    }
+    let note_height = note(scene).map_or(0, |note| text::wrap(&note, width.saturating_sub(4).into()).len());
+    let table_height = if buckets.entries() == 0 { 2 } else { TABLE_OVERHEAD + buckets.depth() + 1 };
+    table_height + to_u16(note_height)
+}
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, ui, .. } = *scene;
     let inside = pane::draw(canvas, area, scene, Pane::Buckets, title(scene));
-    if inside.height < TALL
-        && let Some(cpl) = scene.ui.open_bucket
-    {
-        let more = draw_peers(canvas, inside, scene, cpl);
-        return pane::foot(canvas, area, scene, Line::default(), more);
-    }
-    if scene.ui.zoomed
-        && let Some(tree) = BucketTree::new(scene, inside.width)
-    {
-        let more = draw_tree(canvas, inside, scene, &tree);
-        return pane::foot(canvas, area, scene, tree_legend(scene, area.width), more);
-    }
-    let needed = scene.state.buckets.depth() + 3;
-    let (inside, changed) = room_for_changes(scene, inside, needed);
-    changes::draw(canvas, changed, scene);
-    let least = if scene.ui.open_bucket.is_some() { inside.height / 2 } else { LISTED };
-    let above = match listed(scene) {
-        Some(cpl) if inside.height >= TALL => {
-            draw_peers_below(canvas, inside, scene, cpl, needed.min(inside.height - least))
+    let shows_map = ui.zoomed && state.buckets.entries() > 0 && map::fits(inside);
+
+    let (legend, overflow) = if shows_map && inside.width >= MIN_WIDTH_FOR_DETAILS {
+        let (details, map_area) = split_left(inside, DETAILS_WIDTH);
+        draw_details(canvas, details, scene);
+        (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
+    } else if let Some(cpl) = ui.open_bucket {
+        (Legend::default(), draw_members(canvas, inside, scene, cpl))
+    } else if shows_map && pane::filter(scene, Pane::Buckets).is_none() {
+        let (summary, map_area) = split_top(inside, u16::from(ui.bucket(state).is_some()));
+        if let Some(cpl) = ui.bucket(state) {
+            canvas.render_widget(summary_line(scene, cpl, summary.width), padded(summary));
         }
-        _ => inside,
+        (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
+    } else {
+        (legend(scene), draw_table(canvas, inside, scene))
     };
-    let more = draw_buckets(canvas, above, scene);
-    pane::foot(canvas, area, scene, legend(scene, area.width), more);
-}
-
-/// Returns what the marks in the bars mean.
-fn legend(scene: &Scene, width: u16) -> Line<'static> {
-    let theme = scene.theme;
-    let [full, half, free] = GLYPHS;
-    let mut entries = vec![(full, theme.good, "connected"), (half, Style::new(), "known"), (free, theme.quiet, "free")];
-    if scene.state.buckets.iter().any(|bucket| bucket.pending) {
-        entries.insert(2, ("+", theme.quiet, "pending"));
-    }
-    pane::legend(scene, width, &entries)
-}
-
-/// Returns what the marks in the tree mean.
-pub(super) fn tree_legend(scene: &Scene, width: u16) -> Line<'static> {
-    let theme = scene.theme;
-    let mut entries = vec![("@", theme.strong, "this node"), ("●", Style::new(), "known")];
-    if scene.state.buckets.connected() > 0 {
-        entries.push(("●", theme.good, "connected"));
-    }
-    if scene.demo.exists() {
-        entries.push(("·", Style::new(), "not known"));
-    }
-    if scene.demo.count(Life::Dead) > 0 {
-        entries.push(("×", theme.bad, "stopped"));
-    }
-    entries.push(("─", theme.quiet, if scene.demo.exists() { "no node" } else { "none known" }));
-    pane::legend(scene, width, &entries)
-}
-
-/// Draws the table as a tree, and a bucket's peers below it if there is room. Returns whether there are more buckets
-/// above and below.
-pub(super) fn draw_tree(canvas: &mut Canvas, area: Rect, scene: &Scene, tree: &BucketTree) -> [bool; 2] {
-    let depth = scene.state.buckets.depth();
-    let needed = 2 + depth;
-    let spare = area.height.saturating_sub(needed);
-    let above = match listed(scene) {
-        Some(cpl) if spare > LISTED && area.height >= TALL => draw_peers_below(canvas, area, scene, cpl, needed + 1),
-        _ => area,
-    };
-    let window = visible(scene, above);
-    tree.draw(canvas, above, &window.rows);
-    if scene.state.buckets.entries() == 0 {
-        let rest = Rect { y: above.y + 3, height: above.height.saturating_sub(3), ..above }.intersection(above);
-        pane::say(canvas, rest, Style::new(), &ending(scene, area.width));
-    }
-    window.more
-}
-
-/// Splits off an area for the latest changes, if there is room for them: the peers of the listed bucket come first.
-fn room_for_changes(scene: &Scene, inside: Rect, needed: u16) -> (Rect, Rect) {
-    let spare = if inside.height < TALL { inside.height.saturating_sub(needed) } else { inside.height - TALL };
-    let lines = if scene.state.changes.is_empty() || spare < LEAST_CHANGES { 0 } else { spare.min(CHANGES) };
-    let [above, below] = Layout::vertical([Constraint::Fill(1), Constraint::Length(lines)]).areas(inside);
-    (above, below)
+    pane::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
-    let Scene { state, theme, .. } = scene;
+    let Scene { state, theme, .. } = *scene;
     let mut title = vec![part(0, "Routing table", theme.strong)];
-    let asks = scene.ui.asks_for_number();
-    title.extend((!asks).then(|| part(1, times(state.buckets.entries(), "peer"), theme.strong)));
-    if state.buckets.entries() > 0 && !asks {
-        title.push(part(2, format!("{} connected", state.buckets.connected()), theme.good));
-    }
-    if let Some((_, last)) = state.changes.newest_first(scene.now, None).next() {
-        let who = names::of(scene, &last.peer);
-        title.push(part(3, buckets_changed(&who, last.change, last.cpl), theme.quiet));
+    if !scene.hides_peer_counts() && state.buckets.entries() > 0 {
+        title.push(part(1, times(state.buckets.entries(), "peer"), theme.quiet));
     }
     title
 }
 
-/// Returns the bucket whose peers are listed: the selected one, or the closest that is not empty.
-fn listed(scene: &Scene) -> Option<u16> {
-    scene.ui.bucket(scene.state).or_else(|| scene.state.buckets.iter().last().map(|bucket| bucket.cpl))
-}
-
-/// Draws the buckets, including empty ones between them, and a sentence about the closer ones. Returns whether there
-/// are more buckets above and below.
-pub(super) fn draw_buckets(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [bool; 2] {
-    let state = scene.state;
-    let window = visible(scene, area);
-    let used = u16::try_from(window.rows.len()).unwrap_or(u16::MAX).saturating_add(1).min(area.height);
-    let k = state.session.k;
-    let counts = 2 * (k.max(1).ilog10() as usize + 1) + 2;
-    let index = if scene.ui.presents { 0 } else { 3 };
-    Columns::<u16>::new()
-        .number("bits", [4, 4], 1, |cpl, _| cpl.to_string())
-        .number("i", [index, index], 4, |cpl, _| kad_index(*cpl).to_string())
-        .number("share", [6, 6], 3, |cpl, _| text::share(*cpl))
-        .text("fill", [6, k.clamp(8, 40)], 2, |cpl, width| bar(scene.theme, state.buckets.get(*cpl), k, width))
-        .number("n/k ", [counts, counts], 0, |cpl, _| {
-            if scene.ui.asks_for_number() {
-                return String::new();
-            }
-            let (entries, pending) = state.buckets.get(*cpl).map_or((0, false), |b| (b.entries.len(), b.pending));
-            format!("{entries}/{k}{}", if pending { "+" } else { " " })
-        })
-        .draw(canvas, area, scene, Pane::Buckets, window.rows);
-    if !window.more[1] {
-        let rest = Rect { y: area.y + used, height: area.height - used, ..area };
-        let style = if state.buckets.entries() > 0 { scene.theme.quiet } else { Style::new() };
-        pane::say(canvas, rest, style, &ending(scene, area.width));
+fn legend(scene: &Scene) -> Legend {
+    let Scene { state, theme, .. } = *scene;
+    let mut legend = Legend::default();
+    if state.buckets.entries() == 0 || scene.hides_peer_counts() {
+        return legend;
     }
-    window.more
+    legend.push("●", theme.good, "connected");
+    legend.push("○", theme.quiet, "known");
+    if key_bucket(scene).is_some() {
+        legend.push("◆", theme.mark, "key");
+    }
+    if state.buckets.iter().any(|bucket| bucket.pending) {
+        legend.push("+", theme.active, "pending");
+    }
+    legend
 }
 
-/// Returns the buckets around the selected one.
-fn visible(scene: &Scene, area: Rect) -> RowWindow<(Row, u16)> {
-    let place = Place::from(scene.ui.bucket(scene.state).map(Row::Bucket));
-    pane::visible(scene, Pane::Buckets, area, scene.ui.buckets(place, scene.state, scene.demo))
-}
+/// Draws the table, the members of one bucket, and the latest changes below each other.
+fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, ui, .. } = *scene;
+    let table_height = (preferred_height(scene, area.width) - 2).max(state.buckets.depth() + 2);
+    let max_height = if ui.open_bucket.is_some() { area.height / 2 } else { area.height };
+    let (table, rest) = split_top(area, table_height.min(max_height));
+    draw_table(canvas, table, scene);
 
-/// Returns a sentence about what is missing in the table.
-fn ending(scene: &Scene, room: u16) -> String {
-    let Scene { state, .. } = scene;
-    let depth = state.buckets.depth();
-    if state.buckets.entries() == 0
-        && let Some(why) = state.why_program_has_no_peers()
+    let (_, rest) = split_top(rest, 1);
+    let has_changes = !state.changes.is_empty() && rest.height >= 2 * CHANGES_HEIGHT;
+    let (members, changes) = split_top(rest, rest.height - if has_changes { CHANGES_HEIGHT } else { 0 });
+    let closest_bucket = state.buckets.iter().last().map(|bucket| bucket.cpl);
+    if let Some(cpl) = ui.bucket(state).or(closest_bucket)
+        && members.height >= 3
+        && !scene.hides_peer_counts()
     {
-        return text::clean(&format!("{why}.")).into_owned();
+        draw_members(canvas, members, scene, cpl);
     }
-    match (state.buckets.entries(), state.peers.len()) {
-        (0, 0) => "The routing table is empty: no peers known yet.".to_owned(),
-        (0, known) => {
-            let why = match state.peers.servers() {
-                0 => format!("no peer is identified as a server for {}", text::clean(&state.session.protocol)),
-                1 => "the only server among them has no address that can be dialed".to_owned(),
-                n => format!("the {n} servers among them have no address that can be dialed"),
-            };
-            format!("The routing table is empty: {} known, but {why}.", times(known, "peer"))
+    changes::draw(canvas, changes, scene);
+}
+
+/// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it.
+fn key_bucket(scene: &Scene) -> Option<u16> {
+    let lookup = scene.ui.followed(scene.state).and_then(Query::lookup)?;
+    Some(lookup.target.common_prefix(&scene.state.position)).filter(|cpl| *cpl < scene.state.buckets.depth())
+}
+
+/// The widths of the table's columns.
+struct TableLayout {
+    number: usize,
+    /// 0 if the prefixes are left out.
+    prefix: usize,
+    slots: usize,
+    count: usize,
+    has_extra_columns: bool,
+}
+
+impl TableLayout {
+    fn new(scene: &Scene, width: u16) -> Self {
+        let depth = scene.state.buckets.depth();
+        let k = scene.state.session.k;
+        let number = format!("#{}", depth - 1).len();
+        let count = format!("{k}/{k}+").len();
+        // One column each is taken by the selection pointer, and by the blanks before the slots and before the count.
+        let room = usize::from(width).saturating_sub(number + count + 3);
+
+        let slots = slots_width(k);
+        let prefix = (bits::width(depth) + 1).max("bucket, prefix".len() - number - 1);
+        if prefix + slots <= room {
+            let has_extra_columns =
+                scene.ui.zoomed && !scene.ui.presents && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
+            let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
+            Self { number, prefix: prefix + spare, slots, count, has_extra_columns }
+        } else {
+            let number = "bucket".len();
+            let room = usize::from(width).saturating_sub(number + count + 3);
+            Self { number, prefix: 0, slots: slots.min(room), count, has_extra_columns: false }
         }
-        _ if depth >= KEY_BITS => String::new(),
-        _ => match state.rejected_by() {
-            Some(by) => format!(
-                "{} does not add this node to its table, because this node's table contains no other peer. `dial` \
-                 another node.",
-                names::of(scene, &by)
-            ),
-            None => deeper(scene, room),
-        },
+    }
+
+    /// Returns the columns between the selection pointer and the slots.
+    fn label_width(&self) -> usize {
+        self.number + self.prefix + 1
+    }
+
+    fn titles(&self) -> String {
+        let label = if self.prefix > 0 { "bucket, prefix" } else { "bucket" };
+        let mut titles = format!(" {label:0$}{1:2$}", self.label_width(), "peers", self.slots + 1 + self.count);
+        if self.has_extra_columns {
+            titles.push_str(" index  share");
+        }
+        titles
     }
 }
 
-/// Returns that all deeper buckets are empty, in the longest wording that fits.
-fn deeper(scene: &Scene, room: u16) -> String {
-    let room = usize::from(room).saturating_sub(2);
-    let cpl = scene.state.buckets.depth();
-    let [many, few, least] = [", no known peer is this close", ", none this close", ""]
-        .map(|more| format!("{cpl} equal bits and more: empty{more}"));
-    [many, few].into_iter().find(|words| text::width(words) <= room).unwrap_or(least)
+/// Returns the columns that `k` slots take at full size.
+fn slots_width(k: usize) -> usize {
+    if k <= MAX_SPACED_SLOTS { 2 * k.max(1) - 1 } else { k }
 }
 
-/// Returns a bucket's places as a bar: one column per place if there is room, else in proportion. Any peer gets at
-/// least one column.
-pub(super) fn bar(theme: &Theme, bucket: Option<&Bucket>, k: usize, room: usize) -> Line<'static> {
+/// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
+fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
+    let Scene { state, demo, ui, theme, .. } = *scene;
+    if state.buckets.entries() == 0 {
+        pane::draw_message(canvas, area, theme.quiet, &note(scene).unwrap_or_default());
+        return Overflow::default();
+    }
+    let mut cpls: Vec<u16> = ui.buckets(Place::Top, state, demo).below.map(|(_, cpl)| cpl).collect();
+    if cpls.is_empty() {
+        pane::draw_no_match(canvas, area, scene, "bucket", Searched::All);
+        return Overflow::default();
+    }
+
+    let height = usize::from(area.height.saturating_sub(1));
+    let selected = ui.bucket(state);
+    while cpls.len() > height
+        && let Some(index) = cpls.iter().rposition(|cpl| state.buckets.get(*cpl).is_none() && Some(*cpl) != selected)
+    {
+        cpls.remove(index);
+    }
+    let selected = selected.filter(|cpl| cpls.contains(cpl));
+    let above = cpls.iter().copied().filter(|cpl| Some(*cpl) < selected).rev();
+    let below = cpls.iter().copied().filter(|cpl| Some(*cpl) > selected);
+    let clicked_line = if ui.open_bucket.is_none() { pane::clicked_line(scene, Pane::Buckets) } else { None };
+    let window = list::window(above, selected, below, (height, clicked_line), |_| 1);
+
+    let layout = TableLayout::new(scene, area.width);
+    let mut rest = canvas.write_above(area, vec![Line::styled(layout.titles(), theme.quiet)]);
+    for (line_index, &cpl) in (0..).zip(&window.rows) {
+        let (row_area, below) = split_top(rest, 1);
+        canvas.render_widget(bucket_line(scene, &layout, cpl), row_area);
+        canvas.on_click(row_area, ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), Some(line_index)));
+        if let Some(style) = pane::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)) {
+            canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
+            if style == theme.selected {
+                canvas.replace_style(split_left(row_area, 1).1, style);
+            }
+        }
+        rest = below;
+    }
+
+    let rest = canvas.write_above(rest, vec![own_line(scene, &layout, area.width)]);
+    if let Some(note) = note(scene) {
+        pane::draw_message(canvas, rest, theme.active, &note);
+    }
+    Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow }
+}
+
+fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {
+    let Scene { state, theme, .. } = *scene;
+    let bucket = state.buckets.get(cpl);
+    let k = state.session.k;
+
+    let mut line = Line::from(vec![Span::raw(" "), Span::styled(format!("#{cpl}"), theme.accent)]);
+    if layout.prefix > 0 {
+        line.push_span(" ".repeat(layout.number + 2 - line.width()));
+        line.spans.extend(bits::subtree_prefix(theme, &state.position, cpl));
+    }
+    let padding = 1 + layout.label_width() - line.width();
+    if key_bucket(scene) == Some(cpl) {
+        let after = usize::from(padding > 1);
+        line.push_span(" ".repeat(padding - 1 - after));
+        line.push_span(Span::styled("◆", theme.mark));
+        line.push_span(" ".repeat(after));
+    } else {
+        line.push_span(" ".repeat(padding));
+    }
+
+    if scene.hides_peer_counts() {
+        line.push_span(Span::styled("?", theme.quiet));
+        return line;
+    }
+    line.spans.extend(slots(scene, bucket, cpl, layout.slots));
     let entries = bucket.map_or(0, |bucket| bucket.entries.len());
-    let connected = bucket.map_or(0, |bucket| bucket.entries.iter().filter(|entry| entry.connected).count());
-    let k = k.max(1);
-    let room = room.min(k.max(8));
-    let columns = |n: usize| (n * room).div_ceil(k).min(room);
-    let (filled, alive) = (columns(entries), columns(connected));
-    let alive = if connected < entries && alive == filled { alive.saturating_sub(1) } else { alive };
-    let alive = alive.max(usize::from(connected > 0)).min(filled);
-    let [full, half, free] = GLYPHS;
+    line.push_span(Span::styled(format!("{:>1$}", format!("{entries}/{k}"), layout.count), theme.quiet));
+    line.push_span(Span::styled(if bucket.is_some_and(|bucket| bucket.pending) { "+" } else { " " }, theme.active));
+    if layout.has_extra_columns {
+        line.push_span(Span::styled(format!("{:>6}{:>7}", kad_index(cpl), text::share(cpl)), theme.quiet));
+    }
+    line
+}
+
+/// Returns this node's own prefix, from which the prefixes of all buckets follow.
+fn own_line(scene: &Scene, layout: &TableLayout, width: u16) -> Line<'static> {
+    let Scene { state, theme, .. } = *scene;
+    let indent = if layout.prefix > 0 { layout.number + 2 } else { 1 };
+    let room = usize::from(width).saturating_sub(indent + "… @ you".chars().count());
+    let bit_count = state.buckets.depth().min(to_u16(room * 4 / 5));
     Line::from(vec![
-        Span::styled(full.repeat(alive), theme.good),
-        Span::raw(half.repeat(filled - alive)),
-        Span::styled(free.repeat(room - filled), theme.quiet),
+        Span::raw(" ".repeat(indent)),
+        Span::styled(format!("{}… ", bits::format_bits(state.position.bytes(), bit_count)), theme.strong),
+        Span::styled("@ you", theme.strong_accent),
     ])
 }
 
-/// Lists the peers of a bucket below the first lines of an area, and returns those.
-fn draw_peers_below(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16, lines: u16) -> Rect {
-    let [above, below] = Layout::vertical([Constraint::Length(lines), Constraint::Fill(1)]).areas(area);
-    draw_peers(canvas, below, scene, cpl);
-    above
-}
-
-/// Lists the peers of one bucket, below a line that identifies it.
-fn draw_peers(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> [bool; 2] {
-    let Scene { state, ui, theme, .. } = scene;
-    let [title, area] = Layout::vertical([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
-    let entries = state.buckets.get(cpl).map_or(&[][..], |bucket| &bucket.entries);
-    let words = vec![
-        part(0, format!(" {}", equal_bits(cpl)), theme.strong),
-        part(3, format!("i {}", kad_index(cpl)), theme.strong),
-        part(1, format!("{}/{}", entries.len(), state.session.k), theme.strong),
-        part(2, format!("{} of the keyspace", text::share(cpl)), theme.quiet),
-        part(4, "least recently connected first", theme.quiet),
-    ];
-    canvas.render_widget(line::fit(words, " · ", title.width.into()), title);
-    if entries.is_empty() {
-        let words = "No known peer shares exactly this many leading bits with this node. Lookups and `bootstrap` can find \
-                     such peers.";
-        pane::say(canvas, area, theme.quiet, words);
-        return [false, false];
+/// Returns the slots of one of this node's buckets, with those that have just changed highlighted.
+fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<Span<'static>> {
+    let Scene { state, theme, now, .. } = *scene;
+    let mut inserted: Vec<PeerId> = Vec::new();
+    let mut removed = 0;
+    for (_, change) in state.changes.newest_first(now, Some(HIGHLIGHT_DURATION)).filter(|(_, change)| change.cpl == cpl)
+    {
+        match change.change {
+            Change::Inserted | Change::Evicted(_) => inserted.push(change.peer),
+            Change::Removed => removed += 1,
+            _ => {}
+        }
     }
-    let rows = ui.bucket_peers(cpl, ui.place_in(Pane::Buckets), state, scene.demo);
-    let window = pane::visible(scene, Pane::Buckets, area, rows);
-    let rows = window.rows.into_iter();
-    let rows = rows.map(|(row, entry)| (row, PeerRow::in_bucket(entry, cpl, state.peers.get(&entry.peer))));
-    peers::table(canvas, area, scene, Pane::Buckets, rows.collect());
-    window.more
+
+    let highlight = theme.active.patch(theme.strong);
+    let mut entries: Vec<_> = bucket.iter().flat_map(|bucket| &bucket.entries).collect();
+    entries.sort_by_key(|entry| !entry.connected);
+    let mut glyphs: Vec<Span> = entries
+        .into_iter()
+        .map(|entry| {
+            let has_failed = state.peers.get(&entry.peer).is_some_and(|peer| peer.status == Status::Gone);
+            let status = match (entry.connected, has_failed) {
+                (true, _) => Status::Connected,
+                (false, true) => Status::Gone,
+                (false, false) => Status::Known,
+            };
+            let label = peers::StatusLabel::new(scene, status);
+            Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
+        })
+        .collect();
+    let free = state.session.k.saturating_sub(glyphs.len());
+    glyphs.extend(vec![Span::styled("·", highlight); free.min(removed)]);
+    fit_slots(scene, &glyphs, state.session.k, width)
 }
 
-fn buckets_changed(who: &str, change: Change, cpl: u16) -> String {
-    let what = match change {
-        Change::Inserted => "added to",
-        Change::Pending => "pending for",
-        Change::Full => "not added to",
-        Change::Evicted(_) => "replaced a peer in",
-        Change::Removed => "removed from",
-        Change::Lost => "lost, but kept in",
-        Change::Back => "reachable again in",
-        Change::Updated => "updated in",
+/// Returns `width` columns for a bucket with `capacity` slots, of which the first hold `glyphs`.
+///
+/// If the slots do not fit, each column stands for several. A bucket that has any peers shows at least one, and a bucket
+/// that has any free slots shows at least one of those.
+pub(super) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize, width: usize) -> Vec<Span<'static>> {
+    let free = Span::styled("·", scene.theme.frame);
+    let capacity = capacity.max(glyphs.len()).max(1);
+    if width >= capacity {
+        let gap = if width >= 2 * capacity - 1 { " " } else { "" };
+        let mut spans = Vec::new();
+        for slot in 0..capacity {
+            if slot > 0 {
+                spans.push(Span::raw(gap));
+            }
+            spans.push(glyphs.get(slot).unwrap_or(&free).clone());
+        }
+        spans.push(Span::raw(" ".repeat(width - capacity - gap.len() * (capacity - 1))));
+        return spans;
+    }
+
+    let mut filled = (glyphs.len() * width).div_ceil(capacity);
+    if glyphs.len() < capacity && filled == width && width > 1 {
+        filled -= 1;
+    }
+    let column =
+        |index: usize| if index < filled { glyphs[index * glyphs.len() / filled].clone() } else { free.clone() };
+    (0..width).map(column).collect()
+}
+
+/// Returns why the table is empty, or what else is wrong with it.
+fn note(scene: &Scene) -> Option<String> {
+    let state = scene.state;
+    if state.buckets.entries() > 0 {
+        let peer = names::full(scene, &state.rejected_by()?);
+        return Some(format!("{peer} will not add this node until it knows a second peer. Use `dial` to add one."));
+    }
+    if let Some(reason) = state.why_program_has_no_peers() {
+        return Some(text::clean(&format!("{reason}.")).into_owned());
+    }
+    if state.peers.is_empty() {
+        return Some("All buckets are empty.".to_owned());
+    }
+
+    let reason = match state.peers.servers() {
+        0 => format!("no known peer has identified as a server for {}", text::clean(&state.session.protocol)),
+        1 => "the only known server has no dialable address".to_owned(),
+        servers => format!("none of the {servers} known servers has a dialable address"),
     };
-    format!("{who} {what} bucket {cpl}")
+    Some(format!("All buckets are empty: {reason}."))
+}
+
+/// Returns the facts about one bucket in a line.
+fn summary_line(scene: &Scene, cpl: u16, width: u16) -> Line<'static> {
+    let Scene { state, theme, .. } = *scene;
+    let bucket = state.buckets.get(cpl);
+    let entries = bucket.map_or(0, |bucket| bucket.entries.len());
+    let mut parts = vec![
+        part(0, format!("Bucket #{cpl}"), theme.strong),
+        part(1, format!("{entries}/{}", state.session.k), Style::new()),
+        part(3, format!("index {}", kad_index(cpl)), theme.quiet),
+        part(4, format!("{} of the keyspace", text::share(cpl)), theme.quiet),
+        part(5, "least recently connected first", theme.quiet),
+    ];
+    if bucket.is_some_and(|bucket| bucket.pending) {
+        parts.insert(2, part(2, "1 pending", theme.active));
+    }
+    line::fit(parts, &Span::styled(" · ", theme.quiet), width.saturating_sub(2).into())
+}
+
+/// Lists the peers in one bucket.
+fn draw_members(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> Overflow {
+    let Scene { state, demo, ui, theme, .. } = *scene;
+    let (summary, list) = split_top(area, 1);
+    canvas.render_widget(summary_line(scene, cpl, area.width), padded(summary));
+    if state.buckets.get(cpl).is_none() {
+        let message = "No known peer has this prefix. Lookups and `bootstrap` may find some.";
+        pane::draw_message(canvas, list, theme.quiet, message);
+        return Overflow::default();
+    }
+
+    let rows = ui.bucket_peers(cpl, ui.place_in(Pane::Buckets), state, demo);
+    let window = pane::visible_rows(scene, Pane::Buckets, list, rows);
+    let rows = window.rows.into_iter();
+    let rows = rows.map(|(row, entry)| (row, PeerRow::from_entry(entry, cpl, state.peers.get(&entry.peer))));
+    peers::draw_table(canvas, list, scene, Pane::Buckets, rows.collect());
+    window.overflow
 }

@@ -1,41 +1,42 @@
-//! The drawing area: the terminal's frame, and the click targets on it.
+//! The drawing surface: a ratatui frame that also collects click targets.
 
 use ratatui::{
     Frame,
-    layout::{Constraint, Layout, Position, Rect},
+    layout::{Position, Rect},
     style::Style,
-    text::Line,
+    text::{Line, Span},
     widgets::{Paragraph, Widget},
 };
 
+use super::Theme;
 use crate::ui::ClickTarget;
 
-pub(super) struct Canvas<'a, 'b> {
-    pub(super) frame: &'a mut Frame<'b>,
-    /// Click targets, the one on top last.
-    pub(super) spots: Vec<(Rect, ClickTarget)>,
-}
-
-/// What drawing a frame returns.
+/// What the event loop needs to know about a frame after drawing it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Drawn {
-    /// How many lines an open page can be scrolled. Only drawing shows how long it is.
-    pub last_line: u16,
-    /// Click targets. If two overlap, the later one is on top.
-    pub spots: Vec<(Rect, ClickTarget)>,
+    /// How far the open page can be scrolled, in lines. The length of a page is only known once it is drawn.
+    pub max_scroll: u16,
+    /// If two click targets overlap, the later one is on top.
+    pub click_targets: Vec<(Rect, ClickTarget)>,
+    /// Whether the frame has a spinner, and must be drawn again soon even if no event arrives.
+    pub is_animated: bool,
 }
 
 impl Drawn {
-    /// Returns the click target in a cell.
-    pub fn spot_at(&self, column: u16, row: u16) -> Option<&ClickTarget> {
-        let here = Position::new(column, row);
-        self.spots.iter().rev().find_map(|(area, spot)| area.contains(here).then_some(spot))
+    pub fn click_target_at(&self, column: u16, row: u16) -> Option<&ClickTarget> {
+        let position = Position::new(column, row);
+        self.click_targets.iter().rev().find(|(area, _)| area.contains(position)).map(|(_, target)| target)
     }
+}
+
+pub(super) struct Canvas<'a, 'b> {
+    pub(super) frame: &'a mut Frame<'b>,
+    pub(super) drawn: Drawn,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
     pub(super) fn new(frame: &'a mut Frame<'b>) -> Self {
-        Self { frame, spots: Vec::new() }
+        Self { frame, drawn: Drawn::default() }
     }
 
     pub(super) fn render_widget(&mut self, widget: impl Widget, area: Rect) {
@@ -46,21 +47,74 @@ impl<'a, 'b> Canvas<'a, 'b> {
         self.render_widget(Paragraph::new(lines), area);
     }
 
-    /// Writes lines at the top of an area. Returns the area below them.
+    /// Writes lines at the top of an area, and returns the area below them.
     pub(super) fn write_above(&mut self, area: Rect, lines: Vec<Line>) -> Rect {
-        let height = u16::try_from(lines.len()).unwrap_or(u16::MAX);
-        let [above, below] = Layout::vertical([Constraint::Length(height), Constraint::Fill(1)]).areas(area);
-        self.write(above, lines);
-        below
+        let (top, rest) = split_top(area, to_u16(lines.len()));
+        self.write(top, lines);
+        rest
     }
 
-    /// Gives an area one style in place of those it has: reversed colors would make stripes.
-    pub(super) fn set_one_style(&mut self, area: Rect, style: Style) {
+    /// Writes spans from a cell to the right, replacing the styles there. Nothing is written outside of `clip`.
+    ///
+    /// Returns the area of the text.
+    pub(super) fn print(&mut self, clip: Rect, x: u16, y: u16, spans: &[Span]) -> Rect {
+        let clip = clip.intersection(self.frame.area());
+        let mut end = x;
+        if clip.contains(Position::new(x, y)) {
+            for span in spans {
+                let room = usize::from(clip.right() - end);
+                let style = Style::reset().patch(span.style);
+                (end, _) = self.frame.buffer_mut().set_stringn(end, y, &span.content, room, style);
+            }
+        }
+        Rect::new(x, y, end - x, 1)
+    }
+
+    /// Replaces all styles in an area. Reversing several colors instead would produce stripes.
+    pub(super) fn replace_style(&mut self, area: Rect, style: Style) {
         self.frame.buffer_mut().set_style(area, Style::reset().patch(style));
     }
 
-    /// Adds a click target, on top of earlier ones.
-    pub(super) fn mark(&mut self, area: Rect, spot: ClickTarget) {
-        self.spots.push((area, spot));
+    /// Turns everything in an area into secondary text, which is less prominent but still readable.
+    pub(super) fn dim(&mut self, area: Rect, theme: &Theme) {
+        let area = area.intersection(self.frame.area());
+        let buffer = self.frame.buffer_mut();
+        for position in area.positions() {
+            let cell = &mut buffer[position];
+            if Some(cell.fg) != theme.frame.fg || theme.frame == theme.quiet {
+                cell.set_style(Style::reset().patch(theme.quiet));
+            }
+        }
     }
+
+    /// Adds a click target on top of the earlier ones.
+    pub(super) fn on_click(&mut self, area: Rect, target: ClickTarget) {
+        self.drawn.click_targets.push((area, target));
+    }
+}
+
+/// Converts a length to screen coordinates, saturating at their maximum.
+pub(super) fn to_u16(length: usize) -> u16 {
+    u16::try_from(length).unwrap_or(u16::MAX)
+}
+
+/// Splits an area into its first `height` lines and the rest.
+pub(super) fn split_top(area: Rect, height: u16) -> (Rect, Rect) {
+    let height = height.min(area.height);
+    let top = Rect { height, ..area };
+    let rest = Rect { y: area.y + height, height: area.height - height, ..area };
+    (top, rest)
+}
+
+/// Splits an area into its first `width` columns and the rest.
+pub(super) fn split_left(area: Rect, width: u16) -> (Rect, Rect) {
+    let width = width.min(area.width);
+    let left = Rect { width, ..area };
+    let rest = Rect { x: area.x + width, width: area.width - width, ..area };
+    (left, rest)
+}
+
+/// Returns an area without its first and last column.
+pub(super) fn padded(area: Rect) -> Rect {
+    if area.width < 4 { area } else { Rect { x: area.x + 1, width: area.width - 2, ..area } }
 }

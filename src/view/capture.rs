@@ -1,42 +1,54 @@
-//! Renders the screen for a file: as text, or as an SVG picture.
+//! Renders the screen, or one part of it, without a terminal: as text or as SVG.
 
 use ratatui::{
     Frame, Terminal,
     backend::TestBackend,
     buffer::{Buffer, Cell},
     layout::Rect,
-    text::Line,
+    text::{Line, Span},
 };
 
-use super::{Palette, Scene, Theme, ascii, canvas::Canvas, draw, lookup, map, svg};
+use super::{
+    Palette, Scene, Theme, ascii,
+    canvas::{Canvas, split_top, to_u16},
+    draw, lookup, map,
+    pane::Legend,
+    queries, svg, text,
+};
+use crate::ui::Pane;
 use kadscope_engine::command::Drawing;
 
-/// The most lines of a picture without the screen around it.
-const LINES: u16 = 32;
+/// The height available to a diagram without the screen around it.
+const FIGURE_HEIGHT: u16 = 32;
+/// The map takes whatever height it gets, so it is limited separately.
+const MAP_HEIGHT: u16 = 20;
 
-/// Renders the screen as it would look in a window of this size.
+/// Renders the screen as it would look in a window of this size, or only its diagram.
 pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> String {
-    let buffer = |scene: &Scene, is_alone: bool| {
-        if !is_alone {
-            return drawn(width, height, |frame| _ = draw(frame, scene));
-        }
-        let mut picture = cut_out(width, |canvas, area| {
-            let legend = draw_picture(canvas, Rect { height: area.height - 1, ..area }, scene);
-            canvas.render_widget(legend, Rect { y: area.height - 1, height: 1, ..area });
-        });
-        ascii::replace(&mut picture, scene.theme.charset);
-        picture
-    };
+    let render_screen = |scene: &Scene| render(width, height, |frame| _ = draw(frame, scene));
     match drawing {
-        Drawing::Text { is_alone } => lines(&buffer(scene, is_alone)),
+        Drawing::Text { is_alone } => {
+            to_text(&if is_alone { render_figure(scene, width) } else { render_screen(scene) })
+        }
         Drawing::Svg { is_light, is_alone } => {
             let palette = if is_light || scene.theme.is_light() { Palette::LIGHT } else { Palette::DARK };
-            svg::of(&buffer(&Scene { theme: &Theme::color(), ..*scene }, is_alone), &palette)
+            let scene = &Scene { theme: &Theme::color(), ..*scene };
+            svg::of(&if is_alone { render_figure(scene, width) } else { render_screen(scene) }, &palette)
         }
     }
 }
 
-fn lines(buffer: &Buffer) -> String {
+fn render_figure(scene: &Scene, width: u16) -> Buffer {
+    let mut buffer = render_cropped(width, |canvas, area| {
+        let (figure, legend_line) = split_top(area, area.height - 1);
+        let legend = draw_figure(canvas, figure, scene);
+        canvas.render_widget(legend.to_line(scene, width.into()), legend_line);
+    });
+    ascii::replace(&mut buffer, scene.theme.charset);
+    buffer
+}
+
+fn to_text(buffer: &Buffer) -> String {
     let mut text = String::new();
     for row in buffer.content.chunks(usize::from(buffer.area.width.max(1))) {
         let line: String = row.iter().map(Cell::symbol).collect();
@@ -46,33 +58,51 @@ fn lines(buffer: &Buffer) -> String {
     text
 }
 
-fn drawn(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {
+fn render(width: u16, height: u16, draw: impl FnOnce(&mut Frame)) -> Buffer {
     let Ok(mut terminal) = Terminal::new(TestBackend::new(width, height));
     let Ok(frame) = terminal.draw(draw);
     frame.buffer.clone()
 }
 
-/// Draws only the picture of the followed lookup, or else of the routing table. Returns its legend.
-pub(super) fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Line<'static> {
+/// Renders a drawing as lines, so that it can be scrolled as a part of a page.
+pub(super) fn render_lines(width: u16, height: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Vec<Line<'static>> {
+    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, height)));
+    let to_span = |cell: &Cell| Span::styled(cell.symbol().to_owned(), cell.style());
+    buffer.content.chunks(usize::from(width.max(1))).map(|row| row.iter().map(to_span).collect()).collect()
+}
+
+/// Draws only the diagram of the followed lookup, or else the map of the routing table. Returns its legend.
+pub(super) fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+    let (compact_area, _) = split_top(area, MAP_HEIGHT);
+    if let Some(legend) = queries::idle::draw_lesson_figure(canvas, compact_area, scene) {
+        return legend;
+    }
     match scene.ui.followed(scene.state) {
-        Some(query) => lookup::draw_picture(canvas, area, scene, query),
-        None => map::draw_table(canvas, area, scene),
+        Some(query) => lookup::draw_diagram(canvas, area, scene, query),
+        None if scene.state.buckets.entries() > 0 && map::fits(compact_area) => {
+            map::draw_own_table(canvas, compact_area, scene, Pane::Peers)
+        }
+        None => Legend::default(),
     }
 }
 
-/// Returns what is drawn in this many columns, without the empty room to its right and below it. Of several empty lines in a
-/// row, also within a frame, one stays.
-pub(super) fn cut_out(width: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
-    let whole = drawn(width, LINES, |frame| draw(&mut Canvas::new(frame), Rect::new(0, 0, width, LINES)));
-    let end = |row: &[Cell]| {
+/// Renders a drawing without the blank space to its right and below it.
+///
+/// Several blank lines in a row are reduced to one, even inside a frame.
+pub(super) fn render_cropped(width: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
+    let area = Rect::new(0, 0, width, FIGURE_HEIGHT);
+    let buffer = render(width, FIGURE_HEIGHT, |frame| draw(&mut Canvas::new(frame), area));
+
+    let used_width = |row: &[Cell]| {
         let last = row.iter().rposition(|cell| !cell.symbol().trim().is_empty());
-        last.map_or(0, |last| row.len().min(last + super::text::width(row[last].symbol())))
+        last.map_or(0, |last| row.len().min(last + text::width(row[last].symbol())))
     };
-    let is_empty = |row: &[Cell]| row.iter().all(|cell| matches!(cell.symbol(), " " | "│" | "┃"));
-    let mut rows: Vec<&[Cell]> = whole.content.chunks(usize::from(width.max(1))).collect();
-    rows.dedup_by(|row, above| is_empty(row) && is_empty(above));
-    rows.pop_if(|row| end(row) == 0);
-    let columns = rows.iter().map(|row| end(row)).max().unwrap_or(0);
-    let area = Rect::new(0, 0, columns.try_into().unwrap_or(width), rows.len().try_into().unwrap_or(LINES));
-    Buffer { area, content: rows.iter().flat_map(|row| &row[..columns]).cloned().collect() }
+    let is_blank = |row: &[Cell]| row.iter().all(|cell| matches!(cell.symbol(), " " | "│" | "┃"));
+    let mut rows: Vec<&[Cell]> = buffer.content.chunks(usize::from(width.max(1))).collect();
+    rows.dedup_by(|row, above| is_blank(row) && is_blank(above));
+    rows.pop_if(|row| used_width(row) == 0);
+
+    let columns = rows.iter().map(|row| used_width(row)).max().unwrap_or(0);
+    let content = rows.iter().flat_map(|row| &row[..columns]).cloned().collect();
+    Buffer { area: Rect::new(0, 0, to_u16(columns), to_u16(rows.len())), content }
 }

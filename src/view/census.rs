@@ -85,7 +85,7 @@ fn changes(to: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
     }
     for (word, style, peers) in [("new", scene.theme.good, came), ("lost", scene.theme.bad, went)] {
         for peer in peers.iter().take(MAX_CHANGED) {
-            let line = vec![Span::styled(format!(" {word:<6}"), style), Span::raw(names::of(scene, peer))];
+            let line = vec![Span::styled(format!(" {word:<6}"), style), Span::raw(names::full(scene, peer))];
             to.row(Row::Peer(*peer), vec![Line::from(line)]);
         }
         if peers.len() > MAX_CHANGED {

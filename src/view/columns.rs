@@ -145,15 +145,20 @@ impl<'a, T> Columns<'a, T> {
 
     /// Returns the width of a column in an area, 0 if it is left out.
     pub(super) fn width(&self, title: &str, area: Rect) -> usize {
-        let widths = fit(&self.list, area.width.saturating_sub(1));
+        let widths = fit(&self.list, area.width.saturating_sub(2));
         self.list.iter().zip(widths).find(|(column, _)| column.title == title).map_or(0, |(_, width)| width.into())
     }
 
-    /// Returns the titles as a line, for a list among other lines. The first one tells how many rows are hidden above.
-    pub(super) fn titles(&self, room: u16, style: Style, hidden: usize) -> Line<'static> {
-        self.joined(room, |at, width| match at {
-            0 if hidden > 0 => format!("↑{hidden}").in_row(style, width),
-            _ => self.list[at].title.in_row(style, width),
+    /// Returns the titles as a line. `replace` gets each title and its width, and may return another text for it.
+    pub(super) fn titles(
+        &self,
+        room: u16,
+        style: Style,
+        replace: impl Fn(&str, usize) -> Option<String>,
+    ) -> Line<'static> {
+        self.joined(room, |index, width| {
+            let title = self.list[index].title;
+            replace(title, width).unwrap_or_else(|| title.to_owned()).in_row(style, width)
         })
     }
 
@@ -168,7 +173,7 @@ impl<'a, T> Columns<'a, T> {
         let mut spans: Vec<Span> = Vec::new();
         for (at, width) in fit(&self.list, room).into_iter().enumerate().filter(|(_, width)| *width > 0) {
             let Text { style, lines, .. } = cell(at, width.into());
-            let line = line::cut(lines.into_iter().next().unwrap_or_default(), width.into());
+            let line = line::truncate(lines.into_iter().next().unwrap_or_default(), width.into());
             let (style, gap) = (style.patch(line.style), usize::from(width).saturating_sub(line.width()));
             let (before, after) = if self.list[at].right { (gap, 0) } else { (0, gap) };
             spans.push(Span::raw(" ".repeat(before + usize::from(!spans.is_empty()))));
@@ -181,7 +186,7 @@ impl<'a, T> Columns<'a, T> {
     /// Draws rows of a pane below the column titles, with a pointer at the selected one.
     pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, T)>) {
         let theme = scene.theme;
-        let widths = fit(&self.list, area.width.saturating_sub(1));
+        let widths = fit(&self.list, area.width.saturating_sub(2));
         let [pointers, table] = Layout::horizontal([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
         let shown = || (0..widths.len()).filter(|at| widths[*at] > 0);
         let aligned = |cell: Text<'static>, at: usize| {
@@ -198,10 +203,10 @@ impl<'a, T> Columns<'a, T> {
             let height = u16::try_from(height).unwrap_or(u16::MAX);
             let line = u16::try_from(pointer.len() - 1).unwrap_or(u16::MAX);
             let spot = Rect { y: area.y.saturating_add(1).saturating_add(line), height, ..area }.intersection(area);
-            canvas.mark(spot, ClickTarget::Row(pane, row, Some(line)));
+            canvas.on_click(spot, ClickTarget::Row(pane, row, Some(line)));
 
-            let selection = pane::selection(scene, pane, row);
-            pointer.push(Line::styled(if selection.is_some() { POINTER } else { " " }, theme.strong));
+            let selection = pane::selection_style(scene, pane, row);
+            pointer.push(Line::styled(if selection.is_some() { POINTER } else { " " }, theme.strong_accent));
             pointer.extend((1..height).map(|_| Line::default()));
             let is_uniform = selection == Some(theme.selected); // reversed colors would make stripes
             let cells = cells.into_iter().map(|cell| if is_uniform { without_colors(cell) } else { cell });

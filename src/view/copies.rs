@@ -58,7 +58,7 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene, key: &Key, what: CopyKin
     let columns = columns(scene, rounds, best, to.width);
     let room = u16::try_from(to.width).unwrap_or(u16::MAX).saturating_sub(1);
     let indented = |line: Line<'static>| std::iter::once(Span::raw(" ")).chain(line.spans).collect::<Line>();
-    to.line(indented(columns.titles(room, scene.theme.quiet, 0)));
+    to.line(indented(columns.titles(room, scene.theme.quiet, |_, _| None)));
     for copy in last.copies.closest.iter().zip(1..) {
         to.row(Row::Peer(copy.0.peer), vec![indented(columns.line(room, &copy))]);
     }
@@ -119,7 +119,7 @@ fn columns<'a>(
     let mark = move |copy: &HeldCopy| CopyMark::of(copy, best);
     Columns::<(&HeldCopy, usize)>::new()
         .text("rank", [4, 4], 0, |(_, rank), _| format!("#{rank}"))
-        .text("peer", [17, 17], 1, |(copy, _), _| names::of(scene, &copy.peer))
+        .text("peer", [17, 17], 1, |(copy, _), _| names::full(scene, &copy.peer))
         .text(has, [13, 13], 2, move |(copy, _), _| {
             Line::styled(mark(copy).word(rounds.what), drawn(scene, mark(copy)).style)
         })
@@ -136,7 +136,7 @@ fn columns<'a>(
         .text("details", [1, usize::MAX], 5, move |(copy, _), _| {
             let is_other = mark(copy) == CopyMark::HasOther;
             let why = text::clean(&why(scene, rounds, copy, is_other)).into_owned();
-            Line::styled(why, if is_other { theme.mark } else { theme.quiet })
+            Line::styled(why, if is_other { theme.bad } else { theme.quiet })
         })
 }
 
@@ -144,8 +144,8 @@ fn columns<'a>(
 fn drawn(scene: &Scene, mark: CopyMark) -> Span<'static> {
     let theme = scene.theme;
     match mark {
-        CopyMark::HasOther => Span::styled("≠", theme.mark),
-        CopyMark::Has => Span::styled("■", theme.good),
+        CopyMark::HasOther => Span::styled("≠", theme.bad),
+        CopyMark::Has => Span::styled("■", theme.mark),
         CopyMark::NoAnswer => Span::styled("×", theme.bad),
         CopyMark::HasNot => Span::styled("·", theme.quiet),
         CopyMark::GivenUp => Span::raw(" "),
@@ -184,7 +184,7 @@ fn providers(to: &mut PageWriter, scene: &Scene, round: &Round) {
             Some(failure) => Span::styled(failure.to_string(), scene.theme.bad),
         };
         let knowing = round.copies.closest.iter().filter(|copy| copy.providers.contains(peer)).count();
-        let name = names::of(scene, peer);
+        let name = names::full(scene, peer);
         let gap = " ".repeat(24_usize.saturating_sub(text::width(&name)));
         let known = Span::styled(format!("{knowing:>3}/{:<4}", round.copies.answering()), scene.theme.quiet);
         to.line(Line::from(vec![Span::raw(format!("  {name}{gap}")), known, words]));

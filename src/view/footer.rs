@@ -1,30 +1,28 @@
-//! The footer: the keys that work now, as many as fit.
+//! The footer: the few keys that matter most where the focus is.
 
 use ratatui::{layout::Rect, text::Span};
 
 use super::{
     Scene,
-    canvas::Canvas,
-    line::{self, Part},
+    canvas::{Canvas, padded},
 };
 use crate::{keymap, ui::ClickTarget};
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    if area.height == 0 {
+    if area.is_empty() {
         return;
     }
-    let area = Rect { x: area.x + 1, width: area.width.saturating_sub(2), ..area };
-    let hints = keymap::hints(scene.ui, scene.state);
-    let parts = hints.iter().zip(0..).map(|(hint, priority)| Part {
-        priority,
-        spans: vec![Span::styled(hint.key, scene.theme.strong), Span::raw(" "), Span::raw(<&str>::from(hint.does))],
-    });
-    let parts: Vec<Part> = parts.collect();
+    let area = padded(area);
     let mut x = area.x;
-    for (part, hint) in parts.iter().zip(&hints) {
-        let width = u16::try_from(part.spans.iter().map(Span::width).sum::<usize>()).unwrap_or(0);
-        canvas.mark(Rect { x, width, ..area }.intersection(area), ClickTarget::Key(hint.key));
-        x = x.saturating_add(width + 2); // and the gap
+    for hint in keymap::footer_hints(scene.ui, scene.state) {
+        let label: &str = hint.does.into();
+        let spans =
+            [Span::styled(hint.key, scene.theme.strong_accent), Span::styled(format!(" {label}"), scene.theme.quiet)];
+        if usize::from(x) + spans.iter().map(Span::width).sum::<usize>() > area.right().into() {
+            break;
+        }
+        let entry = canvas.print(area, x, area.y, &spans);
+        canvas.on_click(entry, ClickTarget::Key(hint.key));
+        x = entry.right().saturating_add(2);
     }
-    canvas.render_widget(line::fit(parts, "  ", area.width.into()), area);
 }

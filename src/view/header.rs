@@ -1,191 +1,239 @@
-//! The header: this node, its network, and warnings about both. Also the tabs of a small window, and the single line of
-//! a tiny one.
+//! The header: the name of this node, facts about its network, and badges for unusual conditions.
+//!
+//! It has one line. Badges that do not fit get a line of their own, and so does the playback bar.
 
-use humantime::format_duration;
 use libp2p::multiaddr::Protocol;
 use ratatui::{
-    layout::{Constraint, Layout, Rect},
-    text::Line,
-    widgets::Tabs,
+    layout::Rect,
+    style::Style,
+    text::{Line, Span},
 };
-use strum::VariantArray;
 
 use super::{
     Scene,
-    canvas::Canvas,
+    canvas::{Canvas, padded, split_left, split_top},
     line::{self, Part, part},
-    nodes, panes, queries, replay, text,
+    names, panes, replay, text,
 };
-use crate::ui::{ClickTarget, Pane, Script};
 use kadscope_engine::{
-    dht::{ALPHA, MAX_K, Mode, Multiaddr, Quorum, RECORD_TTL, REPUBLISH, SessionInfo, tail, times},
-    session::playback::Link,
-    state::{DemoNetwork, demo::Life},
+    command::Figure,
+    dht::{Mode, Multiaddr, Quorum, RECORD_TTL, tail, times},
+    session::playback::{Link, Replay},
+    state::demo::Life,
 };
 
-/// Largest demo network in which a full mesh is worth a warning.
-const FULL_MESH: usize = 64;
-/// With buckets this small, even a small network is not a full mesh.
-const SMALL_K: usize = 4;
+const LOGO: &str = " kadscope ";
+/// From this width on, the header ends with the function keys of the pages.
+const MIN_WIDTH_FOR_PAGE_KEYS: u16 = 110;
+/// Badges share the first line only if they leave this many columns for the logo, the name and the first fact.
+const MIN_IDENTITY_WIDTH: usize = 36;
 
-/// Draws one line, or two if there is room.
+pub(super) fn has_page_keys(width: u16) -> bool {
+    width >= MIN_WIDTH_FOR_PAGE_KEYS
+}
+
+/// Returns the columns of the first line that are left of the function keys.
+fn text_width(width: u16) -> u16 {
+    if has_page_keys(width) { width - panes::PAGE_KEYS_WIDTH } else { width }
+}
+
+fn total_width(badges: &[Part]) -> usize {
+    badges.iter().map(|badge| badge.width() + 1).sum()
+}
+
+fn badges_need_own_line(badges: &[Part], width: u16) -> bool {
+    !badges.is_empty() && MIN_IDENTITY_WIDTH + total_width(badges) > text_width(width).into()
+}
+
+pub(super) fn height(scene: &Scene, width: u16) -> u16 {
+    1 + u16::from(badges_need_own_line(&badges(scene), width)) + u16::from(scene.ui.replay.is_some())
+}
+
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let room = usize::from(area.width).saturating_sub(2);
-    let at = |nth: u16| Rect { x: area.x + 1, y: area.y + nth, width: area.width.saturating_sub(2), height: 1 };
-    if area.height > u16::from(scene.ui.replay.is_some()) {
-        canvas.render_widget(line::fit(first_line(scene), "  ", room), at(0));
+    let (area, playback_line) = split_top(area, area.height.saturating_sub(u16::from(scene.ui.replay.is_some())));
+    if let Some(replay) = &scene.ui.replay
+        && !playback_line.is_empty()
+    {
+        replay::draw(canvas, padded(playback_line), scene, replay);
     }
-    if let (Some(replay), true) = (&scene.ui.replay, area.height > 0) {
-        return replay::draw(canvas, at(area.height - 1), scene, replay);
+    if area.is_empty() {
+        return;
     }
-    if area.height > 1 {
-        let uptime = format!("up {}", text::uptime(scene.now).as_deref().unwrap_or("<1 min"));
-        let [left, _, right] = Layout::horizontal([
-            Constraint::Fill(1),
-            Constraint::Length(2),
-            Constraint::Length(u16::try_from(text::width(&uptime)).unwrap_or(0)),
-        ])
-        .areas(at(1));
-        canvas.render_widget(line::fit(second_line(scene), "  ", left.width.into()), left);
-        canvas.render_widget(Line::styled(uptime, scene.theme.quiet), right);
+
+    let (first_line, second_line) = split_top(area, 1);
+    let (text_area, keys_area) = split_left(first_line, text_width(area.width));
+    if !keys_area.is_empty() {
+        panes::draw_page_keys(canvas, keys_area, scene);
+    }
+
+    let gap = Span::raw(" ");
+    let mut badges = badges(scene);
+    if !second_line.is_empty() {
+        let line = line::fit(std::mem::take(&mut badges), &gap, second_line.width.into());
+        canvas.render_widget(line, second_line);
+    }
+    let badges = line::fit(badges, &gap, text_area.width.into());
+
+    let mut room = usize::from(text_area.width).saturating_sub(badges.width() + 1);
+    let mut spans = Vec::new();
+    if room >= MIN_IDENTITY_WIDTH - 1 {
+        spans.extend([Span::styled(LOGO, scene.theme.selected), gap.clone()]);
+        room -= LOGO.len() + 1;
+    }
+    spans.extend(line::fit(facts(scene), &Span::styled(" · ", scene.theme.quiet), room).spans);
+    spans.push(gap);
+    spans.extend(badges.spans);
+    canvas.render_widget(Line::from(spans), text_area);
+}
+
+/// Returns the name of this node and the facts about it. The log page has all of them in full.
+fn facts(scene: &Scene) -> Vec<Part> {
+    let Scene { state, demo, ui, theme, now } = *scene;
+    let session = &state.session;
+    let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
+
+    let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
+    if let Some(place) = ui.replay.as_ref().and_then(|replay| replay.place.as_ref()) {
+        facts.push(quiet(2, text::clean(place).into_owned()));
+    }
+    // A tapped program does not report its network or its parameters.
+    if session.program.is_none() {
+        facts.push(quiet(1, network_name(scene)));
+        if scene.quiz() != Some(Figure::K) {
+            facts.push(quiet(2, format!("k {}", session.k)));
+        }
+        facts.push(quiet(3, format!("α {}", session.alpha)));
+    }
+    if !demo.conditions.latency.is_zero() {
+        facts.push(quiet(4, format!("latency {}", text::duration(demo.conditions.latency))));
+    }
+    if session.record_ttl != RECORD_TTL && session.program.is_none() {
+        facts.push(quiet(4, format!("TTL {}", humantime::format_duration(session.record_ttl))));
+    }
+    if session.mode == Mode::Server && !session.is_demo() {
+        facts.push(quiet(4, "server".to_owned()));
+    }
+    if !ui.presents {
+        facts.push(quiet(6, text::clean(&session.protocol).into_owned()));
+    }
+    if let Some(uptime) = text::uptime(now) {
+        facts.push(quiet(5, format!("up {uptime}")));
+    }
+    facts
+}
+
+fn network_name(scene: &Scene) -> String {
+    let Scene { state, demo, .. } = *scene;
+    let session = &state.session;
+    if demo.is_building() {
+        return text::building(demo);
+    }
+    if !session.is_demo() {
+        return if session.mdns { "local network" } else { "no mDNS" }.to_owned();
+    }
+
+    let running = demo.count(Life::Alive);
+    if scene.quiz() == Some(Figure::Nodes) {
+        "demo".to_owned()
+    } else if demo.nodes.len() < session.nodes {
+        // A recording has not listed all of its nodes yet.
+        format!("demo, {}", times(session.nodes, "node"))
+    } else if running < demo.nodes.len() {
+        format!("demo, {running} of {} nodes up", demo.nodes.len())
+    } else {
+        format!("demo, {}", times(running, "node"))
     }
 }
 
-fn first_line(scene: &Scene) -> Vec<Part> {
-    let Scene { state, demo, ui, theme, .. } = scene;
-    let session = &state.session;
-    let plain = ratatui::style::Style::new();
-    let mut parts = vec![part(7, "kadscope", theme.focus)];
+fn badges(scene: &Scene) -> Vec<Part> {
+    let Scene { state, demo, ui, theme, now } = *scene;
+    let mut badges = Vec::new();
+    let mut add = |priority: u8, text: &str, color: Style| {
+        badges.push(part(priority, format!(" {text} "), theme.badge.patch(color)));
+    };
+
     if let Some(replay) = &ui.replay {
-        let text = match (replay.link, replay.is_live) {
-            (Some(Link::Lost), _) => "NO CONNECTION",
-            (_, true) if state.program.silent_since.is_some() => "NOT POLLED",
-            (_, true) => "LIVE",
-            (None, false) if replay.place.is_none() => "REPLAY",
-            (_, false) => "PAST",
-        };
-        parts.push(badge(scene, 0, text));
-        parts.extend(replay.place.as_ref().map(|place| part(4, text::clean(place), plain)));
+        let (text, color) = playback_status(scene, replay);
+        add(0, text, color);
     }
-    if let (Some(program), Some(since)) = (&session.program, state.program.silent_since) {
-        let silent = scene.now.since(since).as_secs();
-        let program = text::clean(program);
-        let words =
-            format!("{program} has not polled its swarm for {silent} s: does its event loop wait for something?");
-        parts.push(part(0, words, theme.mark));
+    if let (Some(program), Some(since)) = (&state.session.program, state.program.silent_since) {
+        let seconds = now.since(since).as_secs();
+        let program = text::clean_cut(program, 16);
+        add(0, &format!("{program} has not polled its swarm for {seconds} s: is its event loop blocked?"), theme.bad);
     }
     if ui.frozen {
-        parts.push(badge(scene, 0, "FROZEN"));
+        add(0, "FROZEN", theme.active);
+    }
+    // A script pauses queries for every lookup that it steps through, and its card says so.
+    if state.paused.is_some() && !ui.is_script_stepping() {
+        add(0, "PAUSED", theme.active);
     }
     if ui.recording {
-        parts.push(badge(scene, 1, "REC"));
+        add(1, "REC", theme.bad);
     }
-    if state.paused.is_some() {
-        parts.push(badge(scene, 0, "PAUSED"));
-        let is_stepping = ui.script.as_ref().is_some_and(Script::has_query);
-        let key = if is_stepping { "Enter" } else { "Space" };
-        let keys = if ui.is_guessing() {
-            "guess the next step".to_owned()
-        } else {
-            format!("{key}: next step · resume: continue")
-        };
-        parts.extend(ui.replay.is_none().then(|| part(3, keys, theme.strong)));
+    match state.session.mode {
+        Mode::Server => {}
+        Mode::Client if state.is_tapped() => add(1, "client: call set_mode(Some(Mode::Server)) to serve", theme.active),
+        Mode::Client => add(2, "client", theme.active),
     }
-    let name = demo.name(&session.peer).map(|name| name + " ").unwrap_or_default();
-    parts.push(part(1, format!("{name}…{}", tail(&session.peer)), theme.strong));
-    let mode = match session.mode {
-        Mode::Server => "server",
-        Mode::Client if state.is_tapped() => "client: set_mode(Some(Mode::Server)) makes it answer requests",
-        Mode::Client => "client: only sends requests",
-    };
-    parts.push(part(2, mode, plain));
-    parts.extend((!ui.presents).then(|| part(5, text::clean(&session.protocol), plain)));
-    if let Some(external) = &state.program.external {
-        let first = external.first().map(|address| format!("external {}", text::clean(&address.to_string())));
-        parts.push(part(6, first.as_deref().unwrap_or("no external address"), theme.quiet));
-    }
-    if session.program.is_none() {
-        // of another program they are not known
-        parts.push(part(4, format!("k {}  α {}", session.k, session.alpha), plain));
-        parts.push(part(3, which_network(scene), plain));
-    }
-    parts
-}
-
-/// Returns a highlighted part, for what must not be missed.
-fn badge(scene: &Scene, priority: u8, words: &str) -> Part {
-    part(priority, format!(" {words} "), scene.theme.badge)
-}
-
-fn which_network(scene: &Scene) -> String {
-    let Scene { state, demo, .. } = scene;
-    let session = &state.session;
-    match session.is_demo() {
-        _ if demo.is_building() => text::building(demo),
-        true if demo.nodes.len() < session.nodes => format!("demo network of {}", session.nodes), // not all are known so far
-        true => format!("demo network of {}", demo.count(Life::Alive)),
-        false if session.mdns => "local network".to_owned(),
-        false => "no mDNS".to_owned(),
-    }
-}
-
-/// Returns whether every demo node has all others in its table.
-fn is_full_mesh(demo: &DemoNetwork) -> bool {
-    let others = demo.count(Life::Alive).saturating_sub(1);
-    !demo.is_building() && demo.living().all(|(_, node)| node.table >= others)
-}
-
-/// Returns the parts of the second line. Badges come first: they are rare and say what to do.
-fn second_line(scene: &Scene) -> Vec<Part> {
-    let Scene { state, demo, ui, theme, .. } = scene;
-    let mut parts = Vec::new();
-    if (2..=FULL_MESH).contains(&state.session.nodes) && state.session.k > SMALL_K && is_full_mesh(demo) {
-        parts.push(badge(scene, 2, "every node knows all others: try demo 1000, or --k 4"));
-    }
-    if demo.seeded && state.listening.iter().any(reaches_out) {
-        parts.push(badge(scene, 0, "seeded keys: anyone can derive them"));
-    }
-    if let Some(next) = queries::next_step(scene) {
-        parts.push(part(0, next, theme.strong));
+    if demo.seeded && state.listening.iter().any(is_reachable_from_outside) {
+        add(0, "seeded keys: anyone can derive them", theme.bad);
     }
     if let Some(crawl) = state.crawls.running() {
-        parts.push(part(0, format!("crawl: {} of {} asked", crawl.counts.done(), crawl.known()), theme.mark));
+        add(1, &format!("crawl {}/{}", crawl.counts.done(), crawl.known()), theme.active);
     }
-    let is_taught = ui.caption().is_some(); // then the caption says what matters
-    parts.extend(unusual(&state.session).filter(|_| !is_taught).map(|words| part(1, words, scene.theme.mark)));
-    parts.extend(unusual_times(&state.session).map(|words| part(2, words, scene.theme.mark)));
-    parts.extend(nodes::conditions(scene).map(|words| part(0, words, theme.mark)));
-    parts.extend((!ui.presents).then(|| part(1, listening(scene), theme.quiet)));
     if state.quorum != Quorum::One {
-        parts.push(part(1, format!("quorum {}", state.quorum), theme.strong));
+        add(2, &format!("quorum {}", state.quorum), theme.active);
     }
-    let served = usize::try_from(state.requests.served()).unwrap_or(usize::MAX);
-    if served > 0 {
-        parts.push(part(4, format!("{} served", times(served, "request")), theme.quiet));
+    for condition in simulated_faults(scene) {
+        add(1, &condition, theme.active);
     }
-    parts
+    badges
 }
 
-/// Returns which parameters differ from Kademlia's defaults, and where libp2p-kad still uses its own k.
-fn unusual(session: &SessionInfo) -> Option<String> {
-    let SessionInfo { alpha, k, .. } = *session;
-    let alpha = (alpha != ALPHA).then(|| format!("α {alpha} instead of {ALPHA}"));
-    let k = (k != MAX_K).then(|| format!("k {k}, but {MAX_K} in responses, in bootstrap, at lookup start"));
-    let unusual: Vec<String> = alpha.into_iter().chain(k).collect();
-    (!unusual.is_empty()).then(|| unusual.join("; "))
+fn playback_status(scene: &Scene, replay: &Replay) -> (&'static str, Style) {
+    let theme = scene.theme;
+    match (replay.link, replay.is_live) {
+        (Some(Link::Lost), _) => ("NO CONNECTION", theme.bad),
+        (_, true) if scene.state.program.silent_since.is_some() => ("NOT POLLED", theme.bad),
+        (_, true) => ("LIVE", theme.good),
+        (None, false) if replay.place.is_none() => ("REPLAY", theme.active),
+        (_, false) => ("PAST", theme.active),
+    }
 }
 
-/// Returns which record intervals differ from kad's defaults.
-fn unusual_times(session: &SessionInfo) -> Option<String> {
-    let SessionInfo { record_ttl: ttl, republish, .. } = *session;
-    let ttl = (ttl != RECORD_TTL).then(|| format!("record TTL {}", format_duration(ttl)));
-    let republish = (republish != REPUBLISH).then(|| format!("republished every {}", format_duration(republish)));
-    let unusual: Vec<String> = ttl.into_iter().chain(republish).collect();
-    (!unusual.is_empty()).then(|| unusual.join(", "))
+/// Returns the faults and attacks that the demo network currently simulates.
+fn simulated_faults(scene: &Scene) -> Vec<String> {
+    let demo = scene.demo;
+    let conditions = demo.conditions;
+    let mut faults = Vec::new();
+    if conditions.loss > 0 {
+        faults.push(format!("loss {}%", conditions.loss));
+    }
+    if conditions.churn > 0 {
+        faults.push(format!("churn {}/min", conditions.churn));
+    }
+    if conditions.sides > 0 {
+        faults.push(format!("partitioned into {}", conditions.sides));
+    }
+    let sybils = demo.sybils().count();
+    if sybils > 0 {
+        faults.push(times(sybils, "sybil"));
+    }
+
+    let roles = demo.roles();
+    let total = demo.nodes.len().saturating_sub(roles.sybils.len()).max(1);
+    for (nodes, role) in [(&roles.liars, "liars"), (&roles.unreachable, "unreachable")] {
+        if !nodes.is_empty() {
+            let percent = (nodes.len() * 100 + total / 2) / total;
+            faults.push(format!("{percent}% {role}"));
+        }
+    }
+    faults
 }
 
-/// Returns whether other machines may reach an address.
-fn reaches_out(address: &Multiaddr) -> bool {
+/// Returns whether another machine might be able to dial an address.
+pub(super) fn is_reachable_from_outside(address: &Multiaddr) -> bool {
     match address.iter().next() {
         Some(Protocol::Memory(_)) | None => false,
         Some(Protocol::Ip4(ip)) => !ip.is_loopback(),
@@ -194,45 +242,12 @@ fn reaches_out(address: &Multiaddr) -> bool {
     }
 }
 
-fn listening(scene: &Scene) -> String {
-    let all: Vec<String> = scene.state.listening.iter().map(Multiaddr::to_string).collect();
-    if all.is_empty() {
-        return "not listening".to_owned();
-    }
-    format!("listens on {}", text::clean(&all.join(" ")))
-}
-
-/// Draws the tabs, if only one pane is shown.
-pub(super) fn tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    if area.is_empty() {
-        return;
-    }
-    let Scene { ui, theme, .. } = scene;
-    let counted = area.width >= if ui.pane.is_alone() { 56 } else { 40 };
-    let panes = || Pane::VARIANTS.iter().filter(|pane| !pane.is_alone() || ui.pane == **pane);
-    let titles = panes().map(|pane| match panes::tab(scene, *pane) {
-        (_, short, _) if !counted => short.to_owned(),
-        (title, ..) if ui.asks_for_number() => format!(" {title} "),
-        (title, _, count) => format!(" {title} {count} "),
-    });
-    let titles: Vec<String> = titles.collect();
-    let mut x = area.x;
-    for (pane, title) in panes().zip(&titles) {
-        let width = u16::try_from(text::width(title)).unwrap_or(u16::MAX);
-        canvas.mark(Rect { x, width, ..area }.intersection(area), ClickTarget::Pane(*pane));
-        x = x.saturating_add(width + 1); // and the divider
-    }
-    let at = panes().position(|pane| *pane == ui.pane);
-    let tabs = Tabs::new(titles).select(at).highlight_style(theme.badge).divider("│").padding("", "");
-    canvas.render_widget(tabs, area);
-}
-
-/// Draws the minimum size of a window, in the longest wording that fits.
-pub(super) fn too_small(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let words = match area.width {
+/// Asks for a larger window, in the longest wording that fits.
+pub(super) fn draw_too_small(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let message = match area.width {
         0..12 => "min. 20×5".to_owned(),
         12..34 => "kadscope needs 20×5".to_owned(),
         _ => format!("kadscope …{}: needs at least 20×5", tail(&scene.state.session.peer)),
     };
-    canvas.render_widget(Line::raw(text::cut(&words, area.width.into()).into_owned()), area);
+    canvas.render_widget(Line::raw(text::cut(&message, area.width.into())), area);
 }

@@ -1,11 +1,11 @@
-//! The help pages: keys, commands and glossary, from the program's own tables.
+//! The help pages. Commands, keys and terms come from the program's own tables.
 
 use ratatui::text::Line;
 
 use super::{Scene, writer::PageWriter};
 use crate::{
     keymap::{BINDINGS, Scope},
-    ui::{LookupPicture, Pane, Topic},
+    ui::{LookupView, Pane, Topic},
 };
 use kadscope_engine::{
     command::{COMMANDS, Offer, Spec, explaining},
@@ -13,126 +13,178 @@ use kadscope_engine::{
     state::filter::occurs,
 };
 
-/// Sections of the glossary that are no [`Topic`].
-const TREE: &str = "picture of what a node knows";
-const LOOKUP: &str = "lookups";
+/// Sections of the glossary that have no [`Topic`] of their own.
+const MAP_SECTION: &str = "map";
+const TIMELINE_SECTION: &str = "request timeline";
 
-const MOUSE_DOES: &[Meaning] = &[
-    ("click", "select; click the selected row again to open it"),
-    ("wheel", "move the selection, or scroll"),
-    ("Shift-drag", "select text with the terminal's own selection (on macOS: Option-drag)"),
-    ("mouse off", "give the mouse back to the terminal"),
+/// The commands by task. A test checks that every command is in exactly one group.
+const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
+    ("Store and find data", &["put", "get", "provide", "providers"]),
+    ("Manage this node", &["dial", "bootstrap", "add", "forget", "remove", "unprovide", "mode", "quorum"]),
+    ("Inspect peers and the network", &["closest", "ping", "ask", "table", "copies", "crawl", "census"]),
+    ("Follow a lookup step by step", &["pause", "step", "guess", "resume"]),
+    (
+        "Change the demo network",
+        &[
+            "be",
+            "spawn",
+            "kill",
+            "restart",
+            "churn",
+            "latency",
+            "loss",
+            "partition",
+            "heal",
+            "sybils",
+            "liars",
+            "unreachable",
+        ],
+    ),
+    ("Open a view", &["peers", "buckets", "queries", "log", "network", "records", "requests", "changes", "mdns"]),
+    (
+        "Record, replay and script",
+        &["record", "export", "screen", "jump", "speed", "tour", "script", "wait", "expect", "quiz"],
+    ),
+    ("Terminal", &["help", "theme", "mouse", "clear", "quit"]),
 ];
 
-/// Writes help on one command, on one term and those around it in the glossary, or on everything.
-pub(super) fn write(to: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
-    let Some(topic) = topic else { return all(to, scene) };
-    if let Some(spec) = COMMANDS.iter().find(|spec| spec.name == topic) {
-        return one(to, scene, spec);
+const KEY_GROUPS: [(Scope, &str); 7] = [
+    (Scope::Everywhere, "Keys that always work"),
+    (Scope::Idle, "Keys on an empty line"),
+    (Scope::Panes, "Keys on an empty line, in a pane or page"),
+    (Scope::Prompt, "Keys on an empty line, at the prompt"),
+    (Scope::Line, "Keys while typing a command"),
+    (Scope::Filter, "Keys while typing a filter"),
+    (Scope::Search, "Keys while searching the history"),
+];
+
+const MOUSE_ACTIONS: &[Meaning] = &[
+    ("click", "select a row or a node; click it again to open it"),
+    ("wheel", "move the selection, or scroll"),
+    ("Shift-drag", "select text in the terminal (on macOS: Option-drag)"),
+    ("mouse off", "leave the mouse to the terminal"),
+];
+
+/// Writes the help on a command or a term, or else on everything.
+pub(super) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
+    let Some(topic) = topic else { return write_everything(page, scene) };
+    match COMMANDS.iter().find(|spec| spec.name == topic) {
+        Some(spec) => write_command(page, scene, spec),
+        None => write_term(page, topic),
     }
-    let found = glossary::entries(topic);
-    for (_, (term, meaning)) in &found {
-        to.fact(term, meaning);
-    }
-    if let Some((section, _)) = found.first() {
-        to.title(&section.title);
-        let others = section.meanings.iter().filter(|word| !found.iter().any(|(_, found)| found == word));
-        others.for_each(|(term, meaning)| to.fact(term, meaning));
-    }
-    let mut commands = explaining(topic).peekable();
-    if commands.peek().is_some() {
-        to.title("Commands");
-    }
-    commands.for_each(|spec| to.fact(&spec.usage(), spec.about));
 }
 
-fn one(to: &mut PageWriter, scene: &Scene, spec: &Spec) {
-    to.line(Line::styled(format!("{} {}", spec.name, spec.arguments), scene.theme.strong));
-    to.text(spec.about);
-    to.blank();
-    glossary::exact(spec.name).for_each(|(term, meaning)| to.fact(term, meaning));
-    to.fact("e.g.", spec.example);
+fn write_command(page: &mut PageWriter, scene: &Scene, spec: &Spec) {
+    page.line(Line::styled(spec.usage(), scene.theme.strong_accent));
+    page.text(spec.about);
+    page.blank();
+    for (term, meaning) in glossary::exact(spec.name) {
+        page.fact(term, meaning);
+    }
+    page.fact("example", spec.example);
     for option in spec.options() {
-        to.fact(option, Offer::Word(option).about());
+        page.fact(option, Offer::Word(option).about());
     }
     if !spec.aliases.is_empty() {
-        to.fact("aliases", &spec.aliases.join(", "));
+        page.fact("aliases", &spec.aliases.join(", "));
     }
 }
 
-fn all(to: &mut PageWriter, scene: &Scene) {
-    let is_search = !scene.ui.typed_filter().is_empty();
-    if is_search {
-        terms(to, scene); // a search is mostly for a meaning
+/// Writes the entries for a term, the rest of their section, and the commands that have to do with it.
+fn write_term(page: &mut PageWriter, term: &str) {
+    let matches = glossary::entries(term);
+    for (_, (term, meaning)) in &matches {
+        page.definition(term, meaning);
     }
-    // another program takes no commands: only those of the window itself remain
-    let works = |spec: &&Spec| scene.state.session.program.is_none() || spec.is_of_session();
-    let commands = COMMANDS.iter().filter(works).map(|spec| (format!("{} {}", spec.name, spec.arguments), spec.about));
-    section(to, scene, "Commands", commands);
-    let places = [
-        (Scope::Line, "Keys while a line is typed"),
-        (Scope::Idle, "Keys on an empty line, whatever has the focus"),
-        (Scope::Panes, "Keys on an empty line, in panes and on pages"),
-        (Scope::Prompt, "Keys on an empty line, at the prompt"),
-        (Scope::Filter, "Keys while a filter is typed"),
-        (Scope::Search, "Keys while the history is searched"),
-        (Scope::Everywhere, "Keys that always work, even while typing"),
-    ];
-    for (place, title) in places {
-        let bindings = BINDINGS.iter().filter(|binding| binding.place == place);
-        section(to, scene, title, bindings.map(|binding| (binding.keys, binding.about)));
+    if let Some((section, _)) = matches.first() {
+        page.title(&section.title);
+        for (term, meaning) in section.meanings.iter().filter(|entry| matches.iter().all(|(_, found)| found != entry)) {
+            page.definition(term, meaning);
+        }
     }
-    section(to, scene, "Mouse", MOUSE_DOES.iter().copied());
-    if !is_search {
-        terms(to, scene);
+
+    let mut commands = explaining(term).peekable();
+    if commands.peek().is_some() {
+        page.title("Commands");
     }
-    say_if_empty(to, scene);
+    for spec in commands {
+        page.definition(&spec.usage(), spec.about);
+    }
 }
 
-fn terms(to: &mut PageWriter, scene: &Scene) {
+fn write_everything(page: &mut PageWriter, scene: &Scene) {
+    // A search is usually for the meaning of a term, so the glossary comes first then.
+    let is_searching = !scene.ui.typed_filter().is_empty();
+    if is_searching {
+        write_whole_glossary(page, scene);
+    }
+
+    // A tapped program takes no commands, which leaves only those of the viewer itself.
+    let is_available = |spec: &&Spec| scene.state.session.program.is_none() || spec.is_of_session();
+    for (title, names) in COMMAND_GROUPS {
+        let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
+        write_section(page, scene, title, specs.filter(is_available).map(|spec| (spec.usage(), spec.about)));
+    }
+    for (scope, title) in KEY_GROUPS {
+        let bindings = BINDINGS.iter().filter(|binding| binding.place == scope);
+        write_section(page, scene, title, bindings.map(|binding| (binding.keys, binding.about)));
+    }
+    write_section(page, scene, "Mouse", MOUSE_ACTIONS.iter().copied());
+
+    if !is_searching {
+        write_whole_glossary(page, scene);
+    }
+    explain_if_empty(page, scene);
+}
+
+fn write_whole_glossary(page: &mut PageWriter, scene: &Scene) {
     for section in glossary::GLOSSARY.iter() {
-        meanings(to, scene, section);
+        write_glossary_section(page, scene, section);
     }
 }
 
-/// Returns the glossary of what is behind the page.
-fn words_behind(scene: &Scene) -> &'static Section {
-    let Scene { ui, state, .. } = *scene;
-    match (ui.picture, ui.followed(state)) {
-        _ if ui.pane.is_alone() || ui.zoomed => words_of(Topic::Pane(ui.pane)),
-        (_, None) => glossary::section(TREE),
-        (LookupPicture::Off, _) => words_of(Topic::Pane(Pane::Queries)),
-        (LookupPicture::List, _) => glossary::section(LOOKUP),
-        (LookupPicture::Both | LookupPicture::Picture, _) => words_of(Topic::Lookup),
-    }
+pub(super) fn glossary_title(topic: Topic) -> &'static str {
+    if topic == Topic::Screen { "Help" } else { &section_for(topic).title }
 }
 
-/// Returns the title of a topic's glossary.
-pub(super) fn words_title(topic: Topic) -> &'static str {
-    if topic == Topic::Screen { "Help" } else { &words_of(topic).title }
-}
-
-/// Writes the glossary of a topic. That of the whole screen begins with the picture, and help on everything follows.
-pub(super) fn write_words(to: &mut PageWriter, scene: &Scene, topic: Topic) {
+/// Writes the glossary of a topic. For the whole screen, it explains the largest view, and all other help follows.
+pub(super) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic) {
     if topic == Topic::Screen {
         if scene.ui.typed_filter().is_empty() {
-            meanings(to, scene, words_behind(scene));
+            write_glossary_section(page, scene, section_for_main_view(scene));
         }
-        return all(to, scene);
+        return write_everything(page, scene);
     }
-    section(to, scene, "", words_of(topic).meanings.iter().copied()); // the page has the title
-    match topic {
-        Topic::Pane(Pane::Queries) => {
-            meanings(to, scene, words_of(Topic::Lookup));
-            meanings(to, scene, glossary::section(LOOKUP)); // lookups are shown next to the queries
-        }
-        Topic::Lookup => meanings(to, scene, glossary::section(LOOKUP)),
-        _ => {}
+
+    // The title of this section is that of the page.
+    write_section(page, scene, "", section_for(topic).meanings.iter().copied());
+    let related: &[&Section] = match topic {
+        Topic::Pane(Pane::Queries) => &[section_for(Topic::Lookup), glossary::section(TIMELINE_SECTION)],
+        Topic::Lookup => &[glossary::section(TIMELINE_SECTION)],
+        Topic::Pane(Pane::Buckets | Pane::Nodes) | Topic::Crawl | Topic::Table => &[glossary::section(MAP_SECTION)],
+        _ => &[],
+    };
+    for section in related {
+        write_glossary_section(page, scene, section);
     }
-    say_if_empty(to, scene);
+    explain_if_empty(page, scene);
 }
 
-fn words_of(topic: Topic) -> &'static Section {
+/// Returns the section about the largest view behind the page.
+fn section_for_main_view(scene: &Scene) -> &'static Section {
+    let Scene { ui, state, .. } = *scene;
+    if ui.pane.is_alone() || ui.zoomed {
+        return section_for(Topic::Pane(ui.pane));
+    }
+    match ui.lookup_view {
+        _ if ui.followed(state).is_none() => glossary::section(MAP_SECTION),
+        LookupView::Both | LookupView::Diagram => section_for(Topic::Lookup),
+        LookupView::Timeline => glossary::section(TIMELINE_SECTION),
+        LookupView::Off => section_for(Topic::Pane(Pane::Queries)),
+    }
+}
+
+fn section_for(topic: Topic) -> &'static Section {
     glossary::section(match topic {
         Topic::Pane(Pane::Peers) => "peers",
         Topic::Pane(Pane::Buckets) => "routing table",
@@ -140,36 +192,37 @@ fn words_of(topic: Topic) -> &'static Section {
         Topic::Pane(Pane::Nodes) => "demo network",
         Topic::Pane(Pane::Records) => "records",
         Topic::Pane(Pane::Requests) => "requests",
-        Topic::Lookup | Topic::Screen => "picture of a lookup",
+        Topic::Lookup | Topic::Screen => "lookup diagram",
         Topic::Copies => "copies of a key",
         Topic::Crawl => "crawl and census",
         Topic::Table => "routing table of a peer",
     })
 }
 
-fn meanings(to: &mut PageWriter, scene: &Scene, words: &Section) {
-    section(to, scene, &words.title, words.meanings.iter().copied());
+fn write_glossary_section(page: &mut PageWriter, scene: &Scene, section: &Section) {
+    write_section(page, scene, &section.title, section.meanings.iter().copied());
 }
 
-/// Writes a title, and below it the entries that match the filter; neither if none does.
-fn section<'a, N: AsRef<str>>(
-    to: &mut PageWriter,
+/// Writes the entries that match the search below a title, or nothing if none does.
+fn write_section<'a, N: AsRef<str>>(
+    page: &mut PageWriter,
     scene: &Scene,
     title: &str,
     entries: impl Iterator<Item = (N, &'a str)>,
 ) {
-    let filter = scene.ui.typed_filter();
-    let is_shown = |(name, about): &(N, &str)| occurs(filter, name.as_ref()) || occurs(filter, about);
-    let mut entries = entries.filter(is_shown).peekable();
+    let search = scene.ui.typed_filter();
+    let mut entries = entries.filter(|(name, about)| occurs(search, name.as_ref()) || occurs(search, about)).peekable();
     if entries.peek().is_some() && !title.is_empty() {
-        to.title(title);
+        page.title(title);
     }
-    entries.for_each(|(name, about)| to.fact(name.as_ref(), about));
+    for (name, about) in entries {
+        page.definition(name.as_ref(), about);
+    }
 }
 
-fn say_if_empty(to: &mut PageWriter, scene: &Scene) {
-    if to.lines.is_empty() {
-        to.text(&format!("Nothing here contains “{}”. Press Esc to clear the search.", scene.ui.typed_filter()));
+fn explain_if_empty(page: &mut PageWriter, scene: &Scene) {
+    if page.lines.is_empty() {
+        page.text(&format!("Nothing here contains “{}”. Press Esc to clear the search.", scene.ui.typed_filter()));
     }
 }
 
@@ -181,10 +234,19 @@ mod tests {
 
     #[test]
     fn each_topic_has_a_glossary() {
-        let others = [Topic::Lookup, Topic::Copies, Topic::Crawl, Topic::Table];
-        let topics = Pane::VARIANTS.iter().copied().map(Topic::Pane).chain(others);
-        for words in topics.map(words_of).chain([TREE, LOOKUP].map(glossary::section)) {
-            assert!(!words.meanings.is_empty(), "{}", words.title);
+        let pages = [Topic::Lookup, Topic::Copies, Topic::Crawl, Topic::Table];
+        let topics = Pane::VARIANTS.iter().copied().map(Topic::Pane).chain(pages);
+        for section in topics.map(section_for).chain([MAP_SECTION, TIMELINE_SECTION].map(glossary::section)) {
+            assert!(!section.meanings.is_empty(), "{}", section.title);
         }
+    }
+
+    #[test]
+    fn every_command_is_in_exactly_one_group() {
+        let mut grouped: Vec<&str> = COMMAND_GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
+        let mut commands: Vec<&str> = COMMANDS.iter().map(|spec| spec.name).collect();
+        grouped.sort_unstable();
+        commands.sort_unstable();
+        assert_eq!(grouped, commands);
     }
 }

@@ -3,9 +3,9 @@
 
 use std::{collections::HashSet, fmt::Write as _};
 
-use ratatui::text::Line;
-
-use super::{Scene, caption, capture, draw_opened, lookup::why, map, shows_one, svg, text};
+use super::{
+    Scene, caption, capture, card, draw_page_or_pane, is_body_covered, lookup::narration, pane::Legend, svg, text,
+};
 use crate::ui::{Pane, guess::QUESTION};
 use kadscope_engine::{
     dht::Timestamp,
@@ -34,34 +34,32 @@ impl Page {
         let Scene { state, ui, .. } = *scene;
         let mut step = String::new();
         let caption = caption(scene);
-        // without its place in the script, such as `2 of 5`
-        let words = caption.splitn(4, ' ').nth(3).filter(|_| caption.starts_with(char::is_numeric));
-        paragraph(&mut step, "caption", words.unwrap_or(&caption).trim());
-        let is_opened = shows_one(ui) && !ui.is_guessing() && (ui.page().is_some() || ui.pane != Pane::Queries);
+        paragraph(&mut step, "caption", card::split_caption(&caption).1.trim());
+        let is_opened = is_body_covered(ui) && !ui.is_guessing() && (ui.page().is_some() || ui.pane != Pane::Queries);
         match ui.followed(state).and_then(|query| Some((query, query.lookup()?))) {
             _ if is_opened => {}
             _ if ui.is_guessing() => paragraph(&mut step, "why", QUESTION),
             Some((query, lookup)) => {
                 let sentences: Vec<_> =
-                    why::sentences(scene, query, lookup).into_iter().map(|(words, _)| words).collect();
+                    narration::sentences(scene, query, lookup).into_iter().map(|sentence| sentence.content).collect();
                 let words = format!("{} {} · {}", query.kind.word(), query.target(), sentences.join(" "));
                 paragraph(&mut step, "why", words.trim_end_matches([' ', '·']));
             }
             None if state.buckets.entries() == 0 => paragraph(&mut step, "why", "This node knows no peer yet."),
-            None => paragraph(&mut step, "why", map::COMPARED),
+            None => {}
         }
-        let mut legend = Line::default();
+        let mut legend = Legend::default();
         let [wide, narrow] = COLUMNS.map(|columns| {
-            svg::inline(&capture::cut_out(columns, |canvas, area| {
+            svg::inline(&capture::render_cropped(columns, |canvas, area| {
                 if is_opened {
-                    draw_opened(canvas, area, scene);
+                    draw_page_or_pane(canvas, area, scene);
                 } else {
-                    legend = capture::draw_picture(canvas, area, scene);
+                    legend = capture::draw_figure(canvas, area, scene);
                 }
             }))
         });
         let picture = if wide == narrow { wide } else { wide + &narrow };
-        let legend = svg::escaped(legend.to_string().trim());
+        let legend = svg::escaped(legend.to_line(scene, usize::MAX).to_string().trim());
         let _ =
             writeln!(step, "<figure aria-label=Picture><div>{picture}</div><figcaption>{legend}</figcaption></figure>");
         if !ui.asks_for_number() {

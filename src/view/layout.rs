@@ -1,164 +1,173 @@
-//! The layout of a window: pure geometry.
+//! Divides the window into the areas of the screen. This is pure geometry.
 
-use ratatui::layout::{Constraint, Layout, Margin, Rect};
+use ratatui::layout::{Constraint, Layout, Rect, Size};
 
-/// Minimum size for showing all panes at once.
-const WIDE: (u16, u16) = (80, 20);
-/// Minimum size for more than one line.
-const NARROW: (u16, u16) = (20, 5);
-/// Minimum height of peers and routing table beside a picture: a border, titles and two rows.
-const LEAST: u16 = 5;
-/// Height of the queries pane that shows most lookups completely.
-const PICTURE: u16 = 20;
-/// The same with a caption above it.
-const TAUGHT: u16 = 22;
-/// Below this height, a picture takes the lines of the frame around notices and prompt.
-const TALL: u16 = 30;
-/// Minimum width of the routing table: its columns and a bar of nine.
-const TABLE: u16 = 34;
+use super::canvas::{split_left, split_top};
 
-/// The areas of the screen. An area without room has no height.
+/// The smallest window that shows all panes at once.
+const MIN_SIZE_FOR_ALL_PANES: Size = Size::new(80, 20);
+/// The smallest window that shows anything but a request to enlarge it.
+const MIN_SIZE: Size = Size::new(20, 5);
+/// The two borders of a pane, and its column titles.
+pub(super) const TABLE_OVERHEAD: u16 = 3;
+/// The routing table never pushes the Peers pane below this number of peers.
+const MIN_VISIBLE_PEERS: u16 = 3;
+/// Below this height, a script's card takes the lines of the footer and of the notices.
+const MIN_HEIGHT_FOR_CARD_AND_FOOTER: u16 = 30;
+
+/// The heights that depend on what is shown, in lines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub(super) struct Rooms {
+pub(super) struct Heights {
+    pub(super) header: u16,
+    /// The card with a script's caption, or 0 if there is none.
+    pub(super) card: u16,
+    /// The newest notice, which must not be cut off.
+    pub(super) notice: u16,
+}
+
+/// The areas of the screen, from top to bottom. An area that is not shown is empty.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Areas {
     pub(super) header: Rect,
-    /// Only if a single pane is shown.
+    /// The row of tabs in a window that shows one pane at a time.
     pub(super) tabs: Rect,
-    /// The bar with the function keys.
-    pub(super) pages: Rect,
-    /// All panes together.
+    pub(super) card: Rect,
+    /// The panes, or the page that covers them.
     pub(super) body: Rect,
-    /// Peers, routing table and queries, if all are shown.
-    pub(super) panes: Option<[Rect; 3]>,
-    /// The frame around notices and prompt, if there is room for one.
+    /// The notices and the prompt. If the window shows all panes, this includes a frame.
     pub(super) console: Rect,
-    pub(super) notices: Rect,
-    pub(super) prompt: Rect,
     pub(super) footer: Rect,
 }
 
-/// What gets more room than usual.
+/// The three panes above the command line.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Wants {
-    Nothing,
-    /// The caption of a script and the picture below it. Of the other panes, only the titles stay if there is little room.
-    Caption,
-    /// An audience: the panes, instead of notices.
-    Panes,
-    /// A picture in the queries pane: as much as it needs, if the other panes can spare it.
-    Picture,
-    /// An audience that follows a lookup: the queries.
-    Lookup,
+pub(super) struct PaneAreas {
+    pub(super) peers: Rect,
+    pub(super) buckets: Rect,
+    pub(super) queries: Rect,
 }
 
-/// Returns the layout, or `None` if the window has room for only one line.
-pub(super) fn rooms(area: Rect, wants: Wants) -> Option<Rooms> {
-    if area.width < NARROW.0 || area.height < NARROW.1 {
-        return None;
+pub(super) fn is_too_small(window: Rect) -> bool {
+    window.width < MIN_SIZE.width || window.height < MIN_SIZE.height
+}
+
+pub(super) fn shows_all_panes(window: Rect) -> bool {
+    window.width >= MIN_SIZE_FOR_ALL_PANES.width && window.height >= MIN_SIZE_FOR_ALL_PANES.height
+}
+
+impl Areas {
+    pub(super) fn new(window: Rect, heights: Heights) -> Self {
+        if shows_all_panes(window) { Self::large(window, heights) } else { Self::small(window, heights) }
     }
-    Some(if area.width >= WIDE.0 && area.height >= WIDE.1 { wide(area, wants) } else { narrow(area) })
+
+    fn large(window: Rect, heights: Heights) -> Self {
+        let has_full_card = heights.card > 1;
+        let is_cramped = has_full_card && window.height < MIN_HEIGHT_FOR_CARD_AND_FOOTER;
+        let usual_notices = match window.height {
+            _ if is_cramped => 0,
+            _ if has_full_card => 1,
+            ..24 => 1,
+            24..30 => 2,
+            30..42 => 3,
+            42..54 => 4,
+            54.. => 6,
+        };
+        // A long result takes lines from the panes rather than losing its end.
+        let notices = usual_notices.max(heights.notice.min(window.height / 4));
+
+        let [header, card, body, console, footer] = Layout::vertical([
+            Constraint::Length(heights.header),
+            Constraint::Length(heights.card),
+            Constraint::Fill(1),
+            Constraint::Length(notices + 3),
+            Constraint::Length(u16::from(!is_cramped)),
+        ])
+        .areas(window);
+        Self { header, tabs: Rect::default(), card, body, console, footer }
+    }
+
+    fn small(window: Rect, heights: Heights) -> Self {
+        let line_from = |min_height: u16| Constraint::Length(u16::from(window.height >= min_height));
+        let notices = if window.height >= 14 { 2 } else { 1 };
+        let [header, tabs, rest, console, footer] = Layout::vertical([
+            line_from(8),
+            Constraint::Length(1),
+            Constraint::Fill(1),
+            Constraint::Length(notices + 1),
+            line_from(10),
+        ])
+        .areas(window);
+        let (card, body) = split_top(rest, heights.card);
+        Self { header, tabs, card, body, console, footer }
+    }
 }
 
-fn wide(area: Rect, wants: Wants) -> Rooms {
-    let has_bar = area.height >= 24;
-    let framed = has_bar && (area.height >= TALL || !matches!(wants, Wants::Picture | Wants::Caption));
-    let lines = if has_bar { 3 + (area.height - 24) / 6 } else { 3 };
-    let lines = if matches!(wants, Wants::Panes | Wants::Lookup) { 2 } else { lines.min(8) };
-    let [header, pages, body, console, footer] = Layout::vertical([
-        Constraint::Length(2),
-        Constraint::Length(u16::from(has_bar)),
-        Constraint::Fill(1),
-        Constraint::Length(lines + if framed { 2 } else { 0 }),
-        Constraint::Length(1),
-    ])
-    .areas(area);
-    let [notices, prompt] = lines_of(if framed { console.inner(Margin::new(1, 1)) } else { console });
-    let console = if framed { console } else { Rect::default() };
-    let below = match wants {
-        Wants::Nothing | Wants::Panes => body.height * 11 / 20, // the largest area, since lookups are shown there
-        Wants::Picture => (body.height * 11 / 20).max(PICTURE.min(body.height.saturating_sub(LEAST))),
-        Wants::Caption => (body.height * 14 / 20).max(TAUGHT.min(body.height.saturating_sub(1))),
-        Wants::Lookup => body.height.saturating_sub(LEAST),
-    };
-    let below = below.max(6);
-    let rest = body.height.saturating_sub(below);
-    let below = if rest < LEAST && wants == Wants::Caption { body.height.saturating_sub(1) } else { below };
-    let [above, queries] = Layout::vertical([Constraint::Fill(1), Constraint::Length(below)]).areas(body);
-    let right = (area.width * 21 / 50).clamp(TABLE, 72);
-    let [peers, buckets] = Layout::horizontal([Constraint::Fill(1), Constraint::Length(right)]).areas(above);
-    let all = [peers, buckets, queries];
-    Rooms { header, tabs: Rect::default(), pages, body, panes: Some(all), console, notices, prompt, footer }
-}
+impl PaneAreas {
+    /// Returns the width of the left column.
+    pub(super) fn left_width(body: Rect) -> u16 {
+        (body.width.saturating_mul(77) / 200).clamp(30, 56)
+    }
 
-fn narrow(area: Rect) -> Rooms {
-    let if_high = |from: u16, lines: u16| Constraint::Length(if area.height >= from { lines } else { 0 });
-    let notices = if area.height >= 14 { 2 } else { 1 };
-    let [header, tabs, body, console, footer] = Layout::vertical([
-        if_high(8, 1),
-        Constraint::Length(1),
-        Constraint::Fill(1),
-        Constraint::Length(notices + 1),
-        if_high(10, 1),
-    ])
-    .areas(area);
-    let [notices, prompt] = lines_of(console);
-    Rooms { header, tabs, body, notices, prompt, footer, ..Rooms::default() }
-}
-
-fn lines_of(console: Rect) -> [Rect; 2] {
-    Layout::vertical([Constraint::Fill(1), Constraint::Length(1)]).areas(console)
+    /// Gives the routing table the `table_height` that it needs, and the Peers pane the rest of the left column.
+    pub(super) fn new(body: Rect, peer_rows: u16, table_height: u16) -> Self {
+        let (left, queries) = split_left(body, Self::left_width(body));
+        let min_peers_height = (TABLE_OVERHEAD + peer_rows.min(MIN_VISIBLE_PEERS)).min(body.height / 2);
+        let peers_height = body.height.saturating_sub(table_height).max(min_peers_height);
+        let (peers, buckets) = split_top(left, peers_height);
+        Self { peers, buckets, queries }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn of(width: u16, height: u16) -> Option<Rooms> {
-        rooms(Rect::new(0, 0, width, height), Wants::Nothing)
-    }
-
-    #[test]
-    fn panes_have_three_rows_at_80x24() {
-        let rooms = of(80, 24).expect("large enough");
-        let panes = rooms.panes.expect("all at once");
-        for pane in panes {
-            assert!(pane.height >= 2 + 1 + 3, "a border, column titles, three rows: {pane:?}");
-        }
-        assert_eq!(rooms.notices.height + rooms.prompt.height, 3);
-        assert_eq!(panes[0].width + panes[1].width, 80);
-    }
-
     #[test]
     fn all_panes_are_shown_from_80x20() {
-        assert!(of(80, 20).expect("large enough").panes.is_some());
-        assert!(of(79, 20).expect("large enough").panes.is_none());
-        assert!(of(80, 19).expect("large enough").panes.is_none());
+        assert!(shows_all_panes(Rect::new(0, 0, 80, 20)));
+        assert!(!shows_all_panes(Rect::new(0, 0, 79, 20)));
+        assert!(!shows_all_panes(Rect::new(0, 0, 80, 19)));
     }
 
     #[test]
-    fn window_below_20x5_has_one_line() {
-        assert!(of(20, 5).is_some());
-        assert_eq!(of(19, 5), None);
-        assert_eq!(of(20, 4), None);
-        assert_eq!(of(0, 0), None);
+    fn window_below_20x5_is_too_small() {
+        assert!(!is_too_small(Rect::new(0, 0, 20, 5)));
+        assert!(is_too_small(Rect::new(0, 0, 19, 5)));
+        assert!(is_too_small(Rect::new(0, 0, 20, 4)));
     }
 
     #[test]
-    fn areas_never_overlap_or_exceed_window() {
-        for (width, height) in (20..200).step_by(7).flat_map(|width| (5..80).map(move |height| (width, height))) {
-            let Rooms { header, tabs, pages, body, panes, console, notices, prompt, footer } =
-                of(width, height).expect("large enough");
-            let area = Rect::new(0, 0, width, height);
-            let lower = if console.is_empty() { vec![notices, prompt] } else { vec![console] };
-            let mut all = vec![header, tabs, pages, footer];
-            all.extend(lower);
-            all.extend(panes.map_or(vec![body], Vec::from));
-            let cells: u32 = all.iter().map(|room| room.area()).sum();
-            assert_eq!(cells, area.area(), "{width}x{height}");
-            for (nth, room) in all.iter().enumerate() {
-                assert_eq!(area.intersection(*room), *room, "{width}x{height}");
-                assert!(all[..nth].iter().all(|other| !other.intersects(*room)), "{width}x{height}");
+    fn routing_table_gets_its_rows_but_leaves_three_peers() {
+        let body = Rect::new(0, 0, 80, 17);
+        assert_eq!(PaneAreas::new(body, 100, 8).buckets.height, 8);
+        assert_eq!(PaneAreas::new(body, 100, 30).peers.height, TABLE_OVERHEAD + 3);
+        assert_eq!(PaneAreas::new(body, 1, 30).peers.height, TABLE_OVERHEAD + 1, "no blank lines above hidden buckets");
+    }
+
+    #[test]
+    fn areas_cover_window_without_overlapping() {
+        let heights = Heights { header: 1, ..Heights::default() };
+        for width in (20..200).step_by(7) {
+            for height in 5..80 {
+                let window = Rect::new(0, 0, width, height);
+                let areas = Areas::new(window, heights);
+                let mut all = vec![areas.header, areas.tabs, areas.card, areas.console, areas.footer];
+                if shows_all_panes(window) {
+                    let panes = PaneAreas::new(areas.body, 50, 14);
+                    all.extend([panes.peers, panes.buckets, panes.queries]);
+                } else {
+                    all.push(areas.body);
+                }
+                all.retain(|area| !area.is_empty());
+
+                assert_eq!(all.iter().map(|area| area.area()).sum::<u32>(), window.area(), "{window}");
+                for (index, area) in all.iter().enumerate() {
+                    assert_eq!(window.intersection(*area), *area, "{window}");
+                    assert!(all[..index].iter().all(|other| !other.intersects(*area)), "{window}");
+                }
+                assert!(areas.console.height >= 2, "{window}");
+                assert!(areas.body.height >= 2, "{window}");
             }
-            assert!(prompt.height == 1 && notices.height >= 1 && body.height >= 2, "{width}x{height}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A line of several parts, of which the least important are left out if there is no room; lines with a label.
+//! Lines made of parts that are dropped by priority when space runs out.
 
 use ratatui::{
     style::Style,
@@ -8,48 +8,65 @@ use ratatui::{
 use super::text;
 
 pub(super) struct Part {
-    /// The part with priority 0 is left out last.
+    /// The part with the highest number is dropped first.
     pub(super) priority: u8,
     pub(super) spans: Vec<Span<'static>>,
 }
 
-/// Returns a part with one style.
+impl Part {
+    pub(super) fn width(&self) -> usize {
+        self.spans.iter().map(Span::width).sum()
+    }
+}
+
+/// Returns a part with a single style.
 pub(super) fn part(priority: u8, text: impl Into<String>, style: Style) -> Part {
     Part { priority, spans: vec![Span::styled(text.into(), style)] }
 }
 
-/// Returns a line of as many parts as fit, in their order, with `gap` between them. If even the most important part is
-/// too long, it is cut.
-pub(super) fn fit(mut parts: Vec<Part>, gap: &'static str, room: usize) -> Line<'static> {
-    let width = |part: &Part| part.spans.iter().map(Span::width).sum::<usize>();
-    let gap_width = text::width(gap);
-    let mut used = parts.iter().map(|part| width(part) + gap_width).sum::<usize>();
-    while used > room + gap_width && parts.len() > 1 {
-        let last = (0..parts.len()).max_by_key(|at| parts[*at].priority).unwrap_or(0);
-        used -= width(&parts.remove(last)) + gap_width;
+/// Joins as many parts as fit into `width` columns, in their order. The last remaining part is truncated if necessary.
+pub(super) fn fit(mut parts: Vec<Part>, separator: &Span<'static>, width: usize) -> Line<'static> {
+    let mut used: usize = parts.iter().map(|part| part.width() + separator.width()).sum();
+    while used > width + separator.width() && parts.len() > 1 {
+        let least_important = (0..parts.len()).max_by_key(|index| parts[*index].priority).unwrap_or(0);
+        used -= parts.remove(least_important).width() + separator.width();
     }
+
     let mut spans: Vec<Span> = Vec::with_capacity(parts.len() * 2);
     for part in parts {
-        spans.extend((!spans.is_empty()).then_some(Span::raw(gap)));
+        if !spans.is_empty() {
+            spans.push(separator.clone());
+        }
         spans.extend(part.spans);
     }
-    cut(Line::from(spans), room)
+    truncate(Line::from(spans), width)
 }
 
-/// Returns the line if it fits, else its beginning in one style.
-pub(super) fn cut(line: Line<'static>, room: usize) -> Line<'static> {
-    if line.width() <= room {
+/// Shortens a line to `width` columns. It ends with an ellipsis if anything was removed.
+pub(super) fn truncate(mut line: Line<'static>, width: usize) -> Line<'static> {
+    if line.width() <= width {
         return line;
     }
-    let style = line.spans.first().map_or(line.style, |span| line.style.patch(span.style));
-    let whole: String = line.spans.iter().map(|span| span.content.as_ref()).collect();
-    Line::styled(text::cut(&whole, room).into_owned(), style)
+    let mut room = width;
+    for span in std::mem::take(&mut line.spans) {
+        if span.width() < room {
+            room -= span.width();
+            line.spans.push(span);
+        } else {
+            // The extra character forces the ellipsis even if this span alone would just fit.
+            let shortened = text::cut(&format!("{} ", span.content), room).into_owned();
+            line.spans.push(Span::styled(shortened, span.style));
+            break;
+        }
+    }
+    line
 }
 
-/// Puts a label before the first of these lines, and `indent` blanks before the others.
+/// Puts a label in front of the first line, and indents the other lines by `indent` columns.
 pub(super) fn hanging(label: &str, indent: usize, style: Style, mut lines: Vec<Line<'static>>) -> Vec<Line<'static>> {
-    for (nth, line) in lines.iter_mut().enumerate() {
-        line.spans.insert(0, Span::styled(if nth == 0 { label.to_owned() } else { " ".repeat(indent) }, style));
+    for (index, line) in lines.iter_mut().enumerate() {
+        let prefix = if index == 0 { label.to_owned() } else { " ".repeat(indent) };
+        line.spans.insert(0, Span::styled(prefix, style));
     }
     lines
 }
@@ -59,12 +76,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn least_important_part_is_left_out() {
-        let parts = || {
+    fn least_important_part_is_dropped_first() {
+        let fitted = |width| {
             let style = Style::new();
-            vec![part(1, "who", style), part(2, "time", style), part(0, "FROZEN", style)]
+            let parts = vec![part(1, "who", style), part(2, "time", style), part(0, "FROZEN", style)];
+            fit(parts, &Span::raw("  "), width).to_string()
         };
-        let fitted = |room| fit(parts(), "  ", room).to_string();
         assert_eq!(fitted(17), "who  time  FROZEN");
         assert_eq!(fitted(16), "who  FROZEN");
         assert_eq!(fitted(10), "FROZEN");

@@ -8,8 +8,29 @@ use std::collections::VecDeque;
 pub(super) struct RowWindow<T> {
     /// From top to bottom.
     pub(super) rows: Vec<T>,
-    /// Whether there are more above, and below.
-    pub(super) more: [bool; 2],
+    pub(super) overflow: Overflow,
+}
+
+/// Where a list has rows that are not visible.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Overflow {
+    pub(super) above: bool,
+    pub(super) below: bool,
+    /// The number of those rows, if it is known without walking the list.
+    pub(super) hidden: Option<usize>,
+}
+
+impl Overflow {
+    /// Returns a hint such as `↓ 92 more`, unless all rows are visible.
+    pub(super) fn hint(self) -> Option<String> {
+        let arrows = match (self.above, self.below) {
+            (false, false) => return None,
+            (true, false) => "↑",
+            (false, true) => "↓",
+            (true, true) => "↑↓",
+        };
+        Some(self.hidden.map_or_else(|| format!("{arrows} more"), |count| format!("{arrows} {count} more")))
+    }
 }
 
 /// Returns the visible rows. Up to `lead` lines come from before the selected row, by default half the height, and the
@@ -44,7 +65,8 @@ pub(super) fn window<T>(
         left -= lines(&row);
         rows.push_front(row);
     }
-    RowWindow { rows: rows.into(), more: [before.peek().is_some(), after.peek().is_some()] }
+    let overflow = Overflow { above: before.peek().is_some(), below: after.peek().is_some(), hidden: None };
+    RowWindow { rows: rows.into(), overflow }
 }
 
 #[cfg(test)]
@@ -55,7 +77,7 @@ mod tests {
     fn of(n: i32, selected: Option<i32>, height: usize) -> (Vec<i32>, bool, bool) {
         let at = selected.unwrap_or(-1);
         let window = window((0..at.max(0)).rev(), selected, at + 1..n, (height, None), |_| 1);
-        (window.rows, window.more[0], window.more[1])
+        (window.rows, window.overflow.above, window.overflow.below)
     }
 
     #[test]

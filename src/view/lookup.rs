@@ -1,195 +1,166 @@
-//! A lookup: in the queries pane with its picture, and on the page of its query with everything that is known about it.
-//!
-//! ```text
-//!  ┌ head: result, requests, truth ────────────────┐
-//!  │ why the next step asks these peers            │
-//!  │ the picture                                   │
-//!  ├ the list of peers, scrolled ──────────────────┤
-//!  │ and below it: what was found, failures, bits  │
-//!  └───────────────────────────────────────────────┘
-//! ```
+//! A lookup, as the Queries pane shows it: a sentence or two, the diagram, and the timeline of its requests.
 
+mod contents;
 mod details;
+mod diagram;
 mod grid;
-mod head;
-mod mark;
-mod picture;
-mod table;
-mod truth;
-pub(super) mod why;
+pub(super) mod keyspace;
+pub(super) mod narration;
+pub(super) mod page;
+mod peer_state;
+mod referrals;
+mod timeline;
 
 use ratatui::{
-    layout::{Constraint, Layout, Margin, Rect},
+    layout::Rect,
     text::{Line, Span},
-    widgets::{Block, Borders, Padding},
 };
 
-use super::{Scene, canvas::Canvas, pane, script, scroll::Scrolled, text};
-use crate::ui::{ClickTarget, LookupPicture, Row};
+use super::{
+    Scene,
+    canvas::{Canvas, padded, split_top, to_u16},
+    pane::Legend,
+    text,
+};
+use crate::ui::{ClickTarget, LookupView};
+use diagram::Diagram;
 use kadscope_engine::{
-    dht::{MAX_K, QueryId, peers},
-    state::{Lookup, Oddity, Query},
+    command::Figure,
+    dht::{MAX_K, PeerId, peers},
+    state::{
+        Lookup, Oddity, Query,
+        lookup::{Hop, Stage},
+    },
 };
-use picture::Picture;
-use table::HopTable;
+use timeline::Timeline;
 
-pub(super) use table::next;
+pub(super) use narration::tour_caption;
 
-/// Minimum columns of the list beside the picture, and of the picture then, with names and with numbers. They do not
-/// follow its contents, so that nothing moves from step to step.
-const LIST: u16 = 40;
-const PICTURE: (u16, u16) = (92, 64);
-/// Lines of sentences above the picture. With much room they may be more, but they are never fewer.
-const SENTENCES: u16 = 2;
-const MAX_SENTENCES: u16 = 4;
-/// Minimum height for the larger number.
-const TALL: u16 = 14;
-/// Between two sentences in one line.
-const GAP: &str = "  ";
-/// Minimum height of the list below the picture on a page.
-const LISTED: u16 = 6;
+/// The sentences above the diagram always get this many lines, so that the diagram does not move as they change.
+const MIN_SENTENCE_LINES: u16 = 2;
+const MAX_SENTENCE_LINES: u16 = 4;
+/// From this height on, longer sentences get more lines, and a blank line follows them.
+const MIN_SPACIOUS_HEIGHT: u16 = 15;
+/// The timeline appears below the diagram if there is room for its two title lines and this many requests.
+const MIN_TIMELINE_ROWS: usize = 4;
 
-/// Draws the lookup in the pane of queries: why, the picture, and the list of peers where there is room. Returns the
-/// legend.
-pub(super) fn draw_in_pane(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Line<'static> {
-    let Some(lookup) = query.lookup() else { return Line::default() };
-    canvas.mark(area, ClickTarget::Lookup(query.id, None));
-    let most = if area.height >= TALL { MAX_SENTENCES } else { SENTENCES };
-    let room = if script::says_enough(scene) {
-        area
+/// Draws a query's current lookup, and returns the legend. `area` reaches from one side of the frame to the other.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
+    let ui = scene.ui;
+    let Some(lookup) = query.lookup() else { return Legend::default() };
+    canvas.on_click(area, ClickTarget::Lookup(query.id, None));
+
+    // In the tour, the card has the sentences.
+    let area = if ui.is_in_tour() { area } else { draw_sentences(canvas, area, scene, query, lookup) };
+    let timeline = Timeline::new(scene, query, lookup, padded(area).width, timeline::Scope::Requests);
+    // The ranks in the timeline would give a guess away.
+    let may_show_timeline = !scene.hides_next_step() && scene.quiz() != Some(Figure::Asked);
+    if ui.lookup_view == LookupView::Timeline && may_show_timeline {
+        timeline.draw(canvas, area);
+        return timeline.legend();
+    }
+
+    let mut diagram = Diagram::new(scene, query, lookup, padded(area).as_size());
+    let is_narrated = ui.presents || ui.spotlight(scene.state).is_some();
+    let timeline_height = to_u16(2 + timeline.len().min(MIN_TIMELINE_ROWS));
+    let has_timeline = ui.lookup_view == LookupView::Both
+        && may_show_timeline
+        && !is_narrated
+        && timeline.len() > 0
+        && diagram.height() + timeline_height <= area.height;
+    if has_timeline {
+        let spare = area.height.saturating_sub(to_u16(timeline.len() + 3));
+        diagram.spread(spare);
+        let has_blank_line = diagram.height() + timeline_height < area.height;
+        timeline.draw(canvas, split_top(area, diagram.height() + u16::from(has_blank_line)).1);
     } else {
-        let mut above = sentences(scene, query, lookup, area.width, most);
-        above.resize(above.len().max(SENTENCES.into()), Line::default());
-        canvas.write_above(area, above)
-    };
-    if scene.ui.picture == LookupPicture::List && !scene.ui.is_guessing() {
-        draw_list(canvas, room, scene, query, lookup);
-        return Line::default();
+        diagram.spread(area.height);
     }
-    let needed = if lookup.wanted <= picture::NAMED { PICTURE.0 } else { PICTURE.1 };
-    let has_both = scene.ui.picture == LookupPicture::Both && !scene.ui.has_one_picture() && !scene.ui.is_guessing();
-    let has_list = has_both && room.width >= needed + LIST + 3;
-    let width = if has_list { needed.max(room.width / 2) } else { room.width };
-    let [left, _, right] =
-        Layout::horizontal([Constraint::Length(width), Constraint::Length(1), Constraint::Fill(1)]).areas(room);
-    let picture = Picture::new(scene, query, lookup, left.width, left.height);
-    let picture = if scene.ui.has_one_picture() { picture.spread(left.width, left.height) } else { picture };
-    picture.draw(canvas, left);
-    if has_list {
-        let line = Block::new().borders(Borders::LEFT).border_style(scene.theme.quiet).padding(Padding::left(1));
-        let inside = line.inner(right);
-        canvas.render_widget(line, right);
-        draw_list(canvas, inside, scene, query, lookup);
-    }
-    picture.legend(area.width)
+    diagram.draw(canvas, padded(area));
+    diagram.legend()
 }
 
-/// Draws only the picture. Returns the legend.
-pub(super) fn draw_picture(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Line<'static> {
-    let Some(lookup) = query.lookup() else { return Line::default() };
-    let picture = Picture::new(scene, query, lookup, area.width, area.height);
-    picture.draw(canvas, area);
-    picture.legend(area.width)
+/// Draws only the diagram, and returns its legend.
+pub(super) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
+    let Some(lookup) = query.lookup() else { return Legend::default() };
+    let diagram = Diagram::new(scene, query, lookup, area.as_size());
+    diagram.draw(canvas, area);
+    diagram.legend()
 }
 
-/// Draws the page of a query into the frame around `inside`. Returns how many lines it can be scrolled.
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, inside: Rect, scene: &Scene, id: QueryId) -> u16 {
-    let room = inside.inner(Margin::new(1, 0));
-    let query = scene.state.queries.get(id);
-    let Some((query, lookup)) = query.and_then(|query| Some((query, query.lookup()?))) else {
-        pane::say(canvas, inside, ratatui::style::Style::new(), "This query ended long ago. Its details were deleted.");
-        return 0;
-    };
-    if scene.ui.is_guessing() {
-        let legend = draw_in_pane(canvas, room, scene, query); // a list would give the answer away
-        pane::foot(canvas, area, scene, legend, [false, false]);
-        return 0;
-    }
-    let most = if room.height >= TALL { room.height / 3 } else { 2 };
-    let head = head::lines(scene, query, lookup, room.width).into_iter().take(most.into()).collect();
-    let room = canvas.write_above(room, head);
-    let has_list = scene.ui.picture != LookupPicture::Picture;
-    let has_picture = scene.ui.picture != LookupPicture::List;
-    let most = if has_list { room.height.saturating_sub(LISTED) } else { room.height };
-    let picture = Picture::new(scene, query, lookup, room.width, most);
-    let high = if has_picture && most > 3 { picture.height().min(most) } else { 0 };
-    let [upper, lower] = Layout::vertical([Constraint::Length(high), Constraint::Fill(1)]).areas(room);
-    if high > 0 {
-        picture.draw(canvas, upper);
-    }
-    let (more, last) = if has_list {
-        let at = draw_column(canvas, lower, scene, query, lookup);
-        ([at.from > 0, at.from < at.most], at.last)
-    } else {
-        ([false, false], 0)
-    };
-    let legend = if high > 0 { picture.legend(area.width) } else { Line::default() };
-    pane::foot(canvas, area, scene, legend, more);
-    last
+/// Draws the sentences about a lookup, and returns the area below them.
+fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query, lookup: &Lookup) -> Rect {
+    let is_spacious = area.height >= MIN_SPACIOUS_HEIGHT;
+    let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { MIN_SENTENCE_LINES };
+    let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
+    let height = to_u16(lines.len()).max(MIN_SENTENCE_LINES + u16::from(is_spacious));
+    let (top, rest) = split_top(area, height);
+    canvas.write(padded(top), lines);
+    rest
 }
 
-/// Draws the list of peers and everything below it, scrolled together.
-fn draw_column(canvas: &mut Canvas, room: Rect, scene: &Scene, query: &Query, lookup: &Lookup) -> Scrolled {
-    let table = HopTable::new(scene, query, lookup, room.width);
-    let mut below = details::lines(scene, query, lookup, room.width);
-    below.push(Line::default());
-    below.extend(head::bits(scene, lookup, room.width.into()));
-    let [titles, rows] = Layout::vertical([Constraint::Length(1), Constraint::Fill(1)]).areas(room);
-    let height = usize::from(rows.height);
-    let selected = match scene.ui.page_row() {
-        Some(Row::Peer(peer)) => table.peers().position(|other| other == peer),
-        _ => None,
-    };
-    let at = Scrolled::new(scene, lookup.hops.len() + below.len(), selected, rows.height);
-    let mut lines = table.rows(at.from, height);
-    let skip = at.from.saturating_sub(lookup.hops.len());
-    lines.extend(below.into_iter().skip(skip).take(height - lines.len()));
-    canvas.write(rows, lines);
-    if at.from < lookup.hops.len() {
-        canvas.write(titles, vec![table.titles(0)]);
+/// Wraps the sentences about a lookup into one paragraph. Later sentences are left out if they do not fit whole.
+fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max_lines: u16) -> Vec<Line<'static>> {
+    let mut paragraph = String::new();
+    let mut styles = Vec::new();
+    for sentence in narration::sentences(scene, query, lookup) {
+        let longer = format!("{paragraph}{} ", text::clean(&sentence.content));
+        if !paragraph.is_empty() && text::wrap(longer.trim_end(), width.into()).len() > max_lines.into() {
+            break;
+        }
+        styles.push((longer.len(), sentence.style));
+        paragraph = longer;
     }
-    for (nth, peer) in table.peers().enumerate().skip(at.from).take(height) {
-        at.mark(canvas, rows, scene, Row::Peer(peer), nth..nth + 1);
-    }
-    at.draw_bar(canvas, Rect { x: rows.x + rows.width, width: 1, ..rows }, scene);
-    at
-}
 
-/// Draws the peers closest to the key, and those that the next step asks.
-fn draw_list(canvas: &mut Canvas, room: Rect, scene: &Scene, query: &Query, lookup: &Lookup) {
-    let table = HopTable::new(scene, query, lookup, room.width);
-    let height = usize::from(room.height).saturating_sub(1);
-    let start = table.start(height);
-    canvas.write(room, std::iter::once(table.titles(start)).chain(table.rows(start, height)).collect());
-}
-
-/// Returns the sentences about a lookup, the most important first: in one line if they fit, else in at most `most`.
-fn sentences(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, most: u16) -> Vec<Line<'static>> {
-    let width = usize::from(width);
-    let all: Vec<_> = why::sentences(scene, query, lookup)
-        .into_iter()
-        .map(|(words, style)| (text::clean(&words).into_owned(), style))
-        .collect();
-    if all.iter().map(|(words, _)| text::width(words) + GAP.len()).sum::<usize>() <= width + GAP.len() {
-        let spans = all.into_iter().flat_map(|(words, style)| [Span::styled(words, style), Span::raw(GAP)]);
-        return vec![spans.collect()];
-    }
-    let mut left = usize::from(most);
+    let mut offset = 0;
     let mut lines = Vec::new();
-    for (words, style) in all {
-        let wrapped = text::wrap_to(&words, width, left);
-        left -= wrapped.len();
-        lines.extend(wrapped.into_iter().map(|line| Line::from(Span::styled(line, style))));
+    for wrapped in text::wrap_to(paragraph.trim_end(), width.into(), max_lines.into()) {
+        let mut line = Line::default();
+        for word in wrapped.split_inclusive(' ') {
+            let style = styles.iter().find(|(end, _)| offset < *end).or(styles.last());
+            line.push_span(Span::styled(word.to_owned(), style.map(|(_, style)| *style).unwrap_or_default()));
+            offset += word.len();
+        }
+        // The blank at a line break belongs to neither line.
+        offset += usize::from(paragraph.as_bytes().get(offset) == Some(&b' '));
+        lines.push(line);
     }
     lines
 }
 
-fn oddities(all: &[Oddity]) -> String {
-    let said = all.iter().map(|odd| match odd {
-        Oddity::TooMany(returned) => format!("returned {returned} peers, more than {MAX_K}"),
-        Oddity::Itself => "incl. itself".to_owned(),
-        Oddity::Us => "incl. this node".to_owned(),
-        Oddity::Unroutable(returned) => format!("returned {} without a usable address", peers(*returned)),
+/// Returns the peers that the next step of a paused query contacts, closest first.
+///
+/// They are unknown with disjoint paths, and until all responses of the last step have arrived.
+pub(super) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
+    let is_predictable = !scene.state.session.disjoint_paths && !scene.hides_next_step();
+    let is_paused = scene.state.paused.is_some() && query.finished.is_none();
+    let has_all_responses = query.lookup().is_some_and(|lookup| lookup.awaited_at(scene.now) == 0);
+    if is_predictable && is_paused && has_all_responses { query.next_asks(scene.now) } else { Vec::new() }
+}
+
+/// Returns the chain of referrals that led to a peer, starting with a peer from this node's routing table.
+pub(super) fn referral_path<'a>(lookup: &'a Lookup, end: &'a Hop) -> Vec<&'a Hop> {
+    let mut path = vec![end];
+    let mut current = end;
+    // A referrer always has a lower hop number, so the check also guards against cycles in a damaged recording.
+    while let Some(referrer) = current.source.and_then(|peer| lookup.hop(&peer)).filter(|hop| hop.hop < current.hop) {
+        path.push(referrer);
+        current = referrer;
+    }
+    path.reverse();
+    path
+}
+
+pub(super) fn closest_responder(lookup: &Lookup) -> Option<&Hop> {
+    lookup.hops.values().find(|hop| hop.stage == Stage::Answered)
+}
+
+fn format_oddities(oddities: &[Oddity]) -> String {
+    let descriptions = oddities.iter().map(|oddity| match oddity {
+        Oddity::TooMany(count) => format!("returned {count} peers, more than {MAX_K}"),
+        Oddity::Itself => "returned itself".to_owned(),
+        Oddity::Us => "returned this node".to_owned(),
+        Oddity::Unroutable(count) => format!("returned {} without a usable address", peers(*count)),
     });
-    said.collect::<Vec<_>>().join(", ")
+    descriptions.collect::<Vec<_>>().join(", ")
 }

@@ -41,7 +41,7 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene) {
     }
     for (ignored, at) in &state.mdns.ignored {
         let ago = text::ago(*at, now);
-        let who = ignored.peer.map(|peer| format!(" ({})", names::of(scene, &peer))).unwrap_or_default();
+        let who = ignored.peer.map(|peer| format!(" ({})", names::full(scene, &peer))).unwrap_or_default();
         to.fact(&format!("{}{who}", ignored.from), &format!("{}, {ago}", ignored.reason));
     }
 }
@@ -68,6 +68,6 @@ fn announced(to: &PageWriter, scene: &Scene, peer: &PeerId, heard: &Heard) -> Ve
     let glyph = if heard.lapses > scene.now { "◆" } else { "◇" };
     let agent = scene.state.peers.get(peer).filter(|_| !scene.ui.presents).and_then(|peer| peer.agent.as_deref());
     let agent = agent.unwrap_or_default();
-    let words = format!("{}  {}  {agent}", names::of(scene, peer), announcement(scene, heard));
-    line::hanging(&format!("  {glyph} "), 4, scene.theme.mark, text::lines(&words, to.width.saturating_sub(4)))
+    let words = format!("{}  {}  {agent}", names::full(scene, peer), announcement(scene, heard));
+    line::hanging(&format!("  {glyph} "), 4, scene.theme.active, text::lines(&words, to.width.saturating_sub(4)))
 }

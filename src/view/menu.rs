@@ -4,7 +4,7 @@ use ratatui::{
     layout::Rect,
     style::Style,
     text::{Line, Span},
-    widgets::{Block, Clear, Paragraph},
+    widgets::{Block, BorderType, Clear, Paragraph},
 };
 
 use super::{Scene, canvas::Canvas, prompt, text};
@@ -47,12 +47,13 @@ pub(super) fn draw(canvas: &mut Canvas, line: Rect, scene: &Scene) {
     let area = Rect { x, y: line.y - height, width, height };
     let count = format!(" {} of {} ", chosen.map_or(0, |nth| nth + 1), all.len());
     let count = if all.len() > seen { count } else { String::new() };
-    let block = Block::bordered().border_style(scene.theme.focus).style(Style::reset());
+    let block =
+        Block::bordered().border_type(BorderType::Rounded).border_style(scene.theme.accent).style(Style::reset());
     let block = block.title_bottom(Line::raw(count).right_aligned());
     canvas.render_widget(Clear, area);
-    canvas.mark(area, ClickTarget::Menu);
+    canvas.on_click(area, ClickTarget::Menu);
     for (nth, line) in (from..from + seen).zip(1..) {
-        canvas.mark(Rect { y: area.y + line, height: 1, ..area }, ClickTarget::Candidate(nth));
+        canvas.on_click(Rect { y: area.y + line, height: 1, ..area }, ClickTarget::Candidate(nth));
     }
     let block = block.padding(ratatui::widgets::Padding::horizontal(1));
     canvas.render_widget(Paragraph::new(rows).block(block), area);

@@ -4,7 +4,7 @@ use super::Scene;
 use kadscope_engine::dht::{PeerId, some_names, tail};
 
 /// Returns the name of a peer: that of its demo node, if any, and the end of its peer ID. Marks this node.
-pub(super) fn of(scene: &Scene, peer: &PeerId) -> String {
+pub(super) fn full(scene: &Scene, peer: &PeerId) -> String {
     let called = called(scene, peer);
     if *peer == scene.state.session.peer { format!("{called} (this node)") } else { called }
 }

@@ -1,5 +1,4 @@
-//! The demo network: every node with its state, how close it is to the key of the last query, and whether it holds that
-//! key. It replaces all panes. Only the visible rows of the list are built.
+//! The Network pane: the map of all nodes around a key, and the list of the demo network's nodes or of a crawl.
 
 pub(super) mod crawl;
 mod guests;
@@ -8,212 +7,232 @@ use ratatui::{layout::Rect, style::Style, text::Line};
 
 use super::{
     Scene,
-    bucket_tree::BucketTree,
-    buckets,
-    canvas::Canvas,
+    canvas::{Canvas, split_left},
     columns::{Columns, title},
     line::{Part, part},
-    names, pane, text,
+    list::Overflow,
+    map, names,
+    pane::{self, Legend, Searched},
+    peers, text,
 };
 use crate::ui::{
     Pane, Row,
     node_list::{NodeList, NodesView, SortKey, SortTarget},
 };
 use kadscope_engine::{
-    dht::{TAIL, tail, times},
+    dht::{TAIL, name, tail, times},
     state::demo::{DemoNode, Holding, Life, Role},
 };
 
-/// Columns of a key in the title, but at most a fifth of its width.
-const MAX_KEY: u16 = 32;
+/// A key in the title is shortened to this many columns.
+const MAX_KEY_WIDTH: usize = 24;
+/// From this width on, the list stands beside the map.
+const MIN_WIDTH_FOR_BOTH: u16 = 140;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
-    if let Some(shown) = ui.crawl_shown(state, demo) {
-        return crawl::draw(canvas, area, scene, shown);
+    if let Some(crawl) = ui.crawl_shown(state, demo) {
+        return crawl::draw(canvas, area, scene, crawl);
     }
     let node_list = NodeList::new(ui, state, demo);
-    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list, area.width));
+    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list));
     if demo.nodes.is_empty() {
-        pane::say(canvas, inside, scene.theme.quiet, &text::building(demo));
+        pane::draw_message(canvas, inside, scene.theme.quiet, &text::building(demo));
         return;
     }
-    let list = canvas.write_above(inside, guests::lines(scene, inside.width.into(), inside.height));
-    if ui.nodes.view == NodesView::Tree
-        && let Some(tree) = BucketTree::new(scene, list.width)
-    {
-        buckets::draw_tree(canvas, list, scene, &tree);
-        return pane::foot(canvas, area, scene, buckets::tree_legend(scene, area.width), [false, false]);
-    }
-    if node_list.is_empty() {
-        return pane::say_unmatched(canvas, list, scene, "node", false);
-    }
-    let window = pane::visible(scene, Pane::Nodes, list, node_list.rows(ui.place_in(Pane::Nodes)));
-    draw_table(canvas, list, scene, &node_list, window.rows);
-    pane::foot(canvas, area, scene, Line::default(), window.more);
+
+    let rest = canvas.write_above(inside, guests::lines(scene, inside.width.into(), inside.height));
+    let (legend, overflow) = draw_map_and_list(canvas, rest, scene, |canvas, area| {
+        if node_list.is_empty() {
+            pane::draw_no_match(canvas, area, scene, "node", Searched::All);
+            return Overflow::default();
+        }
+        let window = pane::visible_rows(scene, Pane::Nodes, area, node_list.rows(ui.place_in(Pane::Nodes)));
+        let hidden = Some(node_list.len().saturating_sub(window.rows.len()));
+        draw_table(canvas, area, scene, &node_list, window.rows);
+        Overflow { hidden, ..window.overflow }
+    });
+    pane::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
-fn title(scene: &Scene, node_list: &NodeList, width: u16) -> Vec<Part> {
-    let Scene { demo, theme, .. } = scene;
-    let aim = node_list.aim.as_ref();
-    let said = |life: Life| format!("{} {}", demo.count(life), life.text());
-    let all = demo.nodes.len().max(demo.wanted);
-    let listed = node_list.len();
-    let listed = if listed < demo.nodes.len() { format!("{listed} of ") } else { String::new() };
-    let mut title =
-        vec![part(0, format!("Network {listed}{all}"), theme.strong), part(3, said(Life::Alive), theme.good)];
-    let others = [(Life::Silent, 5, theme.mark), (Life::Dead, 4, theme.bad), (Life::Waiting, 6, theme.quiet)];
-    for (life, priority, style) in others.into_iter().filter(|(life, ..)| demo.count(*life) > 0) {
-        title.push(part(priority, said(life), style));
+/// Draws the map, the list, or both, depending on the chosen view and the room.
+fn draw_map_and_list(
+    canvas: &mut Canvas,
+    area: Rect,
+    scene: &Scene,
+    draw_list: impl FnOnce(&mut Canvas, Rect) -> Overflow,
+) -> (Legend, Overflow) {
+    let wants_map = scene.ui.nodes.view == NodesView::Map && map::fits(area);
+    if wants_map && area.width >= MIN_WIDTH_FOR_BOTH {
+        let (map_area, list_area) = split_left(area, area.width - (area.width * 2 / 5).min(86));
+        (map::draw_network(canvas, map_area, scene), draw_list(canvas, list_area))
+    } else if wants_map && pane::filter(scene, Pane::Nodes).is_none() {
+        (map::draw_network(canvas, area, scene), Overflow::default())
+    } else {
+        (Legend::default(), draw_list(canvas, area))
+    }
+}
+
+fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
+    let Scene { demo, theme, .. } = *scene;
+    let target = node_list.aim.as_ref();
+    let mut title = vec![part(0, "Network", theme.strong), center_part(scene, 2, target)];
+
+    if !scene.hides_peer_counts() {
+        if node_list.len() < demo.nodes.len() {
+            title.push(part(1, format!("{} of {} match", node_list.len(), demo.nodes.len()), theme.quiet));
+        }
+        let lives = [
+            (Life::Alive, 3, theme.quiet),
+            (Life::Silent, 5, theme.bad),
+            (Life::Dead, 4, theme.bad),
+            (Life::Waiting, 6, theme.active),
+        ];
+        for (life, priority, style) in lives {
+            if demo.count(life) > 0 {
+                title.push(part(priority, format!("{} {}", demo.count(life), life.text()), style));
+            }
+        }
     }
     let guests = demo.guests.present().count();
     if guests > 0 {
-        title.push(part(2, times(guests, "guest"), theme.mark));
+        title.push(part(2, times(guests, "guest"), theme.active));
     }
-    title.push(near(scene, 2, aim, width));
-    let expired = aim.and_then(|aim| expired(scene, node_list, aim));
-    let priority = if expired.is_some() { 3 } else { 1 }; // what has expired also tells who does not hold it
-    let holders = aim.filter(|aim| are_holders_known(scene, aim)).map(|aim| holders(scene, node_list, aim));
-    title.extend(holders.map(|words| part(priority, words, theme.mark)));
-    title.extend(expired.map(|words| part(1, words, theme.mark)));
-    title.extend(conditions(scene).map(|words| part(7, words, theme.mark)));
+
+    if let Some(target) = target.filter(|_| !scene.hides_holders()) {
+        let expired = format_expired(scene, node_list, target);
+        if are_holders_known(scene, target) {
+            // The expired copies already imply how many are left.
+            let priority = if expired.is_some() { 3 } else { 1 };
+            title.push(part(priority, format_holders(scene, node_list, target), theme.mark));
+        }
+        title.extend(expired.map(|expired| part(1, expired, theme.active)));
+    }
     title
 }
 
-/// Returns what the nodes are measured against, for the title: a key, or the position of this node.
-fn near(scene: &Scene, priority: u8, aim: Option<&SortTarget>, width: u16) -> Part {
-    let near = match aim {
-        Some(aim) => text::clean_cut(&aim.key.to_string(), MAX_KEY.min(width / 5).into()),
-        None => names::short(scene, &scene.state.session.peer),
-    };
-    part(priority, format!("near {near}"), scene.theme.strong)
+/// Returns the part of the title that says what distances are measured from.
+fn center_part(scene: &Scene, priority: u8, target: Option<&SortTarget>) -> Part {
+    match target {
+        Some(target) => {
+            let key = text::clean_key(&name::spoken(&target.key), MAX_KEY_WIDTH);
+            part(priority, format!("around “{key}”"), scene.theme.mark)
+        }
+        None => {
+            part(priority, format!("around {}", names::short(scene, &scene.state.session.peer)), scene.theme.accent)
+        }
+    }
 }
 
-/// Returns the rank of a node among the closest.
-fn rank<T: PartialEq>(scene: &Scene, closest: &[T], node: &T) -> Line<'static> {
-    let rank = closest.iter().position(|other| other == node);
-    Line::styled(rank.map(|nth| format!("#{}", nth + 1)).unwrap_or_default(), scene.theme.good)
+/// Returns a node's rank if it is among the closest.
+fn rank<T: PartialEq>(closest: &[T], node: &T) -> Option<String> {
+    closest.iter().position(|other| other == node).map(|index| (index + 1).to_string())
 }
 
-/// Returns whether the holders of a key are known. A recording contains them only for the end of a query.
-fn are_holders_known(scene: &Scene, aim: &SortTarget) -> bool {
-    are_stats_known(scene) || scene.demo.knows_holders(aim.what, &aim.key)
+/// Returns whether the holders of a key are known. A recording has them only for the end of a query.
+fn are_holders_known(scene: &Scene, target: &SortTarget) -> bool {
+    are_stats_known(scene) || scene.demo.knows_holders(target.what, &target.key)
 }
 
-/// Returns whether the load and the stores of the nodes are known: recordings do not contain them.
+/// Returns whether the load and the stores of the nodes are known. Recordings do not have them.
 fn are_stats_known(scene: &Scene) -> bool {
     scene.ui.replay.is_none()
 }
 
-/// Returns how many nodes hold the key, with this node's copy apart.
-fn holders(scene: &Scene, node_list: &NodeList, aim: &SortTarget) -> String {
-    let (one, more) = match aim.what {
-        Holding::Value => ("holds it", "hold it"),
-        Holding::Provider => ("knows providers", "know providers"),
+fn holds_it_here(scene: &Scene, node_list: &NodeList) -> bool {
+    scene.demo.number(&scene.state.session.peer).is_some_and(|index| node_list.holds(index))
+}
+
+fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> String {
+    let subject = match target.what {
+        Holding::Value => "held",
+        Holding::Provider => "provider record held",
     };
-    match count_holders(scene, node_list) {
-        (0, true) => format!("only this node {one}"),
-        (others, true) => format!("{others} and this node {more}"),
-        (1, false) => format!("1 {one}"),
-        (others, false) => format!("{others} {more}"),
+    match (node_list.holders.len(), holds_it_here(scene, node_list)) {
+        (0, _) => format!("{subject} by no node"),
+        (1, true) => format!("{subject} only by you"),
+        (count, true) => format!("{subject} by you and {}", times(count - 1, "other")),
+        (count, false) => format!("{subject} by {}", times(count, "node")),
     }
 }
 
-/// Returns how many other nodes hold the key, and whether this node does.
-fn count_holders(scene: &Scene, node_list: &NodeList) -> (usize, bool) {
-    let me = scene.demo.number(&scene.state.session.peer);
-    let here = me.is_some_and(|number| node_list.holds(number));
-    (node_list.holders.len() - usize::from(here), here)
+/// Returns how many copies have expired, if any have.
+///
+/// If more nodes hold the value than this node knows of, another node has stored it again, and the result is `None`.
+fn format_expired(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> Option<String> {
+    let copies = scene.state.known_copies(&target.key);
+    let other_holders = node_list.holders.len() - usize::from(holds_it_here(scene, node_list));
+    if target.what == Holding::Value && other_holders <= copies.unexpired(scene.now) {
+        copies.expired(scene.now)
+    } else {
+        None
+    }
 }
 
-/// Returns how many copies have expired. `None` if none has, or if more nodes hold the value than this node knows: then
-/// another node has stored it again.
-fn expired(scene: &Scene, node_list: &NodeList, aim: &SortTarget) -> Option<String> {
-    let copies = scene.state.known_copies(&aim.key);
-    let is_current = count_holders(scene, node_list).0 <= copies.unexpired(scene.now);
-    copies.expired(scene.now).filter(|_| is_current && aim.what == Holding::Value)
-}
-
-/// Returns the simulated conditions between the nodes, if any are set.
-pub(super) fn conditions(scene: &Scene) -> Option<String> {
-    let lines = scene.demo.conditions;
-    let mut said = Vec::new();
-    if !lines.latency.is_zero() {
-        said.push(format!("latency {}", text::duration(lines.latency)));
-    }
-    if lines.loss > 0 {
-        said.push(format!("loss {} %", lines.loss));
-    }
-    if lines.churn > 0 {
-        said.push(format!("churn {}/min", lines.churn));
-    }
-    if lines.sides > 0 {
-        said.push(format!("partitioned into {}", lines.sides));
-    }
-    if let sybils @ 1.. = scene.demo.sybils().count() {
-        said.push(times(sybils, "sybil"));
-    }
-    let roles = scene.demo.roles();
-    let all = scene.demo.nodes.len().saturating_sub(roles.sybils.len()).max(1);
-    for (some, what) in [(&roles.liars, "liars"), (&roles.unreachable, "unreachable")] {
-        if !some.is_empty() {
-            said.push(format!("{} % {what}", (some.len() * 100 + all / 2) / all));
-        }
-    }
-    (!said.is_empty()).then(|| said.join(" · "))
-}
-
-/// Draws nodes, given by their numbers.
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeList, rows: Vec<(Row, usize)>) {
     let Scene { state, demo, theme, .. } = *scene;
-    let NodeList { sort, aim, to, .. } = node_list;
-    // Measured against its own position, this node would be the closest itself. For a key, every node has its rank,
-    // whichever node is selected.
-    let closest = demo.closest(to, state.session.k, aim.is_none().then_some(&state.session.peer));
-    let name = (2 + demo.nodes.len().saturating_sub(1).max(100).ilog10() as usize).max(5);
-    let side = if demo.conditions.sides > 0 { 4 } else { 0 };
-    let holds = if aim.as_ref().is_some_and(|aim| are_holders_known(scene, aim)) { 7 } else { 0 };
-    let count = |width| if are_stats_known(scene) { [width, width] } else { [0, 0] };
+    let NodeList { sort, aim: target, to: center, .. } = node_list;
+    // Without a key, distances are measured from this node, which would always be the closest itself.
+    let closest = demo.closest(center, state.session.k, target.is_none().then_some(&state.session.peer));
 
-    let node = |number: &usize| &demo.nodes[*number];
-    let is_me = |number: &usize| node(number).peer == state.session.peer;
-    let style = |number: &usize| match node(number).life {
-        _ if is_me(number) => theme.strong,
+    let width_if = |is_shown: bool, width: usize| if is_shown { [width, width] } else { [0, 0] };
+    let name_width = peers::demo_name_width(scene).max(5);
+    let shows_holders =
+        target.as_ref().is_some_and(|target| are_holders_known(scene, target)) && !scene.hides_holders();
+    let shows_stats = are_stats_known(scene) && scene.quiz().is_none();
+
+    let node = |index: &usize| &demo.nodes[*index];
+    let is_this_node = |index: &usize| node(index).peer == state.session.peer;
+    let row_style = |index: &usize| match node(index).life {
+        _ if is_this_node(index) => theme.strong_accent,
         Life::Alive => Style::new(),
         Life::Silent | Life::Dead | Life::Waiting => theme.quiet,
     };
-    let runs = |n: &usize, count: usize| if node(n).life == Life::Alive { count.to_string() } else { "–".to_owned() };
-    Columns::<usize>::styled(style)
-        .text(title!(sort, SortKey::Node, "node"), [name, name], 0, |n, _| format!("n{n}"))
-        .text("peer", [TAIL, TAIL], 1, |n, _| tail(&node(n).peer))
-        .text(title!(sort, SortKey::Life, "state"), [9, 9], 2, |n, _| life(scene, node(n)))
-        .text("", [3, 3], 3, |n, _| Line::styled(if is_me(n) { "you" } else { "" }, theme.strong))
-        .number("side", [side, side], 5, |n, _| match node(n).side {
+    let if_running = |index: &usize, count: usize| {
+        if node(index).life == Life::Alive { count.to_string() } else { "–".to_owned() }
+    };
+
+    Columns::<usize>::styled(row_style)
+        .text(title!(sort, SortKey::Node, "node"), [name_width; 2], 0, |index, _| format!("n{index}"))
+        .text("", [3, 3], 3, |index, _| if is_this_node(index) { "you" } else { "" })
+        .text("ID", [TAIL; 2], 8, |index, _| Line::styled(tail(&node(index).peer), theme.quiet))
+        .text(title!(sort, SortKey::Life, "state"), [9, 9], 2, |index, _| status(scene, node(index)))
+        .number("side", width_if(demo.conditions.sides > 0, 4), 5, |index, _| match node(index).side {
             0 => Line::default(),
-            side => Line::styled(side.to_string(), theme.mark),
+            side => Line::styled(side.to_string(), theme.active),
         })
-        .number(title!(sort, SortKey::Near, "bits"), [5, 5], 6, |n, _| node(n).position.common_prefix(to).to_string())
-        .number("closest", [7, 7], 7, |n, _| rank(scene, &closest, n))
-        .text(title!(sort, SortKey::Holder, "key"), [holds, holds], 4, |n, _| {
-            Line::styled(if node_list.holds(*n) { "■ holds" } else { "" }, theme.mark)
+        .number(title!(sort, SortKey::Near, "shared"), [7, 7], 6, |index, _| {
+            node(index).position.common_prefix(center).to_string()
         })
-        .number(title!(sort, SortKey::Table, "table"), count(6), 8, |n, _| runs(n, node(n).table))
-        .number(title!(sort, SortKey::Connections, "conns"), count(6), 10, |n, _| runs(n, node(n).connections))
-        .number(title!(sort, SortKey::Keys, "keys"), count(5), 9, |n, _| runs(n, node(n).holds))
-        .number(title!(sort, SortKey::Served, "asked"), count(6), 11, |n, _| node(n).served.to_string())
+        .number("rank", [4, 4], 7, |index, _| rank(&closest, index))
+        .text(title!(sort, SortKey::Holder, "key"), width_if(shows_holders, 7), 4, |index, _| {
+            Line::styled(if node_list.holds(*index) { "■ holds" } else { "" }, theme.mark)
+        })
+        .number(title!(sort, SortKey::Table, "table"), width_if(shows_stats, 6), 9, |index, _| {
+            if_running(index, node(index).table)
+        })
+        .number(title!(sort, SortKey::Connections, "conns"), width_if(shows_stats, 6), 11, |index, _| {
+            if_running(index, node(index).connections)
+        })
+        .number(title!(sort, SortKey::Keys, "keys"), width_if(shows_stats, 5), 10, |index, _| {
+            if_running(index, node(index).holds)
+        })
+        .number(title!(sort, SortKey::Served, "served"), width_if(shows_stats, 7), 12, |index, _| {
+            node(index).served.to_string()
+        })
         .draw(canvas, area, scene, Pane::Nodes, rows);
 }
 
 /// Returns a node's state as a glyph and a word.
-fn life(scene: &Scene, node: &DemoNode) -> Line<'static> {
-    let (theme, life) = (scene.theme, node.life);
-    let (glyph, style) = match life {
+fn status(scene: &Scene, node: &DemoNode) -> Line<'static> {
+    let theme = scene.theme;
+    let (glyph, style) = match node.life {
         Life::Alive if matches!(node.role, Role::Sybil | Role::Liar) => ("▲", theme.bad),
         _ if node.oddity().is_some() => ("◌", theme.quiet),
         Life::Alive => ("●", theme.good),
-        Life::Silent => ("◌", theme.mark),
+        Life::Silent => ("◌", theme.bad),
         Life::Dead => ("×", theme.bad),
-        Life::Waiting => ("…", theme.quiet),
+        Life::Waiting => ("…", theme.active),
     };
-    Line::styled(format!("{glyph} {}", node.oddity().unwrap_or(life.text())), style)
+    Line::styled(format!("{glyph} {}", node.oddity().unwrap_or(node.life.text())), style)
 }

@@ -1,5 +1,6 @@
-//! The latest notices above the prompt, the newest at the bottom. A message about the typed line, such as its error,
-//! takes precedence.
+//! The latest notices above the prompt, with the newest at the bottom.
+//!
+//! Feedback on the last key or the typed line, such as a syntax error, comes below them.
 
 use ratatui::{
     layout::Rect,
@@ -7,68 +8,98 @@ use ratatui::{
     text::{Line, Span},
 };
 
-use super::{Scene, canvas::Canvas, line, text, theme::Theme};
-use crate::ui::status_message::StatusMessage;
+use super::{
+    Scene,
+    canvas::{Canvas, to_u16},
+    line, text,
+    theme::Theme,
+};
 use kadscope_engine::state::notices::Tone;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let area = Rect { x: area.x + 1, width: area.width.saturating_sub(1), ..area };
-    let (room, height) = (usize::from(area.width), usize::from(area.height));
+    let width = usize::from(area.width);
+    let height = usize::from(area.height);
     if height == 0 {
         return;
     }
-    let mut lines = about_line(scene, room, height);
+
+    let mut lines = feedback(scene, width, height);
     for notice in scene.ui.notices(scene.state) {
-        let left = height - lines.len();
-        if left == 0 {
+        let room = height - lines.len();
+        if room == 0 {
             break;
         }
-        let (words, tone) = (notice.what.said(), notice.what.tells());
-        let most = if lines.is_empty() { left } else { usize::MAX }; // only the newest is shortened
-        let mut earlier = lines_of(scene.theme, text::beginning(&words, room, left), tone, room, most);
-        if earlier.len() > left {
-            break; // a sentence without its beginning is of little use
+        // Only the newest notice may be shortened. An older one is shown whole or not at all.
+        let max_lines = if lines.is_empty() { room } else { usize::MAX };
+        let message = notice.what.said();
+        let message = text::beginning(&message, width, room);
+        let older = notice_lines(scene.theme, message, notice.what.tells(), width, max_lines);
+        if older.len() > room {
+            break;
         }
-        earlier.append(&mut lines);
-        lines = earlier;
+        lines.splice(0..0, older);
     }
-    let mut rows = vec![Line::default(); height.saturating_sub(lines.len())];
-    rows.append(&mut lines);
-    canvas.write(area, rows);
+    lines.splice(0..0, vec![Line::default(); height.saturating_sub(lines.len())]);
+    canvas.write(area, lines);
 }
 
-/// Returns the message about the line being typed, if any.
-fn about_line(scene: &Scene, room: usize, most: usize) -> Vec<Line<'static>> {
-    let Scene { ui, theme, .. } = scene;
-    if let Some(error) = &ui.prompt.error {
-        let said = error.to_string();
-        return sentence(("✗", theme.bad), (text::beginning(&said, room, most), Style::new()), room, most);
+/// Returns how many lines the bottom message needs, up to `max_lines`.
+pub(super) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
+    let width = usize::from(width);
+    let max_lines = usize::from(max_lines);
+    let mut lines = feedback(scene, width, max_lines);
+    // The tour's card explains the results.
+    if lines.is_empty()
+        && !scene.ui.is_in_tour()
+        && let Some(notice) = scene.ui.notices(scene.state).next()
+    {
+        let message = notice.what.said();
+        lines = notice_lines(scene.theme, text::beginning(&message, width, max_lines), Tone::Good, width, max_lines);
     }
-    let is_over = |remark: &&StatusMessage| remark.awaits_network && !scene.demo.is_building();
-    let pasted = match ui.prompt.pasted.len() {
-        0 => None,
-        1 => Some("pasted 2 lines: Enter runs this one and shows the next; Ctrl-C discards both".to_owned()),
-        more => Some(format!("pasted {} lines: Enter runs this one and shows the next; Ctrl-C discards all", more + 1)),
+    to_u16(lines.len())
+}
+
+/// Returns the feedback on the last key or the typed line, if there is any.
+fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>> {
+    let Scene { ui, theme, demo, .. } = *scene;
+    let format = |glyph: Span<'static>, message: &str, style: Style| {
+        marked_lines(&glyph, text::beginning(message, width, max_lines), style, width, max_lines)
     };
-    let pasted = pasted.map(StatusMessage::bad);
-    let remark = ui.remark.as_ref().filter(|remark| !is_over(remark)).or(pasted.as_ref());
-    let Some(remark) = remark else { return Vec::new() };
-    let mark = if remark.is_good { ("✓", theme.good) } else { ("!", theme.mark) };
-    sentence(mark, (text::beginning(&remark.text, room, most), theme.strong), room, most)
+    let warning = Span::styled("!", theme.active);
+
+    if let Some(error) = &ui.prompt.error {
+        return format(Span::styled("✗", theme.bad), &error.to_string(), Style::new());
+    }
+    if let Some(remark) = ui.remark.as_ref().filter(|remark| !remark.awaits_network || demo.is_building()) {
+        let glyph = if remark.is_good { Span::styled("✓", theme.good) } else { warning };
+        return format(glyph, &remark.text, theme.strong);
+    }
+    if !ui.prompt.pasted.is_empty() {
+        let count = ui.prompt.pasted.len() + 1;
+        let message = format!("pasted {count} lines: press Enter to run them one by one, or Ctrl-C to discard them");
+        return format(warning, &message, theme.strong);
+    }
+    Vec::new()
 }
 
-/// Returns a notice in at most `most` lines, marked as good, bad, or a typed command.
-pub(super) fn lines_of(theme: &Theme, words: &str, tells: Tone, room: usize, most: usize) -> Vec<Line<'static>> {
-    let (mark_style, words_style) = match tells {
+/// Wraps a notice into at most `max_lines` lines, after the glyph for its tone.
+pub(super) fn notice_lines(
+    theme: &Theme,
+    message: &str,
+    tone: Tone,
+    width: usize,
+    max_lines: usize,
+) -> Vec<Line<'static>> {
+    let (glyph_style, style) = match tone {
         Tone::Typed => (theme.quiet, theme.quiet),
         Tone::Good => (theme.good, Style::new()),
         Tone::Bad => (theme.bad, Style::new()),
     };
-    sentence((tells.mark(), mark_style), (words, words_style), room, most)
+    marked_lines(&Span::styled(tone.mark(), glyph_style), message, style, width, max_lines)
 }
 
-fn sentence(mark: (&str, Style), (words, style): (&str, Style), room: usize, most: usize) -> Vec<Line<'static>> {
-    let lines = text::wrap_to(&text::clean(words), room.saturating_sub(2), most).into_iter();
-    let lines = lines.map(|words| Line::from(vec![Span::raw(" "), Span::styled(words, style)]));
-    line::hanging(mark.0, 1, mark.1, lines.collect())
+fn marked_lines(glyph: &Span, message: &str, style: Style, width: usize, max_lines: usize) -> Vec<Line<'static>> {
+    let wrapped = text::wrap_to(&text::clean(message), width.saturating_sub(2), max_lines);
+    let lines = wrapped.into_iter().map(|line| Line::from(vec![Span::raw(" "), Span::styled(line, style)]));
+    line::hanging(&glyph.content, 1, glyph.style, lines.collect())
 }

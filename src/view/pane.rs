@@ -1,143 +1,246 @@
-//! The frame around a pane: its title, focus, legend and scroll hints, and the text of an empty pane.
+//! What all panes have in common: the frame with its title and legend, the selection, and messages in place of rows.
 
 use ratatui::{
-    layout::{Margin, Rect},
-    style::{Color, Modifier, Style},
+    layout::Rect,
+    style::Style,
     text::{Line, Span},
     widgets::{Block, BorderType},
 };
 
 use super::{
     Scene,
-    canvas::Canvas,
+    canvas::{Canvas, padded, to_u16},
+    layout,
     line::{self, Part, part},
-    list::{self, RowWindow},
+    list::{self, Overflow, RowWindow},
     text,
 };
-use crate::ui::{ClickTarget, Pane, Row, Rows};
+use crate::ui::{ClickTarget, Pane, Row, Rows, VIEWS};
 
-/// Below this height, a pane has no frame, since the rows matter more.
-const LEAST: u16 = 5;
-/// Columns of the lower border that a legend leaves free.
-const MORE: usize = 14;
+/// In a small window, a pane that is lower than this has no frame, because its rows matter more.
+const MIN_FRAMED_HEIGHT: u16 = 5;
 
-/// Returns whether keys move the selection in this pane.
+/// The meanings of the glyphs in a pane, most important first.
+#[derive(Clone, Default, Debug)]
+pub(super) struct Legend(Vec<LegendEntry>);
+
+#[derive(Clone, Debug)]
+struct LegendEntry {
+    glyph: Span<'static>,
+    meaning: String,
+    /// Replaces the meaning if the whole legend does not fit otherwise.
+    short_meaning: String,
+}
+
+impl Legend {
+    pub(super) fn push(&mut self, glyph: &'static str, style: Style, meaning: impl Into<String>) {
+        self.push_span(Span::styled(glyph, style), meaning);
+    }
+
+    pub(super) fn push_span(&mut self, glyph: Span<'static>, meaning: impl Into<String>) {
+        let meaning = meaning.into();
+        self.0.push(LegendEntry { glyph, short_meaning: meaning.clone(), meaning });
+    }
+
+    /// Adds an entry with a long and a short wording.
+    pub(super) fn push_either(&mut self, glyph: &'static str, style: Style, [long, short]: [&str; 2]) {
+        let glyph = Span::styled(glyph, style);
+        self.0.push(LegendEntry { glyph, meaning: long.to_owned(), short_meaning: short.to_owned() });
+    }
+
+    #[must_use]
+    pub(super) fn with(mut self, glyph: &'static str, style: Style, meaning: impl Into<String>) -> Self {
+        self.push(glyph, style, meaning);
+        self
+    }
+
+    /// Returns as many entries as fit into `width` columns.
+    pub(super) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
+        let entry_width = |meaning: &str| text::width(meaning) + 4;
+        let is_short = self.0.iter().map(|entry| entry_width(&entry.meaning)).sum::<usize>() > width;
+
+        let mut line = Line::default();
+        for entry in &self.0 {
+            let meaning = if is_short { &entry.short_meaning } else { &entry.meaning };
+            if line.width() + entry_width(meaning) > width {
+                break;
+            }
+            line.spans.extend([
+                Span::raw(" "),
+                entry.glyph.clone(),
+                Span::styled(format!(" {meaning} "), scene.theme.quiet),
+            ]);
+        }
+        line
+    }
+}
+
+/// Returns whether the arrow keys move the selection in this pane.
 pub(super) fn has_focus(scene: &Scene, pane: Pane) -> bool {
     !scene.ui.focus.is_at_prompt() && scene.ui.pane == pane && scene.ui.pages.is_empty()
 }
 
-/// Returns the line in which the selected row of this pane was clicked, if it was.
+/// Returns the line of the pane in which its selected row was clicked. The row stays in that line.
 pub(super) fn clicked_line(scene: &Scene, pane: Pane) -> Option<u16> {
-    scene.ui.line.filter(|_| scene.ui.pane == pane)
+    if scene.ui.pane == pane { scene.ui.line } else { None }
 }
 
-/// Returns the text that rows of this pane must contain, if a filter is set.
+/// Returns the pane's filter, unless it is empty.
 pub(super) fn filter<'a>(scene: &Scene<'a>, pane: Pane) -> Option<&'a str> {
     Some(scene.ui.filter_of(pane)).filter(|filter| !filter.is_empty())
 }
 
-/// Returns the style of a row of this pane, if it is selected. An open bucket is, too, besides one of its peers.
-pub(super) fn selection(scene: &Scene, pane: Pane, row: Row) -> Option<Style> {
+/// Returns the style of a row if it is selected. An open bucket counts as selected, along with one of its peers.
+pub(super) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Style> {
     let Scene { ui, theme, .. } = *scene;
     let is_selected = ui.selected.get(&pane) == Some(&row);
-    let is_open = pane == Pane::Buckets && ui.open_bucket.map(Row::Bucket) == Some(row);
-    let style = if is_selected && has_focus(scene, pane) { theme.selected } else { theme.kept };
-    (ui.pages.is_empty() && (is_selected || is_open)).then_some(style)
+    let is_open_bucket = pane == Pane::Buckets && ui.open_bucket.map(Row::Bucket) == Some(row);
+    if !ui.pages.is_empty() {
+        None
+    } else if is_selected && has_focus(scene, pane) {
+        Some(theme.selected)
+    } else if is_selected || is_open_bucket {
+        Some(theme.selected_unfocused)
+    } else {
+        None
+    }
 }
 
-/// Returns the rows that fit into an area below the column titles.
-pub(super) fn visible<T>(scene: &Scene, pane: Pane, area: Rect, rows: Rows<T>) -> RowWindow<(Row, T)> {
-    let selected = scene.ui.selected.get(&pane);
-    let line = clicked_line(scene, pane).filter(|_| rows.at.as_ref().map(|(row, _)| row) == selected);
+/// Returns the rows that fit into an area below a line of column titles.
+pub(super) fn visible_rows<T>(scene: &Scene, pane: Pane, area: Rect, rows: Rows<T>) -> RowWindow<(Row, T)> {
+    let is_at_selection = rows.at.as_ref().map(|(row, _)| row) == scene.ui.selected.get(&pane);
+    let line = if is_at_selection { clicked_line(scene, pane) } else { None };
     let height = usize::from(area.height.saturating_sub(1));
     list::window(rows.above, rows.at, rows.below, (height, line), |_| 1)
 }
 
-/// Draws the frame of a pane, and returns the area within it. At the end of the guided tour, a sentence says what is in it.
+/// Draws the frame of a pane, and returns the area inside. The pane's function key is put in front of the title.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, mut title: Vec<Part>) -> Rect {
     if let Some(filter) = filter(scene, pane) {
-        title.insert(1.min(title.len()), part(1, format!("/{}", text::clean(filter)), scene.theme.mark));
+        title.insert(title.len().min(1), part(1, format!("/{}", text::clean(filter)), scene.theme.active));
     }
-    canvas.mark(area, ClickTarget::Pane(pane));
-    let inside = boxed(canvas, area, scene, has_focus(scene, pane), title);
-    let about = match pane {
-        Pane::Peers if scene.ui.introduces_panes() => {
-            "The nodes that you know: a few far away, and nearly all that are close."
+    canvas.on_click(area, ClickTarget::Pane(pane));
+
+    let view = (1..).zip(VIEWS).find(|(_, other)| *other == Some(pane));
+    if let (Some((view, _)), Some(name)) = (view, title.first_mut()) {
+        name.spans.insert(0, Span::styled(format!("F{} ", view + 1), scene.theme.strong_accent));
+        if is_framed(canvas, area) {
+            let name_area = Rect { x: area.x + 2, width: to_u16(name.width()), height: 1, ..area };
+            canvas.on_click(name_area.intersection(area), ClickTarget::View(view));
         }
-        Pane::Buckets if scene.ui.introduces_panes() => "Those of them that you ask first. Each row has few places.",
-        _ => return inside, // the queries have the last caption
-    };
-    let taken = say(canvas, inside, scene.theme.strong, about);
-    Rect { y: inside.y + taken, height: inside.height - taken, ..inside }
+    }
+    draw_frame(canvas, area, scene, has_focus(scene, pane).into(), title)
 }
 
-/// Draws a frame, unless there is too little room for one, and returns the area within it.
-pub(super) fn boxed(canvas: &mut Canvas, area: Rect, scene: &Scene, focused: bool, title: Vec<Part>) -> Rect {
-    if area.height < LEAST {
+/// Whether a frame has the keyboard focus.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Emphasis {
+    Normal,
+    Focused,
+}
+
+impl From<bool> for Emphasis {
+    fn from(has_focus: bool) -> Self {
+        if has_focus { Self::Focused } else { Self::Normal }
+    }
+}
+
+fn is_framed(canvas: &Canvas, area: Rect) -> bool {
+    area.height >= MIN_FRAMED_HEIGHT || area.height >= 2 && layout::shows_all_panes(canvas.frame.area())
+}
+
+/// Draws a frame with a title, unless the window is too small for one, and returns the area inside.
+pub(super) fn draw_frame(canvas: &mut Canvas, area: Rect, scene: &Scene, emphasis: Emphasis, title: Vec<Part>) -> Rect {
+    if !is_framed(canvas, area) {
         return area;
     }
-    let (kind, style) =
-        if focused { (BorderType::Thick, scene.theme.focus) } else { (BorderType::Plain, scene.theme.quiet) };
-    let mut line = line::fit(title, " · ", usize::from(area.width).saturating_sub(6));
-    line.spans.insert(0, if focused { Span::styled(" ▶ ", scene.theme.focus) } else { Span::raw(" ") });
-    line.spans.push(Span::raw(" "));
-    let block = Block::bordered().border_type(kind).border_style(style);
-    let block = block.title_style(Style::new().remove_modifier(Modifier::DIM)).title(line);
+    let theme = scene.theme;
+    let (border_type, style) = match emphasis {
+        Emphasis::Normal => (BorderType::Rounded, theme.frame),
+        Emphasis::Focused if theme.has_color => (BorderType::Rounded, theme.accent),
+        Emphasis::Focused => (BorderType::Thick, theme.accent),
+    };
+    let block = Block::bordered().border_type(border_type).border_style(style);
     let inside = block.inner(area);
     canvas.render_widget(block, area);
+
+    let title = line::fit(title, &Span::styled(" · ", theme.quiet), usize::from(area.width).saturating_sub(4));
+    print_on_border(canvas, area, area.x + 1, area.y, title.spans);
     inside
 }
 
-/// Writes into the lower border of a frame: at the left a legend, at the right whether there are more rows.
-pub(super) fn foot(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: Line, [above, below]: [bool; 2]) {
-    if area.height < LEAST || area.width < 20 {
+/// Writes text with a blank on each side into the top or bottom border of a frame.
+pub(super) fn print_on_border(canvas: &mut Canvas, frame: Rect, x: u16, y: u16, mut spans: Vec<Span>) {
+    spans.insert(0, Span::raw(" "));
+    spans.push(Span::raw(" "));
+    canvas.print(padded(frame), x, y, &spans);
+}
+
+/// Writes a legend and a scroll hint into the bottom border of a frame.
+pub(super) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend: &Legend, overflow: Overflow) {
+    if !is_framed(canvas, area) || area.width < 20 {
         return;
     }
-    let more = match (above, below) {
-        (false, false) => "",
-        (true, false) => " ↑ more ",
-        (false, true) => " ↓ more ",
-        (true, true) => " ↑↓ more ",
-    };
-    let more = Line::styled(more, scene.theme.quiet);
+    let border = padded(area);
     let y = area.bottom() - 1;
-    let width = |line: &Line| u16::try_from(line.width()).unwrap_or(u16::MAX);
-    let right = Rect { x: area.right().saturating_sub(width(&more) + 2), y, width: width(&more), height: 1 };
-    let room = right.x.saturating_sub(area.x + 3);
-    let left = Rect { x: area.x + 2, y, width: width(&legend).min(room), height: 1 };
-    canvas.render_widget(legend, left);
-    canvas.render_widget(more, right);
+    let hint = overflow.hint().map(|hint| format!(" {hint} ")).unwrap_or_default();
+    let hint_x = border.right().saturating_sub(to_u16(text::width(&hint)));
+
+    let legend = legend.to_line(scene, hint_x.saturating_sub(border.x).into());
+    canvas.print(border, border.x, y, &legend.spans);
+    canvas.print(border, hint_x, y, &[Span::styled(hint, scene.theme.quiet)]);
 }
 
-/// Returns the meaning of marks as a legend, each mark in its style: as many as fit into a frame of this width.
-pub(super) fn legend(scene: &Scene, width: u16, entries: &[(&'static str, Style, &str)]) -> Line<'static> {
-    let mut spans: Vec<Span> = Vec::new();
-    for (mark, style, words) in entries {
-        let style = Style::new().fg(Color::Reset).remove_modifier(Modifier::DIM).patch(*style); // not that of the border
-        let entry = [Span::styled(format!(" {mark} "), style), Span::styled(format!("{words} "), scene.theme.quiet)];
-        let used: usize = spans.iter().chain(&entry).map(Span::width).sum();
-        if used + MORE > usize::from(width) {
-            break;
-        }
-        spans.extend(entry);
+/// Draws a horizontal rule with an optional title in the first line of `area`. In a frame, it joins both sides.
+pub(super) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title: Vec<Span>) {
+    if area.is_empty() {
+        return;
     }
-    Line::from(spans)
+    let rule = Span::styled("─".repeat(area.width.into()), scene.theme.frame);
+    canvas.print(area, area.x, area.y, &[rule]);
+
+    let buffer = canvas.frame.buffer_mut();
+    for (x, junction) in [(area.x.wrapping_sub(1), "├"), (area.right(), "┤")] {
+        if let Some(cell) = buffer.cell_mut((x, area.y)).filter(|cell| cell.symbol() == "│") {
+            cell.set_symbol(junction);
+        }
+    }
+    if !title.is_empty() {
+        let frame = Rect { x: area.x.saturating_sub(1), width: area.width + 2, ..area };
+        print_on_border(canvas, frame, frame.x + 1, area.y, title);
+    }
 }
 
-/// Writes that the filter passes no row. `is_part` tells that only those around the selected one were checked.
-pub(super) fn say_unmatched(canvas: &mut Canvas, area: Rect, scene: &Scene, what: &str, is_part: bool) {
-    let among = if is_part { " in the rows around the selected one" } else { "" };
+/// How much of a list a filter has searched.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Searched {
+    All,
+    /// The list is too long to be searched for every frame.
+    AroundSelection,
+}
+
+impl Searched {
+    pub(super) fn new(rows: usize, limit: usize) -> Self {
+        if rows > limit { Self::AroundSelection } else { Self::All }
+    }
+}
+
+/// Says that no row matches the filter. `noun` names one row.
+pub(super) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun: &str, searched: Searched) {
+    let scope = match searched {
+        Searched::All => "",
+        Searched::AroundSelection => " near the selected row",
+    };
     let filter = text::clean(&scene.ui.filter);
-    let words = format!("No {what}{among} matches “{filter}”. Press Esc to clear the filter.");
-    say(canvas, area, scene.theme.quiet, &words);
+    let message = format!("No {noun}{scope} matches “{filter}”. Press Esc to clear the filter.");
+    draw_message(canvas, area, scene.theme.quiet, &message);
 }
 
-/// Writes a text, such as why a pane is empty. Returns the number of its lines.
-pub(super) fn say(canvas: &mut Canvas, area: Rect, style: Style, words: &str) -> u16 {
-    let area = area.inner(Margin::new(1.min(area.width / 4), 0));
-    let lines = text::wrap_to(words, area.width.into(), area.height.into());
-    let taken = u16::try_from(lines.len()).unwrap_or(u16::MAX);
-    let lines = lines.into_iter().map(|line| Line::styled(line, style)).collect::<Vec<_>>();
-    canvas.write(area, lines);
-    taken
+/// Writes a wrapped message, such as the reason why a pane is empty. Returns the number of its lines.
+pub(super) fn draw_message(canvas: &mut Canvas, area: Rect, style: Style, message: &str) -> u16 {
+    let area = padded(area);
+    let lines = text::wrap_to(message, area.width.into(), area.height.into());
+    let height = to_u16(lines.len());
+    canvas.write(area, lines.into_iter().map(|line| Line::styled(line, style)).collect());
+    height
 }

@@ -1,12 +1,18 @@
-//! How each pane is drawn, its tab, and its function key.
+//! Dispatches to the individual panes, and draws the tabs that switch between them.
 
-use ratatui::{
-    layout::Rect,
-    text::{Line, Span},
+use ratatui::{layout::Rect, text::Span};
+use strum::VariantArray;
+
+use super::{
+    Scene, buckets,
+    canvas::{Canvas, to_u16},
+    layout::PaneAreas,
+    nodes, peers, queries, records, requests,
 };
+use crate::ui::{ClickTarget, Page, Pane, Spotlight, Ui, VIEWS};
 
-use super::{Scene, buckets, canvas::Canvas, nodes, peers, queries, records, requests};
-use crate::ui::{ClickTarget, Focus, Page, Pane, Ui, VIEWS};
+/// The width of `F5 Log  F6 Network  F7 Records  F8 Requests`, with a blank on each side.
+pub(super) const PAGE_KEYS_WIDTH: u16 = 45;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     match pane {
@@ -19,53 +25,99 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
     }
 }
 
-/// Returns the title of a pane's tab and function key, the same for little room, and the number that the tab shows.
-pub(super) fn tab(Scene { state, demo, .. }: &Scene, pane: Pane) -> (&'static str, &'static str, usize) {
+/// Draws the peers, the routing table and the queries in two columns. A script dims those that it is not about.
+pub(super) fn draw_all(canvas: &mut Canvas, body: Rect, scene: &Scene) {
+    let table_height = buckets::preferred_height(scene, PaneAreas::left_width(body));
+    let areas = PaneAreas::new(body, peers::preferred_rows(scene), table_height);
+    let spotlight = scene.ui.spotlight(scene.state).unwrap_or(Spotlight::All);
+    for (pane, area) in [(Pane::Peers, areas.peers), (Pane::Buckets, areas.buckets), (Pane::Queries, areas.queries)] {
+        draw(canvas, area, scene, pane);
+        if !spotlight.includes(pane) {
+            canvas.dim(area, scene.theme);
+        }
+    }
+}
+
+fn name(pane: Pane) -> &'static str {
     match pane {
-        Pane::Peers => ("Peers", "Peers", state.peers.len()),
-        Pane::Buckets => ("Table", "Table", state.buckets.entries()),
-        Pane::Queries => ("Queries", "Queries", state.queries.len()),
-        Pane::Nodes => ("Network", "Net", demo.nodes.len()),
-        Pane::Records => ("Records", "Recs", state.records.len()),
-        Pane::Requests => ("Requests", "Reqs", usize::try_from(state.requests.served()).unwrap_or(usize::MAX)),
+        Pane::Peers => "Peers",
+        Pane::Buckets => "Table",
+        Pane::Queries => "Queries",
+        Pane::Nodes => "Network",
+        Pane::Records => "Records",
+        Pane::Requests => "Requests",
     }
 }
 
-/// Draws only the title of a pane, with the number of its rows.
-pub(super) fn draw_title(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane) {
-    let (title, _, count) = tab(scene, pane);
-    let count = if scene.ui.asks_for_number() { String::new() } else { count.to_string() };
-    canvas.render_widget(Line::styled(format!(" {title} {count}"), scene.theme.quiet), area);
-    canvas.mark(area, ClickTarget::Pane(pane));
+fn short_name(pane: Pane) -> &'static str {
+    match pane {
+        Pane::Nodes => "Net",
+        Pane::Records => "Recs",
+        Pane::Requests => "Reqs",
+        Pane::Peers | Pane::Buckets | Pane::Queries => name(pane),
+    }
 }
 
-/// Draws the bar with the function keys of the panes and pages. Each entry can be clicked.
-pub(super) fn draw_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    if area.is_empty() {
-        return;
+fn item_count(scene: &Scene, pane: Pane) -> usize {
+    let state = scene.state;
+    match pane {
+        Pane::Peers => state.peers.len(),
+        Pane::Buckets => state.buckets.entries(),
+        Pane::Queries => state.queries.len(),
+        Pane::Nodes => scene.demo.nodes.len(),
+        Pane::Records => state.records.len(),
+        Pane::Requests => usize::try_from(state.requests.served()).unwrap_or(usize::MAX),
     }
-    let mut x = area.x + 1;
-    for (pane, view) in VIEWS.into_iter().zip(1..) {
-        let title = pane.map_or("Log", |pane| tab(scene, pane).0);
-        let key = format!("F{} ", view + 1);
-        let width = u16::try_from(key.len() + title.len()).unwrap_or(0);
-        let entry = Rect { x, width, ..area }.intersection(area);
-        let line = if is_open(scene.ui, pane) {
-            Line::styled(key + title, scene.theme.badge)
+}
+
+/// Draws the tabs of a window that shows one pane at a time.
+pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { ui, theme, .. } = *scene;
+    let has_room_for_counts = area.width >= if ui.pane.is_alone() { 56 } else { 40 };
+
+    let mut x = area.x;
+    for &pane in Pane::VARIANTS.iter().filter(|pane| !pane.is_alone() || ui.pane == **pane) {
+        if x > area.x {
+            x = canvas.print(area, x, area.y, &[Span::styled("│", theme.frame)]).right();
+        }
+        let title = if !has_room_for_counts {
+            short_name(pane).to_owned()
+        } else if scene.quiz().is_some() {
+            format!(" {} ", name(pane))
         } else {
-            Line::from(vec![Span::styled(key, scene.theme.strong), Span::raw(title)])
+            format!(" {} {} ", name(pane), item_count(scene, pane))
         };
-        canvas.mark(entry, ClickTarget::View(view));
-        canvas.render_widget(line, entry);
-        x += width + 2; // and the gap
+        let style = if pane == ui.pane { theme.selected } else { theme.quiet };
+        let tab = canvas.print(area, x, area.y, &[Span::styled(title, style)]);
+        canvas.on_click(tab, ClickTarget::Pane(pane));
+        x = tab.right();
     }
 }
 
-/// Returns whether a pane, or the notices if it is none, has the focus or covers the others.
+/// Draws the function keys of the views that cover the main screen, at the right end of a line.
+pub(super) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let theme = scene.theme;
+    let mut x = area.right().saturating_sub(PAGE_KEYS_WIDTH);
+    for (view, pane) in (1..).zip(VIEWS).filter(|(_, pane)| pane.is_none_or(Pane::is_alone)) {
+        let key = format!(" F{} ", view + 1);
+        let title = format!("{} ", pane.map_or("Log", name));
+        let width = to_u16(key.len() + title.len());
+        let spans = if is_open(scene.ui, pane) {
+            [Span::styled(key, theme.selected), Span::styled(title, theme.selected)]
+        } else {
+            [Span::styled(key, theme.strong_accent), Span::styled(title, theme.quiet)]
+        };
+        let entry = canvas.print(area, x, area.y, &spans);
+        canvas.on_click(entry, ClickTarget::View(view));
+        x += width;
+    }
+}
+
+/// Returns whether a pane covers the main screen. `None` stands for the log.
 fn is_open(ui: &Ui, pane: Option<Pane>) -> bool {
     match (ui.page(), pane) {
-        (Some(open), None) => matches!(open, Page::Notices | Page::Notice(_)),
-        (None, Some(pane)) => ui.pane == pane && (pane.is_alone() || ui.zoomed || ui.focus != Focus::Prompt),
+        (Some(page), None) => matches!(page, Page::Notices | Page::Notice(_)),
+        (None, Some(pane)) => ui.pane == pane,
         (Some(_), Some(_)) | (None, None) => false,
     }
 }

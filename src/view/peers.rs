@@ -1,72 +1,120 @@
-//! The peers: which are known, how each was discovered, and its state. Only the visible rows of the list are built.
+//! The Peers pane: every known peer, how it was found, and whether it is connected.
 
 use std::time::Duration;
 
 use libp2p::multiaddr::Protocol;
 use ratatui::{
     layout::Rect,
+    style::Style,
     text::{Line, Span},
     widgets::LineGauge,
 };
 
-use super::{Scene, canvas::Canvas, columns::Columns, line::part, mdns, pane, text};
+use super::{
+    Scene, bits,
+    canvas::{Canvas, padded, split_top, to_u16},
+    columns::Columns,
+    header,
+    line::{Part, part},
+    mdns,
+    pane::{self, Legend, Searched},
+    queries::incoming,
+    text,
+};
 use crate::ui::{Pane, Row};
 use kadscope_engine::{
     dht::{
-        IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning, Way,
+        Entry, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning, Way,
         approximately, tail,
     },
     state::{
-        Peer, Status,
+        Peer, Query, Status,
         notices::What,
         peers::{MAX_SEARCHED, via_word},
     },
 };
 
-/// How soon a newly selected node reports its existing connections. Those peers may have identified themselves before.
-const SNAPSHOT: Duration = Duration::from_secs(1);
-/// Columns of the round-trip chart, five seconds each.
-const TIMES: usize = 12;
+/// A newly selected node reports its existing connections within this time. Those peers may have identified earlier.
+const SNAPSHOT_DELAY: Duration = Duration::from_secs(1);
+/// Columns of the ping chart. Each covers five seconds.
+const PING_CHART_WIDTH: usize = 12;
+/// From this width on, the table spells out the status and has the full addresses.
+const MIN_DETAILED_WIDTH: u16 = 70;
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let inside = pane::draw(canvas, area, scene, Pane::Peers, title(scene));
-    if scene.state.peers.is_empty() {
-        return say_why_empty(canvas, inside, scene);
-    }
-    let rows = scene.ui.peers(scene.ui.place_in(Pane::Peers), scene.state, scene.demo);
-    let window = pane::visible(scene, Pane::Peers, inside, rows);
-    if window.rows.is_empty() {
-        return pane::say_unmatched(canvas, inside, scene, "peer", scene.state.peers.len() > MAX_SEARCHED);
-    }
-    let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::of(peer)));
-    table(canvas, inside, scene, Pane::Peers, rows.collect());
-    pane::foot(canvas, area, scene, Line::default(), window.more);
+/// Returns how many rows the pane could fill.
+pub(super) fn preferred_rows(scene: &Scene) -> u16 {
+    // Without peers, the pane explains why it is empty.
+    if scene.state.peers.is_empty() { u16::MAX } else { to_u16(scene.state.peers.len()) }
 }
 
-fn title(scene: &Scene) -> Vec<super::line::Part> {
-    let Scene { state, theme, .. } = scene;
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, demo, ui, .. } = *scene;
+    let inside = pane::draw(canvas, area, scene, Pane::Peers, title(scene));
+    if scene.hides_peer_counts() {
+        pane::draw_message(canvas, inside, scene.theme.quiet, "Hidden until you answer.");
+        return;
+    }
+    if demo.is_building() && state.peers.is_empty() {
+        return draw_startup_progress(canvas, inside, scene);
+    }
+    if state.peers.is_empty() {
+        let used = pane::draw_message(canvas, inside, Style::new(), &text::clean(&why_empty(scene)));
+        return draw_own_address(canvas, split_top(inside, used).1, scene);
+    }
+
+    let window = pane::visible_rows(scene, Pane::Peers, inside, ui.peers(ui.place_in(Pane::Peers), state, demo));
+    if window.rows.is_empty() {
+        return pane::draw_no_match(canvas, inside, scene, "peer", Searched::new(state.peers.len(), MAX_SEARCHED));
+    }
+    let shown = window.rows.len();
+    let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::from(peer)));
+    draw_table(canvas, inside, scene, Pane::Peers, rows.collect());
+    draw_own_address(canvas, split_top(inside, to_u16(shown + 1)).1, scene);
+
+    let mut overflow = window.overflow;
+    if pane::filter(scene, Pane::Peers).is_none() {
+        overflow.hidden = Some(state.peers.len() - shown);
+    }
+    pane::draw_legend(canvas, area, scene, &Legend::default(), overflow);
+}
+
+fn title(scene: &Scene) -> Vec<Part> {
+    let Scene { state, theme, .. } = *scene;
     let peers = &state.peers;
-    if scene.ui.asks_for_number() {
-        return vec![part(0, "Peers", theme.strong)];
+    let mut title = vec![part(0, "Peers", theme.strong)];
+    if scene.hides_peer_counts() || peers.is_empty() {
+        return title;
     }
-    let mut title = vec![part(0, format!("Peers {}", peers.len()), theme.strong)];
-    let connected = peers.connected_count();
-    // Programs in other languages may report only their requests.
-    let is_known = state.session.program.is_none() || state.program.has_table || connected > 0;
-    let is_shown = is_known && !peers.is_empty();
-    if is_shown {
-        title.push(part(1, format!("{connected} connected"), theme.good));
+
+    let announced = peers.announced_count();
+    if announced < peers.len() {
+        title.push(part(1, format!("{} known", peers.len()), theme.quiet));
     }
-    if peers.announced_count() > 0 || state.session.mdns {
-        title.push(part(2, format!("{} by mDNS", peers.announced_count()), theme.mark));
+    if announced > 0 {
+        title.push(part(if announced < peers.len() { 3 } else { 1 }, format!("{announced} by mDNS"), theme.quiet));
     }
-    if is_shown && connected == 0 && state.queries.in_flight() == 0 {
-        title.push(part(3, "normal when idle", theme.quiet));
+    if peers.connected_count() > 0 {
+        title.push(part(2, format!("{} connected", peers.connected_count()), theme.good));
     }
     title
 }
 
-/// A peer as a row. Of an entry in a bucket, only the peer ID may be known.
+/// Shows the address at which other machines can reach this node, if there are spare lines at the bottom of `area`.
+fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, ui, theme, .. } = *scene;
+    let Some(address) = state.listening.iter().find(|address| header::is_reachable_from_outside(address)) else {
+        return;
+    };
+    let area = padded(area);
+    let mut lines = vec![Line::styled("Others can reach you at", theme.quiet)];
+    lines.extend(text::lines(&address.to_string(), area.width.into()));
+    let height = to_u16(lines.len());
+    if area.height > height && !ui.presents {
+        canvas.write(split_top(area, area.height - height).1, lines);
+    }
+}
+
+/// A peer in a table. Of a routing table entry, only the ID may be known.
 #[derive(Clone, Copy)]
 pub(super) struct PeerRow<'a> {
     id: PeerId,
@@ -75,196 +123,273 @@ pub(super) struct PeerRow<'a> {
     peer: Option<&'a Peer>,
 }
 
-impl<'a> PeerRow<'a> {
-    fn of(peer: &'a Peer) -> Self {
+impl<'a> From<&'a Peer> for PeerRow<'a> {
+    fn from(peer: &'a Peer) -> Self {
         Self { id: peer.id, status: peer.status, cpl: peer.cpl, peer: Some(peer) }
     }
+}
 
-    pub(super) fn in_bucket(entry: &kadscope_engine::dht::Entry, cpl: u16, peer: Option<&'a Peer>) -> Self {
-        let status = match (entry.connected, peer) {
-            (true, _) => Status::Connected,
-            (false, Some(peer)) if peer.status != Status::Connected => peer.status,
-            (false, _) => Status::Known,
+impl<'a> PeerRow<'a> {
+    pub(super) fn from_entry(entry: &Entry, cpl: u16, peer: Option<&'a Peer>) -> Self {
+        let status = match peer {
+            _ if entry.connected => Status::Connected,
+            Some(peer) if peer.status != Status::Connected => peer.status,
+            _ => Status::Known,
         };
         Self { id: entry.peer, status, cpl, peer }
     }
+
+    fn status_label(&self, scene: &Scene) -> StatusLabel {
+        self.peer.map_or_else(
+            || StatusLabel::new(scene, self.status),
+            |peer| StatusLabel::for_peer(scene, peer, self.status),
+        )
+    }
 }
 
-/// Draws peers as a table in a pane.
-pub(super) fn table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, PeerRow)>) {
-    let Scene { state, demo, now, .. } = *scene;
-    let nodes = demo.nodes.len();
-    let least = if demo.guests.iter().len() > 0 { text::width("guest") } else { 0 };
-    let digits = 1 + (nodes.max(1) - 1).max(100).ilog10() as usize;
-    let named = if nodes == 0 { 0 } else { (1 + digits).max(least) };
-    let most = |most| if scene.ui.presents { 0 } else { most };
-    let agent_priority = if nodes > 0 { 12 } else { 8 }; // demo nodes all report the same agent
-    let mdns = if state.mdns.peers.is_empty() { 0 } else { 6 };
-    let heard = |row: &PeerRow| state.mdns.peers.get(&row.id);
-    let age = |then| text::age(then, now).unwrap_or_else(|| "now".to_owned());
+/// The glyph and the word for a peer's connection status.
+#[derive(Clone, Copy)]
+pub(super) struct StatusLabel {
+    pub(super) glyph: &'static str,
+    word: &'static str,
+    pub(super) style: Style,
+}
+
+impl StatusLabel {
+    pub(super) fn new(scene: &Scene, status: Status) -> Self {
+        let theme = scene.theme;
+        match status {
+            Status::Connected => Self { glyph: "●", word: "connected", style: theme.good },
+            Status::Known => Self { glyph: "○", word: "known", style: theme.quiet },
+            Status::Gone => Self { glyph: "×", word: "failed", style: theme.bad },
+        }
+    }
+
+    pub(super) fn for_peer(scene: &Scene, peer: &Peer, status: Status) -> Self {
+        if peer.stranger && status == Status::Connected {
+            Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
+        } else if peer.is_silent() {
+            Self { glyph: "◌", word: "silent", style: scene.theme.active }
+        } else {
+            Self::new(scene, status)
+        }
+    }
+
+    pub(super) fn to_line(self) -> Line<'static> {
+        Line::from(Span::styled(format!("{} {}", self.glyph, self.word), self.style))
+    }
+}
+
+/// Draws peers as a table. A wider area gets more columns.
+pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, PeerRow)>) {
+    let Scene { state, demo, ui, theme, now } = *scene;
+    let is_demo = demo.exists();
+    let is_detailed = area.width >= MIN_DETAILED_WIDTH;
+    let width_if = |is_shown: bool, widths: [usize; 2]| if is_shown { widths } else { [0, 0] };
+
+    let name_width = if is_demo && demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL };
+    let status_width = if is_detailed { 11 } else { 1 };
+    let has_addresses = !ui.presents && (!is_demo || is_detailed);
+    let has_announcements = is_detailed && !state.mdns.peers.is_empty();
+    let active_peers = incoming::recent_senders(scene);
+
+    let quiet = |text: String| Line::styled(text, theme.quiet);
+    let age = |then: Timestamp| quiet(text::age(then, now).unwrap_or_else(|| "now".to_owned()));
+    let announcement = |row: &PeerRow| state.mdns.peers.get(&row.id);
+
     Columns::<PeerRow>::new()
-        .text("status", [11, 11], 1, |row, _| match row.peer {
-            Some(peer) if peer.stranger && row.status == Status::Connected => {
-                Line::styled("● other DHT", scene.theme.mark)
-            }
-            Some(peer) if peer.is_silent() => silent(scene),
-            _ => status(scene, row.status),
+        .text(if is_detailed { "status" } else { "" }, [status_width; 2], 0, |row, _| {
+            let label = row.status_label(scene);
+            if is_detailed { label.to_line() } else { Line::styled(label.glyph, label.style) }
         })
-        .text("name", [named, named], 2, |row, _| name(scene, &row.id))
-        .text("peer", [TAIL, TAIL], 0, |row, _| tail(&row.id))
-        .text("via", [8, 12], 3, |row, width| row.peer.map(|peer| via(scene, peer, width)))
-        .number("bits", [4, 4], 4, |row, _| row.cpl.to_string())
-        .number("seen", [6, 6], 5, |row, _| row.peer.and_then(|peer| peer.seen).map_or_else(|| "–".to_owned(), age))
-        .number("rtt", [6, 6], 6, |row, _| row.peer.and_then(|peer| peer.rtt).map(text::duration))
-        .number("mDNS", [mdns, mdns], 9, |row, _| heard(row).map(|heard| age(heard.at)))
-        .number("TTL", [mdns, mdns], 10, |row, _| heard(row).map(|heard| mdns::left(scene, heard)))
-        .text("last minute", [TIMES, TIMES], 11, |row, width| {
+        .text("peer", [name_width, name_width + 1], 0, |row, _| {
+            let is_active = active_peers.contains(&row.id) || has_request_in_flight(scene, &row.id);
+            let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
+            Line::styled(super::names::short(scene, &row.id), style)
+        })
+        .text("ID", width_if(is_demo && is_detailed, [TAIL, TAIL + 1]), 6, |row, _| quiet(tail(&row.id)))
+        .text("hash", width_if(is_demo, [9, 15]), 1, |row, width| {
+            let bit_count = to_u16((width + 1) / 5 * 4);
+            Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
+        })
+        .text("found by", width_if(!is_demo || is_detailed, [8, 9]), if is_demo { 7 } else { 3 }, |row, _| {
+            row.peer.map(|peer| found_by(scene, peer))
+        })
+        .text("address", width_if(has_addresses, if is_detailed { [24, 44] } else { [13, 40] }), 1, |row, _| {
+            row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
+        })
+        .number("bucket", [6, if is_demo && !is_detailed { usize::MAX } else { 6 }], 4, |row, _| bucket(scene, row))
+        .number("ping", [6, 7], 2, |row, _| row.peer.and_then(|peer| peer.rtt).map(|rtt| quiet(text::duration(rtt))))
+        .number("seen", width_if(is_detailed, [6, 6]), 5, |row, _| row.peer.and_then(|peer| peer.seen).map(age))
+        .number("mDNS", width_if(has_announcements, [6, 6]), 9, |row, _| announcement(row).map(|heard| age(heard.at)))
+        .number("TTL", width_if(has_announcements, [6, 6]), 10, |row, _| {
+            announcement(row).map(|heard| mdns::left(scene, heard))
+        })
+        .text("last minute", width_if(is_detailed, [PING_CHART_WIDTH; 2]), 11, |row, width| {
             row.peer.map(|peer| text::sparkline_of(peer.times.last(now, width)))
         })
-        .text("agent", [12, most(30)], agent_priority, |row, _| row.peer.map(|peer| agent(scene, peer)))
-        .text("address", [16, most(44)], 7, |row, _| row.peer.map(|peer| address(scene, peer)))
-        .number("since", [6, 6], 13, |row, _| row.peer.map(|peer| age(peer.since)))
+        // Demo nodes all report the same agent.
+        .text("agent", width_if(is_detailed && !ui.presents, [12, 30]), if is_demo { 12 } else { 8 }, |row, _| {
+            row.peer.map(|peer| agent(scene, peer))
+        })
+        .number("since", width_if(is_detailed, [6, 6]), 13, |row, _| row.peer.map(|peer| age(peer.since)))
         .draw(canvas, area, scene, pane, rows);
 }
 
-/// Returns the name of a demo node, or "guest" for a peer that joined from outside.
-fn name(scene: &Scene, peer: &PeerId) -> Option<String> {
-    let guest = || scene.demo.guests.contains(peer).then(|| "guest".to_owned());
-    scene.demo.name(peer).or_else(guest)
+/// Returns the width of the longest name of a demo node, or of the title "peer".
+pub(super) fn demo_name_width(scene: &Scene) -> usize {
+    format!("n{}", scene.demo.nodes.len().saturating_sub(1)).len().max("peer".len())
 }
 
-/// Returns the status of a peer, as known to this node or the demo network; `None` if nothing is known about it.
-pub(super) fn status_of(scene: &Scene, peer: &PeerId) -> Option<Status> {
+/// Returns whether one of the newest running queries is waiting for a response from a peer.
+fn has_request_in_flight(scene: &Scene, peer: &PeerId) -> bool {
+    /// Keeps the cost of a frame independent of the number of queries.
+    const MAX_QUERIES: usize = 8;
+
+    let queries = &scene.state.queries;
+    let running = queries.iter().take(queries.in_flight().min(MAX_QUERIES));
+    let position = scene.state.peers.position(peer);
+    running
+        .filter_map(Query::lookup)
+        .any(|lookup| lookup.hops.get(&position.distance(&lookup.target)).is_some_and(|hop| hop.is_waiting(scene.now)))
+}
+
+/// Returns the number of the bucket that holds a peer, or a dash if the peer is not in the routing table.
+fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
+    let entries = scene.state.buckets.get(row.cpl).map_or(&[][..], |bucket| &bucket.entries);
+    let is_in_table = entries.iter().any(|entry| entry.peer == row.id);
+    Line::styled(if is_in_table { format!("#{}", row.cpl) } else { "–".to_owned() }, scene.theme.quiet)
+}
+
+/// Returns the status of a peer according to this node or the demo network, or `None` if neither knows it.
+pub(super) fn known_status(scene: &Scene, peer: &PeerId) -> Option<Status> {
     if scene.is_stopped(peer) { Some(Status::Gone) } else { scene.state.peers.get(peer).map(|known| known.status) }
 }
 
-/// Returns the status of a connected peer that does not answer pings.
-pub(super) fn silent(scene: &Scene) -> Line<'static> {
-    Line::styled("◌ no answer", scene.theme.mark)
-}
-
-/// Returns a status as a glyph and a word.
-pub(super) fn status(scene: &Scene, status: Status) -> Line<'static> {
-    let (glyph, word, style) = match status {
-        Status::Connected => ("●", "connected", scene.theme.good),
-        Status::Known => ("○", "known", ratatui::style::Style::new()),
-        Status::Gone => ("×", "failed", scene.theme.bad),
+fn found_by(scene: &Scene, peer: &Peer) -> Line<'static> {
+    let word = match peer.first_via() {
+        _ if scene.demo.guests.contains(&peer.id) => "guest",
+        Some(Via::Mdns) if peer.lapsed => "stale",
+        Some(via) => via_word(via),
+        None => "",
     };
-    Line::from(Span::styled(format!("{glyph} {word}"), style))
-}
-
-/// Returns how a peer was discovered. mDNS has a mark, and another one once the announcement has expired.
-fn via(scene: &Scene, peer: &Peer, room: usize) -> Line<'static> {
-    let Some(via) = peer.first_via() else { return Line::default() };
-    match (via, peer.lapsed) {
-        (Via::Mdns, false) => Line::styled(format!("◆ {}", via_word(via)), scene.theme.mark),
-        (Via::Mdns, true) if room >= 12 => Line::from(format!("{}, stale", via_word(via))),
-        (Via::Mdns, true) => Line::from("◇ stale"),
-        (Via::Identify | Via::Kad | Via::Dial | Via::SameProcess, _) => Line::from(via_word(via)),
-    }
+    Line::styled(word, scene.theme.quiet)
 }
 
 fn agent(scene: &Scene, peer: &Peer) -> String {
     if is_agent_hidden(scene, peer) {
-        return match (scene.state.program.obstacle(&peer.id), peer.server) {
-            (Some(Obstacle::NoAddress), _) => "no address".to_owned(),
-            (Some(Obstacle::Manual), _) => "not added".to_owned(),
-            (None, Some(true)) => "server".to_owned(),
-            (None, Some(false)) => peer.kademlia().unwrap_or("client").to_owned(),
-            (None, None) => String::new(),
+        let role = match (scene.state.program.obstacle(&peer.id), peer.server) {
+            (Some(Obstacle::NoAddress), _) => "no address",
+            (Some(Obstacle::Manual), _) => "not added",
+            (None, Some(true)) => "server",
+            (None, Some(false)) => peer.kademlia().unwrap_or("client"),
+            (None, None) => "",
         };
+        return role.to_owned();
     }
-    let agent = peer.agent.as_deref().unwrap_or_default();
     if is_unidentified(scene, peer) {
         return "not identified".to_owned();
     }
-    match (peer.server, peer.kademlia().filter(|_| peer.stranger)) {
-        (_, Some(other)) => format!("{other} ({agent})"),
-        (Some(false), None) => format!("{agent} (client)"),
-        (Some(true) | None, None) => agent.to_owned(),
+
+    let agent = peer.agent.as_deref().unwrap_or_default();
+    match peer.kademlia() {
+        Some(protocol) if peer.stranger => format!("{protocol} ({agent})"),
+        _ if peer.server == Some(false) => format!("{agent} (client)"),
+        _ => agent.to_owned(),
     }
 }
 
-/// Returns whether only the observed program may know a peer's agent: what its other behaviors know does not reach the
-/// window.
+/// Returns whether a peer's agent is unknown because the tap sees only Kademlia, and not the program's identify.
 pub(super) fn is_agent_hidden(scene: &Scene, peer: &Peer) -> bool {
     scene.state.session.program.is_some() && peer.agent.as_deref().is_none_or(str::is_empty)
 }
 
-/// Returns whether a connected peer has not identified itself, although it had the time while this node was selected.
+/// Returns whether a connected peer has not identified itself, although it had enough time while this node was watched.
 pub(super) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
-    let Scene { state, demo, now, .. } = *scene;
-    let looked = state.looked_at.after(SNAPSHOT);
-    let since = peer.connected.filter(|since| peer.status == Status::Connected && *since > looked);
-    peer.agent.is_none()
-        && demo.number(&peer.id).is_none()
-        && since.is_some_and(|since| now.since(since) > IDENTIFY_TIMEOUT)
+    let watched_since = scene.state.looked_at.after(SNAPSHOT_DELAY);
+    let had_enough_time =
+        |connected: Timestamp| connected > watched_since && scene.now.since(connected) > IDENTIFY_TIMEOUT;
+    peer.status == Status::Connected
+        && peer.agent.is_none()
+        && scene.demo.number(&peer.id).is_none()
+        && peer.connected.is_some_and(had_enough_time)
 }
 
-/// Returns the first address that can be dialed from here, or the only way to reach the peer if there is none.
-fn address(scene: &Scene, peer: &Peer) -> String {
-    let unusable = scene.state.mdns.peers.get(&peer.id).and_then(|heard| heard.unusable);
-    match (peer.only_by(), unusable.filter(|_| peer.addresses.is_empty())) {
-        (Some(way), _) => return format!("only {way}"),
-        (None, Some(reason)) => return reason.to_string(),
-        (None, None) => {}
+/// Returns why none of a peer's addresses can be dialed, if that is the case.
+fn why_undialable(scene: &Scene, peer: &Peer) -> Option<String> {
+    if let Some(way) = peer.only_by() {
+        return Some(format!("only {way}"));
     }
-    let spoken = peer.addresses.iter().find(|address| Way::of(address) == Way::Spoken);
-    match (spoken, peer.addresses.len()) {
+    if !peer.addresses.is_empty() {
+        return None;
+    }
+    Some(scene.state.mdns.peers.get(&peer.id)?.unusable?.to_string())
+}
+
+fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
+    peer.addresses.iter().find(|address| Way::of(address) == Way::Spoken)
+}
+
+/// Returns a peer's first dialable multiaddr, and how many more it has.
+fn full_address(scene: &Scene, peer: &Peer) -> String {
+    why_undialable(scene, peer).unwrap_or_else(|| match (dialable_address(peer), peer.addresses.len()) {
         (None, _) => String::new(),
-        (Some(only), 1) => only.to_string(),
-        (Some(first), all) => format!("{first} +{}", all - 1),
-    }
+        (Some(address), 1) => address.to_string(),
+        (Some(address), count) => format!("{address} +{}", count - 1),
+    })
 }
 
-fn say_why_empty(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let Scene { state, demo, ui, .. } = scene;
-    if demo.is_building() {
-        return draw_progress(canvas, area, scene);
-    }
+/// Returns a peer's IP address or host name.
+fn short_address(scene: &Scene, peer: &Peer) -> String {
+    let address = dialable_address(peer).or(peer.came_from.as_ref());
+    why_undialable(scene, peer).unwrap_or_else(|| match address.and_then(|address| address.iter().next()) {
+        Some(Protocol::Ip4(ip)) => ip.to_string(),
+        Some(Protocol::Ip6(ip)) => ip.to_string(),
+        Some(Protocol::Dns(host) | Protocol::Dns4(host) | Protocol::Dns6(host) | Protocol::Dnsaddr(host)) => {
+            host.into_owned()
+        }
+        Some(other) => other.to_string(),
+        None => String::new(),
+    })
+}
+
+fn why_empty(scene: &Scene) -> String {
+    let state = scene.state;
     let session = &state.session;
-    let words = if state.program.has_yet_to_respond() {
-        "This program does not respond yet.".to_owned()
-    } else if ui.is_replay() || session.program.is_some() {
+    let protocol = &session.protocol;
+    let has_no_interface =
+        state.listening.is_empty() && session.mode == Mode::Server && scene.now > Timestamp::from(LISTEN_TIMEOUT);
+    let has_no_ipv4 = !state.listening.is_empty() && !state.listening.iter().any(is_announced_by_mdns);
+
+    if state.program.has_yet_to_respond() {
+        "The program has not responded yet.".to_owned()
+    } else if scene.ui.is_replay() || session.program.is_some() {
         "No peers known yet.".to_owned()
     } else if session.is_demo() {
-        "The demo network is ready, but this node knows no peers yet. `bootstrap` or `dial` connects it to others."
-            .to_owned()
-    } else if state.listening.is_empty() && session.mode == Mode::Server && scene.now > Timestamp::from(LISTEN_TIMEOUT)
-    {
-        "No peer can be reached: this machine has no network interface up. Bring one up, or explore a network within \
-         this process: kadscope demo"
-            .to_owned()
-    } else if session.mdns && !state.listening.is_empty() && !state.listening.iter().any(is_announced_by_mdns) {
-        "mDNS works over IPv4 only, and this machine has no IPv4 address except loopback. `dial` a peer, or start with \
-         --peer."
-            .to_owned()
+        "This node knows no peers yet. Use `bootstrap` or `dial` to connect it.".to_owned()
+    } else if has_no_interface {
+        "No network interface is up. Connect to a network, or run `kadscope demo`.".to_owned()
+    } else if session.mdns && has_no_ipv4 {
+        "mDNS needs IPv4, but this machine has only a loopback address. Use `dial` or --peer.".to_owned()
     } else if state.notices.newest_first().any(|notice| notice.what == What::Warned(Warning::InWsl)) {
         format!("No peers found yet, and {}.", Warning::InWsl)
     } else if session.mdns {
-        let protocol = &session.protocol;
-        format!(
-            "No peers found yet. mDNS searches the local network: start a second kadscope there, or any libp2p program \
-             that speaks {protocol}. Or `dial` a peer. To see a whole network now: kadscope demo"
-        )
+        "No peers found yet. Start a second kadscope on this network, `dial` a peer, or run `kadscope demo`.".to_owned()
     } else {
-        let protocol = &session.protocol;
-        format!("No peers known, and mDNS is off. `dial` a peer that speaks {protocol}, or start with --peer.")
-    };
-    pane::say(canvas, area, ratatui::style::Style::new(), &text::clean(&words));
+        format!("No peers known, and mDNS is off. Use `dial` or --peer to reach a peer that speaks {protocol}.")
+    }
 }
 
-/// Returns whether mDNS can announce this address to other machines.
+/// Returns whether mDNS can announce an address to other machines.
 fn is_announced_by_mdns(address: &Multiaddr) -> bool {
     matches!(address.iter().next(), Some(Protocol::Ip4(ip)) if !ip.is_loopback())
 }
 
-/// Draws how many demo nodes have been started.
-fn draw_progress(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    let Scene { demo, theme, .. } = scene;
-    let taken = pane::say(canvas, area, theme.strong, &text::building(demo));
-    let bar = Rect { y: area.y + taken, height: area.height.saturating_sub(taken).min(1), ..area };
+fn draw_startup_progress(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { demo, theme, .. } = *scene;
+    let used = pane::draw_message(canvas, area, theme.strong, &text::building(demo));
+    let (bar, _) = split_top(split_top(area, used).1, 1);
     let ratio = (approximately(demo.started) / approximately(demo.wanted)).clamp(0.0, 1.0);
-    let gauge = LineGauge::default().ratio(ratio).filled_style(theme.good).unfilled_style(theme.quiet).label("");
-    canvas.render_widget(gauge, bar.inner(ratatui::layout::Margin::new(1.min(bar.width / 4), 0)));
+    let gauge = LineGauge::default().ratio(ratio).filled_style(theme.accent).unfilled_style(theme.frame).label("");
+    canvas.render_widget(gauge, padded(bar));
 }

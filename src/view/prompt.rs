@@ -9,7 +9,7 @@ use ratatui::{
 };
 use unicode_segmentation::UnicodeSegmentation;
 
-use super::{Scene, canvas::Canvas, script, text};
+use super::{Scene, canvas::Canvas, card, text};
 use crate::ui::{Focus, Script};
 use kadscope_engine::{command, dht::Mode};
 
@@ -36,7 +36,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let suggested = matches!(ui.focus, Focus::Prompt | Focus::Pane).then(|| ui.prompt.suggestion()).flatten();
     let suggested = suggested.map(|rest| text::clean_cut(text::beginning(&rest, left, 1), left));
     left -= suggested.as_deref().map_or(0, text::width).min(left);
-    let style = if ui.focus == Focus::Pane { theme.quiet } else { theme.focus };
+    let style = if ui.focus == Focus::Pane { theme.quiet } else { theme.strong_accent };
     let x = area.x.saturating_add(u16::try_from(text::width(&start) + at).unwrap_or(u16::MAX));
     let mut spans = vec![Span::styled(start, style)];
     spans.extend(typed);
@@ -120,11 +120,13 @@ fn hint(scene: &Scene, line: &str, room: usize) -> Option<Span<'static>> {
             Some(found) => format!("  {}", text::clean(text::beginning(found, room, 1))),
             None => "  no earlier line matches".to_owned(),
         },
-        (Focus::Prompt, true) if scene.ui.caption().is_some_and(Script::takes_enter) => script::hint(scene)?,
+        (Focus::Prompt, true) if scene.ui.caption().is_some_and(Script::is_waiting_for_viewer) => {
+            card::prompt_hint(scene)?
+        }
         (_, true) if scene.state.session.program.is_some() => "type ? for help".to_owned(),
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
-        (_, true) => "type a command, e.g. put greeting hello".to_owned(),
+        (_, true) => "put KEY VALUE, get KEY, provide KEY, providers KEY, help".to_owned(),
         (_, false) => match &scene.ui.prompt.understood.1 {
             Some(meaning) => format!("  {meaning}"),
             None => command::hint(line).map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, spec.about))?,

@@ -40,7 +40,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let chart = |name, value, style, of| Chart { name, of, value, style };
     let charts = [
         chart("out", Value::Count, theme.good, |pulse| Some(sum(&pulse.asked))),
-        chart("in", Value::Count, theme.mark, |pulse| Some(sum(&pulse.served))),
+        chart("in", Value::Count, theme.accent, |pulse| Some(sum(&pulse.served))),
         chart("failed", Value::Count, theme.bad, |pulse| Some(pulse.failed.into())),
         chart("lost", Value::Count, theme.bad, |pulse| Some(pulse.lost.into())),
         chart("rtt", Value::Micros, Style::new(), |pulse| pulse.rtt.map(|rtt| rtt.as_micros().try_into().unwrap_or(0))),

@@ -17,7 +17,9 @@ use super::{
     canvas::Canvas,
     columns::{Columns, KeyText},
     line::{Part, part},
-    names, pane, text,
+    names,
+    pane::{self, Legend, Searched},
+    text,
 };
 use crate::ui::{MAX_FILTERED, Pane, Row};
 use kadscope_engine::{
@@ -47,7 +49,7 @@ const ROOM: u16 = 70;
 const MINUTE: Duration = Duration::from_secs(60);
 const STEP: u64 = 5;
 /// The full and the empty part of a bar.
-const FULL: &str = "█";
+const FULL: &str = "━";
 const GONE: &str = "·";
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
@@ -66,33 +68,37 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             "The store is empty. `put KEY VALUE` and `provide KEY` store a record here. Other peers send records when \
              this node is among the closest to their keys."
         };
-        pane::say(canvas, list, Style::new(), words);
+        pane::draw_message(canvas, list, Style::new(), words);
         return;
     }
     let rows = ui.records(ui.place_in(Pane::Records), state, scene.demo);
-    let window = pane::visible(scene, Pane::Records, list, rows);
+    let window = pane::visible_rows(scene, Pane::Records, list, rows);
     if window.rows.is_empty() {
-        return pane::say_unmatched(canvas, list, scene, "record", state.records.len() > MAX_FILTERED);
+        return pane::draw_no_match(canvas, list, scene, "record", Searched::new(state.records.len(), MAX_FILTERED));
     }
     draw_rows(canvas, list, scene, window.rows);
-    let legend = [("█", theme.good, "TTL left"), ("·", theme.quiet, "elapsed"), ("~", theme.quiet, "estimated")];
-    pane::foot(canvas, area, scene, pane::legend(scene, area.width, &legend), window.more);
+    let legend = Legend::default().with(FULL, theme.good, "TTL left").with(GONE, theme.quiet, "elapsed").with(
+        "~",
+        theme.quiet,
+        "estimated",
+    );
+    pane::draw_legend(canvas, area, scene, &legend, window.overflow);
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Returns how many lines it can be scrolled.
-pub(super) fn draw_of(canvas: &mut Canvas, inside: Rect, scene: &Scene) -> u16 {
+pub(super) fn draw_of(canvas: &mut Canvas, inside: Rect, scene: &Scene) {
     let records = &scene.state.records;
     let above = draw_past(canvas, inside, scene);
     if records.is_empty() {
-        pane::say(canvas, above, Style::new(), "Its store is empty.");
-        return 0;
+        pane::draw_message(canvas, above, Style::new(), "Its store is empty.");
+        return;
     }
     let height = usize::from(above.height.saturating_sub(1));
     let last = records.len().saturating_sub(height);
     let from = usize::from(scene.ui.scroll()).min(last);
     let rows = records.iter().skip(from).take(height).map(|(id, record)| (Row::Record(id), record));
     draw_rows(canvas, above, scene, rows.collect());
-    u16::try_from(last).unwrap_or(u16::MAX)
+    canvas.drawn.max_scroll = u16::try_from(last).unwrap_or(u16::MAX);
 }
 
 /// Draws removed and refused records at the bottom of an area. Returns the rest of it.
@@ -151,7 +157,7 @@ fn title(scene: &Scene) -> Vec<Part> {
         title.push(part(1, records_counts(values, providers), theme.strong));
     }
     if records.unlisted > 0 {
-        title.push(part(2, format!("{} more, not listed", records.unlisted), theme.mark));
+        title.push(part(2, format!("{} more, not listed", records.unlisted), theme.active));
     }
     title
 }

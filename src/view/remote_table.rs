@@ -3,17 +3,23 @@
 
 use std::collections::BTreeSet;
 
-use ratatui::text::{Line, Span};
+use ratatui::{
+    layout::Rect,
+    text::{Line, Span},
+};
 
 use super::{
-    Scene,
-    bucket_tree::{BucketTree, Owner},
-    buckets, names, peers, text,
+    Scene, buckets,
+    canvas::to_u16,
+    capture, map, names,
+    pane::Legend,
+    peers::{self, StatusLabel},
+    text,
     writer::PageWriter,
 };
 use crate::ui::Row;
 use kadscope_engine::{
-    dht::{Bucket, Entry, PeerId, Position, RemoteEntry},
+    dht::{Bucket, Entry, PeerId, RemoteEntry},
     state::{Buckets, Status, tables::ReadTable},
 };
 
@@ -23,6 +29,7 @@ const NAME: usize = 18;
 const STATUS: usize = 13;
 /// Peers listed by name in each difference.
 const NAMED: usize = 6;
+const MAP_HEIGHT: u16 = 14;
 
 pub(super) fn write(to: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let read = scene.state.tables.of(owner);
@@ -44,17 +51,20 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     };
     let changes = read.changes();
     summary(to, scene, read, &changes);
-    to.title("Buckets, by leading bits shared with that peer (█ known to this node)");
+    to.title("Buckets (● known to this node)");
     let all = buckets_of(scene, read);
     let longest = all.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
     for bucket in all.iter() {
         to.line(bar(scene, bucket, longest, to.width));
     }
-    let node = Owner { position: Position::of_peer(owner), buckets: &all, is_us: false };
-    if let Some(tree) = u16::try_from(to.width).ok().and_then(|width| BucketTree::of(scene, node, width)) {
+    let width = to_u16(to.width);
+    if map::fits(Rect::new(0, 0, width, MAP_HEIGHT)) && all.entries() > 0 {
+        let mut legend = Legend::default();
         to.blank();
-        to.lines.extend(tree.lines());
-        to.text("@ that peer  ● connected  ○ known  × failed  ? unknown  · not returned");
+        to.lines.extend(capture::render_lines(width, MAP_HEIGHT, |canvas, area| {
+            legend = map::draw_remote_table(canvas, area, scene, owner, &all);
+        }));
+        to.line(legend.to_line(scene, to.width));
     }
     to.title("Entries");
     let new: BTreeSet<PeerId> = changes.0.into_iter().collect();
@@ -78,7 +88,7 @@ fn summary(to: &mut PageWriter, scene: &Scene, read: &ReadTable, (came, went): &
     let ours = read.table.buckets.iter().find(|bucket| bucket.entries.iter().any(|entry| entry.peer == me));
     let ours = ours.map(|bucket| format!("in its table, in bucket {}", bucket.cpl));
     to.fact("this node", &ours.unwrap_or_else(|| "not in its table".to_owned()));
-    let known: Vec<_> = read.table.entries().filter_map(|entry| peers::status_of(scene, &entry.peer)).collect();
+    let known: Vec<_> = read.table.entries().filter_map(|entry| peers::known_status(scene, &entry.peer)).collect();
     let gone = known.iter().filter(|status| **status == Status::Gone).count();
     let (all, known) = (read.table.len(), known.len() - gone);
     let gone = if gone == 0 { String::new() } else { format!(", {gone} unreachable") };
@@ -97,7 +107,7 @@ fn summary(to: &mut PageWriter, scene: &Scene, read: &ReadTable, (came, went): &
 /// not failed to reach them.
 fn buckets_of(scene: &Scene, read: &ReadTable) -> Buckets {
     let entry = |entry: &RemoteEntry| {
-        let status = peers::status_of(scene, &entry.peer);
+        let status = peers::known_status(scene, &entry.peer);
         Entry { peer: entry.peer, connected: status.is_some_and(|status| status != Status::Gone) }
     };
     let buckets = read.table.buckets.iter().map(|bucket| {
@@ -109,41 +119,43 @@ fn buckets_of(scene: &Scene, read: &ReadTable) -> Buckets {
     all
 }
 
-/// Returns a bucket's entries as a bar, with a mark at k if some bucket has more: some programs split their buckets
-/// later.
+/// Returns a bucket's entries as slots. A line marks k if some bucket has more: some implementations split buckets later.
 fn bar(scene: &Scene, bucket: &Bucket, longest: usize, width: usize) -> Line<'static> {
+    let theme = scene.theme;
     let k = scene.state.session.k;
-    let most = longest.max(k);
-    let room = width.saturating_sub(32).min(40);
-    let mut spans = vec![Span::raw(format!("  {:>3} {:>7}  ", bucket.cpl, text::share(bucket.cpl)))];
-    let bar = buckets::bar(scene.theme, Some(bucket), most, room);
+    let capacity = longest.max(k).max(1);
+    let slots_width = width.saturating_sub(32).min(capacity);
+
+    let known = bucket.entries.iter().filter(|entry| entry.connected).count();
+    let mut glyphs = vec![Span::styled("●", theme.good); known];
+    glyphs.resize(bucket.entries.len(), Span::styled("○", theme.quiet));
+    let mut slots = buckets::fit_slots(scene, &glyphs, capacity, slots_width);
+    slots.retain(|span| span.width() > 0);
     if longest > k {
-        let mark = k * bar.width() / most;
-        let cells = bar.spans.iter().flat_map(|span| span.content.chars().map(|glyph| (glyph, span.style)));
-        spans.extend(cells.enumerate().map(|(cell, (glyph, style))| {
-            if cell == mark { Span::styled("│", scene.theme.strong) } else { Span::styled(glyph.to_string(), style) }
-        }));
-    } else {
-        spans.extend(bar.spans);
+        slots.insert(k * slots_width / capacity, Span::styled("│", theme.strong));
     }
-    spans.push(Span::raw(format!("  {} (k {k})", bucket.entries.len())));
-    Line::from(spans)
+
+    let mut line = Line::from(Span::styled(format!("{:>4}", format!("#{}", bucket.cpl)), theme.accent));
+    line.push_span(Span::styled(format!(" {:>7}  ", text::share(bucket.cpl)), theme.quiet));
+    line.spans.extend(slots);
+    line.push_span(Span::styled(format!("  {}/{k}", bucket.entries.len()), theme.quiet));
+    line
 }
 
 fn line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width: usize) -> Line<'static> {
-    let status = match peers::status_of(scene, &entry.peer) {
-        _ if entry.peer == scene.state.session.peer => Line::styled("@ this node", scene.theme.strong),
-        Some(status) => peers::status(scene, status),
+    let status = match peers::known_status(scene, &entry.peer) {
+        _ if entry.peer == scene.state.session.peer => Line::styled("@ this node", scene.theme.strong_accent),
+        Some(status) => StatusLabel::new(scene, status).to_line(),
         None => Line::styled("? unknown", scene.theme.quiet),
     };
     let padding = STATUS.saturating_sub(status.width());
-    let name = text::cut(&names::of(scene, &entry.peer), NAME).into_owned();
+    let name = text::cut(&names::full(scene, &entry.peer), NAME).into_owned();
     let gap = NAME.saturating_sub(text::width(&name));
     let mut spans = vec![Span::raw(format!(" {cpl:>3}  {name}{}", " ".repeat(gap)))];
     spans.extend(status.spans.into_iter().map(|span| span.patch_style(status.style)));
     spans.push(Span::raw(" ".repeat(padding)));
     if is_new {
-        spans.push(Span::styled("new  ", scene.theme.mark));
+        spans.push(Span::styled("new  ", scene.theme.active));
     }
     if !scene.ui.presents {
         let addresses = entry.addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");

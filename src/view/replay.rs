@@ -48,7 +48,7 @@ fn mark_timeline(canvas: &mut Canvas, area: Rect, replay: &Replay, columns: usiz
     let length = replay.end.0.saturating_sub(replay.begin.0);
     for (nth, x) in (0..columns as u64).zip(area.x..) {
         let at = length.saturating_mul(nth) / (columns as u64 - 1).max(1);
-        canvas.mark(Rect { x, width: 1, ..area }, ClickTarget::Moment(Timestamp(replay.begin.0 + at)));
+        canvas.on_click(Rect { x, width: 1, ..area }, ClickTarget::Moment(Timestamp(replay.begin.0 + at)));
     }
 }
 
@@ -65,12 +65,12 @@ fn timeline(scene: &Scene, replay: &Replay, columns: usize) -> Vec<Span<'static>
     }
     let now = place(replay.now.0.saturating_sub(replay.begin.0));
     let span = |(column, mark): (usize, TimelineMark)| match mark {
-        _ if column == now => Span::styled("█", theme.focus),
+        _ if column == now => Span::styled("█", theme.strong_accent),
         TimelineMark::Failure => Span::styled("✗", theme.bad),
         TimelineMark::Loss => Span::styled("▼", theme.bad),
         TimelineMark::Query => Span::styled("●", theme.good),
-        TimelineMark::Nothing if column < now => Span::styled("━", theme.quiet),
-        TimelineMark::Nothing => Span::styled("─", theme.quiet),
+        TimelineMark::Nothing if column < now => Span::styled("━", theme.accent),
+        TimelineMark::Nothing => Span::styled("─", theme.frame),
     };
     marks.into_iter().enumerate().map(span).collect()
 }

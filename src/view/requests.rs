@@ -14,7 +14,10 @@ use super::{
     canvas::Canvas,
     columns::{Columns, KeyText},
     line::{Part, part},
-    names, pane, text,
+    list::Overflow,
+    names,
+    pane::{self, Legend, Searched},
+    text,
     writer::PageWriter,
 };
 use crate::ui::Pane;
@@ -47,10 +50,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         canvas.write(top, most(scene, top.width.into()));
     }
     let more = draw_list(canvas, list, scene);
-    let plain = Style::new();
-    let legend = [("█", scene.theme.good, "request"), ("▒", plain, "connect"), ("░", plain, "identify (in parallel)")];
-    let legend = if above > 0 { pane::legend(scene, area.width, &legend) } else { Line::default() };
-    pane::foot(canvas, area, scene, legend, more);
+    let mut legend = Legend::default();
+    if above > 0 {
+        legend.push("█", scene.theme.good, "request");
+        legend.push("▒", Style::new(), "connect");
+        legend.push("░", Style::new(), "identify (in parallel)");
+    }
+    pane::draw_legend(canvas, area, scene, &legend, more);
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
@@ -58,8 +64,8 @@ fn title(scene: &Scene) -> Vec<Part> {
     let log = &state.requests;
     let mut title = vec![
         part(0, "Requests", theme.strong),
-        part(1, format!("{} in", log.served()), theme.strong),
-        part(2, format!("{} out", log.sent()), theme.strong),
+        part(1, format!("{} in", log.served()), theme.quiet),
+        part(2, format!("{} out", log.sent()), theme.quiet),
     ];
     if log.failed() > 0 {
         title.push(part(3, format!("{} failed", log.failed()), theme.bad));
@@ -84,13 +90,13 @@ fn most(scene: &Scene, width: usize) -> Vec<Line<'static>> {
     if askers.is_empty() {
         lines.push(title("none"));
     }
-    lines.extend(askers.into_iter().map(|(peer, times)| line(names::of(scene, &peer), times)));
+    lines.extend(askers.into_iter().map(|(peer, times)| line(names::full(scene, &peer), times)));
     lines.extend([Line::default(), title("most requested")]);
     lines.extend(state.requests.top_keys(TOP).into_iter().map(|(key, times)| line(about(scene, &key), times)));
     lines
 }
 
-fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [bool; 2] {
+fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let Scene { state, demo, ui, .. } = *scene;
     let log = &state.requests;
     if log.newest_first().len() == 0 {
@@ -105,23 +111,23 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> [bool; 2] {
             "No incoming requests yet. Other peers send requests once this node is in their routing tables; clients \
              never receive any."
         };
-        pane::say(canvas, area, Style::new(), words);
-        return [false, false];
+        pane::draw_message(canvas, area, Style::new(), words);
+        return Overflow::default();
     }
     let rows = ui.requests(ui.place_in(Pane::Requests), state, demo);
-    let window = pane::visible(scene, Pane::Requests, area, rows);
+    let window = pane::visible_rows(scene, Pane::Requests, area, rows);
     if window.rows.is_empty() {
-        pane::say_unmatched(canvas, area, scene, "listed request", false);
-        return [false, false];
+        pane::draw_no_match(canvas, area, scene, "listed request", Searched::All);
+        return Overflow::default();
     }
     Columns::<&ServedRequest>::new()
         .number("when", [7, 7], 3, |request, _| text::clock(request.at))
-        .text("from", [8, 20], 0, |request, _| names::of(scene, &request.peer))
+        .text("from", [8, 20], 0, |request, _| names::full(scene, &request.peer))
         .text("request", [13, 13], 1, |request, _| request.kind.word())
         .text("key", [12, usize::MAX], 2, |request, _| request.key.as_ref().map(|key| KeyText(about(scene, key))))
         .text("response", [16, 20], 1, |request, _| request.reply.map(request_reply))
         .draw(canvas, area, scene, Pane::Requests, window.rows);
-    window.more
+    window.overflow
 }
 
 /// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
@@ -130,7 +136,7 @@ fn about(scene: &Scene, key: &Key) -> String {
         *peer == scene.state.session.peer || scene.state.peers.get(peer).is_some() || scene.demo.number(peer).is_some()
     };
     let peer = name::certain_peer(key).or_else(|| name::possible_peer(key).filter(is_known));
-    peer.map_or_else(|| name::spoken(key), |peer| names::of(scene, &peer))
+    peer.map_or_else(|| name::spoken(key), |peer| names::full(scene, &peer))
 }
 
 /// Writes the latest requests of a peer, for its page.

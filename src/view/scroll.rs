@@ -1,4 +1,6 @@
-//! Finds the visible lines of a page: those around its selected row, moved by as many lines as it is scrolled.
+//! The scroll position of a page: it follows the selected row, and the user can scroll further from there.
+
+use std::ops::Range;
 
 use ratatui::{
     layout::Rect,
@@ -6,59 +8,77 @@ use ratatui::{
     widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState},
 };
 
-use super::{Scene, canvas::Canvas};
+use super::{
+    Scene,
+    canvas::{Canvas, to_u16},
+    list::Overflow,
+};
 use crate::ui::{ClickTarget, Row};
 
-/// The scroll position of a page.
 #[derive(Clone, Copy)]
 pub(super) struct Scrolled {
-    /// The first visible line.
-    pub(super) from: usize,
-    /// The highest possible value of `from`.
-    pub(super) most: usize,
-    /// How many lines the page can be scrolled beyond what the selected row needs.
-    pub(super) last: u16,
-    /// The number of visible lines.
+    pub(super) first_line: usize,
+    /// The first line when the page is scrolled to its end.
+    max_first_line: usize,
+    /// The first line that the selected row alone would lead to.
+    anchor: usize,
     height: usize,
 }
 
 impl Scrolled {
-    /// `whole` is the number of lines, `selected` the first line of the selected row.
-    pub(super) fn new(scene: &Scene, whole: usize, selected: Option<usize>, height: u16) -> Self {
+    /// Returns the position of a page with `line_count` lines, of which `selected` belong to the selected row.
+    pub(super) fn new(scene: &Scene, line_count: usize, selected: Option<Range<usize>>, height: u16) -> Self {
         let height = usize::from(height);
-        let most = whole.saturating_sub(height);
-        let clicked = scene.ui.pages.last().and_then(|open| open.line);
-        let lead = clicked.map_or(height / 2, usize::from).min(height.saturating_sub(1));
-        let needed = selected.map_or(0, |line| line.saturating_sub(lead)).min(most);
-        let from = needed.saturating_add(scene.ui.scroll().into()).min(most);
-        Self { from, most, last: u16::try_from(most - needed).unwrap_or(u16::MAX), height }
+        let max_first_line = line_count.saturating_sub(height);
+        let clicked_line = scene.ui.pages.last().and_then(|page| page.line);
+        let anchor = selected.map_or(0, |lines| {
+            // A clicked row stays under the mouse. Any other is centered, as far as all of its lines remain visible.
+            let centered = (height / 2).min(height.saturating_sub(lines.len()));
+            let lines_above = clicked_line.map_or(centered, usize::from).min(height.saturating_sub(1));
+            lines.start.saturating_sub(lines_above).min(max_first_line)
+        });
+        let first_line = anchor.saturating_add(scene.ui.scroll().into()).min(max_first_line);
+        Self { first_line, max_first_line, anchor, height }
     }
 
-    /// Draws a scrollbar, unless all lines are visible.
-    pub(super) fn draw_bar(&self, canvas: &mut Canvas, area: Rect, scene: &Scene) {
-        let area = area.intersection(canvas.frame.area());
-        if self.most > 0 && !area.is_empty() {
-            let bar = Scrollbar::new(ScrollbarOrientation::VerticalRight).style(scene.theme.quiet);
-            let mut at = ScrollbarState::new(self.most + 1).position(self.from).viewport_content_length(self.height);
-            canvas.frame.render_stateful_widget(bar.begin_symbol(None).end_symbol(None), area, &mut at);
-        }
-    }
-
-    /// Adds a click target for a row that consists of these lines, and highlights it if it is selected.
-    pub(super) fn mark(&self, canvas: &mut Canvas, room: Rect, scene: &Scene, row: Row, lines: std::ops::Range<usize>) {
-        let shown = lines.start.max(self.from)..lines.end.min(self.from + self.height);
-        if shown.is_empty() {
+    /// Makes the lines of a row clickable, and highlights them if the row is selected.
+    pub(super) fn add_row(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, row: Row, lines: Range<usize>) {
+        let visible = lines.start.max(self.first_line)..lines.end.min(self.first_line + self.height);
+        if visible.is_empty() {
             return;
         }
-        let fit = |lines: usize| u16::try_from(lines).unwrap_or(u16::MAX);
-        let line = fit(shown.start - self.from);
-        let area = Rect { y: room.y + line, height: fit(shown.len()), ..room };
-        canvas.mark(area, ClickTarget::PageRow(row, Some(line)));
+        let line = to_u16(visible.start - self.first_line);
+        let row_area = Rect { y: area.y + line, height: to_u16(visible.len()), ..area };
+        canvas.on_click(row_area, ClickTarget::PageRow(row, Some(line)));
+
         if scene.ui.page_row() == Some(row) {
-            let pointer = Rect { x: room.x.saturating_sub(1), width: 1, height: 1, ..area };
-            canvas.write(pointer, vec![Line::styled("›", scene.theme.strong)]);
-            let style = if scene.ui.focus.is_at_prompt() { scene.theme.kept } else { scene.theme.selected };
-            canvas.set_one_style(area, style);
+            let theme = scene.theme;
+            let pointer = Rect { x: area.x.saturating_sub(1), width: 1, height: 1, ..row_area };
+            canvas.write(pointer, vec![Line::styled("›", theme.strong_accent)]);
+            canvas.replace_style(
+                row_area,
+                if scene.ui.focus.is_at_prompt() { theme.selected_unfocused } else { theme.selected },
+            );
         }
+    }
+
+    /// Draws the scrollbar if one is needed, and reports the scroll limit. Returns where lines are hidden.
+    pub(super) fn finish(&self, canvas: &mut Canvas, scrollbar_area: Rect, scene: &Scene) -> Overflow {
+        canvas.drawn.max_scroll = to_u16(self.max_first_line - self.anchor);
+
+        let area = scrollbar_area.intersection(canvas.frame.area());
+        if self.max_first_line > 0 && !area.is_empty() {
+            let scrollbar = Scrollbar::new(ScrollbarOrientation::VerticalRight)
+                .begin_symbol(None)
+                .end_symbol(None)
+                .track_symbol(None)
+                .thumb_symbol("▐")
+                .thumb_style(scene.theme.frame);
+            let mut state = ScrollbarState::new(self.max_first_line + 1)
+                .position(self.first_line)
+                .viewport_content_length(self.height);
+            canvas.frame.render_stateful_widget(scrollbar, area, &mut state);
+        }
+        Overflow { above: self.first_line > 0, below: self.first_line < self.max_first_line, hidden: None }
     }
 }

@@ -26,9 +26,12 @@ pub struct Palette {
     pub text: &'static str,
     /// For less important text, which must still be readable.
     pub quiet: &'static str,
-    pub blue: &'static str,
-    pub red: &'static str,
-    pub magenta: &'static str,
+    pub frame: &'static str,
+    pub accent: &'static str,
+    pub good: &'static str,
+    pub active: &'static str,
+    pub bad: &'static str,
+    pub mark: &'static str,
 }
 
 impl Palette {
@@ -36,26 +39,36 @@ impl Palette {
         background: "#16181d",
         text: "#e6e6e6",
         quiet: "#9a9fa8",
-        blue: "#6cb2ff",
-        red: "#ff7a70",
-        magenta: "#d58cff",
+        frame: "#565c66",
+        accent: "#6cb2ff",
+        good: "#56d38a",
+        active: "#f0b03f",
+        bad: "#ff7a70",
+        mark: "#d58cff",
     };
     pub const LIGHT: Self = Self {
         background: "#fcfcfa",
         text: "#1d1f23",
         quiet: "#62666d",
-        blue: "#0b5fc4",
-        red: "#b3261e",
-        magenta: "#8a2bb8",
+        frame: "#a6abb3",
+        accent: "#0b5fc4",
+        good: "#157a3c",
+        active: "#9a5b00",
+        bad: "#b3261e",
+        mark: "#8a2bb8",
     };
 
+    /// Returns the color for a cell that was drawn with the default theme.
     fn color(&self, cell: &Cell) -> &'static str {
-        let Colors { good, bad, mark, quiet, .. } = Colors::TERMINAL;
+        let theme = Colors::TERMINAL;
         match cell.fg {
-            color if color == good => self.blue,
-            color if color == bad => self.red,
-            color if color == mark => self.magenta,
-            color if color == quiet || cell.modifier.contains(Modifier::DIM) => self.quiet,
+            color if color == theme.accent() => self.accent,
+            color if color == theme.good => self.good,
+            color if color == theme.active() => self.active,
+            color if color == theme.bad => self.bad,
+            color if color == theme.mark => self.mark,
+            color if color == theme.frame() => self.frame,
+            color if color == theme.quiet || cell.modifier.contains(Modifier::DIM) => self.quiet,
             _ => self.text,
         }
     }
@@ -84,7 +97,17 @@ pub(super) fn of(buffer: &Buffer, palette: &Palette) -> String {
 /// Returns a drawn screen as an element of a web page, whose styles give it colors and size. It leaves out all that HTML does
 /// not need, since a page has many.
 pub(super) fn inline(buffer: &Buffer) -> String {
-    const CLASSES: Palette = Palette { background: "v", text: "", quiet: "q", blue: "g", red: "r", magenta: "m" };
+    const CLASSES: Palette = Palette {
+        background: "v",
+        text: "",
+        quiet: "q",
+        frame: "f",
+        accent: "a",
+        good: "g",
+        active: "w",
+        bad: "r",
+        mark: "m",
+    };
     let columns = usize::from(buffer.area.width);
     let (width, height) = (columns * CELL.0, usize::from(buffer.area.height) * CELL.1);
     let mut svg = format!("<svg viewBox=\"0 0 {width} {height}\" style=\"--columns:{columns}\">");
@@ -240,8 +263,8 @@ mod tests {
     fn colors_have_enough_contrast() {
         assert!((contrast("#000000", "#ffffff") - 21.0).abs() < 0.01);
         for palette in [Palette::DARK, Palette::LIGHT] {
-            let Palette { background, text, quiet, blue, red, magenta } = palette;
-            for color in [text, quiet, blue, red, magenta] {
+            let Palette { background, text, quiet, accent, good, active, bad, mark, .. } = palette;
+            for color in [text, quiet, accent, good, active, bad, mark] {
                 let contrast = contrast(color, background);
                 assert!(contrast >= 4.5, "{color} on {background}: {contrast}");
             }

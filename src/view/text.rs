@@ -7,7 +7,7 @@ use ratatui::text::{Line, Span};
 use unicode_segmentation::UnicodeSegmentation;
 
 use kadscope_engine::{
-    dht::{Timestamp, is_plain, times},
+    dht::{Timestamp, is_plain},
     state::DemoNetwork,
 };
 
@@ -212,19 +212,14 @@ pub(super) fn uptime(now: Timestamp) -> Option<String> {
     (seconds >= 60).then(|| long(seconds))
 }
 
-/// Returns how close two positions are: the number of leading bits that they share.
-pub(super) fn equal_bits(n: u16) -> String {
-    times(n.into(), "equal bit")
-}
-
 /// Returns the share of the keyspace that a bucket covers: half of it for bucket 0, and half as much for each next one.
 pub(super) fn share(cpl: u16) -> String {
     match cpl {
-        0 => "50 %".to_owned(),
-        1 => "25 %".to_owned(),
-        2 => "12.5 %".to_owned(),
-        3..=12 => format!("{:.2} %", 100.0 / f64::from(1_u16 << (cpl + 1))),
-        _ => "~0 %".to_owned(),
+        0 => "50%".to_owned(),
+        1 => "25%".to_owned(),
+        2 => "12.5%".to_owned(),
+        3..=12 => format!("{:.2}%", 100.0 / f64::from(1_u16 << (cpl + 1))),
+        _ => "~0%".to_owned(),
     }
 }
 

@@ -1,5 +1,6 @@
-//! The few styles and their meaning, and the themes that color them. Color says nothing that a glyph or a word does not
-//! say.
+//! Color roles, and the themes that assign colors to them.
+//!
+//! Each role has one meaning everywhere. Color is never the only signal: every state also has a glyph or a word.
 
 use anstyle_lossy::palette::DEFAULT;
 use ratatui::{
@@ -7,128 +8,229 @@ use ratatui::{
     style::{Color, Modifier, Style},
 };
 
-/// Which characters a terminal shows correctly.
+/// The characters that a terminal displays correctly.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Charset {
     #[default]
     Unicode,
-    /// All in texts, but only ASCII for lines and marks, since others are drawn too wide.
-    Texts,
+    /// Text may use any character, but lines and symbols must be ASCII because the terminal draws them too wide.
+    AsciiSymbols,
     Ascii,
 }
 
-/// The colors of a theme. `Reset` is the terminal's own.
+/// The colors of a theme. `Color::Reset` stands for the terminal's own color.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Colors {
     pub background: Color,
     pub text: Color,
-    /// Less important text; if `Reset`, the terminal dims it.
+    /// Secondary text. If this is `Reset`, the terminal dims the normal text color.
     pub quiet: Color,
     pub good: Color,
     pub bad: Color,
     pub mark: Color,
+    // A theme in a configuration file may leave out the remaining roles. They are then derived from the ones above.
+    accent: Option<Color>,
+    active: Option<Color>,
+    frame: Option<Color>,
 }
 
-/// Apart from the first, the themes set the background too, and use only the colors above 15, which look the same in
-/// every terminal.
-const BUILT_IN: [(&str, Colors); 6] = [
+const DEFAULT_ACCENT: Color = Color::Indexed(33);
+const DEFAULT_ACTIVE: Color = Color::Rgb(0xbd, 0x7a, 0x00);
+const DEFAULT_FRAME: Color = Color::Indexed(241);
+
+/// Except for the first, these themes set the background too. They avoid the first 16 colors, which differ between
+/// terminals.
+const BUILT_IN_THEMES: [(&str, Colors); 6] = [
     ("terminal", Colors::TERMINAL),
-    ("dark", Colors::indexed(234, 253, 246, [75, 210, 177])),
-    ("light", Colors::indexed(231, 235, 241, [25, 124, 90])),
-    ("high-contrast", Colors::indexed(16, 231, 252, [123, 217, 228])),
+    ("dark", Colors::DARK),
+    ("light", Colors::LIGHT),
+    ("high-contrast", Colors::HIGH_CONTRAST),
     ("high-contrast-light", Colors::PROJECTOR),
-    ("color-blind", Colors::indexed(234, 253, 246, [75, 208, 228])),
+    ("color-blind", Colors::COLOR_BLIND),
 ];
 
 impl Colors {
-    /// On the terminal's own background, dark or light: each has a contrast of at least 3:1 with those of the popular
-    /// palettes, and differs from their text. (Their own colors do not: in Solarized, bright blue is the color of text.)
+    /// Colors for the terminal's own background, dark or light.
+    ///
+    /// Each has a contrast of at least 3:1 with the backgrounds of popular palettes, and differs from their text. The
+    /// terminal's named colors do not guarantee that: in Solarized, bright blue is the color of normal text.
     pub const TERMINAL: Self = Self {
         background: Color::Reset,
         text: Color::Reset,
         quiet: Color::Indexed(244),
-        good: Color::Indexed(33),
+        good: Color::Rgb(0x12, 0x9e, 0x54),
         bad: Color::Indexed(167),
         mark: Color::Indexed(134),
+        accent: None,
+        active: None,
+        frame: None,
     };
 
-    /// The same for terminals with 16 colors.
-    const FEW: Self = Self {
+    /// The replacement for [`Self::TERMINAL`] in terminals with 16 colors. Their blue is often too dark to read.
+    const BASIC: Self = Self {
         background: Color::Reset,
         text: Color::Reset,
         quiet: Color::Reset,
-        good: Color::Cyan,
+        good: Color::Green,
         bad: Color::Red,
         mark: Color::Magenta,
+        accent: Some(Color::Cyan),
+        active: Some(Color::Yellow),
+        frame: Some(Color::Reset),
     };
 
-    /// Returns the nearest colors that a terminal with this number of colors can show.
-    #[must_use]
-    pub fn limited(self, count: u32) -> Self {
-        if count <= 16 && self == Self::TERMINAL {
-            return Self::FEW;
-        }
-        let Self { background, text, quiet, good, bad, mark } = self;
-        let on = nearest(background, count);
-        // what becomes the color of the background is shown in the terminal's black or white instead
-        let seen = |color| match nearest(color, count) {
-            same if same == on && same != Color::Reset => Color::Indexed(if is_dark(on) { 15 } else { 0 }),
-            other => other,
-        };
-        let (bad, mark) = (seen(bad), seen(mark));
-        let mark = if mark == bad { Color::Magenta } else { mark }; // pink is nearest to red
-        Self { background: on, text: seen(text), quiet: seen(quiet), good: seen(good), bad, mark }
+    const DARK: Self = Self {
+        background: Color::Indexed(234),
+        text: Color::Indexed(253),
+        quiet: Color::Indexed(246),
+        good: Color::Indexed(78),
+        bad: Color::Indexed(210),
+        mark: Color::Indexed(177),
+        accent: Some(Color::Indexed(75)),
+        active: Some(Color::Indexed(214)),
+        frame: Some(Color::Indexed(240)),
+    };
+
+    const LIGHT: Self = Self {
+        background: Color::Indexed(231),
+        text: Color::Indexed(235),
+        quiet: Color::Indexed(241),
+        good: Color::Indexed(28),
+        bad: Color::Indexed(124),
+        mark: Color::Indexed(90),
+        accent: Some(Color::Indexed(25)),
+        active: Some(Color::Indexed(130)),
+        frame: Some(Color::Indexed(248)),
+    };
+
+    const HIGH_CONTRAST: Self = Self {
+        background: Color::Indexed(16),
+        text: Color::Indexed(231),
+        quiet: Color::Indexed(252),
+        good: Color::Indexed(120),
+        bad: Color::Indexed(217),
+        mark: Color::Indexed(219),
+        accent: Some(Color::Indexed(123)),
+        active: Some(Color::Indexed(228)),
+        frame: Some(Color::Indexed(248)),
+    };
+
+    /// The default of `--present`: weak projectors show dark text on white best.
+    pub const PROJECTOR: Self = Self {
+        background: Color::Indexed(231),
+        text: Color::Indexed(16),
+        quiet: Color::Indexed(238),
+        good: Color::Indexed(22),
+        bad: Color::Indexed(124),
+        mark: Color::Indexed(90),
+        accent: Some(Color::Indexed(19)),
+        active: Some(Color::Rgb(0x78, 0x2e, 0x00)),
+        frame: Some(Color::Indexed(240)),
+    };
+
+    /// Blue, yellow and orange stay distinct with red-green color blindness. Roles that share one differ in their glyphs.
+    const COLOR_BLIND: Self = Self {
+        good: Color::Indexed(75),
+        bad: Color::Indexed(208),
+        mark: Color::Indexed(228),
+        active: Some(Color::Indexed(228)),
+        ..Self::DARK
+    };
+
+    /// Returns the color of this node, the focus, key names and the path of a lookup.
+    pub fn accent(&self) -> Color {
+        let derived = if self.good == Self::TERMINAL.good { DEFAULT_ACCENT } else { self.good };
+        self.accent.unwrap_or(derived)
     }
 
-    /// Changes one of the colors, both given as in the configuration file.
+    /// Returns the color of whatever is in flight, next or pending.
+    pub fn active(&self) -> Color {
+        let derived = if self.mark == Self::TERMINAL.mark { DEFAULT_ACTIVE } else { self.mark };
+        self.active.unwrap_or(derived)
+    }
+
+    /// Returns the color of borders and other lines.
+    pub fn frame(&self) -> Color {
+        let derived = if self.quiet == Self::TERMINAL.quiet { DEFAULT_FRAME } else { self.quiet };
+        self.frame.unwrap_or(derived)
+    }
+
+    /// Returns the closest colors that a terminal with `color_count` colors can show.
+    #[must_use]
+    pub fn limited(self, color_count: u32) -> Self {
+        if color_count <= 16 && self == Self::TERMINAL {
+            return Self::BASIC;
+        }
+
+        let background = closest_color(self.background, color_count);
+        // A color that would become the same as the background is replaced by black or white.
+        let visible = |color: Color| {
+            let closest = closest_color(color, color_count);
+            if closest == background && closest != Color::Reset {
+                Color::Indexed(if is_dark(background) { 15 } else { 0 })
+            } else {
+                closest
+            }
+        };
+        let bad = visible(self.bad);
+        // Among 16 colors, pink and orange are both closest to red.
+        let distinct_from_bad =
+            |color: Color, fallback: Color| if visible(color) == bad { fallback } else { visible(color) };
+
+        Self {
+            background,
+            text: visible(self.text),
+            quiet: visible(self.quiet),
+            good: visible(self.good),
+            bad,
+            mark: distinct_from_bad(self.mark, Color::Magenta),
+            accent: Some(visible(self.accent())),
+            active: Some(distinct_from_bad(self.active(), Color::Yellow)),
+            frame: Some(visible(self.frame())),
+        }
+    }
+
+    /// Sets the color of a role. Both are written as in the configuration file.
     ///
     /// # Errors
-    /// Returns what is expected.
-    pub fn set(&mut self, name: &str, color: &str) -> Result<(), &'static str> {
-        let place = match name {
-            "background" => &mut self.background,
-            "text" => &mut self.text,
-            "quiet" => &mut self.quiet,
-            "good" => &mut self.good,
-            "bad" => &mut self.bad,
-            "mark" => &mut self.mark,
-            _ => return Err("expected one of: background, text, quiet, good, bad, mark"),
-        };
-        *place = color.parse().map_err(|_| "expected a color, e.g. \"#5fafff\", \"light-blue\" or \"75\"")?;
-        Ok(())
-    }
-
-    /// For an audience, unless another theme was chosen: weak projectors show dark text on white best.
-    pub const PROJECTOR: Self = Self::indexed(231, 16, 238, [18, 88, 54]);
-
-    const fn indexed(background: u8, text: u8, quiet: u8, [good, bad, mark]: [u8; 3]) -> Self {
-        Self {
-            background: Color::Indexed(background),
-            text: Color::Indexed(text),
-            quiet: Color::Indexed(quiet),
-            good: Color::Indexed(good),
-            bad: Color::Indexed(bad),
-            mark: Color::Indexed(mark),
+    /// Returns what was expected instead of the role or the color.
+    pub fn set(&mut self, role: &str, color: &str) -> Result<(), &'static str> {
+        let color: Result<Color, _> =
+            color.parse().map_err(|_| "expected a color, e.g. \"#5fafff\", \"light-blue\" or \"75\"");
+        match role {
+            "background" => self.background = color?,
+            "text" => self.text = color?,
+            "quiet" => self.quiet = color?,
+            "good" => self.good = color?,
+            "bad" => self.bad = color?,
+            "mark" => self.mark = color?,
+            "accent" => self.accent = Some(color?),
+            "active" => self.active = Some(color?),
+            "frame" => self.frame = Some(color?),
+            _ => return Err("expected one of: background, text, quiet, good, bad, mark, accent, active, frame"),
         }
+        Ok(())
     }
 }
 
-/// The themes that can be chosen, by name.
+/// The available themes, by name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Themes(Vec<(String, Colors)>);
 
 impl Default for Themes {
     fn default() -> Self {
-        Self(BUILT_IN.map(|(name, colors)| (name.to_owned(), colors)).into())
+        Self(BUILT_IN_THEMES.map(|(name, colors)| (name.to_owned(), colors)).into())
     }
 }
 
 impl Themes {
-    /// Adds a theme, unless one has this name. Returns whether it was added.
+    /// Adds a theme. Returns `false`, and adds nothing, if the name is taken.
     pub fn add(&mut self, name: &str, colors: Colors) -> bool {
-        let is_new = self.get(name).is_none();
-        self.0.extend(is_new.then(|| (name.to_owned(), colors)));
-        is_new
+        if self.get(name).is_some() {
+            return false;
+        }
+        self.0.push((name.to_owned(), colors));
+        true
     }
 
     pub fn get(&self, name: &str) -> Option<Colors> {
@@ -140,105 +242,122 @@ impl Themes {
     }
 }
 
-/// Returns the nearest of a terminal's colors.
-fn nearest(color: Color, count: u32) -> Color {
-    let few =
-        |color| Color::Indexed(anstyle::Ansi256Color::from_ansi(anstyle_lossy::color_to_ansi(color, DEFAULT)).index());
+/// Returns the closest color that a terminal with `color_count` colors has.
+fn closest_color(color: Color, color_count: u32) -> Color {
+    let to_basic = |color: anstyle::Color| {
+        let basic = anstyle_lossy::color_to_ansi(color, DEFAULT);
+        Color::Indexed(anstyle::Ansi256Color::from_ansi(basic).index())
+    };
     match color {
-        Color::Rgb(..) if count > 256 => color,
-        Color::Rgb(red, green, blue) => {
-            let color = anstyle::RgbColor(red, green, blue);
-            if count > 16 { Color::Indexed(anstyle_lossy::rgb_to_xterm(color).index()) } else { few(color.into()) }
+        Color::Rgb(red, green, blue) if color_count <= 16 => to_basic(anstyle::RgbColor(red, green, blue).into()),
+        Color::Rgb(red, green, blue) if color_count <= 256 => {
+            Color::Indexed(anstyle_lossy::rgb_to_xterm(anstyle::RgbColor(red, green, blue)).index())
         }
-        Color::Indexed(number @ 16..) if count <= 16 => few(anstyle::Ansi256Color(number).into()),
+        Color::Indexed(index @ 16..) if color_count <= 16 => to_basic(anstyle::Ansi256Color(index).into()),
         _ => color,
     }
 }
 
-/// Returns whether a color is dark, if it has a number or is mixed.
+/// Returns whether an indexed or RGB color is dark. Named colors count as light.
 fn is_dark(color: Color) -> bool {
     let anstyle::RgbColor(red, green, blue) = match color {
-        Color::Indexed(number) => anstyle_lossy::xterm_to_rgb(anstyle::Ansi256Color(number), DEFAULT),
+        Color::Indexed(index) => anstyle_lossy::xterm_to_rgb(anstyle::Ansi256Color(index), DEFAULT),
         Color::Rgb(red, green, blue) => anstyle::RgbColor(red, green, blue),
         _ => return false,
     };
     2 * u32::from(red) + 5 * u32::from(green) + u32::from(blue) < 8 * 128
 }
 
+/// The styles that the views draw with.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Theme {
-    /// Running, or succeeded.
+    /// This node, the focus, and the path of a lookup.
+    pub(super) accent: Style,
+    /// The accent in bold: key names and the prompt.
+    pub(super) strong_accent: Style,
+    /// Connected, responded, succeeded.
     pub(super) good: Style,
-    /// Stopped, or failed.
-    pub(super) bad: Style,
-    /// Worth noticing: announced by mDNS, in progress.
+    /// In flight, next, pending.
+    pub(super) active: Style,
+    /// The key, and the peers that hold its value.
     pub(super) mark: Style,
-    /// Less important: borders, column titles, hints.
+    /// Failed, stopped.
+    pub(super) bad: Style,
+    /// Secondary text.
     pub(super) quiet: Style,
-    /// Titles, keys, names.
+    /// Borders and other lines.
+    pub(super) frame: Style,
+    /// Titles and names.
     pub(super) strong: Style,
-    /// The border of the focused pane.
-    pub(super) focus: Style,
     /// The selected row of the focused pane.
     pub(super) selected: Style,
-    /// The selected row of a pane without focus.
-    pub(super) kept: Style,
-    /// Must not be missed: FROZEN, the place of an error.
+    /// The selected row of a pane that does not have the focus.
+    pub(super) selected_unfocused: Style,
+    /// Reversed text that must not be missed. It can be combined with a color.
     pub(super) badge: Style,
-    /// All other text.
+    pub(super) charset: Charset,
+    pub(super) has_color: bool,
     text: Color,
     background: Color,
+    /// Whether dimmed text is avoided.
     is_undimmed: bool,
-    pub(super) charset: Charset,
 }
 
 impl Theme {
-    /// Returns the theme with the terminal's own colors.
+    /// Returns the default theme, which keeps the terminal's background.
     pub fn color() -> Self {
-        Self::of(&Colors::TERMINAL)
+        Self::new(&Colors::TERMINAL)
     }
 
-    pub fn of(colors: &Colors) -> Self {
-        let Colors { background, text, quiet, good, bad, mark } = *colors;
+    pub fn new(colors: &Colors) -> Self {
         let plain = Self::plain();
-        let quiet = if quiet == Color::Reset { plain.quiet.fg(quiet) } else { Style::new().fg(quiet) };
+        let gray = |color: Color| if color == Color::Reset { plain.quiet.fg(color) } else { Style::new().fg(color) };
         Self {
-            good: plain.good.fg(good),
-            bad: plain.bad.fg(bad),
-            mark: plain.mark.fg(mark),
-            focus: plain.focus.fg(good),
-            strong: if text == Color::Reset { plain.strong } else { plain.strong.fg(text) },
-            quiet,
-            text,
-            background,
+            accent: Style::new().fg(colors.accent()),
+            strong_accent: plain.strong.fg(colors.accent()),
+            good: Style::new().fg(colors.good),
+            active: Style::new().fg(colors.active()),
+            mark: Style::new().fg(colors.mark),
+            bad: Style::new().fg(colors.bad),
+            quiet: gray(colors.quiet),
+            frame: gray(colors.frame()),
+            selected: plain.selected.fg(colors.accent()),
+            has_color: true,
+            text: colors.text,
+            background: colors.background,
             ..plain
         }
     }
 
-    /// Returns the theme without colors, for `NO_COLOR`. A terminal library that strips colors later would also strip
-    /// the reversed video next to them.
+    /// Returns the theme for `NO_COLOR`.
+    ///
+    /// Letting the terminal library strip the colors is not enough, because it strips reversed video along with them.
     pub fn plain() -> Self {
-        let none = Style::new();
-        let bold = none.add_modifier(Modifier::BOLD);
+        let bold = Style::new().add_modifier(Modifier::BOLD);
+        let dim = Style::new().add_modifier(Modifier::DIM);
         let reversed = bold.add_modifier(Modifier::REVERSED);
         Self {
-            good: none,
-            bad: bold,
+            accent: bold,
+            strong_accent: bold,
+            good: Style::new(),
+            active: Style::new(),
             mark: bold,
-            quiet: none.add_modifier(Modifier::DIM),
+            bad: bold,
+            quiet: dim,
+            frame: dim,
             strong: bold,
-            focus: bold,
             selected: reversed,
-            kept: bold,
+            selected_unfocused: bold,
             badge: reversed,
+            charset: Charset::Unicode,
+            has_color: false,
             text: Color::Reset,
             background: Color::Reset,
             is_undimmed: false,
-            charset: Charset::Unicode,
         }
     }
 
-    /// Returns whether its background is light. That of the terminal is unknown.
+    /// Returns whether the background is known to be light.
     pub(super) fn is_light(&self) -> bool {
         match self.background {
             Color::Reset => false,
@@ -247,10 +366,15 @@ impl Theme {
         }
     }
 
-    /// Returns the theme without dimmed text, which a projector does not show.
+    /// Returns this theme without dimmed text, which is invisible on a weak projector.
     #[must_use]
     pub fn undimmed(self) -> Self {
-        Self { quiet: self.quiet.remove_modifier(Modifier::DIM), is_undimmed: true, ..self }
+        Self {
+            quiet: self.quiet.remove_modifier(Modifier::DIM),
+            frame: self.frame.remove_modifier(Modifier::DIM),
+            is_undimmed: true,
+            ..self
+        }
     }
 
     #[must_use]
@@ -258,23 +382,23 @@ impl Theme {
         Self { charset, ..self }
     }
 
-    /// Returns the theme in other colors.
     #[must_use]
-    pub fn colored(&self, colors: &Colors) -> Self {
-        let colored = Self::of(colors).with_charset(self.charset);
-        if self.is_undimmed { colored.undimmed() } else { colored }
+    pub fn with_colors(&self, colors: &Colors) -> Self {
+        let theme = Self::new(colors).with_charset(self.charset);
+        if self.is_undimmed { theme.undimmed() } else { theme }
     }
 
-    /// Gives all cells without a color those of the theme.
-    pub(super) fn paint(&self, buffer: &mut Buffer) {
-        if (self.text, self.background) == (Color::Reset, Color::Reset) {
+    /// Applies the theme's text and background colors to all cells that have none.
+    pub(super) fn apply_default_colors(&self, buffer: &mut Buffer) {
+        if self.text == Color::Reset && self.background == Color::Reset {
             return;
         }
         for cell in &mut buffer.content {
-            for (color, usual) in [(&mut cell.fg, self.text), (&mut cell.bg, self.background)] {
-                if *color == Color::Reset {
-                    *color = usual;
-                }
+            if cell.fg == Color::Reset {
+                cell.fg = self.text;
+            }
+            if cell.bg == Color::Reset {
+                cell.bg = self.background;
             }
         }
     }

@@ -1,19 +1,21 @@
-//! Writes the lines of a page: titles, text, and facts next to their names.
+//! Builds the lines of a page from titles, paragraphs and labeled facts.
 
 use std::{fmt::Display, ops::Range};
 
-use ratatui::text::{Line, Span};
+use ratatui::{
+    style::Style,
+    text::{Line, Span},
+};
 
 use super::{Scene, Theme, text};
 use crate::ui::Row;
 
-/// Maximum columns of the names of facts.
+/// The width of the labels of facts, unless the page is very narrow.
 pub(super) const NAMES: usize = 22;
 
-/// Collects the lines of a page.
 pub(super) struct PageWriter {
     pub(super) lines: Vec<Line<'static>>,
-    /// The selectable rows, with the lines of each.
+    /// The selectable rows, each with the range of its lines.
     pub(super) rows: Vec<(Row, Range<usize>)>,
     pub(super) width: usize,
     theme: Theme,
@@ -24,14 +26,14 @@ impl PageWriter {
         Self { lines: Vec::new(), rows: Vec::new(), width: width.into(), theme: *scene.theme }
     }
 
-    /// Adds lines that already fit, as a selectable row.
+    /// Adds a selectable row. Its lines are not wrapped.
     pub(super) fn row(&mut self, row: Row, lines: Vec<Line<'static>>) {
-        let from = self.lines.len();
+        let start = self.lines.len();
         self.lines.extend(lines);
-        self.rows.push((row, from..self.lines.len()));
+        self.rows.push((row, start..self.lines.len()));
     }
 
-    /// Adds a line that already fits.
+    /// Adds a line without wrapping it.
     pub(super) fn line(&mut self, line: Line<'static>) {
         self.lines.push(line);
     }
@@ -40,49 +42,71 @@ impl PageWriter {
         self.lines.push(Line::default());
     }
 
-    /// Adds a title, after a blank line.
+    /// Starts a section: a blank line, and the title followed by a rule.
     pub(super) fn title(&mut self, title: &str) {
         if !self.lines.is_empty() {
             self.blank();
         }
-        self.lines.push(Line::styled(title.to_owned(), self.theme.strong));
+        let rule = "─".repeat(self.width.saturating_sub(text::width(title) + 1));
+        self.lines.push(Line::from(vec![
+            Span::styled(format!("{title} "), self.theme.strong),
+            Span::styled(rule, self.theme.frame),
+        ]));
     }
 
-    /// Adds text, wrapped to the width of the page.
-    pub(super) fn text(&mut self, words: &str) {
-        self.lines.extend(text::lines(words, self.width));
+    /// Adds a paragraph, wrapped to the width of the page.
+    pub(super) fn text(&mut self, paragraph: &str) {
+        self.lines.extend(text::lines(paragraph, self.width));
     }
 
-    /// Adds a fact: its name, and next to it the wrapped text.
-    pub(super) fn fact(&mut self, name: &str, words: &str) {
-        self.facts(name, text::lines(words, self.beside()));
+    /// Adds a label, and a wrapped text beside it.
+    pub(super) fn fact(&mut self, label: &str, value: &str) {
+        self.facts(label, text::lines(value, self.value_width()));
     }
 
-    /// Adds a fact, if it is known.
-    pub(super) fn known_fact(&mut self, name: &str, value: Option<impl Display>) {
+    /// Adds a command, key or term, and its explanation beside it.
+    pub(super) fn definition(&mut self, term: &str, explanation: &str) {
+        self.labeled(term, self.theme.accent, text::lines(explanation, self.value_width()));
+    }
+
+    /// Adds a fact if there is a value.
+    pub(super) fn known_fact(&mut self, label: &str, value: Option<impl Display>) {
         if let Some(value) = value {
-            self.fact(name, &value.to_string());
+            self.fact(label, &value.to_string());
         }
     }
 
-    /// Adds a fact with lines that already fit.
-    pub(super) fn facts(&mut self, name: &str, lines: Vec<Line<'static>>) {
-        let names = self.width.saturating_sub(self.beside());
-        let mut name = Some(text::clean(name).into_owned()).filter(|name| !name.is_empty());
-        if let Some(long) = name.take_if(|name| text::width(name) >= names) {
-            self.lines.push(Line::styled(text::cut(&long, self.width).into_owned(), self.theme.quiet));
+    /// Adds a label, and one item per line beside it.
+    pub(super) fn list(&mut self, label: &str, items: &[impl Display]) {
+        if items.is_empty() {
+            self.fact(label, "none");
+        }
+        for (index, item) in items.iter().enumerate() {
+            self.fact(if index == 0 { label } else { "" }, &item.to_string());
+        }
+    }
+
+    /// Adds a label, and lines beside it that are not wrapped.
+    pub(super) fn facts(&mut self, label: &str, lines: Vec<Line<'static>>) {
+        self.labeled(label, self.theme.quiet, lines);
+    }
+
+    fn labeled(&mut self, label: &str, label_style: Style, lines: Vec<Line<'static>>) {
+        let label_width = self.width - self.value_width();
+        let mut label = text::clean(label).into_owned();
+        if !label.is_empty() && text::width(&label) >= label_width {
+            self.lines.push(Line::styled(text::cut(&label, self.width).into_owned(), label_style));
+            label.clear();
         }
         for line in lines {
-            let name = name.take().unwrap_or_default();
-            let gap = " ".repeat(names.saturating_sub(text::width(&name)));
-            let mut spans = vec![Span::styled(name, self.theme.quiet), Span::raw(gap)];
+            let padding = " ".repeat(label_width - text::width(&label));
+            let mut spans = vec![Span::styled(std::mem::take(&mut label), label_style), Span::raw(padding)];
             spans.extend(line.spans.into_iter().map(|span| span.patch_style(line.style)));
             self.lines.push(Line::from(spans));
         }
     }
 
-    /// Returns the columns next to the names of facts.
-    fn beside(&self) -> usize {
+    fn value_width(&self) -> usize {
         self.width - NAMES.min(self.width / 3)
     }
 }

@@ -9,7 +9,7 @@ pub use nodes::Nodes;
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
-    ops::Range,
+    ops::{Range, RangeInclusive},
     sync::Arc,
     time::Duration,
 };
@@ -471,21 +471,23 @@ impl DemoNetwork {
         shared.map(|cpl| (cpl, self.count_beside(position, cpl)))
     }
 
-    /// Returns the position of one running node in each group, among those that share exactly `cpl` bits with a position.
-    /// The groups must be in the order of positions.
-    pub fn one_in_each<G: PartialOrd>(
-        &self,
-        position: &Position,
-        cpl: u16,
-        group: impl Fn(&Position) -> G,
-    ) -> impl Iterator<Item = Position> {
-        let mut there: Range<usize> = self.by_position.beside(position, cpl);
-        std::iter::from_fn(move || {
-            let place = there.find(|place| self.is_running(self.by_position.number(*place)))?;
-            let found = self.nodes[self.by_position.number(place)].position;
-            there.start = self.by_position.first_after(&there, |other| group(other) > group(&found));
-            Some(found)
-        })
+    /// Returns the nodes whose common prefix length with `center` is in a range, including those that are not running.
+    pub fn nodes_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> impl Iterator<Item = usize> {
+        self.by_position.in_subtrees(center, cpls).into_iter().flatten().map(|place| self.by_position.number(place))
+    }
+
+    /// Returns the number of [`Self::nodes_in_subtrees`] without visiting them.
+    pub fn count_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> usize {
+        self.by_position.in_subtrees(center, cpls).iter().map(Range::len).sum()
+    }
+
+    /// Returns how many of [`Self::nodes_in_subtrees`] are running.
+    pub fn count_running_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> usize {
+        // The outer subtrees are large, and have counters. The nodes of the inner ones are few enough to be visited.
+        let (first, last) = cpls.clone().into_inner();
+        let outer: usize = (first..=last.min(COUNTED_BITS - 1)).map(|cpl| self.count_beside(center, cpl)).sum();
+        let inner = first.max(COUNTED_BITS)..=last;
+        outer + self.nodes_in_subtrees(center, &inner).filter(|index| self.is_running(*index)).count()
     }
 
     fn is_running(&self, number: usize) -> bool {

@@ -67,6 +67,11 @@ pub struct Steps {
 }
 
 impl Steps {
+    /// Returns whether any request was sent while the queries were paused.
+    pub fn was_paused(&self) -> bool {
+        self.paused > 0
+    }
+
     /// Returns the step to which a request to a peer of this hop belongs. `step` is the node's, while paused.
     fn number_for(&mut self, hop: u16, step: Option<u64>) -> u16 {
         if step.is_some() && step != self.of_node {

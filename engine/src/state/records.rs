@@ -189,6 +189,11 @@ impl KeptRecord {
 }
 
 impl Records {
+    /// Returns the stored value or provider record for an item.
+    pub fn find(&self, item: &Item) -> Option<&KeptRecord> {
+        self.kept.get(self.ids.get(item)?)
+    }
+
     pub fn len(&self) -> usize {
         self.kept.len()
     }

@@ -1,118 +1,240 @@
-//! The complete results of a query: values and their holders, providers, where it was stored, failures and odd
-//! responses.
+//! The facts about a query that its page lists below the timeline: result, counts, values, failures, and what only a demo
+//! network knows.
+
+use std::collections::BTreeMap;
 
 use ratatui::text::Line;
 
-use super::oddities;
-use crate::view::{Scene, names, text, writer::PageWriter};
+use super::{format_oddities, narration};
+use crate::view::{Scene, names, queries, text, writer::PageWriter};
 use kadscope_engine::{
-    dht::{PeerId, SignedValue, peers, shown_in, times, without_peer},
-    state::{Lookup, Query, lookup::Hop},
+    dht::{Cause, Kind, PeerId, SignedValue, hex, peers, shown_in, times, without_peer},
+    state::{
+        Lookup, Query,
+        lookup::{Hop, HopEnd},
+        score::{Score, Why, score},
+    },
 };
 
-/// Characters of a value shown on the page: a few screens.
-const MAX_SHOWN: usize = 4_000;
-/// Failures and odd responses listed at most.
-const MAX_REASONS: usize = 60;
+/// A value is cut off after this many characters, which is a few screens.
+const MAX_VALUE_LENGTH: usize = 4_000;
+const MAX_LISTED_FAILURES: usize = 60;
+/// The number of missed peers that are listed by name for each reason.
+const MAX_NAMED_MISSES: usize = 6;
 
 pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
-    let mut to = PageWriter::new(scene, width);
-    found(&mut to, scene, query);
-    reasons(&mut to, scene, lookup);
-    earlier(&mut to, query);
-    if lookup.dropped > 0 {
-        to.fact("not listed", &format!("{}, known but not asked", peers(lookup.dropped)));
+    let mut page = PageWriter::new(scene, width);
+    page.title("Details");
+    if !scene.hides_holders() {
+        page.fact("result", &queries::outcome(scene, query));
+        write_records(&mut page, scene, query);
     }
-    to.fact("started", &format!("{} into the session", text::clock(query.started)));
-    to.fact("quorum", &format!("{} needed", query.needed));
-    to.lines
+    page.known_fact("lookup", narration::progress(scene, query, lookup).map(|sentence| sentence.content));
+    page.fact("requests", &format_counts(scene, query));
+    page.fact("hops", &format_hops(scene, lookup));
+    if lookup.rounds() > 0 {
+        page.known_fact("time", lookup.time_spent());
+    }
+    page.known_fact("stalled", format_stalls(lookup));
+    if let Some(score) = score(query, scene.state).filter(|_| !scene.hides_holders()) {
+        write_truth(&mut page, scene, query, &score);
+    }
+    write_failures(&mut page, scene, lookup);
+    write_earlier_lookups(&mut page, query);
+    if lookup.dropped > 0 {
+        page.fact("not listed", &format!("{} that the lookup did not query", peers(lookup.dropped)));
+    }
+    write_origin(&mut page, query);
+    page.fact("quorum", &format!("{} needed", query.needed));
+    page.fact("key hash", &hex(lookup.target.bytes()));
+    page.lines
 }
 
-fn found(to: &mut PageWriter, scene: &Scene, query: &Query) {
+fn write_origin(page: &mut PageWriter, query: &Query) {
+    let origin = match query.cause {
+        Cause::Command(command_id) => format!("by command {command_id}"),
+        Cause::Automatic if query.kind.asks_each() => "by `copies --every`".to_owned(),
+        Cause::Automatic => "automatically".to_owned(),
+    };
+    page.fact("started", &format!("{} into the session, {origin}", text::clock(query.started)));
+    if let Some(call) = &query.call {
+        page.known_fact("called from", call.source.as_ref());
+        page.fact("kad's query ID", &call.kad);
+    }
+}
+
+fn format_counts(scene: &Scene, query: &Query) -> String {
+    let counts = query.counts(scene.now);
+    let unfinished = match query.lookup().and_then(|lookup| lookup.end) {
+        Some(HopEnd::ClosestAnswered) => "not needed",
+        Some(HopEnd::NoPeersLeft | HopEnd::OutOfTime) => "abandoned",
+        None if query.stores > 0 => "not needed",
+        None => "waiting",
+    };
+
+    let mut parts = vec![format!("{} sent", counts.asked), format!("{} responded", counts.answered)];
+    for (count, label) in [
+        (counts.failed, "failed"),
+        (counts.clients, "not serving this DHT"),
+        (counts.silent, "without a response"),
+        (counts.open, unfinished),
+        (counts.late, "of those responded late"),
+    ] {
+        if count > 0 {
+            parts.push(format!("{count} {label}"));
+        }
+    }
+    parts.join(", ")
+}
+
+/// Returns the number of hops, and why it is lower than the textbook's logarithm if it is.
+fn format_hops(scene: &Scene, lookup: &Lookup) -> String {
+    let hops = lookup.rounds();
+    let nodes = scene.state.session.nodes.max(scene.demo.nodes.len());
+    let log2 = u32::try_from(nodes).map_or(0.0, f64::from).log2();
+    if lookup.ended.is_some() && (1.0..log2).contains(&hops.into()) && scene.state.session.k > 1 {
+        format!("{hops}, fewer than log2({nodes}) = {log2:.1}: with several peers per bucket, a hop gains several bits")
+    } else {
+        hops.to_string()
+    }
+}
+
+fn format_stalls(lookup: &Lookup) -> Option<String> {
+    let first = text::duration(lookup.stalls.first()?.since(lookup.started));
+    let later = match lookup.stalls.len() - 1 {
+        0 => String::new(),
+        1 => " and once more later".to_owned(),
+        count => format!(" and {count} more times"),
+    };
+    let responses = times(lookup.alpha, "response");
+    let limit = lookup.wanted.max(lookup.alpha);
+    Some(format!(
+        "after {first}{later}: {responses} in a row had no closer peer, so up to {limit} requests ran at once"
+    ))
+}
+
+fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     if query.values.len() > 1 {
-        to.fact("holders disagree", &format!("{} different values", query.values.len()));
+        page.fact("conflict", &format!("the holders returned {} different values", query.values.len()));
     }
     for (value, holders) in &query.values {
         let signed = SignedValue::of(&query.key, value).map(|signed| signed.in_words(query.started_at));
-        to.fact("value", &signed.unwrap_or_else(|| shown_in(value, MAX_SHOWN)));
-        let names = holders.iter().map(|holder| holder.map_or("this node".to_owned(), |peer| names::of(scene, &peer)));
-        to.fact("held by", &joined(names));
+        page.fact("value", &signed.unwrap_or_else(|| shown_in(value, MAX_VALUE_LENGTH)));
+        let name = |holder: &Option<PeerId>| holder.map_or("this node".to_owned(), |peer| names::full(scene, &peer));
+        page.fact("held by", &holders.iter().map(name).collect::<Vec<_>>().join(", "));
     }
     if !query.providers.is_empty() {
-        write_peers(to, scene, "providers", query.providers.iter(), query.more_providers);
+        page.fact("providers", &format_peers(scene, query.providers.iter(), query.more_providers));
     }
     if query.without_address > 0 {
-        let words = match query.without_address {
-            1 => "1 provider was returned without an address, so kad could not query it. It is not counted.".to_owned(),
-            n => format!(
-                "{n} providers were returned without an address, so kad could not query them. They are not counted."
-            ),
-        };
-        to.fact("not asked", &words);
+        let providers = times(query.without_address as usize, "provider");
+        page.fact("not counted", &format!("{providers} without an address, which kad could not query"));
     }
     if query.stores > 0 {
-        write_peers(to, scene, "stored at", query.stored.iter(), 0);
+        page.fact("stored on", &format_peers(scene, query.stored.iter(), 0));
     }
     if !query.outcome.closest.is_empty() {
-        write_peers(to, scene, "closest", query.outcome.closest.iter(), 0);
+        page.fact("closest", &format_peers(scene, query.outcome.closest.iter(), 0));
     }
 }
 
-fn reasons(to: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
-    let said = |hop: &&Hop| hop.failure.is_some() || !hop.odd.is_empty();
-    for hop in lookup.hops.values().filter(said).take(MAX_REASONS) {
-        let failed =
-            hop.failure.as_ref().map(|failure| format!("{failure}{}", whereabouts(scene, hop).unwrap_or_default()));
-        let odd = (!hop.odd.is_empty()).then(|| oddities(&hop.odd));
-        let words = failed.into_iter().chain(odd).collect::<Vec<_>>().join("; ");
-        let name = if hop.failure.is_some() { "failed" } else { "odd response" };
-        to.fact(name, &format!("{}: {words}", names::of(scene, &hop.peer)));
-    }
-}
-
-/// Returns where a peer that failed was looked for, unless it is a demo node, and what is wrong with it.
-fn whereabouts(scene: &Scene, hop: &Hop) -> Option<String> {
-    let peer = scene.state.peers.get(&hop.peer).filter(|_| !scene.state.session.is_demo())?;
-    if let Some(other) = peer.kademlia().filter(|_| peer.stranger) {
-        return Some(format!(". It serves another DHT: {other}"));
-    }
-    let at = joined(peer.addresses.iter().map(|address| without_peer(address.clone()).to_string()));
-    let wrong = scene.state.loopback_only(&hop.peer).filter(|_| !hop.is_client()).map(|what| format!(". It {what}"));
-    (!at.is_empty()).then(|| format!(", at {at}{}", wrong.unwrap_or_default()))
-}
-
-/// Writes the lookups before the one that is shown; a bootstrap has many.
-fn earlier(to: &mut PageWriter, query: &Query) {
-    let Some((_, earlier)) = query.lookups.split_last() else { return };
-    for (nth, lookup) in earlier.iter().enumerate() {
-        let asked = lookup.hops.values().filter(|hop| hop.asked.is_some()).count();
-        let near = lookup.closest().next().map_or(0, |hop| hop.cpl);
-        let lasted = lookup.ended.map(|at| format!(" in {}", text::duration(at.since(lookup.started))));
-        let (known, rounds) = (lookup.hops.len() + lookup.dropped, times(lookup.rounds().into(), "round"));
-        let (lasted, near) = (lasted.unwrap_or_default(), text::equal_bits(near));
-        let words = format!("{asked} asked, {known} known, {rounds}{lasted}; the closest with {near}");
-        to.fact(&format!("lookup {}", nth + 1), &words);
-    }
-}
-
-/// Writes the names of these peers. `more` is the number of those that are not listed.
-fn write_peers<'a>(
-    to: &mut PageWriter,
-    scene: &Scene,
-    name: &str,
-    peers: impl ExactSizeIterator<Item = &'a PeerId>,
-    more: usize,
-) {
-    let many = peers.len();
-    let names = joined(peers.map(|peer| names::of(scene, peer)));
-    let words = match (many, more) {
+/// Lists peers after their number. `unlisted` counts further peers whose IDs were not kept.
+fn format_peers<'a>(scene: &Scene, peers: impl Iterator<Item = &'a PeerId>, unlisted: usize) -> String {
+    let names: Vec<String> = peers.map(|peer| names::full(scene, peer)).collect();
+    match (names.len(), unlisted) {
         (0, _) => "none".to_owned(),
-        (_, 0) => format!("{many}: {names}"),
-        _ => format!("{many} of {} shown: {names}", many + more),
-    };
-    to.fact(name, &words);
+        (count, 0) => format!("{count}: {}", names.join(", ")),
+        (count, _) => format!("{count} of {} shown: {}", count + unlisted, names.join(", ")),
+    }
 }
 
-fn joined(names: impl Iterator<Item = String>) -> String {
-    names.collect::<Vec<_>>().join(", ")
+/// Compares the lookup with the actual state of the demo network, or with a crawl.
+fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Score) {
+    let mut closest = format!("{} of {} found{}", score.found, score.of, score.among);
+    if score.is_near {
+        closest.push_str(". This node is among the closest too, but a response never includes the requester");
+    }
+    page.fact("true closest", &closest);
+    match query.kind {
+        Kind::Get | Kind::Put | Kind::Republish | Kind::Replicate => page.fact("live copies", &score.copies_text()),
+        Kind::Provide | Kind::Providers | Kind::Reprovide => page.fact("provider records", &score.copies_text()),
+        Kind::Closest | Kind::Copies | Kind::ProviderCopies | Kind::Bootstrap => {}
+    }
+
+    let mut by_reason: BTreeMap<(Why, bool), Vec<PeerId>> = BTreeMap::new();
+    for (peer, reason) in &score.missed {
+        by_reason.entry((*reason, is_cut_off(scene, peer))).or_default().push(*peer);
+    }
+    for ((reason, is_cut_off), peers) in by_reason {
+        let reason = match reason {
+            Why::Unheard => "not returned by any peer".to_owned(),
+            Why::NotAsked => "known, but not queried".to_owned(),
+            Why::Silent => "no response".to_owned(),
+            Why::Late => "responded too late".to_owned(),
+            Why::Failed(failure) => format!("failed: {failure}"),
+        };
+        let partition = if is_cut_off { "; now behind a partition" } else { "" };
+        page.fact("missed", &format!("{} ({reason}{partition})", names::several(scene, &peers, MAX_NAMED_MISSES)));
+    }
+}
+
+/// Returns whether a partition currently separates a peer from this node.
+fn is_cut_off(scene: &Scene, peer: &PeerId) -> bool {
+    let side = |peer: &PeerId| scene.demo.number(peer).map_or(0, |index| scene.demo.nodes[index].side);
+    side(peer) != side(&scene.state.session.peer)
+}
+
+fn write_failures(page: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
+    let notable = lookup.hops.values().filter(|hop| hop.failure.is_some() || !hop.odd.is_empty());
+    for hop in notable.take(MAX_LISTED_FAILURES) {
+        let name = names::full(scene, &hop.peer);
+        if let Some(failure) = &hop.failure {
+            page.fact("failed", &format!("{name}: {failure}{}", format_whereabouts(scene, hop).unwrap_or_default()));
+        }
+        if !hop.odd.is_empty() {
+            page.fact("odd response", &format!("{name}: {}", format_oddities(&hop.odd)));
+        }
+    }
+}
+
+/// Returns the addresses at which a real peer could not be reached, and what is wrong with them.
+fn format_whereabouts(scene: &Scene, hop: &Hop) -> Option<String> {
+    let state = scene.state;
+    if state.session.is_demo() {
+        return None;
+    }
+    let peer = state.peers.get(&hop.peer)?;
+    if peer.stranger
+        && let Some(protocol) = peer.kademlia()
+    {
+        return Some(format!(". It serves another DHT: {protocol}"));
+    }
+    if peer.addresses.is_empty() {
+        return None;
+    }
+
+    let addresses: Vec<String> =
+        peer.addresses.iter().map(|address| without_peer(address.clone()).to_string()).collect();
+    let problem = match state.loopback_only(&hop.peer) {
+        Some(problem) if !hop.is_client() => format!(". It {problem}"),
+        _ => String::new(),
+    };
+    Some(format!(", at {}{problem}", addresses.join(", ")))
+}
+
+/// Summarizes the lookups before the one that is shown. Only a bootstrap has any.
+fn write_earlier_lookups(page: &mut PageWriter, query: &Query) {
+    let Some((_, earlier)) = query.lookups.split_last() else { return };
+    for (index, lookup) in earlier.iter().enumerate() {
+        let queried = lookup.hops.values().filter(|hop| hop.asked.is_some()).count();
+        let known = lookup.hops.len() + lookup.dropped;
+        let hops = times(lookup.rounds().into(), "hop");
+        let duration = lookup.ended.map(|end| format!(" in {}", text::duration(end.since(lookup.started))));
+        let shared = times(lookup.closest().next().map_or(0, |hop| hop.cpl).into(), "bit");
+        let summary = format!(
+            "queried {queried} of {known} peers, {hops}{}; the closest shares {shared}",
+            duration.unwrap_or_default()
+        );
+        page.fact(&format!("lookup {}", index + 1), &summary);
+    }
 }

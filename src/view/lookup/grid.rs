@@ -1,273 +1,363 @@
-//! Lays out marks in rows and columns, in as much detail as fits: with names, one mark per peer, or counted. The latest
-//! steps keep their names longest.
+//! The rows and columns of the lookup diagram, and how much detail fits into each cell.
 //!
 //! ```text
-//!   begins with  nodes  you  step 1       next
-//!   1               98  @
-//!   01              57       ●n88 ●n193                 names
-//!   0011 00         12       ●●●●●●       ▸▸▸           marks
-//!   0011 010        12       ●16          ▸3            counts
+//! ●n88 ●n193 ●n7     names
+//! ●● ●n7             glyphs, and the name of the peer on the path
+//! ●●●                glyphs
+//! ●(37)              counts
 //! ```
 
 use std::ops::RangeInclusive;
 
-use super::mark::HopMark;
+use super::peer_state::PeerState;
 use crate::view::text;
 use kadscope_engine::dht::PeerId;
 
-/// Blanks between columns, and the same for an audience if there is room.
-const GAP: usize = 2;
-const WIDE_GAP: usize = 5;
+/// The columns before each grid column: a blank, the vertical line, and its branch.
+const MIN_GAP: usize = 3;
+const MAX_GAP: usize = 7;
+/// Fewer equal glyphs than this are not shorter as a count.
+const MIN_COUNTED: usize = 5;
 
 /// A peer in a cell.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Mark {
     pub(super) peer: PeerId,
-    pub(super) state: HopMark,
+    pub(super) state: PeerState,
     pub(super) name: String,
+    /// The peer that returned this one first, or this node for a peer from its routing table.
+    pub(super) referrer: Option<PeerId>,
+    /// Whether the peer is on the highlighted chain of referrals.
+    pub(super) is_on_path: bool,
 }
 
-/// The peers that share so many leading bits with the key.
+/// The peers whose common prefix with the key has a length in some range.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct GridRow {
-    pub(super) bits: RangeInclusive<u16>,
-    /// How many nodes run in a demo network, or how many the lookup has heard of.
-    pub(super) nodes: usize,
+    pub(super) cpls: RangeInclusive<u16>,
+    /// The number of running demo nodes in this row, or of real peers that the lookup knows.
+    pub(super) node_count: usize,
     /// One cell per column.
     pub(super) cells: Vec<Vec<Mark>>,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Form {
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum ColumnKind {
+    ThisNode,
+    /// The peers that were queried in one hop or step.
+    Requests,
+    /// The peers that the next step queries.
+    Next,
+    /// The candidates or the result of a guess.
+    Guess,
+    Holders,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct GridColumn {
+    pub(super) kind: ColumnKind,
+    pub(super) title: String,
+    /// Replaces the title if the column is narrower than that.
+    pub(super) short_title: String,
+    pub(super) width: usize,
+}
+
+impl GridColumn {
+    pub(super) fn new(kind: ColumnKind, title: impl Into<String>) -> Self {
+        let title = title.into();
+        Self { kind, short_title: title.clone(), title, width: 0 }
+    }
+
+    pub(super) fn fitting_title(&self) -> &str {
+        if text::width(&self.title) <= self.width { &self.title } else { &self.short_title }
+    }
+}
+
+/// How a cell shows its peers, from the widest form to the narrowest.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Detail {
     Names,
-    Marks,
+    PathName,
+    Glyphs,
     Counts,
 }
 
-/// A part of a cell: some marks of one kind, or one peer.
-pub(super) struct Piece {
+/// A part of a cell: one peer, or a count of several.
+pub(super) struct Piece<'a> {
+    /// The text, which may start with a separating blank.
     pub(super) text: String,
-    pub(super) mark: HopMark,
-    /// The peer, if it stands for only one.
-    pub(super) peer: Option<PeerId>,
-}
-
-pub(super) struct GridColumn {
-    pub(super) title: String,
-    pub(super) form: Form,
+    /// The peer, or the first of those that are counted.
+    pub(super) mark: &'a Mark,
+    pub(super) is_count: bool,
 }
 
 pub(super) struct Grid {
     pub(super) columns: Vec<GridColumn>,
-    /// Fewest equal bits first.
+    /// The row that is farthest from the key comes first.
     pub(super) rows: Vec<GridRow>,
-    /// How many columns are steps; they follow the first column.
-    steps: usize,
-    /// Blanks between columns.
-    gap: usize,
+    /// The distance between two columns.
+    pub(super) gap: usize,
 }
 
 impl Grid {
-    /// Returns a grid with these titles and forms of columns.
-    pub(super) fn new(columns: Vec<(String, Form)>, steps: usize, rows: Vec<GridRow>) -> Self {
-        let columns = columns.into_iter().map(|(title, form)| GridColumn { title, form }).collect();
-        Self { columns, rows, steps, gap: GAP }
+    pub(super) fn new(columns: Vec<GridColumn>, rows: Vec<GridRow>) -> Self {
+        Self { columns, rows, gap: MIN_GAP }
     }
 
-    /// Leaves more room between the columns, as far as they fit.
-    pub(super) fn spread(&mut self, width: usize) {
-        let most = width.saturating_sub(self.width()) / self.columns.len().max(1);
-        self.gap = (GAP + most).min(WIDE_GAP);
-    }
-
-    /// Merges pairs of rows until they fit, those furthest from the key first. What they contain does not matter, so that
-    /// they keep their places from step to step.
-    pub(super) fn fold(&mut self, height: usize) {
-        let mut at = 0;
+    /// Merges rows until at most `height` are left, starting with the outer ones.
+    ///
+    /// The contents of the rows do not matter, so a row keeps its place from one step to the next.
+    pub(super) fn fit_height(&mut self, height: usize) {
+        let mut index = 0;
         while self.rows.len() > height.max(1) {
-            if at + 1 >= self.rows.len() {
-                at = 0;
+            if index + 1 >= self.rows.len() {
+                index = 0;
             }
-            let above = self.rows.remove(at);
-            let row = &mut self.rows[at];
-            row.bits = *above.bits.start()..=*row.bits.end();
-            row.nodes += above.nodes;
-            for (cell, more) in row.cells.iter_mut().zip(above.cells) {
-                cell.extend(more); // closest first
+            let outer = self.rows.remove(index);
+            let row = &mut self.rows[index];
+            row.cpls = *outer.cpls.start()..=*row.cpls.end();
+            row.node_count += outer.node_count;
+            for (cell, marks) in row.cells.iter_mut().zip(outer.cells) {
+                cell.extend(marks);
             }
-            at += 1;
+            index += 1;
         }
     }
 
-    /// Shows the columns in less detail until they fit, the oldest first. If that is not enough, later steps share a
-    /// column, and at last the oldest are dropped.
-    pub(super) fn fit(&mut self, width: usize) {
-        for form in [Form::Marks, Form::Counts] {
-            for at in 0..self.columns.len() {
-                if self.width() <= width {
-                    return;
-                }
-                let (before, wide) = (self.columns[at].form, self.column_width(at));
-                self.columns[at].form = before.max(form);
-                if self.column_width(at) == wide {
-                    self.columns[at].form = before; // its title is as wide
+    /// Returns the width that the grid needs for one glyph per peer, with the names of the peers on the path.
+    pub(super) fn comfortable_width(&self) -> usize {
+        let widths = (0..self.columns.len()).map(|column| self.titled_width(column, Detail::PathName) + MIN_GAP);
+        widths.sum::<usize>() - MIN_GAP
+    }
+
+    /// Sets the widths of the columns so that they fit into `width`. Old columns lose their names first.
+    pub(super) fn fit_width(&mut self, width: usize) {
+        for column in 0..self.columns.len() {
+            self.columns[column].width = self.titled_width(column, Detail::Names);
+        }
+
+        let order = self.order_of_shrinking();
+        let steps: [&dyn Fn(&Self, usize) -> usize; 4] = [
+            &|grid, column| grid.titled_width(column, Detail::PathName),
+            &|grid, column| grid.titled_width(column, Detail::Glyphs),
+            &|grid, column| grid.titled_width(column, Detail::Counts),
+            &|grid, column| grid.min_width(column),
+        ];
+        for narrower_width in steps {
+            for &column in &order {
+                // A guess cannot be made without the names of its candidates.
+                if self.width() > width && self.columns[column].kind != ColumnKind::Guess {
+                    self.columns[column].width = self.columns[column].width.min(narrower_width(self, column));
                 }
             }
         }
-        while self.width() > width && self.steps > 2 {
-            self.merge(self.steps);
-            "later".clone_into(&mut self.columns[self.steps].title);
-        }
+        while self.width() > width && self.merge_last_requests() {}
         while self.width() > width && self.columns.len() > 2 {
-            self.columns.remove(1);
-            self.rows.iter_mut().for_each(|row| _ = row.cells.remove(1));
+            self.remove_column(1);
         }
+
+        // Shrinking one wide column may have left room for the details of others.
+        for detail in [Detail::Glyphs, Detail::PathName, Detail::Names] {
+            for column in self.order_of_shrinking().into_iter().rev() {
+                let wider = self.titled_width(column, detail).max(self.columns[column].width);
+                if self.width() + wider - self.columns[column].width <= width {
+                    self.columns[column].width = wider;
+                }
+            }
+        }
+        let gap_count = self.columns.len().saturating_sub(1).max(1);
+        self.gap = (MIN_GAP + width.saturating_sub(self.width()) / gap_count).min(MAX_GAP);
     }
 
-    /// Moves a step's marks to the column before it.
-    fn merge(&mut self, at: usize) {
-        self.columns.remove(at);
-        self.columns[at - 1].form = self.columns[at - 1].form.max(Form::Marks);
-        self.steps -= 1;
+    /// Returns the indices of the columns, starting with the one whose names matter least.
+    fn order_of_shrinking(&self) -> Vec<usize> {
+        let mut order: Vec<usize> = (0..self.columns.len()).collect();
+        order.sort_by_key(|column| match self.columns[*column].kind {
+            ColumnKind::Requests => 0,
+            ColumnKind::Holders => 1,
+            ColumnKind::ThisNode => 2,
+            ColumnKind::Next | ColumnKind::Guess => 3,
+        });
+        order
+    }
+
+    /// Merges the last two columns of requests, unless only two are left. Returns whether it did.
+    fn merge_last_requests(&mut self) -> bool {
+        let last = self.columns.iter().filter(|column| column.kind == ColumnKind::Requests).count();
+        if last <= 2 {
+            return false;
+        }
         for row in &mut self.rows {
-            let later = row.cells.remove(at);
-            row.cells[at - 1].extend(later);
+            let later = std::mem::take(&mut row.cells[last]);
+            row.cells[last - 1].extend(later);
+        }
+        self.remove_column(last);
+
+        let merged = &mut self.columns[last - 1];
+        merged.title.push('+');
+        merged.short_title.push('+');
+        self.columns[last - 1].width = self.min_width(last - 1);
+        true
+    }
+
+    fn remove_column(&mut self, column: usize) {
+        self.columns.remove(column);
+        for row in &mut self.rows {
+            row.cells.remove(column);
         }
     }
 
-    /// Returns the columns that all cells take, with a gap before each.
-    pub(super) fn width(&self) -> usize {
-        (0..self.columns.len()).map(|at| self.gap + self.column_width(at)).sum()
+    fn width(&self) -> usize {
+        self.columns.iter().map(|column| column.width + self.gap).sum::<usize>() - self.gap
     }
 
-    /// Returns where each column begins.
-    pub(super) fn places(&self) -> Vec<usize> {
-        let mut end = 0;
-        let place = |at| {
-            let from = end + self.gap;
-            end = from + self.column_width(at);
-            from
-        };
-        (0..self.columns.len()).map(place).collect()
+    /// Returns how far a column is from the left edge of the grid.
+    pub(super) fn offset(&self, column: usize) -> usize {
+        self.columns[..column].iter().map(|column| column.width + self.gap).sum()
     }
 
-    fn column_width(&self, at: usize) -> usize {
-        let GridColumn { title, form } = &self.columns[at];
-        let width = |row: &GridRow| pieces(&row.cells[at], *form, row.nodes).iter().map(Piece::width).sum();
-        self.rows.iter().map(width).max().unwrap_or(0).max(text::width(title))
+    fn cells_width(&self, column: usize, detail: Detail) -> usize {
+        self.rows.iter().map(|row| total_width(&pieces(&row.cells[column], detail))).max().unwrap_or(0)
+    }
+
+    fn titled_width(&self, column: usize, detail: Detail) -> usize {
+        self.cells_width(column, detail).max(text::width(&self.columns[column].title))
+    }
+
+    fn min_width(&self, column: usize) -> usize {
+        self.cells_width(column, Detail::Counts).max(text::width(&self.columns[column].short_title))
+    }
+
+    /// Returns the contents of a cell in the most detailed form that fits into its column.
+    pub(super) fn pieces(&self, row: usize, column: usize) -> Vec<Piece<'_>> {
+        let cell = &self.rows[row].cells[column];
+        let mut forms =
+            [Detail::Names, Detail::PathName, Detail::Glyphs].into_iter().map(|detail| pieces(cell, detail));
+        let fitting = forms.find(|pieces| total_width(pieces) <= self.columns[column].width);
+        fitting.unwrap_or_else(|| pieces(cell, Detail::Counts))
     }
 }
 
-impl Piece {
-    pub(super) fn width(&self) -> usize {
-        text::width(&self.text)
-    }
+pub(super) fn total_width(pieces: &[Piece]) -> usize {
+    pieces.iter().map(|piece| text::width(&piece.text)).sum()
 }
 
-/// Returns the parts of a cell from left to right. `nodes` is how many nodes its row has.
-pub(super) fn pieces(cell: &[Mark], form: Form, nodes: usize) -> Vec<Piece> {
-    let one = |text: String, mark: &Mark| Piece { text, mark: mark.state, peer: Some(mark.peer) };
-    match form {
-        Form::Names => {
-            let named = |(nth, mark): (usize, &Mark)| {
-                let gap = if nth > 0 { " " } else { "" };
-                one(format!("{gap}{}{}", mark.state.glyph(), mark.name), mark)
-            };
-            cell.iter().enumerate().map(named).collect()
-        }
-        Form::Marks => cell.iter().map(|mark| one(mark.state.glyph().to_owned(), mark)).collect(),
-        Form::Counts => {
-            let mut marks: Vec<&Mark> = cell.iter().collect();
-            marks.sort_by_key(|mark| mark.state);
-            let groups = marks.chunk_by(|one, next| one.state.glyph() == next.state.glyph());
-            let counted = |(nth, group): (usize, &[&Mark])| {
-                let (mark, count) = (group[0].state, group.len());
-                let gap = if nth > 0 { " " } else { "" };
-                let text = match mark {
-                    HopMark::Me => mark.glyph().to_owned(),
-                    // the last place falls inside this row
-                    HopMark::Holder if count > 1 && count < nodes => format!("{}{count} of {nodes}", mark.glyph()),
-                    _ => format!("{}{count}", mark.glyph()),
-                };
-                Piece { text: gap.to_owned() + &text, mark, peer: (count == 1).then_some(group[0].peer) }
-            };
-            groups.enumerate().map(counted).collect()
+fn pieces(cell: &[Mark], detail: Detail) -> Vec<Piece<'_>> {
+    if detail == Detail::Counts {
+        return counted_pieces(cell);
+    }
+    let mut pieces: Vec<Piece> = Vec::with_capacity(cell.len());
+    let mut previous_has_name = false;
+    for mark in cell {
+        let has_name = detail == Detail::Names || detail == Detail::PathName && mark.is_on_path;
+        let separator = if !pieces.is_empty() && (has_name || previous_has_name) { " " } else { "" };
+        let name = if has_name { mark.name.as_str() } else { "" };
+        pieces.push(Piece { text: format!("{separator}{}{name}", mark.state.glyph()), mark, is_count: false });
+        previous_has_name = has_name;
+    }
+    pieces
+}
+
+fn counted_pieces(cell: &[Mark]) -> Vec<Piece<'_>> {
+    let mut marks: Vec<&Mark> = cell.iter().collect();
+    marks.sort_by_key(|mark| (mark.is_on_path, mark.state));
+
+    let mut pieces = Vec::new();
+    for group in marks.chunk_by(|one, other| one.state == other.state && !other.is_on_path) {
+        let glyph = group[0].state.glyph();
+        if group.len() >= MIN_COUNTED {
+            pieces.push(Piece { text: format!("{glyph}({})", group.len()), mark: group[0], is_count: true });
+        } else {
+            pieces.extend(group.iter().map(|mark| Piece { text: glyph.to_owned(), mark, is_count: false }));
         }
     }
+    pieces
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn cell(count: usize, mark: HopMark) -> Vec<Mark> {
-        (0..count).map(|nth| Mark { peer: PeerId::random(), state: mark, name: format!("n{nth}") }).collect()
+    fn cell(count: usize, state: PeerState) -> Vec<Mark> {
+        let mark = |index| Mark {
+            peer: PeerId::random(),
+            state,
+            name: format!("n{index}"),
+            referrer: None,
+            is_on_path: false,
+        };
+        (0..count).map(mark).collect()
     }
 
-    /// Returns a grid with these numbers of answered peers per row and column.
+    /// Returns a grid with an empty column for this node, and these numbers of peers per row and step.
     fn grid(rows: &[&[usize]]) -> Grid {
-        let columns: Vec<_> = (0..rows[0].len()).map(|nth| (format!("step {nth}"), Form::Names)).collect();
-        let row = |(bits, counts): (u16, &&[usize])| GridRow {
-            bits: bits..=bits,
-            nodes: 10,
-            cells: counts.iter().map(|count| cell(*count, HopMark::Answered)).collect(),
+        let mut columns = vec![GridColumn::new(ColumnKind::ThisNode, "")];
+        columns.extend((1..=rows[0].len()).map(|step| GridColumn {
+            short_title: step.to_string(),
+            ..GridColumn::new(ColumnKind::Requests, format!("step {step}"))
+        }));
+        let row = |(cpl, counts): (u16, &&[usize])| GridRow {
+            cpls: cpl..=cpl,
+            node_count: 10,
+            cells: [0].iter().chain(*counts).map(|count| cell(*count, PeerState::Responded)).collect(),
         };
-        let steps = columns.len() - 1;
-        Grid::new(columns, steps, (0..).zip(rows).map(row).collect())
+        Grid::new(columns, (0..).zip(rows).map(row).collect())
     }
 
-    fn text(cell: &[Mark], form: Form) -> String {
-        pieces(cell, form, 16).into_iter().map(|piece| piece.text).collect()
+    fn joined(pieces: Vec<Piece>) -> String {
+        pieces.into_iter().map(|piece| piece.text).collect()
     }
 
-    #[test]
-    fn latest_columns_keep_names_longest() {
-        let forms = |width| {
-            let mut grid = grid(&[&[4, 4, 0], &[0, 0, 4]]);
-            grid.fit(width);
-            assert!(grid.width() <= width);
-            grid.columns.iter().map(|column| column.form).collect::<Vec<_>>()
-        };
-        assert_eq!(forms(51), [Form::Names; 3]);
-        assert_eq!(forms(42), [Form::Marks, Form::Names, Form::Names]);
-        assert_eq!(forms(24), [Form::Marks; 3]);
+    fn first_row(mut grid: Grid, width: usize) -> Vec<String> {
+        grid.fit_width(width);
+        assert!(grid.width() <= width, "{} columns in {width}", grid.width());
+        (1..grid.columns.len()).map(|column| joined(grid.pieces(0, column))).collect()
     }
 
     #[test]
-    fn names_stay_where_they_take_no_room() {
-        let mut grid = grid(&[&[4, 1, 0]]);
-        grid.fit(24);
-        assert_eq!(grid.columns[1].form, Form::Names, "the title of the column is as wide");
+    fn old_columns_lose_their_names_first() {
+        let row = |width| first_row(grid(&[&[3, 3]]), width);
+        assert_eq!(row(28), ["●n0 ●n1 ●n2", "●n0 ●n1 ●n2"]);
+        assert_eq!(row(27), ["●●●", "●n0 ●n1 ●n2"]);
+        assert_eq!(row(20), ["●●●", "●●●"]);
     }
 
     #[test]
-    fn later_steps_share_a_column_if_room_is_short() {
-        let mut grid = grid(&[&[1, 1, 1, 1, 1]]);
-        grid.fit(32);
-        let titles: Vec<_> = grid.columns.iter().map(|column| &column.title[..]).collect();
-        assert_eq!(titles, ["step 0", "step 1", "step 2", "later"]);
+    fn small_cell_keeps_its_name_in_a_crowded_column() {
+        assert_eq!(first_row(grid(&[&[1], &[12]]), 16), ["●n0"]);
+    }
+
+    #[test]
+    fn peers_are_counted_only_if_their_glyphs_do_not_fit() {
+        assert_eq!(first_row(grid(&[&[37]]), 40), ["●".repeat(37)]);
+        assert_eq!(first_row(grid(&[&[37]]), 39), ["●(37)"]);
+    }
+
+    #[test]
+    fn peer_on_path_is_named_before_others() {
+        let mut marks = cell(3, PeerState::Responded);
+        marks[2].is_on_path = true;
+        assert_eq!(joined(pieces(&marks, Detail::PathName)), "●● ●n2");
+    }
+
+    #[test]
+    fn later_steps_share_a_column_if_space_runs_out() {
+        let mut grid = grid(&[&[1, 1, 1, 1]]);
+        grid.fit_width(13);
+        let titles: Vec<&str> = grid.columns.iter().skip(1).map(GridColumn::fitting_title).collect();
+        assert_eq!(titles, ["1", "2", "3+"]);
         assert_eq!(grid.rows[0].cells[3].len(), 2);
     }
 
     #[test]
-    fn rows_are_merged_in_pairs_whatever_they_contain() {
-        for marks in [0, 2] {
-            let mut grid = grid(&[&[1], &[marks], &[0], &[2], &[3]]);
-            let bits = |grid: &Grid| grid.rows.iter().map(|row| row.bits.clone()).collect::<Vec<_>>();
-            grid.fold(3);
-            assert_eq!(bits(&grid), [0..=1, 2..=3, 4..=4]);
-            assert_eq!((grid.rows[0].cells[0].len(), grid.rows[0].nodes), (1 + marks, 20), "nothing is lost");
-            grid.fold(2);
-            assert_eq!(bits(&grid), [0..=3, 4..=4]);
+    fn outer_rows_are_merged_whatever_they_contain() {
+        for count in [0, 2] {
+            let mut grid = grid(&[&[1], &[count], &[0], &[2], &[3]]);
+            grid.fit_height(3);
+            let cpls: Vec<_> = grid.rows.iter().map(|row| row.cpls.clone()).collect();
+            assert_eq!(cpls, [0..=1, 2..=3, 4..=4]);
+            assert_eq!(grid.rows[0].cells[1].len(), 1 + count);
+            assert_eq!(grid.rows[0].node_count, 20);
         }
-    }
-
-    #[test]
-    fn cells_are_written_in_three_forms() {
-        let mut marks = cell(5, HopMark::Answered);
-        marks.extend(cell(2, HopMark::Holder));
-        assert_eq!(text(&marks, Form::Names), "●n0 ●n1 ●n2 ●n3 ●n4 ■n0 ■n1");
-        assert_eq!(text(&marks, Form::Marks), "●●●●●■■");
-        assert_eq!(text(&marks, Form::Counts), "●5 ■2 of 16");
     }
 }

@@ -1,16 +1,24 @@
-//! The last crawl, in place of the demo network: its progress, and one row per peer.
+//! The Network pane outside of a demo network: the last crawl with its progress, or else the peers that this node knows.
 
-use ratatui::{
-    layout::{Constraint, Layout, Rect},
-    style::Style,
-    text::Line,
-    widgets::LineGauge,
-};
+use ratatui::{layout::Rect, style::Style, text::Line, widgets::LineGauge};
 
-use super::{Canvas, Columns, Pane, Part, Scene, names, near, pane, part, rank, text};
+use super::{center_part, draw_map_and_list, rank};
 use crate::{
-    ui::crawl_list::{CrawlColumn, CrawlList},
-    view::{census::no_crawl, columns::title},
+    ui::{
+        Pane,
+        crawl_list::{CrawlColumn, CrawlList},
+    },
+    view::{
+        Scene,
+        canvas::{Canvas, padded, split_top},
+        census::no_crawl,
+        columns::{Columns, title},
+        line::{Part, part},
+        list::Overflow,
+        map, names,
+        pane::{self, Searched},
+        text,
+    },
 };
 use kadscope_engine::{
     dht::{TAIL, Timestamp, approximately, duration},
@@ -18,27 +26,46 @@ use kadscope_engine::{
 };
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option<&Crawl>) {
-    let Scene { state, demo, ui, .. } = *scene;
-    let Some(crawl) = crawl else {
-        let title = vec![part(0, "Network", scene.theme.strong)];
-        let inside = pane::draw(canvas, area, scene, Pane::Nodes, title);
-        pane::say(canvas, inside, scene.theme.quiet, no_crawl(scene));
-        return;
-    };
+    let Scene { state, demo, ui, theme, .. } = *scene;
+    let Some(crawl) = crawl else { return draw_known_peers(canvas, area, scene) };
     let crawl_list = CrawlList::new(crawl, ui, state, demo);
-    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, crawl, &crawl_list, area.width));
-    let closest = crawl.closest(&crawl_list.to, state.session.k);
-    let gauge = u16::from(crawl.finished.is_none());
-    let [bar, list] = Layout::vertical([Constraint::Length(gauge), Constraint::Fill(1)]).areas(inside);
-    progress(canvas, bar, scene, crawl);
+    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, crawl, &crawl_list));
+
+    let (gauge, rest) = split_top(inside, crawl.finished.is_none().into());
+    progress(canvas, padded(gauge), scene, crawl);
+    let (mut legend, overflow) =
+        draw_map_and_list(canvas, rest, scene, |canvas, area| draw_list(canvas, area, scene, crawl, &crawl_list));
+    legend.push("census", theme.accent, "shows totals");
+    pane::draw_legend(canvas, area, scene, &legend, overflow);
+}
+
+/// Says how to crawl, above the map of the peers that this node already knows.
+fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, ui, theme, .. } = *scene;
+    let title = vec![part(0, "Network", theme.strong), center_part(scene, 1, ui.aim(state).as_ref())];
+    let inside = pane::draw(canvas, area, scene, Pane::Nodes, title);
+
+    let used = pane::draw_message(canvas, inside, Style::new(), no_crawl(scene));
+    let (_, rest) = split_top(inside, used);
+    if !state.peers.is_empty() && map::fits(rest) {
+        let legend = map::draw_network(canvas, rest, scene);
+        pane::draw_legend(canvas, area, scene, &legend, Overflow::default());
+    }
+}
+
+fn draw_list(canvas: &mut Canvas, list: Rect, scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Overflow {
+    let Scene { state, demo, ui, .. } = *scene;
     if crawl_list.is_empty() && ui.filter.is_empty() {
-        pane::say(canvas, list, scene.theme.quiet, "No responses yet.");
-        return;
+        pane::draw_message(canvas, list, scene.theme.quiet, "No responses yet.");
+        return Overflow::default();
     }
     if crawl_list.is_empty() {
-        return pane::say_unmatched(canvas, list, scene, "node", false);
+        pane::draw_no_match(canvas, list, scene, "node", Searched::All);
+        return Overflow::default();
     }
-    let window = pane::visible(scene, Pane::Nodes, list, crawl_list.rows(ui.place_in(Pane::Nodes)));
+    let closest = crawl.closest(&crawl_list.to, state.session.k);
+    let window = pane::visible_rows(scene, Pane::Nodes, list, crawl_list.rows(ui.place_in(Pane::Nodes)));
+    let overflow = Overflow { hidden: Some(crawl_list.len() - window.rows.len()), ..window.overflow };
 
     let sort = ui.nodes.crawl_sort;
     let name = TAIL + if demo.exists() { 9 } else { 0 };
@@ -50,17 +77,17 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
     Columns::<&CrawledPeer>::styled(|found| if found.reach.is_reached() { Style::new() } else { scene.theme.quiet })
         .text("peer", [name, name], 0, |found, _| names::called(scene, &found.peer))
         .text(title!(sort, CrawlColumn::Reach, "reached"), [13, 13], 1, |found, _| reach(scene, crawl, found))
-        .number(title!(sort, CrawlColumn::Near, "bits"), [5, 5], 3, |found, _| {
+        .number(title!(sort, CrawlColumn::Near, "shared"), [7, 7], 3, |found, _| {
             found.position.common_prefix(&crawl_list.to).to_string()
         })
-        .number("closest", [7, 7], 6, |found, _| rank(scene, &closest, &found.peer))
+        .number("rank", [4, 4], 6, |found, _| rank(&closest, &found.peer))
         .number(title!(sort, CrawlColumn::Table, "table"), tables(7), 4, |found, _| {
             entries(found).map_or_else(|| "–".to_owned(), |entries| entries.to_string())
         })
         .number(title!(sort, CrawlColumn::NamedBy, "known by"), tables(8), 5, |found, _| found.named_by.to_string())
         .text(title!(sort, CrawlColumn::Agent, "agent"), [10, usize::MAX], 2, |found, _| agent(scene, crawl, found))
         .draw(canvas, list, scene, Pane::Nodes, window.rows);
-    pane::foot(canvas, area, scene, Line::styled(" `census` shows totals ", scene.theme.quiet), window.more);
+    overflow
 }
 
 fn progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) {
@@ -73,12 +100,12 @@ fn progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) {
         .label(words)
         .filled_symbol("━")
         .unfilled_symbol("─")
-        .filled_style(scene.theme.good)
-        .unfilled_style(scene.theme.quiet);
+        .filled_style(scene.theme.accent)
+        .unfilled_style(scene.theme.frame);
     canvas.render_widget(gauge, area);
 }
 
-fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList, width: u16) -> Vec<Part> {
+fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
     let Scene { state, theme, ui, .. } = *scene;
     let ended = crawl.finished.as_ref().map(|(at, _)| text::clock(*at));
     let listed = (crawl_list.len() < crawl.peers.len()).then_some(crawl_list.len());
@@ -91,9 +118,9 @@ fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList, width: u16) -> Ve
         title.push(part(4, format!("{} not reached", crawl.counts.unreachable), theme.bad));
     }
     if crawl.finished.is_some() && crawl.waiting() > 0 {
-        title.push(part(4, format!("{} not asked", crawl.waiting()), theme.mark));
+        title.push(part(4, format!("{} not asked", crawl.waiting()), theme.active));
     }
-    title.push(near(scene, 5, ui.aim(state).as_ref(), width));
+    title.push(center_part(scene, 5, ui.aim(state).as_ref()));
     title
 }
 
@@ -111,12 +138,12 @@ fn agent(scene: &Scene, crawl: &Crawl, found: &CrawledPeer) -> Line<'static> {
 pub(in crate::view) fn reach(scene: &Scene, crawl: &Crawl, found: &CrawledPeer) -> Line<'static> {
     let theme = scene.theme;
     let (glyph, word, style) = match found.reach {
-        _ if found.peer == scene.state.session.peer => ("@", "this node", theme.strong),
+        _ if found.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
         _ if found.peer == crawl.me => ("@", "crawler", theme.strong),
-        PeerReach::Answered => ("●", "answered", theme.good),
-        PeerReach::Reached => ("◌", "no answer", theme.mark),
+        PeerReach::Answered => ("●", "responded", theme.good),
+        PeerReach::Reached => ("◌", "no response", theme.active),
         PeerReach::Unreached => ("×", "not reached", theme.bad),
-        PeerReach::Waiting => ("…", "not asked", theme.quiet),
+        PeerReach::Waiting => ("…", "not queried", theme.quiet),
     };
     Line::styled(format!("{glyph} {word}"), style)
 }

@@ -54,7 +54,7 @@ fn line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line<'stat
         });
     }
     let words = format!(" {}", parts.join("  "));
-    let style = if guest.is_gone { scene.theme.quiet } else { scene.theme.mark };
+    let style = if guest.is_gone { scene.theme.quiet } else { scene.theme.active };
     let room = width.saturating_sub(text::width("guest") + 1);
     Line::from(vec![Span::styled(" guest", style), Span::raw(text::clean_cut(&words, room))])
 }

@@ -38,7 +38,7 @@ pub(in crate::view) fn write(to: &mut PageWriter, scene: &Scene, id: RecordId) {
     content(to, scene, record);
     to.title("History");
     for coming in record.comings.iter().rev() {
-        let from = coming.from.map(|from| names::of(scene, &from));
+        let from = coming.from.map(|from| names::full(scene, &from));
         let when = if coming.was_seen { text::clock(coming.at) } else { "earlier, time unknown".to_owned() };
         to.fact(&when, &record_came(coming.how, from.as_deref()));
     }
@@ -57,8 +57,8 @@ pub(in crate::view) fn write(to: &mut PageWriter, scene: &Scene, id: RecordId) {
     for query in lookups {
         let words = format!(" {} {} ", query.id, query.kind.word());
         let room = to.width.saturating_sub(words.len() + 2);
-        let outcome = text::cut(&queries::outcome(scene, query, true), room).into_owned();
-        let mut line = queries::glyph(scene.theme, query);
+        let outcome = text::cut(&queries::outcome(scene, query), room).into_owned();
+        let mut line = Line::from(queries::glyph(scene, query));
         line.spans.extend([Span::raw(words), Span::raw(outcome)]);
         to.row(Row::Query(query.id), vec![line]);
     }
@@ -68,14 +68,14 @@ fn facts(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
     to.fact("key", &name::spoken(&record.item.key));
     to.fact("position", &hex(record.item.key.position().bytes()));
     if let Some(provider) = record.item.provider() {
-        to.fact("provider", &names::of(scene, &provider));
+        to.fact("provider", &names::full(scene, &provider));
     } else {
         to.fact("size", &record.size.to_string());
-        let publisher = record.publisher.map(|publisher| names::of(scene, &publisher));
+        let publisher = record.publisher.map(|publisher| names::full(scene, &publisher));
         let none = "none: sent without a publisher, or by a program that removes the publisher";
         to.fact("publisher", publisher.as_deref().unwrap_or(none));
     }
-    let from = record.from().map(|from| names::of(scene, &from));
+    let from = record.from().map(|from| names::full(scene, &from));
     to.fact("origin", &record_came(record.how(), from.as_deref()));
     if record.times > 0 {
         to.fact("", &format!("{} in total", times(usize::try_from(record.times).unwrap_or(usize::MAX), "time")));

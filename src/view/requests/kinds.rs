@@ -66,7 +66,7 @@ impl<'a> ByKind<'a> {
         let (came, left) = (log.total(Direction::In, kind), log.total(Direction::Out, kind));
         let mut spans = vec![
             Span::raw(format!(" {:<13} {came:>8}", kind.word())),
-            Span::styled(self.chart(|pulse| pulse.served[kind as usize]), theme.mark),
+            Span::styled(self.chart(|pulse| pulse.served[kind as usize]), theme.accent),
             Span::raw(format!(" {left:>8}")),
             Span::styled(self.chart(|pulse| pulse.asked[kind as usize]), theme.good),
             Span::raw(times(log.quantiles(kind))),

@@ -50,7 +50,7 @@ fn pairs(buffer: &Buffer) -> BTreeMap<String, (Color, Color)> {
 fn every_text_has_enough_contrast() {
     let themes = Themes::default();
     for name in themes.names().into_iter().filter(|name| name != "terminal") {
-        let theme = Theme::of(&themes.get(&name).expect("it is listed"));
+        let theme = Theme::new(&themes.get(&name).expect("it is listed"));
         let least = if name.starts_with("high-contrast") { 7.0 } else { 4.5 };
         for (world, scene) in all_worlds() {
             for (_, (text, background)) in pairs(&scene.draw(160, 48, &theme).0) {
@@ -144,7 +144,7 @@ fn marks_and_words_have_color_of_their_role() {
         if matches!(world.ui.page(), Some(Page::Words(_))) {
             continue;
         }
-        let (buffer, _) = world.draw(160, 48, &Theme::of(&colors));
+        let (buffer, _) = world.draw(160, 48, &Theme::new(&colors));
         for (role, examples) in ROLES {
             for example in examples {
                 for color in colors_at(&buffer, example) {
@@ -179,7 +179,7 @@ fn own_theme_is_readable_with_few_colors() {
         colors.set(name, color.trim_matches('"')).expect("a color");
     }
     for count in [256, 16] {
-        let (buffer, _) = busy().draw(80, 24, &Theme::of(&colors.limited(count)));
+        let (buffer, _) = busy().draw(80, 24, &Theme::new(&colors.limited(count)));
         for (pair, (text, background)) in pairs(&buffer) {
             assert!(!matches!(text, Color::Rgb(..)) && text != background, "{count} colors: {pair}");
         }

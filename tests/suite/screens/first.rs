@@ -1,7 +1,7 @@
 //! The first screen, which shows a running lookup beside the queries.
 
 use kadscope::{
-    ui::{LookupPicture, Script},
+    ui::{LookupView, Script},
     view::{Palette, Themes},
 };
 use kadscope_engine::command::Drawing;
@@ -156,21 +156,21 @@ fn three_running_queries_each_update_their_row() {
 fn picture_key_cycles_through_lookup_pictures() {
     let (_, mut world) = worlds().swap_remove(1);
     let mut pictures = Vec::new();
-    for picture in [LookupPicture::Both, LookupPicture::List, LookupPicture::Picture, LookupPicture::Off] {
-        assert_eq!(world.ui.picture, picture);
+    for picture in [LookupView::Both, LookupView::Timeline, LookupView::Diagram, LookupView::Off] {
+        assert_eq!(world.ui.lookup_view, picture);
         let all = SIZES.map(|(width, height)| world.screen(width, height));
         let shows = |words: &str| all.iter().all(|screen| screen.contains(words));
         let hides = |words: &str| all.iter().all(|screen| !screen.contains(words));
         match picture {
-            LookupPicture::Both => assert!(shows("nodes  you")),
-            LookupPicture::List => assert!(shows("● answered") && hides("nodes  you")),
-            LookupPicture::Picture => assert!(shows("nodes  you") && hides("source")),
-            LookupPicture::Off => assert!(shows("outcome") && hides("nodes  you")),
+            LookupView::Both => assert!(shows("nodes  you")),
+            LookupView::Timeline => assert!(shows("● answered") && hides("nodes  you")),
+            LookupView::Diagram => assert!(shows("nodes  you") && hides("source")),
+            LookupView::Off => assert!(shows("outcome") && hides("nodes  you")),
         }
         pictures.push(all);
         world.ui.update(kadscope::ui::action::Action::NextPicture, &world.state, &world.demo, Timestamp(0));
     }
-    assert_eq!(world.ui.picture, LookupPicture::Both, "it starts again");
+    assert_eq!(world.ui.lookup_view, LookupView::Both, "it starts again");
     pictures.dedup();
     assert_eq!(pictures.len(), 4, "every picture is different");
 }
@@ -182,7 +182,7 @@ fn next_peers_are_named_once() {
     let lookup = world.state.queries.iter().next().and_then(|query| query.lookup()).expect("a lookup is paused");
     let next = world.demo.name(&lookup.next(world.now)[0]).expect("it is a demo node");
     for (width, height) in SIZES {
-        let screen = world.clone().with(|ui| ui.picture = LookupPicture::Picture).screen(width, height);
+        let screen = world.clone().with(|ui| ui.lookup_view = LookupView::Diagram).screen(width, height);
         let all: Vec<&str> = screen.split_whitespace().filter(|word| *word == next).collect();
         let shown = screen.lines().skip(2).filter(|line| line.contains(&format!(" {next} "))).count();
         assert!(all.len() <= 2, "{next} at {width}x{height}, {shown}\n{screen}");
@@ -232,7 +232,7 @@ fn saved_picture_is_light_in_light_theme() {
     let World { state, demo, ui, now, .. } = presented(lookups::scored());
     let themes = Themes::default();
     for (name, is_light) in [("light", true), ("high-contrast-light", true), ("dark", false), ("terminal", false)] {
-        let theme = Theme::of(&themes.get(name).expect("it is built in"));
+        let theme = Theme::new(&themes.get(name).expect("it is built in"));
         let scene = Scene { state: &state, demo: &demo, ui: &ui, theme: &theme, now };
         let picture = view::capture(&scene, Drawing::Svg { is_light: false, is_alone: false }, 100, 30);
         assert_eq!(picture.contains(Palette::LIGHT.background), is_light, "{name}");

@@ -371,7 +371,7 @@ fn rows_of_picture_keep_their_places() {
             if events == usize::MAX {
                 end(&mut world, seconds + 0.1);
             }
-            let screen = world.with(|ui| ui.picture = kadscope::ui::LookupPicture::Picture).screen(width, height);
+            let screen = world.with(|ui| ui.lookup_view = kadscope::ui::LookupView::Diagram).screen(width, height);
             let begins = |line: &str| line.trim_start_matches(['│', ' ']).chars().take(10).collect::<String>();
             let is_row = |(_, line): &(usize, String)| line.starts_with("others") || line.starts_with(['0', '1']);
             let rows: Vec<_> = screen.lines().map(begins).enumerate().filter(is_row).collect();

@@ -27,11 +27,11 @@ impl World {
     /// Applies mouse input to the drawn screen and draws it again. Returns the effect outside the UI.
     fn mouse(&mut self, kind: MouseEventKind, at: (u16, u16), drawn: &mut Drawn, size: (u16, u16)) -> Option<Effect> {
         let mouse = Input::Mouse(MouseEvent { kind, column: at.0, row: at.1, modifiers: KeyModifiers::NONE });
-        let spot = drawn.spot_at(at.0, at.1).copied();
+        let spot = drawn.click_target_at(at.0, at.1).copied();
         let action = keymap::action(&mouse, &self.ui, spot)?;
         let effect = self.ui.update(action, &self.state, &self.demo, Timestamp(0));
         *drawn = self.drawn(size);
-        self.ui.scrolled_at_most(drawn.last_line);
+        self.ui.scrolled_at_most(drawn.max_scroll);
         effect
     }
 }
@@ -69,7 +69,7 @@ fn panes_and_pages() -> Vec<World> {
 /// Returns the rows on the screen with a position in the middle of each.
 fn rows(drawn: &Drawn) -> Vec<(ClickTarget, (u16, u16))> {
     let middle = |area: &Rect| (area.x + area.width / 2, area.y);
-    let rows = drawn.spots.iter().filter(|(area, _)| !area.is_empty());
+    let rows = drawn.click_targets.iter().filter(|(area, _)| !area.is_empty());
     let rows = rows.filter(|(_, spot)| matches!(spot, ClickTarget::Row(_, _, Some(_)) | ClickTarget::PageRow(..)));
     rows.map(|(area, spot)| (*spot, middle(area))).collect()
 }
@@ -92,7 +92,7 @@ fn first_click_selects_row_and_second_opens_it() {
                 world.ui.prompt.paste("get a");
                 if world.ui.page_row() != row_of(Some(&spot)) {
                     assert_eq!(world.mouse(CLICK, at, &mut drawn, size), None);
-                    let again = row_of(drawn.spot_at(at.0, at.1));
+                    let again = row_of(drawn.click_target_at(at.0, at.1));
                     assert_eq!(again, row_of(Some(&spot)), "{size:?} {spot:?}\n{}", world.screen(size.0, size.1));
                 }
                 let effect = world.mouse(CLICK, at, &mut drawn, size);

@@ -5,7 +5,11 @@
 //!   0001  0010 │ 0110  0111 ║ 1000  1011  1101      seen from 0110: first 0111, then 0010, 0001, 1101, …
 //! ```
 
-use std::{iter, ops::Range, sync::Arc};
+use std::{
+    iter,
+    ops::{Range, RangeInclusive},
+    sync::Arc,
+};
 
 use crate::dht::{KEY_BITS, Position};
 
@@ -56,7 +60,7 @@ impl ByPosition {
     }
 
     /// Returns the first place in a range at which `is_after` holds. It must hold for all later ones, too.
-    pub(super) fn first_after(&self, range: &Range<usize>, is_after: impl Fn(&Position) -> bool) -> usize {
+    fn first_after(&self, range: &Range<usize>, is_after: impl Fn(&Position) -> bool) -> usize {
         range.start + self.0[range.clone()].partition_point(|(position, _)| !is_after(position))
     }
 
@@ -74,10 +78,34 @@ impl ByPosition {
 
     /// Returns the places of the nodes that share exactly this many bits with a position.
     pub fn beside(&self, position: &Position, cpl: u16) -> Range<usize> {
-        let near = (0..cpl).fold(self.all(), |near, bit| {
-            if near.is_empty() { near } else { self.nearer_half(near, bit, position)[0].clone() }
-        });
+        let near = self.with_prefix(position, cpl);
         if cpl < KEY_BITS { self.nearer_half(near, cpl, position)[1].clone() } else { near }
+    }
+
+    /// Returns the places of the nodes that share at least `bits` bits with a position.
+    fn with_prefix(&self, position: &Position, bits: u16) -> Range<usize> {
+        let mut near = self.all();
+        for bit in 0..bits {
+            if near.is_empty() {
+                break;
+            }
+            [near, _] = self.nearer_half(near, bit, position);
+        }
+        near
+    }
+
+    /// Returns the places of the nodes whose common prefix length with `center` is in a range. They lie on both sides of
+    /// the nodes that share more bits.
+    pub(super) fn in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> [Range<usize>; 2] {
+        if cpls.is_empty() {
+            return [0..0, 0..0];
+        }
+        let outer = self.with_prefix(center, *cpls.start());
+        if *cpls.end() >= KEY_BITS {
+            return [outer, 0..0];
+        }
+        let inner = self.with_prefix(center, cpls.end() + 1);
+        [outer.start..inner.start, inner.end..outer.end]
     }
 
     /// Returns the numbers of all nodes by their distance to a position: the closest first, or the farthest. With `after`,

@@ -1,0 +1,203 @@
+//! The card above the panes that shows the caption and the progress of a tour, a lesson or a script.
+
+use ratatui::{
+    layout::Rect,
+    text::{Line, Span},
+};
+
+use super::{
+    Scene,
+    canvas::{Canvas, padded, to_u16},
+    layout,
+    line::{Part, part},
+    lookup,
+    pane::{self, Emphasis},
+    text,
+};
+use crate::ui::{Focus, Progress, Script, figures};
+use kadscope_engine::state::Query;
+
+/// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
+const USUAL_CAPTION_WIDTH: usize = 225;
+/// The card leaves at least this many lines of the window to everything else.
+const MIN_REMAINING_HEIGHT: u16 = 14;
+/// The same for a window that is too small for all panes, or that shows only a diagram.
+const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
+/// Each column of the progress bar can be filled by half, so this is enough for 80 key presses.
+const MAX_PROGRESS_WIDTH: u16 = 40;
+
+/// Returns the current caption as a recording stores it: after its position, as in `2 of 5  The caption`.
+///
+/// The result is empty if there is no caption.
+pub fn caption(scene: &Scene) -> String {
+    if scene.ui.replay.is_some() {
+        return text::clean(&scene.demo.caption).into_owned();
+    }
+    let Some(script) = scene.ui.caption() else { return String::new() };
+    let (current, total) = script.place();
+    format!("{current} of {total}  {}", script_text(scene, script))
+}
+
+/// Splits a caption from [`caption`] into its position, if it has one, and its text.
+pub(super) fn split_caption(caption: &str) -> (Option<Progress>, &str) {
+    let parse = || {
+        let (position, text) = caption.split_once("  ")?;
+        let (done, total) = position.split_once(" of ")?;
+        Some((Progress { done: done.parse().ok()?, total: total.parse().ok()? }, text))
+    };
+    parse().map_or((None, caption), |(progress, text)| (Some(progress), text))
+}
+
+fn script_text(scene: &Scene, script: &Script) -> String {
+    let sentences: Vec<&str> = script.caption().into_iter().filter(|sentence| !sentence.is_empty()).collect();
+    let filled = figures::filled(&sentences.join(" "), scene.state, scene.demo, script.held().as_ref());
+    text::clean(&filled).into_owned()
+}
+
+struct Card {
+    title: String,
+    progress: Option<Progress>,
+    text: String,
+}
+
+impl Card {
+    fn new(scene: &Scene) -> Option<Self> {
+        if scene.ui.replay.is_some() {
+            let caption = caption(scene);
+            let (progress, text) = split_caption(&caption);
+            let card = Self { title: "Lecture".to_owned(), progress, text: text.to_owned() };
+            return (!caption.is_empty()).then_some(card);
+        }
+
+        let script = scene.ui.caption()?;
+        let text = match script.stepped_query(scene.state) {
+            Some(query) if script.is_tour() => lookup::tour_caption(scene, query),
+            _ => script_text(scene, script),
+        };
+        Some(Self { title: script.title(), progress: Some(script.progress(scene.state)), text })
+    }
+}
+
+fn is_suspended(scene: &Scene) -> bool {
+    scene.ui.caption().is_some_and(Script::is_suspended)
+}
+
+/// Returns the number of lines that the card takes in a window, or 0 if there is no card.
+pub(super) fn height(scene: &Scene, window: Rect) -> u16 {
+    if is_suspended(scene) {
+        return 1;
+    }
+    let Some(card) = Card::new(scene) else { return 0 };
+    let width = usize::from(window.width).saturating_sub(4).max(1);
+    let needed = to_u16(text::wrap(&card.text, width).len());
+    if !layout::shows_all_panes(window) {
+        return needed.min(window.height.saturating_sub(MIN_REMAINING_HEIGHT_UNFRAMED).max(1));
+    }
+
+    let usual = to_u16(USUAL_CAPTION_WIDTH.div_ceil(width));
+    let remaining = if scene.ui.presents { MIN_REMAINING_HEIGHT_UNFRAMED } else { MIN_REMAINING_HEIGHT };
+    (needed.max(usual) + 2).min(window.height - remaining)
+}
+
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    if area.is_empty() {
+        return;
+    }
+    if is_suspended(scene) {
+        return draw_suspended(canvas, area, scene);
+    }
+    let Some(card) = Card::new(scene) else { return };
+    let theme = scene.theme;
+    if !layout::shows_all_panes(canvas.frame.area()) {
+        pane::draw_message(canvas, area, theme.strong, &card.text);
+        return;
+    }
+
+    let mut title = part(0, card.title, theme.strong);
+    if let Some(progress) = card.progress {
+        title.spans.push(Span::raw(" "));
+        title.spans.extend(progress_bar(scene, progress, (area.width / 3).min(MAX_PROGRESS_WIDTH)));
+    }
+    let inside = pane::draw_frame(canvas, area, scene, Emphasis::Normal, vec![title]);
+    pane::draw_message(canvas, inside, theme.strong, &card.text);
+
+    let hints = key_hints(scene);
+    if !hints.spans.is_empty() {
+        let x = area.right().saturating_sub(to_u16(hints.width()) + 3);
+        pane::print_on_border(canvas, area, x, area.bottom() - 1, hints.spans);
+    }
+}
+
+fn draw_suspended(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let theme = scene.theme;
+    let line = Line::from(vec![
+        Span::styled("Tour paused. ", theme.strong),
+        Span::styled("Press ", theme.quiet),
+        Span::styled("Enter", theme.strong_accent),
+        Span::styled(" on an empty line to continue, or ", theme.quiet),
+        Span::styled("Esc", theme.strong_accent),
+        Span::styled(" twice to leave.", theme.quiet),
+    ]);
+    canvas.render_widget(line, padded(area));
+}
+
+fn progress_bar(scene: &Scene, progress: Progress, width: u16) -> [Span<'static>; 2] {
+    let width = usize::from(width);
+    let halves = progress.done.min(progress.total).saturating_mul(2 * width).div_ceil(progress.total.max(1));
+    let filled = "━".repeat(halves / 2) + &"╸".repeat(halves % 2);
+    let empty = "─".repeat(width - halves.div_ceil(2));
+    [Span::styled(filled, scene.theme.accent), Span::styled(empty, scene.theme.frame)]
+}
+
+/// Returns the keys that continue or leave the script. An audience does not need them.
+fn key_hints(scene: &Scene) -> Part {
+    let ui = scene.ui;
+    let keys: &[(&str, &str)] = match ui.caption() {
+        None => &[],
+        Some(_) if ui.presents || ui.is_guessing() => &[],
+        Some(_) if ui.focus != Focus::Prompt => &[("Esc", "back")],
+        Some(script) if script.takes_enter() && !script.has_ended() => &[("Enter", "next"), ("Esc", "leave")],
+        Some(_) => &[("Esc", "leave")],
+    };
+    let mut spans = Vec::new();
+    for (key, action) in keys {
+        if !spans.is_empty() {
+            spans.push(Span::raw("  "));
+        }
+        spans.push(Span::styled(*key, scene.theme.strong_accent));
+        spans.push(Span::styled(format!(" {action}"), scene.theme.quiet));
+    }
+    Part { priority: 0, spans }
+}
+
+/// Returns what the empty prompt says while a script plays: the next command, or what Enter does.
+pub(super) fn prompt_hint(scene: &Scene) -> Option<String> {
+    let script = scene.ui.caption()?;
+    let hint = if script.looks_back() {
+        "press Enter for the next caption"
+    } else if script.offered_lesson().is_some() {
+        "press Enter to start the next lesson"
+    } else if let Some(line) = scene.ui.script_line() {
+        return Some(format!("{}   (press Enter to run it, or type your own)", text::clean(line)));
+    } else if script.is_at_slide() {
+        "press Enter to continue"
+    } else if script.quiz().is_some() {
+        "type a number and press Enter"
+    } else if let Some(remaining) = script.remaining_wait(scene.now) {
+        return Some(format!("continuing in {} s", remaining.as_secs() + 1));
+    } else if script.has_query() && scene.state.paused.is_some() {
+        let lookup = scene.ui.followed(scene.state).and_then(Query::lookup);
+        if lookup.is_none_or(|lookup| lookup.awaited_at(scene.now) > 0) {
+            "waiting for responses"
+        } else if script.wants_guess() {
+            "press Enter to guess the next step"
+        } else {
+            "press Enter for the next step, or type `resume` to finish the query"
+        }
+    } else if script.has_query() {
+        "waiting for the query to finish"
+    } else {
+        return None;
+    };
+    Some(hint.to_owned())
+}

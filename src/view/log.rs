@@ -1,0 +1,76 @@
+//! The log page: the facts about this node that the header has no room for, and all notices.
+
+use humantime::format_duration;
+
+use super::{Scene, line, notices, text, writer::PageWriter};
+use crate::ui::Row;
+use kadscope_engine::{
+    dht::{MAX_K, Mode},
+    state::notices::What,
+    time_of_day,
+};
+
+pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
+    write_node_facts(page, scene);
+    page.title("Notices, newest first");
+
+    let state = scene.state;
+    let time_width = if state.time_of_day(scene.now).is_some() { 17 } else { 7 };
+    let text_width = page.width.saturating_sub(time_width + 2);
+    for notice in scene.ui.notices(state) {
+        let wall_clock = state.time_of_day(notice.at).map(time_of_day::clock).unwrap_or_default();
+        let time = format!("{wall_clock}{:>1$}  ", text::clock(notice.at), time_width - wall_clock.len());
+        let lines =
+            notices::notice_lines(scene.theme, &notice.what.said(), notice.what.tells(), text_width, usize::MAX);
+        page.row(Row::Notice(notice.number), line::hanging(&time, time_width + 2, scene.theme.quiet, lines));
+    }
+    if scene.ui.notices(state).next().is_none() {
+        page.text("No notices yet.");
+    }
+}
+
+fn write_node_facts(page: &mut PageWriter, scene: &Scene) {
+    let state = scene.state;
+    let session = &state.session;
+    let mode = match session.mode {
+        Mode::Server => "server",
+        Mode::Client => "client (sends requests, but does not serve any)",
+    };
+    let uptime = text::uptime(scene.now).unwrap_or_else(|| "<1 min".to_owned());
+    page.fact("this node", &session.peer.to_base58());
+    page.fact("Kademlia", &format!("{} · {mode} · up {uptime}", session.protocol));
+
+    // A tapped program does not report its parameters.
+    if session.program.is_none() {
+        let caveat = if session.k == MAX_K { String::new() } else { format!(" ({MAX_K} in responses and bootstraps)") };
+        let ttl = format_duration(session.record_ttl);
+        let republish = format_duration(session.republish);
+        page.fact(
+            "parameters",
+            &format!("k {}{caveat} · α {} · TTL {ttl} · republish {republish}", session.k, session.alpha),
+        );
+    }
+    page.list("listening on", &state.listening);
+    if let Some(addresses) = &state.program.external {
+        page.list("external addresses", addresses);
+    }
+}
+
+pub(super) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
+    let Some(notice) = scene.state.notices.get(number) else {
+        return page.text("This notice is too old, and is no longer kept.");
+    };
+    let date = scene.state.time_of_day(notice.at).map(|time| format!(", at {}", time_of_day::date_and_time(time)));
+    page.fact("when", &format!("{} into the session{}", text::clock(notice.at), date.unwrap_or_default()));
+    if let What::Ended { query, kind, called, .. } = &notice.what {
+        page.fact("about", &format!("query {query}, {} {called} (press Enter to open it)", kind.word()));
+    }
+    page.blank();
+    page.lines.extend(notices::notice_lines(
+        scene.theme,
+        &notice.what.said(),
+        notice.what.tells(),
+        page.width,
+        usize::MAX,
+    ));
+}

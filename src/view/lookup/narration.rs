@@ -1,0 +1,351 @@
+//! The sentences above a lookup's diagram: its result, and why it does what it does now.
+
+use ratatui::text::Span;
+
+use super::{closest_responder, peer_state::PeerState};
+use crate::{
+    ui::Script,
+    view::{Scene, names, queries, text::first_sentence},
+};
+use kadscope_engine::{
+    dht::{Kind, PeerId, SignedValue, peers, times, value_in_words},
+    state::{
+        Lookup, Query,
+        lookup::{HopEnd, Rule, Stage},
+    },
+};
+
+/// A sentence lists at most this many peers by name, and otherwise gives their number.
+const MAX_NAMED: usize = 4;
+
+/// Returns the sentences about a lookup, most important first.
+pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
+    let Scene { ui, theme, .. } = *scene;
+    if let Some(guess) = ui.guess().filter(|guess| guess.query == query.id) {
+        let ending = if !guess.is_open() {
+            "."
+        } else if ui.presents {
+            ". Press PageDown to skip."
+        } else if ui.script.as_ref().is_some_and(Script::is_guessing) {
+            ". Press Esc to skip."
+        } else {
+            ". Press Esc to cancel."
+        };
+        return vec![Span::styled(guess.said(scene.demo) + ending, theme.strong)];
+    }
+
+    let mut sentences = Vec::new();
+    if query.finished.is_some() && !is_successful(query) {
+        let outcome = queries::outcome(scene, query);
+        sentences.push(Span::styled(as_sentence(first_sentence(&outcome)), theme.bad));
+    } else if let Some(result) = result(scene, query, lookup).filter(|_| !scene.hides_holders()) {
+        sentences.push(Span::styled(result, theme.strong));
+    }
+    sentences.extend(progress(scene, query, lookup));
+    sentences
+}
+
+/// Returns the tour's caption for the current step of its first lookup.
+pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
+    let Some(lookup) = query.lookup() else { return String::new() };
+    let explanation = explain(scene, query, lookup).unwrap_or_default();
+    if lookup.awaited_at(scene.now) > 0 {
+        return explanation;
+    }
+    match lookup.steps.last {
+        0 => {
+            let bucket = lookup.target.common_prefix(&scene.state.position);
+            let first = peers(query.next_asks(scene.now).len());
+            format!(
+                "Your routing table sorts the nodes you know into buckets. The lookup starts from bucket #{bucket} (◆), \
+                 which covers the key: you will ask {first} from it (▸) for nodes closer to the key."
+            )
+        }
+        1 => format!("The nodes you asked now show as connected (●) under Peers. {explanation}"),
+        _ => explanation,
+    }
+}
+
+fn is_successful(query: &Query) -> bool {
+    query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok())
+}
+
+/// Returns what a query has achieved, as soon as that is known.
+fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
+    let is_finished = query.finished.is_some();
+    let outcome = || as_sentence(first_sentence(&queries::outcome(scene, query)));
+    match query.kind {
+        _ if is_finished && (query.is_past() || query.is_partly_seen()) => Some(outcome()),
+        Kind::Get => found_value(scene, query),
+        Kind::Providers if query.providers.is_empty() => None,
+        Kind::Providers => {
+            let providers: Vec<PeerId> = query.providers.iter().copied().collect();
+            Some(format!("Provided by {}.{}", list_with_self(scene, &providers), stopped_since(scene, &providers)))
+        }
+        _ if !is_finished => None,
+        Kind::Put | Kind::Republish | Kind::Replicate => Some(stored_value(scene, query, lookup)),
+        Kind::Provide | Kind::Reprovide => {
+            Some(format!("Announced to {}.", closest_phrase(query.stored.len(), lookup)))
+        }
+        Kind::Closest => Some(found_closest(scene, query, lookup)),
+        Kind::Copies | Kind::ProviderCopies | Kind::Bootstrap => Some(outcome()),
+    }
+}
+
+fn found_value(scene: &Scene, query: &Query) -> Option<String> {
+    let (value, _) = query.best_value()?;
+    let (_, holders) = query.values.iter().find(|(other, _)| other == value)?;
+    let holders: Vec<PeerId> = holders.iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
+
+    let mut text = value_in_words(&query.key, value, query.started_at);
+    if SignedValue::of(&query.key, value).is_none() {
+        text = format!("“{text}”");
+    }
+    let conflict = if query.values.len() > 1 { " Other peers have a different value." } else { "" };
+    Some(format!("Found {text} on {}.{}{conflict}", list_with_self(scene, &holders), stopped_since(scene, &holders)))
+}
+
+fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
+    let stored: Vec<PeerId> = query.stored.iter().copied().collect();
+    let attackers: Vec<PeerState> =
+        stored.iter().filter_map(|peer| PeerState::of_attacker(scene, query, peer)).collect();
+    let attacker_noun = if attackers.contains(&PeerState::Sybil) { "sybil" } else { "liar" };
+    let recipients = closest_phrase(stored.len(), lookup);
+
+    let sentence = if attackers.is_empty() {
+        let own_copy = if query.kind == Kind::Replicate { "" } else { " and on this node" };
+        format!("Stored on {recipients}{own_copy}.{}", stopped_since(scene, &stored))
+    } else {
+        format!("Acknowledged by {recipients}, but {} (▲) discarded it.", times(attackers.len(), attacker_noun))
+    };
+    match query.region.map_or(0, |region| region.acknowledged) {
+        0 => sentence,
+        more => format!("{sentence} Another {more} in the region acknowledged it."),
+    }
+}
+
+fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
+    if let Some(peer) = query.peer.filter(|peer| lookup.hop(peer).is_some()) {
+        return format!("Found {}.", names::short(scene, &peer));
+    }
+    let closest: Vec<PeerId> = lookup.closest().map(|hop| hop.peer).collect();
+    match closest.len() {
+        1 => format!("The closest peer is {}.", list(scene, &closest)),
+        count @ 2..=MAX_NAMED => format!("The {count} closest peers are {}.", list(scene, &closest)),
+        count => format!("Found the {count} closest peers."),
+    }
+}
+
+/// Returns a sentence about those of the peers that have stopped, with a leading blank. It is empty if none has.
+fn stopped_since(scene: &Scene, peers: &[PeerId]) -> String {
+    match peers.iter().filter(|peer| scene.is_stopped(peer)).count() {
+        0 => String::new(),
+        1 if peers.len() == 1 => " That node has since stopped.".to_owned(),
+        1 => " One of them has since stopped.".to_owned(),
+        count if count == peers.len() => " All of them have since stopped.".to_owned(),
+        count => format!(" {count} of them have since stopped."),
+    }
+}
+
+/// Returns a phrase for `count` of the closest peers that responded.
+fn closest_phrase(count: usize, lookup: &Lookup) -> String {
+    match lookup.closest().count() {
+        total if total < count || total < lookup.wanted && total == count => peers(count),
+        1 if count == 1 => "the closest peer".to_owned(),
+        total if total == count => format!("the {count} closest peers"),
+        total => format!("{count} of the {total} closest peers"),
+    }
+}
+
+/// Lists a few peers by name, or gives the number of many.
+fn list(scene: &Scene, listed: &[PeerId]) -> String {
+    if listed.len() > MAX_NAMED {
+        return peers(listed.len());
+    }
+    let names: Vec<String> = listed.iter().map(|peer| names::short(scene, peer)).collect();
+    match names.split_last() {
+        Some((last, [])) => last.clone(),
+        Some((last, others)) => format!("{} and {last}", others.join(", ")),
+        None => "no peers".to_owned(),
+    }
+}
+
+fn list_with_self(scene: &Scene, nodes: &[PeerId]) -> String {
+    let others: Vec<PeerId> = nodes.iter().copied().filter(|peer| *peer != scene.state.session.peer).collect();
+    match others.len() {
+        0 => "this node".to_owned(),
+        count if count == nodes.len() => list(scene, &others),
+        2..=MAX_NAMED => format!("this node, {}", list(scene, &others)),
+        _ => format!("this node and {}", list(scene, &others)),
+    }
+}
+
+/// Capitalizes a text and ends it with a period.
+fn as_sentence(text: &str) -> String {
+    let mut chars = text.chars();
+    let mut sentence: String = chars.next().into_iter().flat_map(char::to_uppercase).chain(chars).collect();
+    if !sentence.ends_with(['.', '…']) {
+        sentence.push('.');
+    }
+    sentence
+}
+
+/// Returns which rule the lookup breaks, or else why it continues or has ended.
+pub(super) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Span<'static>> {
+    let broken = scene.state.broken_by(query);
+    let Some(first) = broken.first() else { return explain(scene, query, lookup).map(Span::raw) };
+    let opening =
+        if broken.len() > 1 { "This lookup breaks several rules. First, it" } else { "This lookup breaks a rule: it" };
+    let violation = first.text(|peer| names::short(scene, peer));
+    Some(Span::styled(as_sentence(&format!("{opening} {violation}")), scene.theme.bad))
+}
+
+fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
+    let Scene { state, now, .. } = *scene;
+    if query.is_past() {
+        return Some("The query ended before kadscope attached, so its requests are unknown.".to_owned());
+    }
+    if query.began_before_window() {
+        return Some("The query began before kadscope attached, so its first requests are unknown.".to_owned());
+    }
+    if query.finished.is_some()
+        && let Some(end) = lookup.end
+    {
+        return Some(explain_end(query, lookup, end));
+    }
+    if query.stores > 0 {
+        let recipients = closest_phrase(query.stores as usize, lookup);
+        return Some(if query.kind.is_provide() {
+            format!("Announcing this node to {recipients}: {} sent so far.", query.stored.len())
+        } else {
+            format!("Sending the value to {recipients}: {} acknowledged so far.", query.stored.len())
+        });
+    }
+    if state.session.disjoint_paths {
+        return Some("The lookup follows several disjoint paths, so its next requests cannot be predicted.".to_owned());
+    }
+    if state.paused.is_none() {
+        return Some(explain_running(query, lookup));
+    }
+
+    let awaited = lookup.awaited_at(now);
+    if awaited > 0 {
+        return Some(format!("Waiting for {}…", times(awaited, "response")));
+    }
+    let next = query.next_asks(now);
+    if scene.hides_next_step() && !next.is_empty() {
+        return None;
+    }
+    Some(explain_next_step(scene, query, lookup, &next))
+}
+
+fn explain_end(query: &Query, lookup: &Lookup, end: HopEnd) -> String {
+    match end {
+        HopEnd::OutOfTime if query.outcome.timed_out => "The lookup timed out.".to_owned(),
+        HopEnd::OutOfTime => "The lookup was stopped early, with peers left to query.".to_owned(),
+        HopEnd::NoPeersLeft if lookup.hops.is_empty() => "There was no peer to query.".to_owned(),
+        HopEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
+        HopEnd::ClosestAnswered => format!("The lookup ended when {} had responded.", final_peers(lookup)),
+    }
+}
+
+/// Returns a phrase for the peers whose responses end a lookup.
+fn final_peers(lookup: &Lookup) -> String {
+    let farthest = lookup.closest().last().map(|hop| hop.peer);
+    let mut closer = lookup.hops.values().take_while(|hop| Some(hop.peer) != farthest);
+    let qualifier = if closer.any(|hop| hop.stage != Stage::Answered) { "reachable " } else { "" };
+    match lookup.closest().count() {
+        1 => format!("the closest {qualifier}peer"),
+        count => format!("the {count} closest {qualifier}peers"),
+    }
+}
+
+/// Explains how many requests a running lookup sends at once, and when it will end.
+fn explain_running(query: &Query, lookup: &Lookup) -> String {
+    let Lookup { wanted, alpha, .. } = *lookup;
+    if lookup.is_stalled() && wanted > alpha {
+        let candidates = lookup.hops.values().filter(|hop| hop.stage != Stage::Failed).take(wanted);
+        let responded = candidates.filter(|hop| hop.stage == Stage::Answered).count();
+        return format!(
+            "No closer peers turned up, so it now queries up to {wanted} (k) at once: {responded} of the closest have responded."
+        );
+    }
+    if query.kind == Kind::Get && query.best_value().is_some() {
+        return format!(
+            "The lookup continues until the {wanted} closest have responded: one may have a different value."
+        );
+    }
+    format!("Querying the closest known peers, {alpha} (α) at a time, until the {wanted} closest have responded.")
+}
+
+/// Explains which peers the next step of a paused lookup queries, and why.
+fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[PeerId]) -> String {
+    let closest_next = match next.len() {
+        1 => "the closest one".to_owned(),
+        count => format!("the {count} closest"),
+    };
+    match lookup.rule(scene.now) {
+        Rule::Start => {
+            format!("The lookup starts with the peers in your routing table. It queries {closest_next} (▸).")
+        }
+        Rule::NoneResponded(count) => {
+            format!("{} failed to respond. The lookup tries {closest_next} of the others (▸).", peers(count))
+        }
+        Rule::Over(end) => {
+            let reason = match end {
+                HopEnd::ClosestAnswered => format!("{} responded", final_peers(lookup)),
+                HopEnd::NoPeersLeft | HopEnd::OutOfTime => "no peer is left to query".to_owned(),
+            };
+            let sequel = match query.kind {
+                kind if kind.is_provide() => " Next, you announce yourself to them (▸).",
+                kind if kind.stores() => " Next, you send them the value (▸).",
+                Kind::Bootstrap => " The bootstrap may start another one.",
+                _ => "",
+            };
+            format!("The lookup is over: {reason}.{sequel}")
+        }
+        Rule::CloserFound | Rule::NoneCloser | Rule::Stalled => {
+            explain_referral(scene, lookup, next).unwrap_or_else(|| explain_final_checks(scene, lookup, next))
+        }
+    }
+}
+
+/// Says who referred the next peers, if they are closer to the key than any peer that has responded.
+fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<String> {
+    let best = closest_responder(lookup).map(|hop| hop.peer);
+    let closer = lookup.hops.values().take_while(|hop| Some(hop.peer) != best).filter(|hop| next.contains(&hop.peer));
+    let closer: Vec<_> = closer.collect();
+    let referrer = closer.first()?.source?;
+
+    let referred: Vec<PeerId> = closer.iter().filter(|hop| hop.source == Some(referrer)).map(|hop| hop.peer).collect();
+    let verb = if referred.len() == 1 { "is" } else { "are" };
+    let queried = match next.len() {
+        count if count > referred.len() => format!("the {count} closest new peers"),
+        1 => "it".to_owned(),
+        _ => "them".to_owned(),
+    };
+    Some(format!(
+        "{} referred you to {}, which {verb} closer to the key. Next, you ask {queried} (▸).",
+        names::short(scene, &referrer),
+        list(scene, &referred)
+    ))
+}
+
+/// Explains why the lookup continues although it is not getting closer to the key.
+fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> String {
+    let best = closest_responder(lookup).map(|hop| names::short(scene, &hop.peer)).unwrap_or_default();
+    let wanted = lookup.wanted;
+    let queried = list(scene, next);
+    if next.len() > lookup.alpha {
+        format!(
+            "{best} is still the closest to respond. Without progress, the lookup allows {wanted} (k) requests at once \
+             instead of {} (α). Next, you ask {queried} (▸).",
+            lookup.alpha
+        )
+    } else {
+        format!(
+            "{best} is the closest to respond so far. The lookup goes on until the {wanted} closest have responded, so \
+             you ask {queried} next (▸)."
+        )
+    }
+}

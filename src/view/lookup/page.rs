@@ -1,0 +1,176 @@
+//! The page of a query: its diagram, the timeline of all its peers, and below that everything else that is known.
+
+use ratatui::{
+    layout::{Rect, Size},
+    style::Style,
+    text::{Line, Span},
+};
+
+use super::{
+    details,
+    diagram::Diagram,
+    sentence_lines,
+    timeline::{Request, Scope, Timeline},
+};
+use crate::{
+    ui::{LookupView, Row, timeline::TimelineColumn},
+    view::{
+        Scene,
+        canvas::{Canvas, padded, split_top, to_u16},
+        line::{Part, part},
+        list::Overflow,
+        names,
+        pane::{self, Legend},
+        queries,
+        scroll::Scrolled,
+        text,
+        xor::{self, Operand},
+    },
+};
+use kadscope_engine::{
+    dht::QueryId,
+    state::{Lookup, Query, lookup::Stage},
+};
+
+/// The lines that the diagram leaves to the timeline, including its titles.
+const MIN_TIMELINE_HEIGHT: u16 = 6;
+/// The same while a selected peer is expanded.
+const MIN_EXPANDED_TIMELINE_HEIGHT: u16 = 10;
+/// A diagram with fewer lines is of no use.
+const MIN_DIAGRAM_HEIGHT: u16 = 4;
+/// From this height on, the result stands above the diagram.
+const MIN_HEIGHT_FOR_SENTENCES: u16 = 22;
+
+pub(in crate::view) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
+    let theme = scene.theme;
+    let mut title = vec![part(0, format!("Query {id}"), theme.strong)];
+    if let Some(query) = scene.state.queries.get(id) {
+        let name = format!(" {} {}", query.kind.word(), text::clean_key(&query.target(), 32));
+        title.push(Part { priority: 1, spans: vec![queries::glyph(scene, query), Span::styled(name, theme.strong)] });
+        title.push(part(3, queries::summary(scene, query), theme.quiet));
+        title.push(part(4, text::duration(query.lasted(scene.now)), theme.quiet));
+    }
+    title
+}
+
+/// Draws the page. `frame` is the area of its frame, and `inside` the area within that.
+pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, id: QueryId) {
+    let ui = scene.ui;
+    let query = scene.state.queries.get(id);
+    let (Some(query), Some(lookup)) = (query, query.and_then(Query::lookup)) else {
+        pane::draw_message(canvas, inside, Style::new(), "This query is too old: its details are no longer kept.");
+        return;
+    };
+    queries::animate_if_running(canvas, scene, query);
+    // The ranks in the timeline would give a guess away.
+    if ui.is_guessing() || scene.hides_next_step() && query.finished.is_none() {
+        let legend = super::draw(canvas, inside, scene, query);
+        return pane::draw_legend(canvas, frame, scene, &legend, Overflow::default());
+    }
+
+    let mut rest = inside;
+    if inside.height >= MIN_HEIGHT_FOR_SENTENCES {
+        let (top, below) = split_top(inside, 2);
+        canvas.write(padded(top), sentence_lines(scene, query, lookup, padded(top).width, 2));
+        rest = below;
+    }
+
+    // A clicked row must stay under the mouse, so only a row selected with the keys takes lines from the diagram.
+    let is_expanded = ui.page_row().is_some() && ui.pages.last().is_some_and(|page| page.line.is_none());
+    let max_diagram_height = match ui.lookup_view {
+        LookupView::Diagram => rest.height,
+        LookupView::Timeline => 0,
+        _ if is_expanded => rest.height.saturating_sub(MIN_EXPANDED_TIMELINE_HEIGHT),
+        _ => rest.height.saturating_sub(MIN_TIMELINE_HEIGHT),
+    };
+    let mut legend = Legend::default();
+    if max_diagram_height >= MIN_DIAGRAM_HEIGHT {
+        let mut diagram = Diagram::new(scene, query, lookup, Size::new(padded(rest).width, max_diagram_height));
+        if ui.lookup_view == LookupView::Diagram {
+            diagram.spread(max_diagram_height);
+        }
+        let (top, below) = split_top(rest, diagram.height());
+        diagram.draw(canvas, padded(top));
+        legend = diagram.legend();
+        rest = below;
+    }
+
+    let mut overflow = Overflow::default();
+    if ui.lookup_view != LookupView::Diagram {
+        overflow = draw_timeline_and_details(canvas, rest, scene, query, lookup);
+    }
+    pane::draw_legend(canvas, frame, scene, &legend, overflow);
+}
+
+/// One line of the scrolled part of the page. Rows are formatted only if they are visible.
+enum Item<'a> {
+    Request(&'a Request<'a>),
+    Text(Line<'static>),
+}
+
+fn draw_timeline_and_details(
+    canvas: &mut Canvas,
+    area: Rect,
+    scene: &Scene,
+    query: &Query,
+    lookup: &Lookup,
+) -> Overflow {
+    let width = padded(area).width;
+    let timeline = Timeline::new(scene, query, lookup, width, Scope::AllPeers);
+    let list = timeline.draw_titles(canvas, area);
+
+    let reachable = lookup.hops.values().filter(|hop| hop.stage != Stage::Failed);
+    let kth_peer = reachable.map(|hop| hop.peer).nth(lookup.wanted.saturating_sub(1));
+    let is_by_distance = scene.ui.timeline_sort.rises(TimelineColumn::Distance) == Some(true);
+
+    let mut items = Vec::new();
+    let mut selected = None;
+    for request in &timeline.requests {
+        items.push(Item::Request(request));
+        if scene.ui.page_row() == Some(Row::Peer(request.hop.peer)) {
+            let start = items.len() - 1;
+            items.extend(expansion(scene, lookup, &timeline, request, width).into_iter().map(Item::Text));
+            selected = Some(start..items.len());
+        }
+        if is_by_distance && kth_peer == Some(request.hop.peer) {
+            let label = format!("── ↑ the {} closest reachable peers ", lookup.wanted);
+            items.push(Item::Text(Line::styled(format!("{label:─<0$}", width.into()), scene.theme.mark)));
+        }
+    }
+    items.push(Item::Text(Line::default()));
+    items.extend(details::lines(scene, query, lookup, width).into_iter().map(Item::Text));
+
+    let scrolled = Scrolled::new(scene, items.len(), selected, list.height);
+    let columns = timeline.columns();
+    for (index, item) in items.into_iter().enumerate().skip(scrolled.first_line).take(list.height.into()) {
+        let row = Rect { y: list.y + to_u16(index - scrolled.first_line), height: 1, ..list };
+        match item {
+            Item::Text(line) => canvas.render_widget(line, row),
+            Item::Request(request) => {
+                canvas.render_widget(columns.line(width, request), row);
+                scrolled.add_row(canvas, list, scene, Row::Peer(request.hop.peer), index..index + 1);
+            }
+        }
+    }
+    scrolled.finish(canvas, Rect { x: list.right(), width: 1, ..list }, scene)
+}
+
+/// Returns the lines below the selected peer: all facts about its request, and its distance from the key.
+fn expansion(scene: &Scene, lookup: &Lookup, timeline: &Timeline, request: &Request, width: u16) -> Vec<Line<'static>> {
+    const INDENT: &str = "  │ ";
+
+    let width = usize::from(width).saturating_sub(text::width(INDENT));
+    let name = names::short(scene, &request.hop.peer);
+    let operands = [
+        Operand { name: "key", position: lookup.target },
+        Operand { name: &name, position: scene.state.peers.position(&request.hop.peer) },
+    ];
+    let conclusion = format!("rank {} of {} by XOR distance", request.rank, lookup.hops.len());
+
+    let mut lines = text::lines(&timeline.describe(request), width);
+    lines.extend(xor::lines(scene.theme, operands, &conclusion, width));
+    for line in &mut lines {
+        line.spans.insert(0, Span::styled(INDENT, scene.theme.accent));
+    }
+    lines
+}

@@ -1,0 +1,172 @@
+//! The state of a peer in a lookup. Each state has the same glyph, word and color in the diagram and in the timeline.
+
+use ratatui::{style::Style, text::Span};
+
+use crate::view::{Scene, theme::Theme};
+use kadscope_engine::{
+    dht::PeerId,
+    state::{
+        Lookup, Query,
+        demo::Role,
+        lookup::{Hop, HopEnd, Stage},
+    },
+};
+
+/// The order of the variants is that of the legend.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum PeerState {
+    ThisNode,
+    Responded,
+    /// A demo node that responded, but was started to hide a key.
+    Sybil,
+    /// A demo node that responded, but lies about all keys.
+    Liar,
+    Connecting,
+    Waiting,
+    /// The next step queries this peer.
+    Next,
+    Failed,
+    /// The lookup broke a rule by querying this peer.
+    BreaksRule,
+    /// A demo node that held the value and has stopped since.
+    Stopped,
+    /// The peer holds the value, or a provider record.
+    Holder,
+    /// The peer holds a different value than most.
+    OtherValue,
+    /// The peer was sent the value and has not acknowledged it yet.
+    Storing,
+    /// The peer has been silent for so long that the lookup went on without it.
+    Silent,
+    /// The lookup ended before the peer responded, because enough closer peers had.
+    NotNeeded,
+    /// The lookup ended for another reason before the peer responded.
+    Abandoned,
+    /// The peer responded after the lookup had ended.
+    Late,
+    /// The peer is a DHT client, so it does not respond to requests.
+    Client,
+    /// The peer serves a DHT with a different protocol name.
+    OtherDht,
+    NotQueried,
+    /// One of the peers offered for a guess.
+    Choice,
+    Guessed,
+    GuessedRight,
+    GuessedWrong,
+    /// The step queried this peer, but the guess left it out.
+    Missed,
+}
+
+impl PeerState {
+    pub(super) fn new(scene: &Scene, query: &Query, lookup: &Lookup, hop: &Hop) -> Self {
+        if scene.state.broken_by(query).iter().any(|rule| rule.peer() == Some(hop.peer)) {
+            return Self::BreaksRule;
+        }
+        let serves_other_dht = || scene.state.peers.get(&hop.peer).is_some_and(|peer| peer.stranger);
+        match hop.stage {
+            Stage::Heard => Self::NotQueried,
+            Stage::Answered => Self::of_attacker(scene, query, &hop.peer).unwrap_or(Self::Responded),
+            Stage::Failed if hop.is_client() && serves_other_dht() => Self::OtherDht,
+            Stage::Failed if hop.is_client() => Self::Client,
+            Stage::Failed => Self::Failed,
+            Stage::Dialing | Stage::Asked if hop.late => Self::Late,
+            Stage::Dialing | Stage::Asked if !hop.is_waiting(lookup.ended.unwrap_or(scene.now)) => Self::Silent,
+            Stage::Dialing | Stage::Asked if lookup.end == Some(HopEnd::ClosestAnswered) => Self::NotNeeded,
+            Stage::Dialing | Stage::Asked if lookup.ended.is_some() => Self::Abandoned,
+            Stage::Dialing => Self::Connecting,
+            Stage::Asked => Self::Waiting,
+        }
+    }
+
+    /// Returns `Sybil` or `Liar` for a demo node that is one now, or was one when the query ended.
+    pub(super) fn of_attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Self> {
+        let role = match &query.truth {
+            Some(truth) if truth.lying.as_ref()?.sybils.contains(peer) => Role::Sybil,
+            Some(truth) if truth.lying.as_ref()?.liars.contains(peer) => Role::Liar,
+            Some(_) => Role::Honest,
+            None => scene.demo.nodes[scene.demo.number(peer)?].role,
+        };
+        match role {
+            Role::Sybil => Some(Self::Sybil),
+            Role::Liar => Some(Self::Liar),
+            Role::Honest | Role::Unreachable => None,
+        }
+    }
+
+    pub(super) fn glyph(self) -> &'static str {
+        match self {
+            Self::ThisNode => "@",
+            Self::Responded => "●",
+            Self::Sybil | Self::Liar => "▲",
+            Self::Connecting | Self::Waiting | Self::Silent | Self::NotNeeded | Self::Abandoned => "○",
+            Self::Next | Self::Missed => "▸",
+            Self::Failed | Self::Stopped => "×",
+            Self::BreaksRule => "!",
+            Self::Holder => "■",
+            Self::OtherValue => "≠",
+            Self::Storing => "□",
+            Self::Late => "~",
+            Self::Client | Self::OtherDht => "◌",
+            Self::NotQueried | Self::Choice => "·",
+            Self::Guessed => "?",
+            Self::GuessedRight => "✓",
+            Self::GuessedWrong => "✗",
+        }
+    }
+
+    pub(super) fn label(self) -> &'static str {
+        match self {
+            Self::ThisNode => "this node",
+            Self::Responded => "responded",
+            Self::Sybil => "sybil",
+            Self::Liar => "liar",
+            Self::Connecting => "connecting",
+            Self::Waiting => "waiting",
+            Self::Next => "next",
+            Self::Failed => "failed",
+            Self::BreaksRule => "breaks a rule",
+            Self::Stopped => "stopped",
+            Self::Holder => "has it",
+            Self::OtherValue => "different value",
+            Self::Storing => "not acknowledged",
+            Self::Silent => "no response",
+            Self::NotNeeded => "not needed",
+            Self::Abandoned => "abandoned",
+            Self::Late => "late",
+            Self::Client => "client",
+            Self::OtherDht => "other DHT",
+            Self::NotQueried => "not queried",
+            Self::Choice => "candidate",
+            Self::Guessed => "your guess",
+            Self::GuessedRight => "right",
+            Self::GuessedWrong => "wrong",
+            Self::Missed => "missed",
+        }
+    }
+
+    pub(super) fn style(self, theme: &Theme) -> Style {
+        match self {
+            Self::ThisNode | Self::Guessed => theme.strong_accent,
+            Self::Responded | Self::GuessedRight => theme.good,
+            Self::Connecting | Self::Waiting | Self::Next | Self::Storing | Self::Missed => theme.active,
+            Self::Holder => theme.mark,
+            Self::Sybil
+            | Self::Liar
+            | Self::Failed
+            | Self::BreaksRule
+            | Self::Stopped
+            | Self::OtherValue
+            | Self::Silent
+            | Self::GuessedWrong => theme.bad,
+            Self::NotNeeded | Self::Abandoned | Self::Late | Self::Client | Self::OtherDht | Self::NotQueried => {
+                theme.quiet
+            }
+            Self::Choice => Style::new(),
+        }
+    }
+
+    pub(super) fn glyph_span(self, theme: &Theme) -> Span<'static> {
+        Span::styled(self.glyph(), self.style(theme))
+    }
+}

@@ -1,0 +1,388 @@
+//! The timeline of a lookup: one row per request, with a thin bar for connecting and a thick one for the exchange.
+//!
+//! ```text
+//!   peer  rank  referred by  0                   2.8 s
+//! ● n56      8  own table    ──────━━━━━━━             1.2 s ■
+//! ○ n79      3  n56                       ──────━━━━━━ waiting
+//! ```
+
+use std::{collections::HashMap, time::Duration};
+
+use ratatui::{
+    layout::Rect,
+    style::Style,
+    text::{Line, Span},
+};
+
+use super::{format_oddities, next_peers, peer_state::PeerState, referral_path};
+use crate::{
+    ui::{
+        ClickTarget,
+        timeline::{self, TimelineColumn},
+    },
+    view::{
+        Scene,
+        canvas::{Canvas, padded, split_top},
+        columns::{Columns, title},
+        names,
+        pane::{self, Legend},
+        peers, text,
+    },
+};
+use kadscope_engine::{
+    dht::{PeerId, Position, StoreCheck, TAIL, Timestamp, times},
+    state::{
+        Lookup, Query,
+        lookup::{Hop, Stage, Storing},
+    },
+};
+
+/// Identifies the column of bars, whose real title is the time axis.
+const BARS: &str = "time";
+/// From this width on, the timeline has all of its columns.
+const MIN_DETAILED_WIDTH: u16 = 88;
+/// The lookup stops waiting for a peer after this time.
+const PEER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Which peers a timeline lists.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Scope {
+    /// The peers that were queried, and those of the next step.
+    Requests,
+    /// Every peer that the lookup knows.
+    AllPeers,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Request<'a> {
+    pub(super) hop: &'a Hop,
+    /// The peer's place by distance among all peers of the lookup, from 1.
+    pub(super) rank: usize,
+    is_next: bool,
+}
+
+pub(super) struct Timeline<'a> {
+    scene: &'a Scene<'a>,
+    query: &'a Query,
+    lookup: &'a Lookup,
+    pub(super) requests: Vec<Request<'a>>,
+    axis: Axis,
+    /// The ranks of the closest nodes among all running demo nodes.
+    true_ranks: HashMap<PeerId, usize>,
+    scope: Scope,
+    width: u16,
+}
+
+impl<'a> Timeline<'a> {
+    pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, width: u16, scope: Scope) -> Self {
+        let next = next_peers(scene, query);
+        let requests = timeline::sorted(lookup, scene.ui.timeline_sort, scene.now)
+            .into_iter()
+            .map(|(rank, hop)| Request { hop, rank, is_next: next.contains(&hop.peer) })
+            .filter(|request| scope == Scope::AllPeers || request.hop.asked.is_some() || request.is_next)
+            .collect();
+        let axis = Axis::new(lookup.hops.values().filter_map(|hop| period(lookup, hop, scene.now)));
+        Self { scene, query, lookup, requests, axis, true_ranks: true_ranks(scene, query, lookup), scope, width }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.requests.len()
+    }
+
+    /// Draws the timeline below a divider, with as many rows as fit. `area` reaches from one side of the frame to the other.
+    pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect) {
+        let list = self.draw_titles(canvas, area);
+        let height = usize::from(list.height);
+        let shown = if self.len() > height { height.saturating_sub(1) } else { self.len() };
+        // While the lookup runs, the latest requests are the interesting ones.
+        let follows_latest =
+            self.query.finished.is_none() && self.scene.ui.timeline_sort.rises(TimelineColumn::Start) == Some(true);
+        let first_open =
+            self.requests.iter().position(|request| request.is_next || request.hop.is_waiting(self.scene.now));
+        let first =
+            if follows_latest { first_open.unwrap_or(self.len()).saturating_sub(2).min(self.len() - shown) } else { 0 };
+
+        let columns = self.columns();
+        let mut rest = list;
+        for request in &self.requests[first..first + shown] {
+            let (row, below) = split_top(rest, 1);
+            canvas.render_widget(columns.line(self.width, request), row);
+            canvas.on_click(row, ClickTarget::Lookup(self.query.id, Some(request.hop.peer)));
+            rest = below;
+        }
+        if shown < self.len() {
+            let hint = format!("  {} more on the query's page (F4, Enter)", self.len() - shown);
+            canvas.write(rest, vec![Line::styled(hint, self.scene.theme.quiet)]);
+        }
+    }
+
+    /// Draws the divider and the column titles, and returns the area for the rows.
+    pub(super) fn draw_titles(&self, canvas: &mut Canvas, area: Rect) -> Rect {
+        let theme = self.scene.theme;
+        let mut title = vec![Span::styled("Requests", theme.strong)];
+        let bars = Legend::default().with("─", theme.quiet, "connecting").with("━", theme.good, "request and response");
+        title.push(Span::raw(" "));
+        title.extend(bars.to_line(self.scene, usize::from(area.width).saturating_sub(11)).spans);
+        pane::draw_divider(canvas, area, self.scene, title);
+
+        let titles = self.columns().titles(self.width, theme.quiet, |title, width| {
+            if title != BARS {
+                return None;
+            }
+            let total = text::duration(self.axis.total());
+            Some(format!("0{total:>0$}", width.saturating_sub(1)))
+        });
+        canvas.write_above(padded(split_top(area, 1).1), vec![titles])
+    }
+
+    pub(super) fn legend(&self) -> Legend {
+        let mut states: Vec<PeerState> = self.requests.iter().map(|request| self.state(request)).collect();
+        states.sort_unstable();
+        states.dedup_by_key(|state| state.glyph());
+        let mut legend = Legend::default();
+        for state in states {
+            legend.push(state.glyph(), state.style(self.scene.theme), state.label());
+        }
+        legend
+    }
+
+    fn state(&self, request: &Request) -> PeerState {
+        match PeerState::new(self.scene, self.query, self.lookup, request.hop) {
+            PeerState::NotQueried if request.is_next => PeerState::Next,
+            state => state,
+        }
+    }
+
+    pub(super) fn columns(&self) -> Columns<'_, Request<'a>> {
+        let Scene { state, demo, ui, theme, .. } = *self.scene;
+        let sort = ui.timeline_sort;
+        let is_detailed = self.width >= MIN_DETAILED_WIDTH;
+        let is_page = self.scope == Scope::AllPeers;
+        let width_if = |is_shown: bool, width: usize| if is_shown { [width, width] } else { [0, 0] };
+        let quiet = move |text: String| Line::styled(text, theme.quiet);
+
+        let name_width = if demo.exists() { peers::demo_name_width(self.scene) } else { TAIL };
+        let referrer_width = if state.session.disjoint_paths { 2 * name_width + 4 } else { 0 }.max(12);
+        let has_notes = self.requests.iter().any(|request| self.note(request.hop).is_some());
+
+        Columns::<Request>::new()
+            .text("", [1, 1], 0, move |request, _| Line::from(self.state(request).glyph_span(theme)))
+            .text("peer", [name_width; 2], 0, |request, _| names::short(self.scene, &request.hop.peer))
+            .number(title!(sort, TimelineColumn::Distance, "rank"), [5, 5], 3, move |request, _| {
+                quiet(request.rank.to_string())
+            })
+            .number(
+                "true*",
+                width_if(is_detailed && is_page && !self.true_ranks.is_empty(), 5),
+                9,
+                move |request, _| self.true_ranks.get(&request.hop.peer).map(|rank| quiet(rank.to_string())),
+            )
+            .number("shared", width_if(is_detailed, 6), 5, move |request, _| quiet(request.hop.cpl.to_string()))
+            .number("hop", width_if(is_detailed, 3), 6, move |request, _| {
+                quiet((u32::from(request.hop.hop) + 1).to_string())
+            })
+            .text(" referred by", [referrer_width; 2], 4, move |request, _| {
+                quiet(format!(" {}", self.referrer(request.hop)))
+            })
+            .number("new", width_if(is_detailed, 5), 7, move |request, _| {
+                let hop = request.hop;
+                (hop.stage == Stage::Answered).then(|| quiet(format!("{}/{}", hop.added, hop.named)))
+            })
+            .text(BARS, [8, if has_notes && is_page { 40 } else { usize::MAX }], 2, |request, width| {
+                self.bar(request, width)
+            })
+            .text(title!(sort, TimelineColumn::Duration, "result"), [11, 11], 1, |request, _| self.result(request))
+            .text("", if has_notes && is_page { [24, usize::MAX] } else { [0, 0] }, 8, move |request, _| {
+                self.note(request.hop).map(|note| Line::styled(text::clean(&note).into_owned(), theme.bad))
+            })
+    }
+
+    /// Returns who referred a peer. With disjoint paths, the first peer of the path follows.
+    fn referrer(&self, hop: &Hop) -> String {
+        let Some(referrer) = hop.source else { return "own table".to_owned() };
+        let name = names::short(self.scene, &referrer);
+        if !self.scene.state.session.disjoint_paths {
+            return name;
+        }
+        let start = referral_path(self.lookup, hop)[0].peer;
+        if start == referrer { name } else { format!("{name} ‹ {}", names::short(self.scene, &start)) }
+    }
+
+    fn bar(&self, request: &Request, width: usize) -> Line<'static> {
+        let theme = self.scene.theme;
+        let Some(period) = period(self.lookup, request.hop, self.scene.now) else { return Line::default() };
+        let column = |time: Timestamp| self.axis.column(time, width);
+        let start = column(period.start).min(width.saturating_sub(1));
+        let end = column(period.end).max(start + 1);
+        let sent = request.hop.sent.map_or(end, |sent| column(sent).clamp(start, end - 1));
+
+        let state = self.state(request);
+        let style = state.style(theme);
+        let connecting_style = if state == PeerState::Responded { theme.quiet } else { style };
+        Line::from(vec![
+            Span::raw(" ".repeat(start)),
+            Span::styled("─".repeat(sent - start), connecting_style),
+            Span::styled("━".repeat(end - sent), style),
+        ])
+    }
+
+    /// Returns how long a request took and whether the peer has the record, or else the state of the request.
+    fn result(&self, request: &Request) -> Line<'static> {
+        let theme = self.scene.theme;
+        let hop = request.hop;
+        let state = self.state(request);
+        let (PeerState::Responded, Some(start), Some(end)) = (state, hop.asked, hop.ended) else {
+            return Line::styled(state.label(), state.style(theme));
+        };
+
+        let mut line = Line::from(Span::styled(format!("{:>6} ", text::duration(end.since(start))), theme.quiet));
+        if let Some(record) = self.record_status(request).filter(|_| !self.scene.hides_holders()) {
+            line.push_span(Span::styled(record.glyph, record.style));
+        }
+        line
+    }
+
+    /// Returns whether a peer returned the record, or what became of the request to store it there.
+    fn record_status(&self, request: &Request) -> Option<RecordStatus> {
+        let theme = self.scene.theme;
+        let hop = request.hop;
+        // If a peer does not confirm a store, kadscope asks it afterwards what it holds.
+        let check = self.query.held.as_ref().and_then(|held| held.get(&hop.peer));
+        let (glyph, label, style) = match (hop.store, check) {
+            (Some(Storing::Failed), Some(StoreCheck::Same)) => {
+                ("■", "has the value, without acknowledging it", theme.mark)
+            }
+            (Some(_), Some(StoreCheck::Other)) => ("≠", "kept a different value", theme.bad),
+            (Some(_), Some(StoreCheck::Nothing)) => ("✗", "did not keep the value", theme.bad),
+            (Some(Storing::Done), _) if self.query.kind.is_provide() => ("■", "announcement sent", theme.mark),
+            (Some(Storing::Done), _) => ("■", "store acknowledged", theme.mark),
+            (Some(Storing::Asked), _) => ("□", "store not acknowledged yet", theme.active),
+            (Some(Storing::Failed), _) => ("✗", "store failed", theme.bad),
+            (Some(Storing::NotSent), _) => ("✗", "store not sent: the connection had closed", theme.bad),
+            (None, _) if hop.stage == Stage::Answered && request.is_next => {
+                ("▸", "receives the record next", theme.active)
+            }
+            (None, _) if hop.has_it => ("■", "returned the record", theme.mark),
+            (None, _) => return None,
+        };
+        Some(RecordStatus { glyph, label, style })
+    }
+
+    /// Returns what went wrong with a peer, if anything did.
+    fn note(&self, hop: &Hop) -> Option<String> {
+        let broken_rule = self.scene.state.broken_by(self.query).iter().find(|rule| rule.peer() == Some(hop.peer));
+        if let Some(rule) = broken_rule {
+            return Some(rule.text(|peer| names::short(self.scene, peer)));
+        }
+        match &hop.failure {
+            Some(failure) => Some(failure.to_string()),
+            None if hop.odd.is_empty() => None,
+            None => Some(format_oddities(&hop.odd)),
+        }
+    }
+
+    /// Returns all facts about one request, including those whose columns do not fit.
+    pub(super) fn describe(&self, request: &Request) -> String {
+        let hop = request.hop;
+        let mut facts = vec![format!("hop {}", u32::from(hop.hop) + 1)];
+        facts.push(match hop.source {
+            Some(_) => format!("referred by {}", self.referrer(hop)),
+            None => "from the routing table".to_owned(),
+        });
+        if let Some(start) = hop.asked {
+            facts.push(format!("queried after {}", text::duration(start.since(self.lookup.started))));
+        }
+        if hop.stage == Stage::Answered {
+            facts.push(format!("returned {} ({} new)", times(hop.named.into(), "peer"), hop.added));
+        } else if hop.late && hop.failure.is_none() {
+            facts.push(format!("returned {} after the lookup had ended", times(hop.named.into(), "peer")));
+        }
+        facts.extend(self.record_status(request).map(|record| record.label.to_owned()));
+        facts.extend(self.note(hop));
+        if let Some(rank) = self.true_ranks.get(&hop.peer) {
+            facts.push(format!("rank {rank} of all running nodes"));
+        }
+        facts.join(" · ")
+    }
+}
+
+struct RecordStatus {
+    glyph: &'static str,
+    label: &'static str,
+    style: Style,
+}
+
+/// Returns the ranks of the closest running demo nodes. This node takes a rank too, although no lookup returns it.
+fn true_ranks(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, usize> {
+    let own_distance = scene.state.position.distance(&lookup.target);
+    let mut ranks = HashMap::new();
+    for (index, peer) in query.truth.iter().flat_map(|truth| &truth.closest).enumerate() {
+        let is_behind_this_node = own_distance < Position::of_peer(peer).distance(&lookup.target);
+        ranks.insert(*peer, index + 1 + usize::from(is_behind_this_node));
+    }
+    ranks
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Period {
+    start: Timestamp,
+    end: Timestamp,
+}
+
+/// Returns the time during which the lookup waited for a peer.
+fn period(lookup: &Lookup, hop: &Hop, now: Timestamp) -> Option<Period> {
+    let start = hop.asked?;
+    let end = hop.ended.unwrap_or_else(|| now.min(start.after(PEER_TIMEOUT)));
+    Some(Period { start, end: end.min(lookup.ended.unwrap_or(end)).max(start) })
+}
+
+/// The time axis. It skips the time in which no request was open, such as the pauses between steps.
+struct Axis {
+    /// Sorted, and not overlapping.
+    periods: Vec<Period>,
+}
+
+impl Axis {
+    fn new(requests: impl Iterator<Item = Period>) -> Self {
+        let mut requests: Vec<Period> = requests.collect();
+        requests.sort_unstable();
+        let mut periods: Vec<Period> = Vec::new();
+        for request in requests {
+            match periods.last_mut() {
+                Some(last) if request.start <= last.end => last.end = last.end.max(request.end),
+                _ => periods.push(request),
+            }
+        }
+        Self { periods }
+    }
+
+    fn elapsed(&self, until: Timestamp) -> Duration {
+        self.periods.iter().map(|period| period.end.min(until).max(period.start).since(period.start)).sum()
+    }
+
+    fn total(&self) -> Duration {
+        self.periods.last().map_or(Duration::ZERO, |last| self.elapsed(last.end))
+    }
+
+    /// Returns the position of a moment on an axis of `width` columns, from 0 to `width`.
+    fn column(&self, time: Timestamp, width: usize) -> usize {
+        let total = self.total().as_micros().max(1);
+        let column = (self.elapsed(time).as_micros() * width as u128 + total / 2) / total;
+        usize::try_from(column).unwrap_or(width)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn axis_skips_pauses_between_steps() {
+        let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
+        let period = |start, end| Period { start: at(start), end: at(end) };
+        let axis = Axis::new([period(60, 62), period(0, 1), period(1, 2)].into_iter());
+
+        assert_eq!(axis.total(), Duration::from_secs(4));
+        assert_eq!([0, 2, 30, 60, 62].map(|seconds| axis.column(at(seconds), 40)), [0, 20, 20, 20, 40]);
+    }
+}

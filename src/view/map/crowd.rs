@@ -1,0 +1,118 @@
+//! The ordinary nodes of a map. There may be a million, so they are counted first and listed only where they fit.
+
+use std::ops::RangeInclusive;
+
+use ratatui::text::Span;
+
+use super::Dot;
+use crate::{
+    ui::{ClickTarget, Pane, Row},
+    view::{Scene, peers::StatusLabel},
+};
+use kadscope_engine::{
+    dht::{PeerId, Position},
+    state::{
+        DemoNetwork, Peer, Status,
+        crawl::{Crawl, PeerReach},
+        demo::{DemoNode, Life, Role},
+    },
+};
+
+pub(super) enum Crowd<'a> {
+    None,
+    /// All nodes of the demo network.
+    Demo {
+        demo: &'a DemoNetwork,
+        center: Position,
+    },
+    /// The peers that a crawl found, and their common prefix lengths with the center.
+    Crawled {
+        crawl: &'a Crawl,
+        cpls: Vec<u16>,
+    },
+    /// The peers that this node knows, and their common prefix lengths with the center.
+    Known {
+        peers: Vec<&'a Peer>,
+        cpls: Vec<u16>,
+    },
+}
+
+impl<'a> Crowd<'a> {
+    pub(super) fn crawled(crawl: &'a Crawl, center: &Position) -> Self {
+        Self::Crawled { crawl, cpls: crawl.peers.iter().map(|peer| peer.position.common_prefix(center)).collect() }
+    }
+
+    /// Returns the peers at the top of this node's list. Walking all of a long list would slow every frame down.
+    pub(super) fn known(scene: &Scene<'a>, center: &Position) -> Self {
+        let peers: Vec<&Peer> = scene.state.peers.top().collect();
+        let cpls = peers.iter().map(|peer| peer.position.common_prefix(center)).collect();
+        Self::Known { peers, cpls }
+    }
+
+    /// Returns the number of nodes with a common prefix length in a range, including those that have stopped.
+    pub(super) fn len(&self, range: &RangeInclusive<u16>) -> usize {
+        match self {
+            Self::None => 0,
+            Self::Demo { demo, center } => demo.count_in_subtrees(center, range),
+            Self::Crawled { cpls, .. } | Self::Known { cpls, .. } => {
+                cpls.iter().filter(|cpl| range.contains(cpl)).count()
+            }
+        }
+    }
+
+    /// Returns the same without demo nodes that are not running.
+    pub(super) fn running(&self, range: &RangeInclusive<u16>) -> usize {
+        match self {
+            Self::Demo { demo, center } => demo.count_running_in_subtrees(center, range),
+            _ => self.len(range),
+        }
+    }
+
+    pub(super) fn dots(&self, scene: &Scene, range: &RangeInclusive<u16>) -> Vec<Dot> {
+        let theme = scene.theme;
+        let indices = |cpls: &[u16]| (0..cpls.len()).filter(|index| range.contains(&cpls[*index])).collect::<Vec<_>>();
+        match self {
+            Self::None => Vec::new(),
+            Self::Demo { demo, center } => {
+                let nodes = demo.nodes_in_subtrees(center, range).map(|index| &demo.nodes[index]);
+                nodes.map(|node| dot(node.peer, node.position, demo_glyph(scene, node), Pane::Nodes)).collect()
+            }
+            Self::Crawled { crawl, cpls } => {
+                let to_dot = |index: usize| {
+                    let peer = &crawl.peers[index];
+                    let glyph = match peer.reach {
+                        PeerReach::Answered | PeerReach::Reached => Span::styled("○", theme.quiet),
+                        PeerReach::Unreached => Span::styled("×", theme.bad),
+                        PeerReach::Waiting => Span::styled("·", theme.quiet),
+                    };
+                    dot(peer.peer, peer.position, glyph, Pane::Nodes)
+                };
+                indices(cpls).into_iter().map(to_dot).collect()
+            }
+            Self::Known { peers, cpls } => {
+                let to_dot = |index: usize| {
+                    let peer = peers[index];
+                    let label = StatusLabel::new(scene, peer.status);
+                    let glyph = if peer.status == Status::Gone { label.glyph } else { "·" };
+                    let style = if peer.status == Status::Gone { label.style } else { theme.quiet };
+                    dot(peer.id, peer.position, Span::styled(glyph, style), Pane::Peers)
+                };
+                indices(cpls).into_iter().map(to_dot).collect()
+            }
+        }
+    }
+}
+
+/// Returns a dot without a label. A click selects the node in `pane`.
+pub(super) fn dot(peer: PeerId, position: Position, glyph: Span<'static>, pane: Pane) -> Dot {
+    Dot { peer, position, glyph, label: None, on_click: Some(ClickTarget::Row(pane, Row::Peer(peer), None)) }
+}
+
+pub(super) fn demo_glyph(scene: &Scene, node: &DemoNode) -> Span<'static> {
+    let theme = scene.theme;
+    match (node.life, node.role) {
+        (Life::Dead | Life::Silent, _) => Span::styled("×", theme.bad),
+        (Life::Alive, Role::Sybil | Role::Liar) => Span::styled("▲", theme.bad),
+        (Life::Alive | Life::Waiting, _) => Span::styled("·", theme.quiet),
+    }
+}

@@ -1,0 +1,246 @@
+//! The map of the whole network around a key: who holds it, who should, and the path of the last lookup.
+
+use std::collections::BTreeMap;
+
+use ratatui::{layout::Rect, text::Span};
+
+use super::{
+    BoxLabels, Dot, Map, boxes,
+    crowd::{Crowd, demo_glyph, dot},
+    lay_out,
+};
+use crate::{
+    ui::{Pane, Row, node_list::SortTarget},
+    view::{
+        Scene,
+        canvas::{Canvas, padded, split_top},
+        lookup, names,
+        pane::Legend,
+    },
+};
+use kadscope_engine::{
+    dht::{KEY_BITS, PeerId, Position, times},
+    state::{
+        Query,
+        demo::{Holding, Life},
+        lookup::{Stage, Storing},
+    },
+};
+
+/// Keeps the cost of a frame bounded if thousands of nodes hold the key or attack it.
+const MAX_HIGHLIGHTS_PER_KIND: usize = 300;
+/// A network with at most this many peers has their names on the map.
+const MAX_NAMED_PEERS: usize = 12;
+/// The steps of a path are numbered with single digits.
+const PATH_NUMBERS: [&str; 9] = ["1", "2", "3", "4", "5", "6", "7", "8", "9"];
+
+/// Draws the map around the key of the last query, or else around this node. Returns the legend.
+pub(in crate::view) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+    let Scene { state, demo, ui, theme, .. } = *scene;
+    let target = ui.aim(state);
+    let center = target.as_ref().map_or(state.position, |target| target.position);
+    let crowd = match state.crawls.last.as_deref() {
+        _ if demo.exists() => Crowd::Demo { demo, center },
+        Some(crawl) => Crowd::crawled(crawl, &center),
+        None => Crowd::known(scene, &center),
+    };
+
+    let (explanation, area) = split_top(area, u16::from(area.height >= 9));
+    let subject = if target.is_some() { "the key" } else { "you" };
+    let wordings = [
+        format!("Each smaller box shares one more leading bit with {subject}. Positions inside a box are arbitrary."),
+        format!("Smaller boxes are closer to {subject}. Positions inside a box are arbitrary."),
+        format!("Smaller boxes are closer to {subject}."),
+    ];
+    super::draw_explanation(canvas, padded(explanation), scene, &wordings.each_ref().map(String::as_str));
+
+    let mut markers = Markers { scene, dots: BTreeMap::new(), legend: Legend::default() };
+    markers.add_all(target.as_ref(), &crowd);
+    let Markers { dots: highlights, mut legend, .. } = markers;
+    let selected = ui.selected.get(&Pane::Nodes).copied();
+    let map = Map { scene, center, crowd, highlights, selected };
+
+    let (depth, skipped) = choose_depth(&map, area, target.is_some());
+    let mut has_shading = false;
+    for map_box in lay_out(area, depth, skipped) {
+        let mut title = map_box.prefix(scene, &center);
+        let mut border = theme.frame;
+        if map_box.is_innermost() {
+            border = if target.is_some() { theme.mark } else { theme.accent };
+            title.insert(0, Span::styled(if target.is_some() { "◆ " } else { "@ " }, border));
+        }
+        let count = map.crowd.running(&map_box.cpls);
+        let noun = if demo.exists() { "node" } else { "peer" };
+        let counts = if scene.hides_peer_counts() { Vec::new() } else { vec![times(count, noun), count.to_string()] };
+        has_shading |= map.draw_box(canvas, &map_box, BoxLabels { title, counts, border });
+    }
+
+    match map.crowd {
+        Crowd::Demo { .. } => {
+            if demo.count(Life::Dead) + demo.count(Life::Silent) > 0 {
+                legend.push("×", theme.bad, "stopped");
+            }
+            legend.push("·", theme.quiet, "other node");
+        }
+        Crowd::Crawled { .. } => {
+            legend.push("○", theme.quiet, "reached");
+            legend.push("×", theme.bad, "not reached");
+        }
+        Crowd::Known { .. } | Crowd::None => legend.push("·", theme.quiet, "known peer"),
+    }
+    if has_shading {
+        legend.push("░", theme.frame, "many nodes");
+    }
+    legend
+}
+
+/// Returns how often the keyspace is halved on the map, and how many outer halves the first box takes in beyond its own.
+///
+/// Outer halves are combined until the nodes of the innermost box fit into it.
+fn choose_depth(map: &Map, area: Rect, has_key: bool) -> (u16, u16) {
+    let closer_than = |cpl: u16| map.crowd.len(&(cpl..=KEY_BITS));
+    // A demo network contains this node, which is the center if there is no key.
+    let min_innermost = if !has_key && map.scene.demo.exists() { 2 } else { 1 };
+    let areas = boxes::split(area, KEY_BITS.into());
+    let max_depth = crate::view::canvas::to_u16(areas.len() - 1);
+    let depth = (1..=max_depth).take_while(|cpl| closer_than(*cpl) >= min_innermost).last().unwrap_or(1);
+    if depth < max_depth || max_depth == 0 {
+        return (depth, 0);
+    }
+
+    let innermost = areas[areas.len() - 1];
+    let room = boxes::capacity(padded(innermost.inner(ratatui::layout::Margin::new(1, 1)))) / 2;
+    let fits = |skipped: &u16| closer_than(depth + skipped) <= room.min(map.scene.state.session.k.max(4));
+    (depth, (0..KEY_BITS - depth).find(fits).unwrap_or(0))
+}
+
+/// The nodes that stand out on the map, and their legend.
+struct Markers<'a> {
+    scene: &'a Scene<'a>,
+    dots: BTreeMap<Position, Dot>,
+    legend: Legend,
+}
+
+impl Markers<'_> {
+    /// Adds all markers. If a node qualifies for several, the one that is added first wins.
+    fn add_all(&mut self, target: Option<&SortTarget>, crowd: &Crowd) {
+        let Scene { state, demo, ui, theme, .. } = *self.scene;
+        self.dots.insert(state.position, super::own_dot(self.scene));
+
+        let query = target.and_then(|target| {
+            let queries = ui.followed(state).into_iter().chain(state.queries.iter());
+            queries.take(64).find(|query| query.key == target.key)
+        });
+        let holders = target.map_or_else(Vec::new, |target| self.holders(target, query));
+        if let Some(query) = query {
+            self.add_path(query, &holders);
+        }
+        let has_providers = target.is_some_and(|target| target.what == Holding::Provider);
+        self.add(&holders, Span::styled("■", theme.mark), if has_providers { "has the record" } else { "has it" });
+
+        if let Some(target) = target.filter(|_| !holders.is_empty()) {
+            let closest = demo.closest(&target.position, state.session.k, Some(&state.session.peer));
+            let missing: Vec<PeerId> = closest
+                .into_iter()
+                .map(|index| demo.nodes[index].peer)
+                .filter(|peer| !holders.contains(peer))
+                .collect();
+            self.add(&missing, Span::styled("□", theme.active.patch(theme.strong)), "close, but no copy");
+        }
+        let sybils: Vec<PeerId> =
+            demo.sybils().take(MAX_HIGHLIGHTS_PER_KIND).map(|index| demo.nodes[index].peer).collect();
+        self.add(&sybils, Span::styled("▲", theme.bad), "sybil");
+        if sybils.is_empty() && !demo.roles().liars.is_empty() {
+            self.legend.push("▲", theme.bad, "liar");
+        }
+        if let Some(lookup) = query.and_then(Query::lookup) {
+            let hops = || lookup.hops.values().take(MAX_HIGHLIGHTS_PER_KIND);
+            let responders: Vec<PeerId> =
+                hops().filter(|hop| hop.stage == Stage::Answered).map(|hop| hop.peer).collect();
+            self.add_ordinary(responders.into_iter(), Some("responded"));
+            self.add_ordinary(hops().filter(|hop| hop.stage == Stage::Failed).map(|hop| hop.peer), None);
+        }
+
+        if matches!(crowd, Crowd::Known { .. }) && state.peers.len() <= MAX_NAMED_PEERS {
+            for peer in state.peers.iter() {
+                self.label(peer.id);
+            }
+        }
+        if let Some(Row::Peer(peer)) = ui.selected.get(&Pane::Nodes) {
+            self.label(*peer);
+        }
+    }
+
+    /// Returns the nodes that hold the key: all of them in a demo network, and otherwise those that the query saw.
+    fn holders(&self, target: &SortTarget, query: Option<&Query>) -> Vec<PeerId> {
+        let demo = self.scene.demo;
+        if self.scene.hides_holders() {
+            return Vec::new();
+        }
+        if demo.exists() {
+            let holders = demo.holders(target.what, &target.key).take(MAX_HIGHLIGHTS_PER_KIND);
+            return holders.map(|index| demo.nodes[index].peer).collect();
+        }
+        let hops = query.into_iter().flat_map(Query::hops);
+        hops.filter(|hop| hop.has_it || hop.store == Some(Storing::Done)).map(|hop| hop.peer).collect()
+    }
+
+    /// Numbers the peers whose referrals led to the closest peer.
+    fn add_path(&mut self, query: &Query, holders: &[PeerId]) {
+        let theme = self.scene.theme;
+        let Some(lookup) = query.lookup() else { return };
+        let Some(end) = lookup::closest_responder(lookup) else { return };
+        for (hop, number) in lookup::referral_path(lookup, end).into_iter().zip(PATH_NUMBERS) {
+            let color = if holders.contains(&hop.peer) { theme.mark } else { theme.accent };
+            self.insert(hop.peer, Span::styled(number, theme.badge.patch(color)));
+            self.label(hop.peer);
+        }
+        self.legend.push("1", theme.selected, "lookup path");
+    }
+
+    fn add(&mut self, peers: &[PeerId], glyph: Span<'static>, meaning: &str) {
+        for peer in peers {
+            self.insert(*peer, glyph.clone());
+        }
+        if !peers.is_empty() {
+            self.legend.push_span(glyph, meaning);
+        }
+    }
+
+    /// Adds peers that the lookup contacted. With a `meaning`, those that are honest and still running are green.
+    fn add_ordinary(&mut self, peers: impl Iterator<Item = PeerId>, meaning: Option<&str>) {
+        let Scene { demo, theme, .. } = *self.scene;
+        let responded = Span::styled("●", theme.good);
+        let count = self.dots.len();
+        for peer in peers {
+            let node = demo.number(&peer).map(|index| &demo.nodes[index]);
+            let glyph = match node {
+                Some(node) if meaning.is_none() || node.life != Life::Alive || !node.is_honest_server() => {
+                    demo_glyph(self.scene, node)
+                }
+                None if meaning.is_none() => Span::styled("×", theme.bad),
+                _ => responded.clone(),
+            };
+            self.insert(peer, glyph);
+        }
+        if let Some(meaning) = meaning.filter(|_| self.dots.len() > count) {
+            self.legend.push_span(responded, meaning);
+        }
+    }
+
+    fn insert(&mut self, peer: PeerId, glyph: Span<'static>) -> &mut Dot {
+        let Scene { state, demo, .. } = *self.scene;
+        // Without a demo network or a crawl, only the Peers pane has rows to select.
+        let pane = if demo.exists() || state.crawls.last.is_some() { Pane::Nodes } else { Pane::Peers };
+        let position = state.peers.position(&peer);
+        self.dots.entry(position).or_insert_with(|| dot(peer, position, glyph, pane))
+    }
+
+    /// Shows a node's name, and the node itself if it has no marker yet.
+    fn label(&mut self, peer: PeerId) {
+        let scene = self.scene;
+        let node = scene.demo.number(&peer).map(|index| &scene.demo.nodes[index]);
+        let glyph = node.map_or_else(|| Span::raw("○"), |node| demo_glyph(scene, node));
+        self.insert(peer, glyph).label.get_or_insert_with(|| names::short(scene, &peer));
+    }
+}

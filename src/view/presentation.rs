@@ -1,0 +1,36 @@
+//! The screen of `--present`: a script's caption, one large diagram, and the latest result.
+//!
+//! The prompt appears only while a command is being typed.
+
+use ratatui::layout::Rect;
+
+use super::{
+    Scene,
+    canvas::{Canvas, padded, split_top},
+    card, draw_console, draw_page_or_pane, is_body_covered, queries,
+};
+use crate::ui::{Focus, Ui};
+
+/// Returns whether this screen replaces the main one. It does not while the presenter looks around in a pane or page.
+pub(super) fn is_shown(ui: &Ui) -> bool {
+    ui.presents && (ui.focus.is_at_prompt() || ui.is_guessing())
+}
+
+pub(super) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {
+    let ui = scene.ui;
+    let has_prompt = !ui.prompt.is_empty() || ui.focus == Focus::Search;
+    let (above, console) = split_top(window, window.height - 1 - u16::from(has_prompt));
+    let (card, body) = split_top(above, card::height(scene, window));
+
+    card::draw(canvas, card, scene);
+    if is_body_covered(ui) {
+        draw_page_or_pane(canvas, body, scene);
+    } else {
+        let (contents, legend_line) = split_top(body, body.height.saturating_sub(1));
+        let (legend, _) = queries::draw_contents(canvas, contents, scene);
+        canvas.render_widget(legend.to_line(scene, padded(legend_line).width.into()), legend_line);
+    }
+
+    let (result, prompt) = split_top(console, 1);
+    draw_console(canvas, result, prompt, scene);
+}

@@ -1,0 +1,124 @@
+//! What the Queries pane shows in place of a lookup: the map of this node's buckets, or a figure that a lesson asks for.
+
+use ratatui::{
+    layout::Rect,
+    style::Style,
+    text::{Line, Span},
+};
+
+use crate::{
+    ui::{Pane, Script, Spotlight},
+    view::{
+        Scene,
+        canvas::{Canvas, padded, split_top},
+        lookup, map, names,
+        pane::{self, Legend},
+        text,
+        xor::{self, Operand},
+    },
+};
+use kadscope_engine::{dht::Mode, state::demo::Life};
+
+/// In a demo network up to this size, every node may know all others, so that lookups have only one hop.
+const MAX_FULL_MESH_SIZE: usize = 64;
+/// With buckets this small, the user has already chosen to keep the tables incomplete.
+const SMALL_K: usize = 4;
+
+/// Draws a hint and the map, and returns the legend.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
+    let Scene { state, demo, ui, .. } = *scene;
+    let has_map = state.buckets.entries() > 0;
+    let hint = if demo.is_building() {
+        text::building(demo)
+    } else if ui.caption().is_some() || !demo.caption.is_empty() {
+        String::new()
+    } else {
+        hint(scene)
+    };
+
+    let mut rest = area;
+    if !hint.is_empty() {
+        let max_height = if has_map { (area.height / 4).max(2) } else { area.height };
+        let used = pane::draw_message(canvas, split_top(area, max_height).0, Style::new(), &hint);
+        rest = split_top(area, used).1;
+    }
+    if has_map && map::fits(rest) { map::draw_own_table(canvas, rest, scene, Pane::Peers) } else { Legend::default() }
+}
+
+/// Returns what the user can do first.
+fn hint(scene: &Scene) -> String {
+    let Scene { state, ui, .. } = *scene;
+    let hint = if ui.is_replay() {
+        "No queries yet. Press ) to jump to the next one."
+    } else if state.program.has_yet_to_respond() {
+        return "The program has not responded yet.".to_owned();
+    } else if state.session.program.is_some() && !state.queries.is_empty() {
+        "No new queries since kadscope attached."
+    } else if state.session.program.is_some() {
+        "No queries since kadscope attached."
+    } else if is_full_mesh(scene) {
+        "Every node knows all others here. For longer lookups, try `kadscope demo 1000` or --k 4."
+    } else if state.session.mode == Mode::Client {
+        "Type `closest greeting` to find the peers closest to a key."
+    } else {
+        "Type `put greeting hello`, then `get greeting`."
+    };
+    match state.why_program_has_no_peers() {
+        Some(reason) if state.buckets.entries() == 0 && state.program.has_table => {
+            text::clean(&format!("{hint} {reason}.")).into_owned()
+        }
+        _ => hint.to_owned(),
+    }
+}
+
+fn is_full_mesh(scene: &Scene) -> bool {
+    let Scene { state, demo, .. } = *scene;
+    let others = demo.count(Life::Alive).saturating_sub(1);
+    (2..=MAX_FULL_MESH_SIZE).contains(&state.session.nodes)
+        && state.session.k > SMALL_K
+        && demo.living().all(|(_, node)| node.table >= others)
+}
+
+/// Draws the figure that the current caption of a script asks for, if there is one, and returns its legend.
+pub(in crate::view) fn draw_lesson_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Option<Legend> {
+    if scene.demo.is_building() {
+        return None;
+    }
+    match scene.ui.spotlight(scene.state)? {
+        Spotlight::Keyspace if scene.demo.exists() => {
+            let key = scene.ui.caption().and_then(Script::upcoming_key)?;
+            Some(lookup::keyspace::draw(canvas, area, scene, &key))
+        }
+        Spotlight::Xor => {
+            draw_xor_examples(canvas, area, scene);
+            Some(Legend::default())
+        }
+        _ => None,
+    }
+}
+
+/// Works out the distance to the closest peer in the routing table, and to some in other buckets.
+fn draw_xor_examples(canvas: &mut Canvas, area: Rect, scene: &Scene) {
+    let Scene { state, theme, .. } = *scene;
+    let buckets: Vec<_> = state.buckets.iter().collect();
+    let mut examples = vec![buckets.len().saturating_sub(1), buckets.len() / 2, 0];
+    examples.dedup();
+
+    let mut lines = Vec::new();
+    for bucket in examples.into_iter().filter_map(|index| buckets.get(index)) {
+        let Some(entry) = bucket.entries.first() else { continue };
+        let name = names::short(scene, &entry.peer);
+        let operands = [
+            Operand { name: "you", position: state.position },
+            Operand { name: &name, position: state.peers.position(&entry.peer) },
+        ];
+        let example = xor::lines(theme, operands, &format!("so bucket #{}", bucket.cpl), padded(area).width.into());
+        if !lines.is_empty() && lines.len() + 1 + example.len() > area.height.into() {
+            break;
+        }
+        lines.push(Line::from(Span::styled(format!("Your distance to {name}"), theme.strong)));
+        lines.extend(example);
+        lines.push(Line::default());
+    }
+    canvas.write(area, lines);
+}

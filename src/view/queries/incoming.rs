@@ -1,0 +1,147 @@
+//! What other peers have just done at this node, as rows in the Queries pane.
+//!
+//! `FIND_NODE` requests are routine, so they are only counted in the pane's title.
+
+use std::time::Duration;
+
+use ratatui::{
+    layout::Rect,
+    style::Style,
+    text::{Line, Span},
+};
+
+use crate::{
+    ui::{ClickTarget, Pane, Row},
+    view::{
+        Scene,
+        canvas::{Canvas, padded, split_top},
+        line, names, text,
+    },
+};
+use kadscope_engine::{
+    dht::{Key, PeerId, Reply, RpcKind, name, shown_in, times},
+    state::{columns::COLUMN, records::Item, requests::ServedRequest},
+};
+
+/// How long a request stays in the list.
+const LISTED_FOR: Duration = Duration::from_secs(120);
+/// How long its row, and its sender in the Peers pane, are highlighted.
+const HIGHLIGHTED_FOR: Duration = Duration::from_secs(3);
+/// With more than [`MAX_CALM_REQUESTS`] in this time, rows would change too fast to be read, and a rate replaces them.
+const BUSY_PERIOD: Duration = Duration::from_secs(10);
+const MAX_CALM_REQUESTS: usize = 12;
+const MAX_TEXT_WIDTH: usize = 24;
+
+/// Returns the requests other than `FIND_NODE` that arrived within some time, newest first.
+fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a ServedRequest> {
+    let now = scene.now;
+    let requests = scene.state.requests.newest_first().take_while(move |request| now.since(request.at) < within);
+    requests.filter(|request| request.kind != RpcKind::FindNode)
+}
+
+fn is_busy(scene: &Scene) -> bool {
+    recent(scene, BUSY_PERIOD).nth(MAX_CALM_REQUESTS).is_some()
+}
+
+/// Returns the peers to highlight because they have just sent a request.
+pub(in crate::view) fn recent_senders(scene: &Scene) -> Vec<PeerId> {
+    if is_busy(scene) { Vec::new() } else { recent(scene, HIGHLIGHTED_FOR).map(|request| request.peer).collect() }
+}
+
+/// Draws up to `max_rows` of the latest requests, or their rate. Returns the area below them.
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: usize) -> Rect {
+    // A script is about this node's own queries.
+    if scene.ui.spotlight(scene.state).is_some() || area.height < 8 {
+        return area;
+    }
+    if is_busy(scene) {
+        let (row, rest) = split_top(area, 1);
+        canvas.render_widget(line::truncate(rate_line(scene), padded(row).width.into()), padded(row));
+        canvas.on_click(row, ClickTarget::Pane(Pane::Requests));
+        return rest;
+    }
+
+    let mut rest = area;
+    for request in recent(scene, LISTED_FOR).take(max_rows) {
+        let (row, below) = split_top(rest, 1);
+        canvas.render_widget(request_line(scene, request, padded(row).width.into()), padded(row));
+        canvas.on_click(row, ClickTarget::Row(Pane::Requests, Row::Request(request.number), None));
+        rest = below;
+    }
+    rest
+}
+
+fn request_line(scene: &Scene, request: &ServedRequest, width: usize) -> Line<'static> {
+    let theme = scene.theme;
+    let is_new = scene.now.since(request.at) < HIGHLIGHTED_FOR;
+    let (arrow_style, style) =
+        if is_new { (theme.active, theme.active.patch(theme.strong)) } else { (theme.accent, Style::new()) };
+
+    let description = format!("{} {}", names::short(scene, &request.peer), describe(scene, request));
+    let mut line = Line::from(vec![Span::styled("← ", arrow_style), Span::styled(description, style)]);
+    let age = text::ago(request.at, scene.now);
+    if line.width() + 2 + age.len() <= width {
+        line.push_span(Span::styled(format!("{age:>0$}", width - line.width()), theme.quiet));
+    }
+    line::truncate(line, width)
+}
+
+/// Returns what a peer did, as the rest of a sentence that starts with its name.
+fn describe(scene: &Scene, request: &ServedRequest) -> String {
+    let key = request
+        .key
+        .as_ref()
+        .map_or_else(|| "a key".to_owned(), |key| text::clean_key(&name::spoken(key), MAX_TEXT_WIDTH));
+    match (request.kind, request.reply) {
+        (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
+        (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
+        (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Passed)) => format!("sent {key} to the program"),
+        (RpcKind::PutValue, _) => match request.key.as_ref().and_then(|key| stored_value(scene, request, key)) {
+            Some(value) => format!("stored {key} = {value}"),
+            None => format!("stored {key}"),
+        },
+        (RpcKind::AddProvider, _) => format!("announced that it provides {key}"),
+        (RpcKind::GetValue, Some(Reply::Value)) => format!("fetched {key}"),
+        (RpcKind::GetValue, Some(_)) => format!("requested {key}, not stored here"),
+        (RpcKind::GetProviders, Some(Reply::Providers(count))) => format!("got {} of {key}", times(count, "provider")),
+        (RpcKind::GetProviders, _) => format!("requested providers of {key}"),
+        (RpcKind::GetValue | RpcKind::FindNode, _) => format!("requested {key}"),
+    }
+}
+
+/// Returns the value that a request stored, unless a later one has replaced it. Requests do not keep their values.
+fn stored_value(scene: &Scene, request: &ServedRequest, key: &Key) -> Option<String> {
+    /// The store reports a record just before or after the request that brought it.
+    const MAX_SKEW: Duration = Duration::from_millis(100);
+
+    let record = scene.state.records.find(&Item::new(key.clone(), None))?;
+    let is_current = record.from() == Some(request.peer) && record.came()?.since(request.at) <= MAX_SKEW;
+    let value = record.value.as_ref().filter(|_| is_current)?;
+    Some(text::clean(&shown_in(value, MAX_TEXT_WIDTH)).into_owned())
+}
+
+/// Returns the rate of incoming requests during the last two intervals of the charts, in all and by kind.
+fn rate_line(scene: &Scene) -> Line<'static> {
+    let Scene { state, theme, now, .. } = *scene;
+    let mut counts = [0_u32; RpcKind::ALL.len()];
+    for pulse in state.requests.pulse.last(now, 2).flatten() {
+        for (count, served) in counts.iter_mut().zip(pulse.served) {
+            *count = count.saturating_add(served);
+        }
+    }
+    let elapsed = Duration::from_micros(now.0).as_secs_f64();
+    let interval = COLUMN.as_secs_f64();
+    let seconds = (interval + elapsed % interval).min(elapsed).max(1.0);
+    let rate = |count: u32| format!("{:.0}", (f64::from(count) / seconds).ceil());
+
+    let total = counts.iter().fold(0_u32, |total, count| total.saturating_add(*count));
+    let mut kinds: Vec<(u32, RpcKind)> = counts.into_iter().zip(RpcKind::ALL).filter(|(count, _)| *count > 0).collect();
+    kinds.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
+    let kinds: Vec<String> =
+        kinds.into_iter().map(|(count, kind)| format!("{} {}", rate(count), kind.word())).collect();
+    Line::from(vec![
+        Span::styled("← ", theme.accent),
+        Span::raw(format!("{} requests/s  ", rate(total))),
+        Span::styled(kinds.join(", "), theme.quiet),
+    ])
+}

@@ -1,0 +1,93 @@
+//! The XOR distance between two hashes, worked out bit by bit.
+//!
+//! ```text
+//! you  1011 0011 1101 0110 …
+//! n20  1011 0101 1010 0001 …
+//! XOR  0000 0110 0111 0111 …
+//!            ↑ 5 shared bits, so bucket #5
+//! ```
+
+use ratatui::text::{Line, Span};
+
+use super::{Theme, bits, text};
+use kadscope_engine::dht::{KEY_BITS, Position, times};
+
+/// Bits shown at most: enough to tell the nodes of any real network apart.
+const MAX_BITS: u16 = 32;
+
+/// A hash, and the name of the node or key that it belongs to.
+#[derive(Clone, Copy)]
+pub(super) struct Operand<'a> {
+    pub(super) name: &'a str,
+    pub(super) position: Position,
+}
+
+/// Returns both hashes, their XOR, and a last line that points to the first differing bit and ends with `conclusion`.
+pub(super) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, width: usize) -> Vec<Line<'static>> {
+    let [first, second] = operands;
+    let label_width = text::width(first.name).max(text::width(second.name)).max("XOR".len()) + 2;
+    let room = width.saturating_sub(label_width + 1);
+    let shown = u16::try_from(room / 5 * 4).unwrap_or(MAX_BITS).clamp(4, MAX_BITS);
+    let shared = first.position.common_prefix(&second.position);
+
+    let row = |name: &str, digits: Vec<Span<'static>>| {
+        let padding = " ".repeat(label_width - text::width(name));
+        let mut spans = vec![Span::styled(format!("{name}{padding}"), theme.quiet)];
+        spans.extend(digits);
+        spans.push(Span::styled(" …", theme.quiet));
+        Line::from(spans)
+    };
+    let mut lines: Vec<Line> = operands
+        .iter()
+        .map(|operand| row(operand.name, bits::with_shared_prefix(theme, &operand.position, shared, shown)))
+        .collect();
+
+    let xor = bits::format_bits(&first.position.distance(&second.position).bytes(), shown);
+    let summary = format!("{}, {conclusion}", times(shared.into(), "shared bit"));
+    if shared >= shown {
+        lines.push(row("XOR", vec![Span::raw(xor)]));
+        let summary = if shared == KEY_BITS { "The hashes are identical.".to_owned() } else { summary };
+        lines.extend(text::lines(&summary, width));
+        return lines;
+    }
+
+    let first_one = bits::width(shared + 1) - 1;
+    let digits = vec![
+        Span::raw(xor[..first_one].to_owned()),
+        Span::styled("1", theme.badge.patch(theme.active)),
+        Span::styled(xor[first_one + 1..].to_owned(), theme.quiet),
+    ];
+    lines.push(row("XOR", digits));
+
+    let indent = label_width + first_one;
+    let mut pointer = Line::from(vec![Span::raw(" ".repeat(indent)), Span::styled("↑ ", theme.active)]);
+    if pointer.width() + text::width(&summary) <= width {
+        pointer.push_span(summary);
+        lines.push(pointer);
+    } else {
+        lines.push(pointer);
+        lines.extend(text::lines(&summary, width));
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn arrow_points_to_first_differing_bit() {
+        let position = Position::of(b"key");
+        for bit in 0..MAX_BITS {
+            let operands =
+                [Operand { name: "you", position }, Operand { name: "n1234", position: position.flipped(bit) }];
+            let lines = lines(&Theme::plain(), operands, "so it is close", 100);
+
+            let xor = lines[2].to_string();
+            let pointer = lines[3].to_string();
+            assert_eq!(xor.matches('1').count(), 1, "{xor}");
+            assert_eq!(pointer.find('↑'), xor.find('1'), "{xor}\n{pointer}");
+            assert!(pointer.contains(&format!("{bit} shared bit")), "{pointer}");
+        }
+    }
+}
