@@ -51,9 +51,9 @@ pub fn answer(given: Option<usize>, figure: Figure, state: &State, demo: &DemoNe
     let why = reason(figure, state, demo, held).map_or(String::new(), |why| format!(" ({why})"));
     match given {
         None => format!("The answer is {right}{why}."),
-        Some(given) if given == right => format!("{right} is right."),
-        Some(given) if given.abs_diff(right) <= right / 8 => format!("Close: it is {right}{why}."),
-        Some(given) => format!("Not {given}: it is {right}{why}."),
+        Some(given) if given == right => format!("Yes, {right}."),
+        Some(given) if given.abs_diff(right) <= right / 8 => format!("Close! The answer is {right}{why}."),
+        Some(_) => format!("No, the answer is {right}{why}."),
     }
 }
 
@@ -84,12 +84,12 @@ fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>
         Figure::Holders => {
             let (what, key) = held?;
             let name =
-                |number: usize| if Some(number) == me { format!("n{number} (you)") } else { format!("n{number}") };
+                |number: usize| if Some(number) == me { "your own node".to_owned() } else { format!("n{number}") };
             let names = some_names(demo.holders(*what, key).map(name), NAMED, 0);
             (!names.is_empty()).then_some(names)
         }
-        Figure::Far => Some("about half, as the first bit is 0 or 1".to_owned()),
-        Figure::FarPeers => Some(format!("a row has {} places", state.session.k)),
+        Figure::Far => Some("about half, since the first bit is either 0 or 1".to_owned()),
+        Figure::FarPeers => Some(format!("a bucket has {} slots", state.session.k)),
         Figure::Peers => sum(state.buckets.iter().map(|bucket| bucket.entries.len()).collect()),
         Figure::Asked => {
             let lookup = last_query(state)?.lookup()?;

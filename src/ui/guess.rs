@@ -33,7 +33,7 @@ pub struct Guess {
     rule: Rule,
 }
 
-pub const QUESTION: &str = "Which nodes does the next step ask?";
+pub const QUESTION: &str = "Which peers does the next step ask?";
 
 /// Why the next step cannot be guessed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -107,10 +107,10 @@ impl Guess {
 
     /// Returns the result and the rule, or while peers are missing, what to do.
     pub fn said(&self, demo: &DemoNetwork) -> String {
-        const HOW: &str = "↑ and ↓ choose, Enter marks";
+        const HOW: &str = "Choose with ↑ and ↓, and press Enter to mark one";
         match self.peers.len() {
             0 if self.is_open() => format!("{QUESTION} {HOW}"),
-            marked if self.is_open() => format!("{marked} marked. Which else? {HOW}"),
+            marked if self.is_open() => format!("{marked} marked. Which other peers? {HOW}"),
             _ => self.answer(demo),
         }
     }
@@ -120,12 +120,12 @@ impl Guess {
         let name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| tail(peer));
         let names = |peers: &mut dyn Iterator<Item = &PeerId>| some_names(peers.map(name), LISTED, 0);
         let rule = match (self.rule, self.next.len()) {
-            (Rule::Over(_), _) => "the closest that answered: they get the record".to_owned(),
+            (Rule::Over(_), _) => "the closest peers that responded, which receive the record".to_owned(),
             (Rule::Stalled, n) => {
-                format!("the {n} closest that were not asked before. So many at once, because nothing closer was named")
+                format!("the {n} closest peers not yet asked. Without progress, a lookup asks up to k at once")
             }
-            (_, 1) => "the closest that was not asked before".to_owned(),
-            (_, n) => format!("the {n} closest that were not asked before"),
+            (_, 1) => "the closest peer not yet asked".to_owned(),
+            (_, n) => format!("the {n} closest peers not yet asked"),
         };
         let wrong: Vec<&PeerId> = self.peers.iter().filter(|peer| !self.is_right(peer)).collect();
         let result = match self.peers.len() {
@@ -134,8 +134,8 @@ impl Guess {
         };
         let why = match wrong.len() {
             0 => String::new(),
-            1 => format!(". {} is further away", name(wrong[0])),
-            _ => format!(". {} are further away", names(&mut wrong.into_iter())),
+            1 => format!(". {} is farther from the key", name(wrong[0])),
+            _ => format!(". {} are farther from the key", names(&mut wrong.into_iter())),
         };
         format!("{result}The step asked {}: {rule}{why}", names(&mut self.next.iter()))
     }
@@ -216,7 +216,7 @@ impl Ui {
         }
         if guess.peers.contains(&peer) {
             guess.peers.retain(|marked| *marked != peer);
-            return self.refuse("no longer marked: ↑ and ↓ choose another one");
+            return self.refuse("unmarked: choose another peer with ↑ and ↓");
         }
         guess.peers.push(peer);
         (!guess.is_open()).then(|| run(NodeCommand::Step { steps: 1 }))
