@@ -32,6 +32,8 @@ use kadscope_engine::{
 };
 
 const EXPIRED: [&str; 2] = ["expired, not yet dropped", "expired"];
+/// Replaces the expiry of an own record that is waiting for a server. That column is shown at every width.
+const NOT_SENT: &str = "not sent";
 
 /// Minimum height within the frame for removed and refused records.
 const TALL: u16 = 9;
@@ -143,6 +145,7 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Ke
 fn style(scene: &Scene, record: &KeptRecord) -> Style {
     match record {
         lit if lit.is_lit(scene.now) => scene.theme.good.patch(scene.theme.strong),
+        unsent if scene.state.is_unsent(unsent) => scene.theme.mark,
         over if over.is_expired(scene.now) => scene.theme.quiet,
         _ => Style::new(),
     }
@@ -155,6 +158,9 @@ fn title(scene: &Scene) -> Vec<Part> {
     if !records.is_empty() {
         let [values, providers] = records.counts();
         title.push(part(1, records_counts(values, providers), theme.strong));
+    }
+    if !state.unsent.is_empty() {
+        title.push(part(1, format!("{} waiting for a server", state.unsent.len()), theme.mark));
     }
     if records.unlisted > 0 {
         title.push(part(2, format!("{} more, not listed", records.unlisted), theme.active));
@@ -216,6 +222,7 @@ fn life(scene: &Scene, record: &KeptRecord, width: usize) -> Line<'static> {
 /// Returns the time until a record expires, in at most `room` columns.
 fn left(scene: &Scene, record: &KeptRecord, room: usize) -> String {
     match record.expires {
+        _ if scene.state.is_unsent(record) => NOT_SENT.to_owned(),
         None => {
             let copies = expired_copies(scene, record).filter(|words| text::width(words) <= room);
             copies.unwrap_or_else(|| "never".to_owned())

@@ -210,7 +210,7 @@ async fn outdated_value_of_restored_backup_is_held_back() {
     let (folder, backup) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
     let [file, saved] = [&folder, &backup].map(|folder| folder.path().join("records.jsonl"));
     let identity = Keypair::generate_ed25519();
-    let mut other = Watched::lonely(|_| ()).await;
+    let mut other = Watched::lonely(|config| config.policy.retries_unsent = false).await;
     let address = other.address();
     let start = async |data: SharedData| {
         let mut node = Watched::lonely(|config| {

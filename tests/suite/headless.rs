@@ -293,7 +293,7 @@ fn peer_with_other_protocol_is_reported_before_commands() {
     assert_eq!(verdicts.len(), 3);
     for line in verdicts {
         assert_eq!(line["outcome"], "nobody_asked");
-        assert!(line["verdict"].as_str().is_some_and(|said| said.ends_with(why)), "{line}");
+        assert!(line["verdict"].as_str().is_some_and(|said| said.contains(why)), "{line}");
     }
     drop(other.stdin.take());
     assert_eq!(wait_for_exit(&mut other), Some(0));

@@ -24,7 +24,11 @@ async fn node_among(records: &[&[u8]]) -> (Watched, Vec<Watched>) {
     node.state.session.started = Some(SystemTime::now()); // as the recorder does
     let mut holders = Vec::new();
     for record in records {
-        let mut holder = Watched::lonely(|config| config.records = RecordRules::Any).await;
+        let mut holder = Watched::lonely(|config| {
+            config.records = RecordRules::Any;
+            config.policy.retries_unsent = false;
+        })
+        .await;
         let (_, said) = holder.line(&format!("put {NAME} {}", hex(record))).await;
         assert!(said.contains("kept here only"), "it has no peers yet: {said}");
         let (ok, said) = node.line(&format!("dial {}", holder.address())).await;

@@ -36,5 +36,6 @@ mod stepping;
 mod stored;
 mod tap;
 mod tidy;
+mod unsent;
 mod verdicts;
 mod websocket;

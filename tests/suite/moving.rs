@@ -39,7 +39,11 @@ async fn lookups_find_all_peers_after_seven_redeployments() {
 
 /// Starts a node with this identity on a new port. It has a value that no other peer has, and is known to a neighbor.
 async fn start_with_value(identity: &Keypair, neighbor: &mut Watched) -> Watched {
-    let mut node = Watched::lonely(|config| config.identity = identity.clone()).await;
+    let mut node = Watched::lonely(|config| {
+        config.identity = identity.clone();
+        config.policy.retries_unsent = false;
+    })
+    .await;
     let (_, said) = node.line("put film found").await;
     assert!(said.contains("kept here only"), "{said}");
     let (ok, said) = node.line(&format!("dial {}", neighbor.address())).await;

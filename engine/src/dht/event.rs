@@ -8,8 +8,8 @@ use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Answer, Copies, CrawlCounts, CrawlPlan, CrawlSummary, Crawled, Failure, Key, KeyReport, MdnsReport, NodeEvent,
-    Pinged, QueryId, Quorum, RegionStored, RemoteTable, StoreCheck, Truth, Warning, field, query::held,
+    Answer, Copies, CopyKind, CrawlCounts, CrawlPlan, CrawlSummary, Crawled, Failure, Key, KeyReport, MdnsReport,
+    NodeEvent, Pinged, QueryId, Quorum, RegionStored, RemoteTable, StoreCheck, Truth, Warning, field, query::held,
 };
 
 /// Something that happened at a node or in the explorer.
@@ -86,6 +86,27 @@ pub enum Event {
         /// queried.
         #[serde(flatten, with = "held")]
         held: Vec<(PeerId, StoreCheck)>,
+    },
+    /// A record of this node has reached no peer. It will be sent as soon as a server is reachable.
+    RecordUnsent {
+        key: Key,
+        what: CopyKind,
+        /// The query that could not send the record. Its end is reported next.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        query: Option<QueryId>,
+    },
+    /// A record that was waiting for a server has reached a peer.
+    RecordSent {
+        key: Key,
+        what: CopyKind,
+        /// The query that sent the record. Its end is reported next.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        query: Option<QueryId>,
+    },
+    /// A record that was waiting for a server will not be sent: it was removed or replaced, or it is outdated.
+    SendCanceled {
+        key: Key,
+        what: CopyKind,
     },
     Pinged(Box<Pinged>),
     /// A peer reported what it knows of a key.

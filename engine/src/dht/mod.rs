@@ -12,6 +12,7 @@ mod data_warning;
 mod event;
 mod mdns;
 pub mod name;
+mod own_record;
 mod query;
 mod region;
 mod reports;
@@ -38,6 +39,7 @@ pub use kadscope_tap::{
     in_words, is_hostile, is_plain, kad_index, parse_address, parse_peer_id, tail,
 };
 pub use mdns::{Announcement, Ignored, Interface, LAPSED_FOR, MdnsReport, Unusable, mdns_interface};
+pub use own_record::OwnRecord;
 pub use query::{LyingPeers, Quorum, StoreCheck, Truth};
 pub use region::{RegionStored, estimate_nodes, region_bits};
 pub use reports::{

@@ -40,6 +40,7 @@ mod table;
 mod timing;
 mod translate;
 mod transport;
+mod unsent;
 mod warnings;
 
 pub use config::{Config, RecordRules};
@@ -85,6 +86,7 @@ use redial::Redials;
 use stopped::Stopped;
 use table::TableWatch;
 use timing::{or_never, until};
+use unsent::UnsentQueue;
 use warnings::Warned;
 
 /// The shortest time between two reports of the routing table.
@@ -216,6 +218,7 @@ struct Node {
     /// Keys whose closest peers are queried for copies, once or repeatedly.
     copies: AskedCopies,
     overdue: Overdue,
+    unsent: UnsentQueue,
     awaited: Awaited,
     /// Whether its listeners may still find their addresses.
     is_about_to_listen: bool,
@@ -257,6 +260,7 @@ impl Node {
             causes,
             ended_unseen: Vec::new(),
             dials,
+            unsent: UnsentQueue::default(),
             redials,
             stopped: Stopped::default(),
             connections,
@@ -329,10 +333,12 @@ impl Node {
                 changes = or_never(self.interfaces.as_mut().map(Interfaces::next)) => self.on_interfaces(changes),
                 () = self.redials.is_due() => self.dial_again(),
                 _ = or_never(self.overdue.look.as_mut().map(Interval::tick)) => self.send_overdue(),
+                () = until(self.unsent.backoff_until()) => self.unsent.end_backoff(),
                 () = until(self.awaited.due) => self.listen_again(),
                 () = &mut listens, if self.is_about_to_listen => self.check_listeners(),
             }
             self.tell_stored();
+            self.send_unsent();
         }
     }
 
@@ -358,6 +364,7 @@ impl Node {
         if let Some(table) = self.config.table.take() {
             self.settle(table).await;
         }
+        self.restore_unsent();
         self.call_all();
         Ok(())
     }

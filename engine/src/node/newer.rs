@@ -6,7 +6,7 @@ use libp2p::kad::store::RecordStore as _;
 use super::{Node, RecordRules, perform::record_key, queries::FollowUp};
 use crate::{
     dht::{
-        Answer, Key, SignedValue, Warning,
+        Answer, CopyKind, Key, SignedValue, Warning,
         name::{Namespace, spoken},
         value_in_words,
         verdict::Code,
@@ -68,6 +68,7 @@ impl Node {
             }
             (Some(why), None) => {
                 self.kad().store_mut().note_outdated(&record_key(&key));
+                self.cancel_unsent(CopyKind::Value, &key);
                 self.warn(Warning::NotRepublished { key, why });
             }
         }

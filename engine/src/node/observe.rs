@@ -57,6 +57,7 @@ impl Node {
     pub(super) fn tell_stored(&mut self) {
         for event in self.kad().store_mut().news() {
             self.statistic(|| Statistic::Store(event.clone()));
+            self.cancel_unsent_if_removed(&event);
             self.say(event);
         }
     }

@@ -33,6 +33,8 @@ pub struct Policy {
     pub remembered: usize,
     /// Whether connections are limited, in total and per peer.
     pub limits_connections: bool,
+    /// Whether a record that reached no peer is sent as soon as a server is connected. Demo nodes never do this.
+    pub retries_unsent: bool,
 }
 
 impl Policy {
@@ -50,6 +52,7 @@ impl Policy {
         awaits_addresses: false,
         remembered: 100,
         limits_connections: true,
+        retries_unsent: true,
     };
 
     /// A node of a demo network. Idle connections have libp2p's default timeout.
@@ -65,6 +68,7 @@ impl Policy {
         awaits_addresses: false,
         remembered: 0,
         limits_connections: false,
+        retries_unsent: false,
     };
 
     /// Returns the policy for a node that can be reached from outside its process.

@@ -60,6 +60,7 @@ impl Node {
     }
 
     pub(super) fn on_query_started(&mut self, id: kad::QueryId, kind: Kind, key: Key, known: Vec<PeerId>) {
+        self.track_publication(id, kind, &key);
         if self.observer.is_none() {
             return; // no observer will ever see it
         }
@@ -74,6 +75,7 @@ impl Node {
 
     /// Handles a request of a query, or its outcome.
     pub(super) fn on_query_message(&mut self, id: kad::QueryId, rpc: &Rpc) {
+        self.unsent.on_rpc(id, rpc);
         let program = self.reached.get(&rpc.peer).map(|reached| reached.program).unwrap_or_default();
         match (self.follow_ups.get_mut(&id), rpc.kind, &rpc.phase) {
             (Some(FollowUp::Copies(round)), ..) => round.note(rpc),
@@ -128,6 +130,7 @@ impl Node {
             self.on_bootstrapped();
         }
         self.note_sent(id, result.as_ref(), answered);
+        self.finish_publication(id);
         let (query, found) = (self.numbers.of(id), result.as_ref().map(closest).unwrap_or_default());
         let closest = found.iter().map(|found| found.peer_id).collect();
         let (mut outcome, mut then) = (Outcome { timed_out, closest, ..Outcome::default() }, None);

@@ -135,6 +135,7 @@ impl Node {
                     let cause = self.why_inserted(peer);
                     self.routing(peer, Change::Inserted, Some(cause));
                     self.leave_out_full_buckets();
+                    self.unsent.on_new_server();
                 }
                 (None, false) => self.routing(peer, Change::Updated, None),
             },

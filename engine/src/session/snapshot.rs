@@ -41,6 +41,9 @@ pub(super) fn of(state: &State, now: Timestamp) -> Vec<Event> {
     }
     events.push(Event::Node(NodeEvent::RoutingTable { buckets: state.buckets.iter().cloned().collect() }));
     events.extend(state.records.iter().rev().map(|(_, record)| Event::Node(of_record(record, now))));
+    for record in state.unsent.iter() {
+        events.push(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query: None });
+    }
     events.push(Event::Node(NodeEvent::Requests(Box::new(state.requests.summary(now)))));
     events.extend(state.queries.running().map(of_query).map(Event::Node));
     if let Some(step) = state.paused {

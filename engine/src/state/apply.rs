@@ -6,7 +6,7 @@ use kadscope_tap::name::own_name;
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Lookup, ProgramReport, Query, RequestLog, State,
+    Deferral, Lookup, ProgramReport, Query, RequestLog, State,
     lookup::{BrokenRule, RuleSet},
     notices::What,
     records::Stores,
@@ -54,6 +54,9 @@ impl State {
             Event::StoreChecked { query, held } => {
                 self.complete_query(*query, |query| query.held = Some(held.iter().copied().collect()), now)
             }
+            Event::RecordUnsent { key, what, query } => self.on_record_unsent(*what, key, *query),
+            Event::RecordSent { key, what, query } => self.on_record_sent(*what, key, *query),
+            Event::SendCanceled { key, what } => self.unsent.remove(*what, key),
             Event::Copies { query, key, copies } => {
                 let clock = self.time_of_day(now);
                 let has_changed = self.copies.note(*query, key, copies, now, clock);
@@ -255,6 +258,7 @@ impl State {
         self.program = ProgramReport::default();
         let forgets = !self.records.is_empty();
         self.records.looked_at();
+        self.unsent.clear();
         self.snapshot_at = session.up.map(|_| now);
         if let Some(start) = session.up.map(|up| now.before(up)) {
             if start > self.records.stores.start.after(SAME_LIFE) {
@@ -484,7 +488,7 @@ impl State {
     fn conclude(&mut self, query: QueryId, now: Timestamp) -> bool {
         let Some(verdict) = self.set_verdict(query) else { return false };
         if let Some(finished) = self.queries.get(query)
-            && finished.is_commanded()
+            && (finished.is_commanded() || finished.deferral == Some(Deferral::Sent))
             && !finished.is_being_checked()
             && !finished.is_past()
             && !self.notices.conclude(query, &verdict, now)

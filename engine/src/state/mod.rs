@@ -28,6 +28,7 @@ pub mod reports;
 pub mod requests;
 pub mod score;
 pub mod tables;
+mod unsent;
 mod verdict;
 
 pub use buckets::Buckets;
@@ -43,6 +44,7 @@ pub use queries::Queries;
 pub use query::Query;
 pub use records::Records;
 pub use requests::RequestLog;
+pub use unsent::{Deferral, UnsentRecords};
 
 use std::{collections::VecDeque, hash::Hash, num::NonZeroUsize, time::SystemTime};
 
@@ -98,6 +100,8 @@ pub struct State {
     pub requests: RequestLog,
     /// Content of the node's store.
     pub records: Records,
+    /// Own records that are waiting for a server.
+    pub unsent: UnsentRecords,
     /// The latest changes to the routing table.
     pub changes: Changes,
     /// Results of direct queries to single peers.
@@ -135,6 +139,7 @@ impl State {
             paused: None,
             requests: RequestLog::default(),
             records: Records::default(),
+            unsent: UnsentRecords::default(),
             changes: Changes::default(),
             reports: PeerReports::default(),
             copies: CopyHistory::default(),

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use super::{Lookup, Peers, crawl::KnownClosest, filter::occurs, notices::What};
+use super::{Deferral, Lookup, Peers, crawl::KnownClosest, filter::occurs, notices::What};
 use crate::{
     dht::{
         Cause, Copies, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionStored, Rpc,
@@ -62,6 +62,8 @@ pub struct Query {
     /// How many of the peers that acknowledged the value returned it when asked; `None` if none was asked.
     pub read_back: Option<usize>,
     pub region: Option<RegionStored>,
+    /// Set if the query left its record to be sent later, or sent such a record.
+    pub deferral: Option<Deferral>,
     /// What peers with unconfirmed stores hold of its value, once they were asked.
     pub held: Option<HashMap<PeerId, StoreCheck>>,
     /// The different values found, each with its holders; `None` is this node's own store.
@@ -122,6 +124,7 @@ impl Query {
             unsent: 0,
             read_back: None,
             region: None,
+            deferral: None,
             held: None,
             values: Vec::new(),
             providers: BTreeSet::new(),

@@ -20,7 +20,7 @@ mod values;
 
 use std::fmt::Write as _;
 
-use super::{Query, State};
+use super::{Query, State, unsent::describe_deferral};
 use crate::dht::{
     Answer, Detail, Event, Key, Kind, SignedValue, Verdict, alike, hex, name, peers, printable, times, value_in_words,
     verdict::Code,
@@ -108,6 +108,8 @@ pub(super) fn of(query: &Query, state: &State) -> Verdict {
     let mut verdict = judged(query, state);
     let causes = causes::of(query, &verdict, state);
     add_sentences(&mut verdict.text, causes);
+    let deferral = describe_deferral(query, &verdict);
+    add_sentences(&mut verdict.text, deferral);
     match (&query.returned, query.returned_error()) {
         (Some(_), Some(error)) => _ = write!(verdict.text, ". The program got `{}`", printable(error)),
         (Some(_), None) if query.is_partly_seen() || (!verdict.is_ok() && !query.outcome.unseen) => {

@@ -104,6 +104,7 @@ fn future(to: &mut PageWriter, scene: &Scene, record: &KeptRecord) {
     to.fact("expires", &lives);
     to.known_fact("copies", expired_copies(scene, record));
     let again = match state.records.stores.again(record, &state.session, now) {
+        _ if state.is_unsent(record) => "as soon as a server is reachable; no peer has received it yet".to_owned(),
         Again::At(_) if state.session.program.is_some() => "not known: kad does not reveal its interval".to_owned(),
         Again::At(at) => format!("in about {} (estimated: kad's timers cannot be read)", clock(at.since(now))),
         Again::Never => "–".to_owned(),

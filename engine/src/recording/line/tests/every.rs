@@ -71,6 +71,11 @@ pub(super) fn events() -> Vec<(Event, Derived)> {
     all.push((Event::RegionStored { query: QUERY, region }, Derived::Nothing));
     all.extend(notices().take(LATER_WARNINGS).skip(EARLIER_WARNINGS).map(|event| (event, Derived::Nothing)));
     all.push((Event::Truth { query: QUERY, truth: Truth { unreachable: 180, ..Truth::default() } }, Derived::Nothing));
+    for (what, query) in [(CopyKind::Value, Some(QUERY)), (CopyKind::Provider, None)] {
+        all.push((Event::RecordUnsent { key: key(), what, query }, Derived::Nothing));
+        all.push((Event::RecordSent { key: key(), what, query }, Derived::Nothing));
+        all.push((Event::SendCanceled { key: key(), what }, Derived::Nothing));
+    }
     all.extend(notices().skip(LATER_WARNINGS).map(|event| (event, Derived::Nothing)));
     all
 }

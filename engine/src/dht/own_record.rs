@@ -1,0 +1,10 @@
+//! Identifies a record that this node publishes.
+
+use super::{CopyKind, Key};
+
+/// A value that this node has put, or its own provider record for a key.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct OwnRecord {
+    pub kind: CopyKind,
+    pub key: Key,
+}

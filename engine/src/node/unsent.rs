@@ -1,0 +1,268 @@
+//! Sends the records of `put` and `provide` that reached no peer, as soon as a server is connected. kad would send
+//! them only when it next republishes, 12 to 22 hours later.
+
+use std::{
+    collections::{BTreeMap, HashMap},
+    time::Duration,
+};
+
+use libp2p::kad::{self, Quorum, Record};
+use tokio::time::Instant;
+
+use super::{
+    Node,
+    perform::record_key,
+    queries::{FollowUp, StoredValue},
+};
+use crate::dht::{CopyKind, Event, Failure, Key, Kind, NodeEvent, OwnRecord, Phase, Rpc, RpcKind};
+
+/// Limit on simultaneous retries, so that a full store does not flood the first server.
+const MAX_PARALLEL_RETRIES: usize = 10;
+/// The pause after a retry that failed although a server was connected. It doubles with each further failure.
+const MIN_BACKOFF: Duration = Duration::from_secs(2);
+const MAX_BACKOFF: Duration = Duration::from_secs(5 * 60);
+
+/// The records that have reached no peer yet. The store's limit on records also bounds their number.
+#[derive(Default)]
+pub(super) struct UnsentQueue {
+    records: BTreeMap<OwnRecord, Stage>,
+    /// All running queries that publish a record of this node.
+    attempts: HashMap<kad::QueryId, Attempt>,
+    backoff: Duration,
+    backoff_until: Option<Instant>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Stage {
+    /// The record is sent as soon as a server is connected.
+    Waiting,
+    /// A query is sending the record.
+    Sending,
+    /// The code that republishes records is responsible for sending it, and this queue only reports the result.
+    /// This applies to records from the data folder, and to IPNS records, which need a check for newer ones.
+    Delegated,
+}
+
+struct Attempt {
+    record: OwnRecord,
+    origin: Origin,
+    has_reached_peer: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Origin {
+    Command,
+    Retry,
+    Republication,
+}
+
+impl UnsentQueue {
+    /// Returns when retries may start again after a failed one.
+    pub(super) fn backoff_until(&self) -> Option<Instant> {
+        self.backoff_until
+    }
+
+    pub(super) fn end_backoff(&mut self) {
+        self.backoff_until = None;
+    }
+
+    /// Allows retries at once, because earlier failures say nothing about a new peer in the routing table.
+    pub(super) fn on_new_server(&mut self) {
+        self.backoff = Duration::ZERO;
+        self.backoff_until = None;
+    }
+
+    /// Notes whether a request has delivered its record. A peer that refuses a value has been reached, too: sending
+    /// the value again would not change its decision.
+    pub(super) fn on_rpc(&mut self, id: kad::QueryId, rpc: &Rpc) {
+        let Some(attempt) = self.attempts.get_mut(&id) else { return };
+        attempt.has_reached_peer |= matches!(
+            (rpc.kind, &rpc.phase),
+            (RpcKind::AddProvider, Phase::Asked { .. })
+                | (
+                    RpcKind::PutValue,
+                    Phase::Answered { .. } | Phase::Failed { failure: Failure::Reset | Failure::WrongMessage }
+                )
+        );
+    }
+
+    fn start_backoff(&mut self) {
+        // Retries that fail together count as one failure.
+        if self.backoff_until.is_none() {
+            self.backoff = (self.backoff * 2).clamp(MIN_BACKOFF, MAX_BACKOFF);
+            self.backoff_until = Some(Instant::now() + self.backoff);
+        }
+    }
+
+    /// Returns the waiting records for which there is room among the running retries.
+    fn next_batch(&self) -> Vec<OwnRecord> {
+        let running = self.attempts.values().filter(|attempt| attempt.origin == Origin::Retry).count();
+        let waiting = self.records.iter().filter(|(_, stage)| **stage == Stage::Waiting);
+        waiting.map(|(record, _)| record.clone()).take(MAX_PARALLEL_RETRIES.saturating_sub(running)).collect()
+    }
+
+    /// Stops tracking the retries of a record, and returns their queries.
+    fn take_retries(&mut self, record: &OwnRecord) -> Vec<kad::QueryId> {
+        let retries =
+            self.attempts.extract_if(|_, attempt| attempt.origin == Origin::Retry && attempt.record == *record);
+        retries.map(|(id, _)| id).collect()
+    }
+}
+
+impl Node {
+    fn retries_unsent(&self) -> bool {
+        self.config.policy.retries_unsent && !self.config.is_demo()
+    }
+
+    /// Reports the records in the data folder that no earlier run has sent.
+    pub(super) fn restore_unsent(&mut self) {
+        if !self.retries_unsent() {
+            return;
+        }
+        let Some(data) = &self.config.data else { return };
+        let data = data.lock();
+        let never_sent: Vec<OwnRecord> = data
+            .records()
+            .filter(|(kind, key, _)| !data.was_sent(*kind, key, &self.me))
+            .map(|(kind, key, _)| OwnRecord { kind, key: key.clone() })
+            .collect();
+        drop(data);
+        for record in never_sent {
+            self.say(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query: None });
+            self.unsent.records.insert(record, Stage::Delegated);
+        }
+    }
+
+    /// Starts to track a new query if it publishes a record of this node.
+    pub(super) fn track_publication(&mut self, id: kad::QueryId, kind: Kind, key: &Key) {
+        let kind = match kind {
+            Kind::Put | Kind::Republish => CopyKind::Value,
+            Kind::Provide | Kind::Reprovide => CopyKind::Provider,
+            _ => return,
+        };
+        if !self.retries_unsent() {
+            return;
+        }
+        let origin = if self.causes.contains_key(&id) { Origin::Command } else { Origin::Republication };
+        let record = OwnRecord { kind, key: key.clone() };
+        self.unsent.attempts.entry(id).or_insert(Attempt { record, origin, has_reached_peer: false });
+    }
+
+    /// Queues the record of a finished query if it reached no peer, or confirms that a queued record was sent. The
+    /// query's result mentions both, so this must run before the end of the query is reported.
+    pub(super) fn finish_publication(&mut self, id: kad::QueryId) {
+        let Some(Attempt { record, origin, has_reached_peer }) = self.unsent.attempts.remove(&id) else { return };
+        let query = self.numbers.of(id);
+        if has_reached_peer {
+            if self.unsent.records.remove(&record).is_some() {
+                self.say(Event::RecordSent { key: record.key, what: record.kind, query });
+            }
+            return;
+        }
+        if origin == Origin::Command {
+            // The record may have been removed or replaced while the query was running.
+            if self.publishes(&record) {
+                self.say(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query });
+                let stage = self.unsent.records.entry(record).or_insert(Stage::Waiting);
+                if *stage == Stage::Delegated {
+                    *stage = Stage::Waiting;
+                }
+            }
+        } else if let Some(stage) = self.unsent.records.get_mut(&record) {
+            *stage = Stage::Waiting;
+            self.unsent.start_backoff();
+        }
+    }
+
+    /// Cancels the send of a record that has left the store, or has been replaced.
+    pub(super) fn cancel_unsent_if_removed(&mut self, event: &NodeEvent) {
+        match event {
+            NodeEvent::RecordExpired { key, .. } => self.cancel_unsent(CopyKind::Value, key),
+            NodeEvent::ProviderExpired { key, peer, .. } if *peer == self.me => {
+                self.cancel_unsent(CopyKind::Provider, key);
+            }
+            _ => {}
+        }
+    }
+
+    /// Cancels the send of a record if it is in the queue.
+    pub(super) fn cancel_unsent(&mut self, kind: CopyKind, key: &Key) {
+        let record = OwnRecord { kind, key: key.clone() };
+        if self.unsent.records.remove(&record).is_none() {
+            return;
+        }
+        self.say(Event::SendCanceled { key: key.clone(), what: kind });
+        for retry in self.unsent.take_retries(&record) {
+            // kad cannot abort a query. Ending the lookup limits the record to the peers that have already responded,
+            // and keeps an old value from arriving after the one that replaces it.
+            self.swarm.behaviour_mut().kad.finish(retry);
+        }
+    }
+
+    /// Sends waiting records if a peer of the routing table is connected.
+    pub(super) fn send_unsent(&mut self) {
+        let is_blocked = self.unsent.backoff_until.is_some() || self.swarm.behaviour().kad.is_paused();
+        if is_blocked || self.unsent.records.is_empty() {
+            return;
+        }
+        let batch = self.unsent.next_batch();
+        if batch.is_empty() || !self.is_connected_to_server() {
+            return;
+        }
+        for record in batch {
+            match self.start_retry(&record) {
+                Some(stage) => {
+                    self.unsent.records.insert(record, stage);
+                }
+                None => self.cancel_unsent(record.kind, &record.key),
+            }
+        }
+    }
+
+    fn is_connected_to_server(&mut self) -> bool {
+        let connected: Vec<_> = self.swarm.connected_peers().copied().collect();
+        connected.iter().any(|peer| self.is_in_table(peer))
+    }
+
+    fn publishes(&mut self, record: &OwnRecord) -> bool {
+        let key = record_key(&record.key);
+        let store = self.kad().store_mut();
+        match record.kind {
+            CopyKind::Value => store.own_value(&key).is_some(),
+            CopyKind::Provider => store.is_provided(&key),
+        }
+    }
+
+    /// Starts to send a record. Returns its new stage, or `None` if this node no longer publishes it.
+    fn start_retry(&mut self, record: &OwnRecord) -> Option<Stage> {
+        let key = record_key(&record.key);
+        let started = match record.kind {
+            CopyKind::Value => {
+                let value = self.kad().store_mut().own_value(&key)?;
+                if self.config.records.compares(record.key.bytes()) {
+                    self.overdue.republish_after(Duration::ZERO, record.key.clone());
+                    return Some(Stage::Delegated);
+                }
+                self.start_put(record.key.clone(), value)
+            }
+            CopyKind::Provider => self.start_own(|kad| kad.start_providing(key).ok()),
+        };
+        let Some(id) = started else {
+            // The store has refused the record, because the data folder cannot be written.
+            self.unsent.start_backoff();
+            return Some(Stage::Waiting);
+        };
+        let attempt = Attempt { record: record.clone(), origin: Origin::Retry, has_reached_peer: false };
+        self.unsent.attempts.insert(id, attempt);
+        Some(Stage::Sending)
+    }
+
+    /// Sends a value with the same checks of the acknowledgments as the `put` command.
+    fn start_put(&mut self, key: Key, value: Vec<u8>) -> Option<kad::QueryId> {
+        let record = Record::new(record_key(&key), value.clone());
+        let id = self.start_own(|kad| kad.put_record(record, Quorum::All).ok())?;
+        let stored = StoredValue { key, value, unconfirmed: Vec::new(), region: None };
+        self.follow_ups.insert(id, FollowUp::Store(stored));
+        Some(id)
+    }
+}

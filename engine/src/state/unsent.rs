@@ -1,0 +1,90 @@
+//! This node's records that have reached no peer yet, and will be sent when a server is reachable.
+
+use std::collections::BTreeSet;
+
+use super::{
+    Query, State,
+    records::{KeptRecord, MAX_RECORDS},
+};
+use crate::dht::{CopyKind, Key, Kind, OwnRecord, QueryId, Verdict};
+
+#[derive(Clone, Debug, Default)]
+pub struct UnsentRecords(BTreeSet<OwnRecord>);
+
+/// The part that a query plays for a record that could not be sent at once.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Deferral {
+    /// The query reached no peer, so its record will be sent later.
+    Queued,
+    /// The query started automatically, and sent a record that had been waiting.
+    Sent,
+}
+
+impl UnsentRecords {
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &OwnRecord> {
+        self.0.iter()
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.0.clear();
+    }
+
+    /// Drops a record. Returns whether it was waiting.
+    pub(super) fn remove(&mut self, kind: CopyKind, key: &Key) -> bool {
+        self.0.remove(&OwnRecord { kind, key: key.clone() })
+    }
+}
+
+impl State {
+    /// Returns whether a record in the store is waiting for a server.
+    pub fn is_unsent(&self, record: &KeptRecord) -> bool {
+        let kind = match record.item.provider() {
+            None => CopyKind::Value,
+            Some(provider) if provider == self.session.peer => CopyKind::Provider,
+            Some(_) => return false,
+        };
+        self.unsent.0.contains(&OwnRecord { kind, key: record.item.key.clone() })
+    }
+
+    pub(super) fn on_record_unsent(&mut self, kind: CopyKind, key: &Key, query: Option<QueryId>) -> bool {
+        if self.unsent.len() < MAX_RECORDS {
+            self.unsent.0.insert(OwnRecord { kind, key: key.clone() });
+        }
+        if let Some(query) = query {
+            self.queries.change(query, |query| query.deferral = Some(Deferral::Queued));
+        }
+        true
+    }
+
+    pub(super) fn on_record_sent(&mut self, kind: CopyKind, key: &Key, query: Option<QueryId>) -> bool {
+        self.unsent.remove(kind, key);
+        if let Some(query) = query {
+            self.queries.change(query, |query| {
+                // A repeated command reports its own result, which needs no explanation.
+                if !query.is_commanded() {
+                    query.deferral = Some(Deferral::Sent);
+                }
+            });
+        }
+        true
+    }
+}
+
+/// Returns the sentence that a query's result adds about a deferred record.
+pub(super) fn describe_deferral(query: &Query, verdict: &Verdict) -> Option<String> {
+    let record = if matches!(query.kind, Kind::Provide | Kind::Reprovide) { "announcement" } else { "value" };
+    match query.deferral? {
+        // A peer may turn out to hold the value although its acknowledgment was lost.
+        Deferral::Queued if verdict.is_ok() => None,
+        Deferral::Queued => Some(format!("The {record} will be sent as soon as a server is reachable")),
+        Deferral::Sent => Some(format!("The {record} had been waiting for a server")),
+    }
+}
