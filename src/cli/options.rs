@@ -64,7 +64,7 @@ pub(super) struct Options {
     pub(super) network: Option<Option<String>>,
     /// The network with that name.
     #[arg(skip)]
-    joined: Option<NamedNetwork>,
+    pub(super) joined: Option<NamedNetwork>,
     /// Join --network through this peer instead of its own bootstrap peers; may be repeated
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = peers)]
     pub(super) bootstrap: Vec<Peers>,
@@ -282,13 +282,16 @@ impl Options {
             peers.into_iter().flat_map(|peers| peers.addresses)
         };
         let mut peers: Vec<_> = all(self.peer).collect();
-        match &network {
-            Some(network) if self.bootstrap.is_empty() => peers.extend(network.bootstrap.clone()),
-            _ => peers.extend(all(self.bootstrap)),
-        }
+        let bootstrap = match &network {
+            Some(network) if self.bootstrap.is_empty() => network.bootstrap.clone(),
+            _ => all(self.bootstrap).collect(),
+        };
+        let network_peers = bootstrap.iter().filter(|address| !peers.contains(address)).cloned().collect();
+        peers.extend(bootstrap);
         node::Config {
             listen: if self.listen.is_empty() { anywhere() } else { self.listen },
             peers,
+            network_peers,
             external: self.external,
             tls: self.tls,
             records: network.as_ref().map_or(usual.records, |network| network.records),

@@ -17,6 +17,7 @@ mod headless;
 mod hostile;
 mod html;
 mod ipns;
+mod keep_alive;
 mod kept;
 mod lan;
 mod language;

@@ -167,6 +167,7 @@ async fn peer_pending_while_paused_is_reported_once() {
     let idle = Duration::from_millis(300);
     let mut node = Watched::lonely(|config| {
         config.k = 1;
+        config.policy.max_kept_peers = 0;
         (config.policy.idle, config.policy.pending_timeout) = (idle, Duration::from_secs(1));
     })
     .await;
@@ -330,6 +331,7 @@ async fn silence(node: Watched) {
 async fn node_with_small_buckets(pending_timeout: Duration) -> Watched {
     Watched::lonely(|config| {
         config.k = 1;
+        config.policy.max_kept_peers = 0;
         (config.policy.idle, config.policy.pending_timeout) = (SHORT_IDLE, pending_timeout);
     })
     .await

@@ -12,7 +12,10 @@ use libp2p::{
     swarm::{ConnectionId, NetworkBehaviour, behaviour::toggle::Toggle},
 };
 
-use super::{Config, boxed::BoxedIdentify, direct::wire, kademlia::Kademlia, message_size::MAX_READ, store::Store};
+use super::{
+    Config, boxed::BoxedIdentify, direct::wire, kademlia::Kademlia, keep_alive::KeepAlive,
+    kept_peers::keep_alive_behaviour, message_size::MAX_READ, store::Store,
+};
 use crate::command::ModeChoice;
 
 /// How often mDNS queries for peers once it has found one. With the default of five minutes, a program that starts
@@ -33,6 +36,7 @@ pub(super) struct Behaviour {
     pub(super) kad: Kademlia,
     identify: BoxedIdentify,
     ping: ping::Behaviour,
+    pub(super) keep_alive: Toggle<KeepAlive>,
     /// Sends the requests of clients that borrow a connection. Demo nodes refuse none, so they have no need.
     pub(super) lent: Toggle<request_response::Behaviour<wire::Codec>>,
     /// Sends queries and responses. Incoming messages are read in `node/mdns.rs`.
@@ -49,6 +53,7 @@ impl Behaviour {
             kad: Kademlia::new(me, kademlia(config)?),
             identify: BoxedIdentify::new(&config.identity),
             ping: ping::Behaviour::new(ping::Config::new()),
+            keep_alive: keep_alive_behaviour(config).into(),
             lent: config.policy.limits_connections.then(|| wire::behaviour(&config.protocol)).transpose()?.into(),
             mdns: mdns.into(),
         })

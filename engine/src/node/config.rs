@@ -32,6 +32,9 @@ pub struct Config {
     pub listen: Vec<Multiaddr>,
     /// Peers to connect to at the start.
     pub peers: Vec<Multiaddr>,
+    /// The entries of `peers` that are bootstrap peers of a named network. They serve many nodes, so idle connections
+    /// to them are not kept open.
+    pub network_peers: Vec<Multiaddr>,
     /// Further addresses that are declared external, wherever it listens.
     pub external: Vec<Multiaddr>,
     /// Its certificate for secure WebSocket, and those that it trusts besides the public ones.
@@ -93,6 +96,7 @@ impl Config {
             identity,
             listen: Vec::new(),
             peers: Vec::new(),
+            network_peers: Vec::new(),
             external: Vec::new(),
             tls: None,
             protocol: PROTOCOL.to_owned(),

@@ -109,7 +109,12 @@ impl Node {
         let open = self.swarm.network_info().connection_counters().num_established() as usize;
         let excess = open.saturating_sub(open_files::share(2, usize::MAX));
         if excess > 0 {
-            for id in self.swarm.behaviour().kad.idle_connections(excess) {
+            let behaviour = self.swarm.behaviour();
+            let mut idle = behaviour.kad.idle_connections(usize::MAX);
+            if let Some(keep_alive) = behaviour.keep_alive.as_ref() {
+                idle.retain(|id| !keep_alive.keeps_connection(*id));
+            }
+            for id in idle.into_iter().take(excess) {
                 self.swarm.close_connection(id);
             }
         }

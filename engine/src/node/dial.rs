@@ -6,7 +6,7 @@ use libp2p::{
     swarm::{ConnectionId, DialError, dial_opts::DialOpts},
 };
 
-use super::{Node, statistics::Statistic, transport};
+use super::{Node, pending_dials::AwaitedDial, statistics::Statistic, transport};
 use crate::{
     command::DialTarget,
     dht::{Answer, Failure, Multiaddr, NodeEvent, PeerId, Via, Way, not_dialed, peer_of, tail, without_peer},
@@ -23,6 +23,7 @@ impl Node {
             return self.done(n, not_connected(&failure));
         }
         if let Some(peer) = target.peer().filter(|peer| self.swarm.is_connected(peer)) {
+            self.keep_dialed_peer(peer);
             return self.done(n, Answer::ok(format!("already connected to {}", tail(&peer))));
         }
         let opts = match target {
@@ -35,16 +36,20 @@ impl Node {
             DialTarget::Peer(peer) => DialOpts::peer_id(peer).addresses(self.addresses_of(peer)).build(),
         };
         let id = opts.connection_id();
-        match self.swarm.dial(opts) {
-            Ok(()) => _ = self.dials.insert(id, n),
-            Err(error) => self.done(n, not_connected(&self.dial_failure(&error))),
+        let peer = opts.get_peer_id();
+        match (self.swarm.dial(opts), peer) {
+            (Ok(()), _) => self.dials.insert(n, AwaitedDial::Own(id)),
+            (Err(DialError::DialPeerConditionFalse(_)), Some(peer)) => {
+                self.dials.insert(n, AwaitedDial::InProgress(peer));
+            }
+            (Err(error), _) => self.done(n, not_connected(&self.dial_failure(&error))),
         }
     }
 
     pub(super) fn dial_failed(&mut self, id: ConnectionId, peer: Option<PeerId>, error: &DialError) {
         let failure = self.dial_failure(error);
         self.warned.has_dialed_itself |= matches!(failure, Failure::Ourselves | Failure::Twin); // maybe this node
-        if let Some(n) = self.dials.remove(&id) {
+        for n in self.dials.resolve(id, peer) {
             let mut answer = not_connected(&failure);
             if let DialError::Transport(tried) = error
                 && let [(address, _)] = &**tried

@@ -16,6 +16,8 @@ mod direct;
 mod discovery;
 mod interfaces;
 mod kademlia;
+mod keep_alive;
+mod kept_peers;
 mod lies;
 pub mod link;
 mod listening;
@@ -25,6 +27,7 @@ mod newer;
 mod observe;
 pub mod open_files;
 mod overdue;
+mod pending_dials;
 mod perform;
 mod policy;
 mod queries;
@@ -61,7 +64,7 @@ use std::{
 };
 
 use futures::StreamExt as _;
-use libp2p::{Swarm, identity::KeyType, kad, swarm::ConnectionId};
+use libp2p::{Swarm, identity::KeyType, kad};
 use tokio::{
     sync::{mpsc, oneshot},
     time::{Instant, Interval, sleep_until},
@@ -77,10 +80,12 @@ use copies::AskedCopies;
 use crawl::Crawls;
 use direct::{DirectQueries, lending::Loans};
 use interfaces::Interfaces;
+use kept_peers::DialedPeers;
 use lies::Lies;
 use listening::Awaited;
 use mdns::Mdns;
 use overdue::Overdue;
+use pending_dials::PendingDials;
 use reached::Reached;
 use redial::Redials;
 use stopped::Stopped;
@@ -195,8 +200,8 @@ struct Node {
     causes: HashMap<kad::QueryId, u64>,
     /// Queries that were reported as started but ended while no observer was set, with kad's counts.
     ended_unseen: Vec<(QueryId, [u32; 3])>,
-    /// Dials that a command waits for, with the command's number.
-    dials: HashMap<ConnectionId, u64>,
+    dials: PendingDials,
+    dialed_peers: DialedPeers,
     redials: Redials,
     stopped: Stopped,
     /// Open connections to other machines.
@@ -260,6 +265,7 @@ impl Node {
             causes,
             ended_unseen: Vec::new(),
             dials,
+            dialed_peers: DialedPeers::default(),
             unsent: UnsentQueue::default(),
             redials,
             stopped: Stopped::default(),

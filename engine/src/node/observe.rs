@@ -28,7 +28,7 @@ impl Node {
     pub(super) fn leave(&mut self) {
         self.leave_regions();
         let mut pending = self.end_direct_queries();
-        pending.extend(self.dials.drain().map(|(_, n)| n).chain(self.causes.drain().map(|(_, n)| n)));
+        pending.extend(self.dials.drain().chain(self.causes.drain().map(|(_, n)| n)));
         for n in pending {
             self.done(n, Answer::failed("you switched to another node before this finished"));
         }

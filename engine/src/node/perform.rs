@@ -196,6 +196,7 @@ impl Node {
         }
         self.clear_pending(peer);
         self.redials.forget(peer);
+        self.forget_kept_peer(peer);
         self.routing(peer, Change::Removed, Some(ChangeCause::Forgotten));
         self.done(n, Answer::ok(format!("removed {} from the routing table", tail(&peer))));
     }

@@ -33,6 +33,9 @@ pub struct Policy {
     pub remembered: usize,
     /// Whether connections are limited, in total and per peer.
     pub limits_connections: bool,
+    /// Limit on the peers whose idle connections stay open, because they were named by the user or found by mDNS.
+    /// Demo nodes keep none, even with the policy of a normal node.
+    pub max_kept_peers: usize,
     /// Whether a record that reached no peer is sent as soon as a server is connected. Demo nodes never do this.
     pub retries_unsent: bool,
 }
@@ -52,6 +55,7 @@ impl Policy {
         awaits_addresses: false,
         remembered: 100,
         limits_connections: true,
+        max_kept_peers: 64, // enough for a classroom, at about four pings per second
         retries_unsent: true,
     };
 
@@ -68,6 +72,7 @@ impl Policy {
         awaits_addresses: false,
         remembered: 0,
         limits_connections: false,
+        max_kept_peers: 0,
         retries_unsent: false,
     };
 

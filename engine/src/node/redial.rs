@@ -5,6 +5,7 @@
 //!   the dial fails ─► again after a quarter of the time since the peer was lost
 //!   the connection breaks ─► after a second, to see whether the peer still runs
 //!   it runs, but soon closes again ─► after four times as long: it only closes idle connections
+//!   a peer that is kept connected closes an idle connection ─► at once
 //! ```
 
 use std::{
@@ -22,13 +23,15 @@ use super::{
     timing::until,
     transport,
 };
-use crate::dht::{ChangeCause, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_of};
+use crate::dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_of};
 
 /// The shortest and the longest pause before a peer is dialed again.
 const SHORTEST: Duration = Duration::from_secs(1);
 const LONGEST: Duration = Duration::from_secs(5 * 60);
 /// A connection that lasted this long was not closed for being idle.
 const LASTING: Duration = Duration::from_secs(5 * 60);
+/// A peer that closes a connection sooner than this is rejecting it. rust-libp2p closes idle ones after 10 seconds.
+const MIN_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The most simultaneous dials; further ones wait.
 const AT_ONCE: usize = 64;
 /// The most peers of the routing table that are dialed again. The others are dialed when a query needs them.
@@ -181,6 +184,11 @@ impl Redials {
         self.all.iter().any(|(target, redial)| matches!(target, Target::Bootstrap(_)) && redial.met == Some(peer))
     }
 
+    /// Returns whether this peer last responded at the given address of a bootstrap peer.
+    pub(super) fn was_met_at(&self, peer: PeerId, address: &Multiaddr) -> bool {
+        self.all.get(&Target::Bootstrap(address.clone())).is_some_and(|redial| redial.met == Some(peer))
+    }
+
     /// Makes room for one more peer of the routing table. If necessary, a connected one gives up its place, or else the
     /// one that was lost first: it will hardly come back.
     fn make_room(&mut self) {
@@ -302,6 +310,27 @@ impl Node {
         for target in self.redials.known_as(peer) {
             let addresses = self.addresses_of(peer);
             self.redials.begin(target, SHORTEST, addresses);
+        }
+    }
+
+    /// Handles the close of the last connection to a peer that is kept connected. If the peer closed it as idle, it is
+    /// dialed again at once, because it may be unable to dial this node.
+    pub(super) fn redial_kept_peer(&mut self, peer: PeerId, reached: &Reached, failure: &Failure) {
+        if *failure != Failure::ClosedThere || reached.since.elapsed() < MIN_IDLE_TIMEOUT {
+            self.on_broken(peer, reached, failure);
+            return;
+        }
+        let mut addresses = self.addresses_of(peer);
+        if reached.direction == Direction::Out {
+            addresses.insert(0, reached.address.clone());
+        }
+        let mut targets = self.redials.known_as(peer);
+        if targets.is_empty() {
+            self.redials.make_room();
+            targets.push(Target::Peer(peer));
+        }
+        for target in targets {
+            self.redials.begin(target, Duration::ZERO, addresses.clone());
         }
     }
 

@@ -67,17 +67,17 @@ impl Node {
                 Err(_) => {} // it does not support ping, or its connection broke, which is reported separately
             },
             BehaviourEvent::Lent(event) => self.loans.on_event(event),
-            BehaviourEvent::Limits(never) => match never {},
+            BehaviourEvent::Limits(never) | BehaviourEvent::KeepAlive(never) => match never {},
         }
     }
 
     fn connected(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint, first: bool) {
         let address = endpoint.get_remote_address().clone();
-        let dialed = self.dials.remove(&id).map(|n| (n, format!("connected to {} at {address}", tail(&peer))));
         if self.connections.opened(peer, id, endpoint) {
             self.swarm.behaviour_mut().kad.replace_older(peer);
         }
         self.redials.connected(id, peer);
+        self.keep_if_wanted(peer);
         self.heard_from(peer);
         self.close_idle();
         if first {
@@ -91,10 +91,12 @@ impl Node {
             if !transport::is_memory(&address) {
                 self.statistic(|| Statistic::Met { peer, address: address.clone() });
             }
-            self.say(NodeEvent::Connected { peer, direction, address });
+            self.say(NodeEvent::Connected { peer, direction, address: address.clone() });
             self.table_changed();
         }
-        if let Some((n, text)) = dialed {
+        for n in self.dials.resolve(id, Some(peer)) {
+            self.keep_dialed_peer(peer);
+            let text = format!("connected to {} at {address}", tail(&peer));
             self.done(n, Answer::ok(text)); // after `Connected`, since a script then looks for the peer
         }
     }
@@ -105,8 +107,13 @@ impl Node {
         if reached.as_ref().is_some_and(|reached| !transport::is_memory(&reached.address)) {
             self.statistic(|| Statistic::Parted(peer));
         }
+        let was_kept = self.release_peer(peer);
         if let Some(reached) = reached {
-            self.on_broken(peer, &reached, &failure);
+            if was_kept {
+                self.redial_kept_peer(peer, &reached, &failure);
+            } else {
+                self.on_broken(peer, &reached, &failure);
+            }
         }
         self.say(NodeEvent::Disconnected { peer, failure });
         self.table_changed();

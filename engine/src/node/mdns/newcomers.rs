@@ -19,6 +19,7 @@ impl Node {
                 if !self.swarm.is_connected(&peer) {
                     self.redials.announced(peer, addresses.clone());
                 }
+                self.keep_if_wanted(peer);
                 self.say(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses });
             }
             News::Lapsed(peer) => {

@@ -1,0 +1,36 @@
+//! The `dial` commands that are waiting for their result.
+
+use libp2p::{PeerId, swarm::ConnectionId};
+
+/// The dial whose result a command reports.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum AwaitedDial {
+    /// The command has started this dial.
+    Own(ConnectionId),
+    /// This peer was already being dialed. The swarm does not reveal the ID of that dial.
+    InProgress(PeerId),
+}
+
+/// The waiting commands by their numbers, oldest first.
+#[derive(Default)]
+pub(super) struct PendingDials(Vec<(u64, AwaitedDial)>);
+
+impl PendingDials {
+    pub(super) fn insert(&mut self, command: u64, dial: AwaitedDial) {
+        self.0.push((command, dial));
+    }
+
+    /// Removes and returns the commands that were waiting for this connection, or for any connection to its peer.
+    pub(super) fn resolve(&mut self, id: ConnectionId, peer: Option<PeerId>) -> Vec<u64> {
+        let resolved = self.0.extract_if(.., |(_, dial)| match *dial {
+            AwaitedDial::Own(own) => own == id,
+            AwaitedDial::InProgress(awaited) => Some(awaited) == peer,
+        });
+        resolved.map(|(command, _)| command).collect()
+    }
+
+    /// Removes and returns all waiting commands.
+    pub(super) fn drain(&mut self) -> impl Iterator<Item = u64> {
+        self.0.drain(..).map(|(command, _)| command)
+    }
+}

@@ -1,0 +1,108 @@
+//! Connections to peers that the user has named stay open while idle, and are dialed again when they close.
+
+use std::time::{Duration, Instant};
+
+use kadscope_engine::{
+    command::ModeChoice,
+    dht::{Event, Failure, NodeEvent, PeerId},
+    state::Status,
+};
+
+use crate::common::{Watched, says};
+
+const SHORT_IDLE: Duration = Duration::from_secs(2);
+/// Just long enough that a node takes the close for an idle timeout, and not for a rejection.
+const REMOTE_IDLE: Duration = Duration::from_secs(6);
+
+async fn dial(node: &mut Watched, other: &Watched) {
+    says(node, &format!("dial {}", other.address()), true, "connected to").await;
+}
+
+fn is_connected(node: &Watched, other: &Watched) -> bool {
+    node.state.peers.get(&other.state.session.peer).is_some_and(|peer| peer.status == Status::Connected)
+}
+
+async fn wait_for_idle_close(node: &mut Watched, other: PeerId) {
+    node.until_state(|state| {
+        state.peers.get(&other).is_some_and(|peer| matches!(peer.failure, Some(Failure::Idle(_))))
+    })
+    .await;
+}
+
+/// Starts a peer that serves another DHT, so that no lookups create traffic or further connections.
+async fn quiet_peer() -> Watched {
+    Watched::lonely(|config| "/other/kad/1.0.0".clone_into(&mut config.protocol)).await
+}
+
+#[tokio::test]
+async fn named_peers_outlast_the_idle_timeout_and_other_peers_do_not() {
+    let given = quiet_peer().await;
+    let dialed = quiet_peer().await;
+    let bootstrap = quiet_peer().await;
+    let mut node = Watched::lonely(|config| {
+        config.policy.idle = SHORT_IDLE;
+        config.peers = vec![given.address(), bootstrap.address()];
+        config.network_peers = vec![bootstrap.address()];
+    })
+    .await;
+    dial(&mut node, &dialed).await;
+    wait_for_idle_close(&mut node, bootstrap.state.session.peer).await;
+
+    // This peer connects last, so the idle timeout has passed for all others when its connection closes.
+    let mut unnamed = quiet_peer().await;
+    dial(&mut unnamed, &node).await;
+    wait_for_idle_close(&mut node, unnamed.state.session.peer).await;
+    assert!(is_connected(&node, &given), "the peer named with --peer was disconnected");
+    assert!(is_connected(&node, &dialed), "the peer named with dial was disconnected");
+}
+
+#[tokio::test]
+async fn peers_beyond_the_limit_are_closed_when_idle() {
+    let mut node = Watched::lonely(|config| {
+        config.policy.idle = SHORT_IDLE;
+        config.policy.max_kept_peers = 1;
+    })
+    .await;
+    let first = quiet_peer().await;
+    let second = quiet_peer().await;
+    dial(&mut node, &first).await;
+    dial(&mut node, &second).await;
+    wait_for_idle_close(&mut node, second.state.session.peer).await;
+    assert!(is_connected(&node, &first));
+}
+
+#[tokio::test]
+async fn forgotten_peer_is_closed_when_idle() {
+    let mut node = Watched::lonely(|config| config.policy.idle = SHORT_IDLE).await;
+    let server = Watched::lonely(|_| {}).await;
+    let peer = server.state.session.peer;
+    dial(&mut node, &server).await;
+    node.until_state(|state| state.has_bootstrapped).await;
+    says(&mut node, &format!("forget {peer}"), true, "removed").await;
+    wait_for_idle_close(&mut node, peer).await;
+}
+
+async fn assert_redials_without_backoff(mode: ModeChoice) {
+    let remote = Watched::lonely(|config| {
+        config.policy.idle = REMOTE_IDLE;
+        config.mode = mode;
+    })
+    .await;
+    let mut node = Watched::lonely(|_| {}).await;
+    dial(&mut node, &remote).await;
+    // With the backoff that applies to other peers, the third pause would last 16 seconds.
+    for _ in 0..3 {
+        node.until(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
+        let closed_at = Instant::now();
+        node.until(|event| matches!(event, Event::Node(NodeEvent::Connected { .. }))).await;
+        assert!(closed_at.elapsed() < Duration::from_secs(12), "reconnected after {:?}", closed_at.elapsed());
+    }
+}
+
+#[tokio::test]
+async fn named_peer_that_closes_idle_connections_is_redialed_at_once() {
+    tokio::join!(
+        Box::pin(assert_redials_without_backoff(ModeChoice::Server)),
+        Box::pin(assert_redials_without_backoff(ModeChoice::Client)),
+    );
+}
