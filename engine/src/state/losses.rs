@@ -7,7 +7,15 @@ use crate::dht::{Change, Direction, Failure, Multiaddr, PeerId, RoutingChange, T
 impl State {
     pub(super) fn dial_failed(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
         let is_lost = self.is_loss(&peer, failure);
+        // A firewall is reported once, however many peers and dials it affects.
+        let may_reveal_firewall = self.mdns.peers.contains_key(&peer) && self.firewall_diagnosis().is_none();
         let has_changed = self.peers.dial_failed(peer, failure.clone(), is_lost.then_some(now));
+        if may_reveal_firewall
+            && self.reports_losses()
+            && let Some(diagnosis) = self.firewall_diagnosis()
+        {
+            self.notices.add(What::Bad(diagnosis.to_string()), now);
+        }
         if is_lost {
             self.requests.pulse.now(now).lost += 1;
             if self.reports_losses() {

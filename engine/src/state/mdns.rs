@@ -22,6 +22,8 @@ pub struct Mdns {
     pub peers: BTreeMap<PeerId, Heard>,
     /// Ignored messages and when they last arrived, latest first.
     pub ignored: VecDeque<(Ignored, Timestamp)>,
+    /// When the latest report arrived. This node's own queries cause one every 15 seconds.
+    pub reported_at: Timestamp,
 }
 
 /// A peer's latest announcement.
@@ -38,6 +40,7 @@ pub struct Heard {
 
 impl Mdns {
     pub(super) fn reported(&mut self, report: &MdnsReport, now: Timestamp) {
+        self.reported_at = now;
         self.interfaces.clone_from(&report.interfaces);
         for announced in &report.announcements {
             let (from, unusable) = (announced.from, announced.unusable);

@@ -24,6 +24,9 @@ pub(super) fn in_table(state: &State) -> String {
         Some(_) => return "No peers to query".to_owned(),
         None => {}
     }
+    if let Some(diagnosis) = state.firewall_diagnosis() {
+        return format!("No peers to query: {diagnosis}");
+    }
     let last_cause = state.changes.newest_first(Timestamp::default(), None).next().and_then(|(_, change)| change.cause);
     match state.peers.len() {
         _ if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) => {
