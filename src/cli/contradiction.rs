@@ -15,6 +15,7 @@ use kadscope_engine::{
     command::ModeChoice,
     demo::{MAX_PLAIN, MAX_RUNNING},
     dht::Multiaddr,
+    node::lan_address,
 };
 
 impl Arguments {
@@ -141,7 +142,7 @@ pub(super) fn here() -> Option<IpAddr> {
         socket.connect(elsewhere)?;
         socket.local_addr()
     });
-    socket.ok().map(|address| address.ip())
+    lan_address(socket.ok().map(|address| address.ip()))
 }
 
 fn is_memory(address: &Multiaddr) -> bool {

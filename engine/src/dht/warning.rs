@@ -43,6 +43,13 @@ pub enum Warning {
         tail(.by)
     )]
     SeenElsewhere { by: PeerId, at: String },
+    /// A peer sees a demo node at an address of this machine where the demo network does not listen.
+    #[error(
+        "{} sees this machine at {at}, but the demo network listens on another address. If other machines cannot \
+         join, restart with --tcp={at}",
+        tail(.by)
+    )]
+    SeenAtOtherInterface { by: PeerId, at: String },
     /// This node has an ECDSA key, which JavaScript and Python peers do not accept.
     #[error(
         "this node has an ECDSA key: JavaScript and Python peers close every connection to it without giving a \
@@ -194,7 +201,7 @@ impl Warning {
     ///
     /// # Panics
     /// Never: the peer ID and the address are constants.
-    pub fn samples() -> [Self; 32] {
+    pub fn samples() -> [Self; 33] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
         let (file, reason) = (|| "FILE".to_owned(), || "the reason".to_owned());
         [
@@ -241,6 +248,7 @@ impl Warning {
             Self::InWsl,
             Self::UncheckedRecord("sequence 7".to_owned()),
             Self::NotRepublished { key: Key::new("NAME"), why: reason() },
+            Self::SeenAtOtherInterface { by: peer(), at: "192.168.1.7".to_owned() },
         ]
     }
 }

@@ -18,6 +18,7 @@ mod interfaces;
 mod kademlia;
 mod keep_alive;
 mod kept_peers;
+mod lan_address;
 mod lies;
 pub mod link;
 mod listening;
@@ -48,6 +49,7 @@ mod warnings;
 
 pub use config::{Config, RecordRules};
 pub use kadscope_tap::Counter;
+pub use lan_address::lan_address;
 pub(crate) use lies::Plot;
 pub use message_size::MAX_MESSAGE;
 pub use policy::Policy;

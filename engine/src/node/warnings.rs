@@ -5,7 +5,7 @@ use std::{io, time::Duration};
 use kadscope_tap::reason;
 use tokio::time::Instant;
 
-use super::{Node, transport};
+use super::{Node, interfaces, transport};
 use crate::dht::{Direction, Event, Failure, Mode, Multiaddr, PeerId, Rpc, Warning, in_words};
 
 /// Time until another shortage of files is reported.
@@ -42,14 +42,21 @@ impl Node {
     pub(super) fn note_seen(&mut self, by: PeerId, at: &Multiaddr) {
         let is_dialed = self.reached.get(&by).is_some_and(|reached| reached.direction == Direction::Out);
         let Some(ip) = transport::ip_of(at).filter(|ip| is_dialed && !ip.is_loopback()) else { return };
+        // A demo network listens on a single address, so a peer that sees another one probably cannot reach it.
+        let is_other_interface = self.config.is_demo() && interfaces::has_address(ip);
         // connections need not leave from the address of a listener
         let is_ours = self.swarm.listeners().any(|ours| transport::ip_of(ours) == Some(ip))
-            || self.interfaces.as_ref().is_some_and(|interfaces| interfaces.has_or_had(ip));
+            || !is_other_interface && self.interfaces.as_ref().is_some_and(|interfaces| interfaces.has_or_had(ip));
         if is_ours || self.mode == Mode::Client || !self.config.external.is_empty() {
             return;
         }
         if !std::mem::replace(&mut self.warned.is_seen_elsewhere, true) {
-            self.warn(Warning::SeenElsewhere { by, at: ip.to_string() });
+            let at = ip.to_string();
+            if is_other_interface {
+                self.warn(Warning::SeenAtOtherInterface { by, at });
+            } else {
+                self.warn(Warning::SeenElsewhere { by, at });
+            }
         }
     }
 

@@ -1,0 +1,84 @@
+//! Chooses the address at which other machines on the local network can reach this one.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use if_addrs::IfAddr;
+
+/// Name prefixes of interfaces that can broadcast, but lead only to containers or virtual machines on this host.
+const VIRTUAL_INTERFACES: [&str; 12] =
+    ["docker", "br-", "veth", "virbr", "lxcbr", "lxdbr", "podman", "cni", "vmnet", "vboxnet", "bridge1", "vEthernet"];
+
+/// An IPv4 address of an interface that is up.
+struct Candidate {
+    interface: String,
+    address: Ipv4Addr,
+    can_broadcast: bool,
+}
+
+/// Returns the address to offer to other machines, given the source address of the default route.
+///
+/// That address is usually the right one. With a full-tunnel VPN it belongs to a point-to-point interface, which
+/// machines in the same room cannot reach, so an interface that can broadcast is preferred.
+pub fn lan_address(default_route: Option<IpAddr>) -> Option<IpAddr> {
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    let candidates: Vec<Candidate> = interfaces.into_iter().filter_map(candidate).collect();
+    choose(default_route, &candidates)
+}
+
+fn candidate(interface: if_addrs::Interface) -> Option<Candidate> {
+    let IfAddr::V4(network) = &interface.addr else { return None };
+    if !interface.is_oper_up() || interface.is_loopback() || interface.is_link_local() {
+        return None;
+    }
+    // Some VPN drivers do not set the point-to-point flag, but assign a network with a single address.
+    let can_broadcast = !interface.is_p2p() && u32::from(network.prefixlen) < Ipv4Addr::BITS;
+    Some(Candidate { address: network.ip, can_broadcast, interface: interface.name })
+}
+
+fn choose(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Option<IpAddr> {
+    let mut broadcasting = candidates.iter().filter(|candidate| candidate.can_broadcast);
+    if broadcasting.clone().any(|candidate| default_route == Some(candidate.address.into())) {
+        return default_route;
+    }
+    let physical = broadcasting.find(|candidate| !is_virtual(&candidate.interface));
+    physical.map(|candidate| candidate.address.into()).or(default_route)
+}
+
+fn is_virtual(interface: &str) -> bool {
+    VIRTUAL_INTERFACES.iter().any(|prefix| interface.starts_with(prefix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TUNNEL: Ipv4Addr = Ipv4Addr::new(10, 8, 0, 2);
+    const DOCKER: Ipv4Addr = Ipv4Addr::new(172, 17, 0, 1);
+    const CABLE: Ipv4Addr = Ipv4Addr::new(192, 168, 0, 7);
+    const WIFI: Ipv4Addr = Ipv4Addr::new(192, 168, 1, 7);
+
+    fn candidates() -> [Candidate; 4] {
+        [("tun0", TUNNEL), ("docker0", DOCKER), ("eth0", CABLE), ("wlan0", WIFI)].map(|(name, address)| Candidate {
+            interface: name.to_owned(),
+            address,
+            can_broadcast: address != TUNNEL,
+        })
+    }
+
+    #[test]
+    fn default_route_wins_if_it_can_broadcast() {
+        assert_eq!(choose(Some(WIFI.into()), &candidates()), Some(WIFI.into()));
+    }
+
+    #[test]
+    fn physical_interface_wins_over_tunnel_and_docker() {
+        assert_eq!(choose(Some(TUNNEL.into()), &candidates()), Some(CABLE.into()));
+        assert_eq!(choose(None, &candidates()), Some(CABLE.into()));
+    }
+
+    #[test]
+    fn tunnel_is_used_if_there_is_no_local_network() {
+        assert_eq!(choose(Some(TUNNEL.into()), &candidates()[..2]), Some(TUNNEL.into()));
+        assert_eq!(choose(None, &candidates()[..2]), None);
+    }
+}
