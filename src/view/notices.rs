@@ -14,7 +14,7 @@ use super::{
     line, text,
     theme::Theme,
 };
-use kadscope_engine::state::notices::Tone;
+use kadscope_engine::state::{self, notices::Tone};
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let width = usize::from(area.width);
@@ -24,16 +24,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 
     let mut lines = feedback(scene, width, height);
-    for notice in scene.ui.notices(scene.state) {
+    for (message, tone) in state::notice_lines(scene.ui.notices(scene.state)) {
         let room = height - lines.len();
         if room == 0 {
             break;
         }
         // Only the newest notice may be shortened. An older one is shown whole or not at all.
         let max_lines = if lines.is_empty() { room } else { usize::MAX };
-        let message = notice.what.said();
         let message = text::beginning(&message, width, room);
-        let older = notice_lines(scene.theme, message, notice.what.tells(), width, max_lines);
+        let older = notice_lines(scene.theme, message, tone, width, max_lines);
         if older.len() > room {
             break;
         }
@@ -51,10 +50,9 @@ pub(super) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     // The tour's card explains the results.
     if lines.is_empty()
         && !scene.ui.is_in_tour()
-        && let Some(notice) = scene.ui.notices(scene.state).next()
+        && let Some((message, tone)) = state::notice_lines(scene.ui.notices(scene.state)).next()
     {
-        let message = notice.what.said();
-        lines = notice_lines(scene.theme, text::beginning(&message, width, max_lines), Tone::Good, width, max_lines);
+        lines = notice_lines(scene.theme, text::beginning(&message, width, max_lines), tone, width, max_lines);
     }
     to_u16(lines.len())
 }

@@ -333,7 +333,7 @@ impl State {
         if self.listening.contains(address) {
             return false;
         }
-        self.notices.add(What::Good(format!("listening on {address}")), now);
+        self.notices.add(What::Listening(address.clone()), now);
         self.listening.push(address.clone());
         self.listening.sort_by_key(address_order);
         true
@@ -506,7 +506,7 @@ impl State {
 }
 
 /// Sorts loopback addresses last, and TCP before QUIC, whose addresses are longer to type.
-fn address_order(address: &Multiaddr) -> (bool, bool) {
+pub(super) fn address_order(address: &Multiaddr) -> (bool, bool) {
     let is_loopback = address.iter().any(|part| match part {
         Protocol::Ip4(ip) => ip.is_loopback(),
         Protocol::Ip6(ip) => ip.is_loopback(),

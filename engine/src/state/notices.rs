@@ -61,7 +61,9 @@ pub enum What {
     Lost { peers: Vec<(PeerId, Option<Multiaddr>)>, failure: Failure },
     /// Peers that were lost are connected again.
     Back { peers: Vec<(PeerId, Option<Multiaddr>)> },
-    /// Good news that is only a sentence, such as a new address of this node.
+    /// This node listens on a new address.
+    Listening(Multiaddr),
+    /// Good news that is only a sentence.
     Good(String),
     /// Bad news that is only a sentence.
     Bad(String),
@@ -101,6 +103,7 @@ impl What {
             Self::Be(name) => format!("switched to {name}"),
             Self::Lost { peers, failure } => peers_lost(peers, failure),
             Self::Back { peers } => peers_back(peers),
+            Self::Listening(address) => format!("listening on {address}"),
             Self::Good(text) | Self::Bad(text) => text.clone(),
             Self::NotPolled(silence) => format!("the program did not poll its swarm for {} s", silence.as_secs()),
             Self::Warned(warning) => warning.to_string(),
@@ -131,7 +134,7 @@ impl What {
             Self::Typed(_) => return Tone::Typed,
             Self::Answered(answer) => answer.is_ok(),
             Self::Ended { verdict, .. } => verdict.is_ok(),
-            Self::Stepped { .. } | Self::Be(_) | Self::Back { .. } | Self::Good(_) => true,
+            Self::Stepped { .. } | Self::Be(_) | Self::Back { .. } | Self::Listening(_) | Self::Good(_) => true,
             Self::Lost { .. } | Self::NotPolled(_) | Self::Warned(_) | Self::Bad(_) => false,
         };
         if is_good { Tone::Good } else { Tone::Bad }
