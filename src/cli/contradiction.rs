@@ -66,6 +66,9 @@ impl Arguments {
         }
         let has_no_place =
             matches!(&self.scene, Some(Subcommands::Inspect(Inspect { address, .. })) if address.is_empty());
+        if has_no_place && let Some(error) = missing_bootstrap_peers(&self.options) {
+            return Some(error);
+        }
         let (is_inspecting, is_demo) = (matches!(self.scene, Some(Subcommands::Inspect(_))), nodes.is_some());
         let conflicts = [
             (
@@ -134,8 +137,22 @@ impl Arguments {
     }
 }
 
-/// Returns this machine's address as others see it: the source address of a packet to another network. Connecting a UDP
-/// socket finds it without sending anything. Returns `None` if there is no route.
+/// Returns the error for `inspect --network NAME` if neither the network nor an option provides a peer. `inspect` does
+/// not use mDNS, so it could never find one.
+fn missing_bootstrap_peers(options: &Options) -> Option<String> {
+    let network = options.joined.as_ref()?;
+    if !network.bootstrap.is_empty() || !options.peer.is_empty() || !options.bootstrap.is_empty() {
+        return None;
+    }
+    let name = &network.name;
+    Some(format!(
+        "inspect: the network {name} has no bootstrap peers, so it needs the address of one of its nodes: kadscope \
+         inspect --network {name} ADDR"
+    ))
+}
+
+/// Returns this machine's address as others see it, or `None` if it has none. That is usually the source address of the
+/// default route, which connecting a UDP socket reveals without sending anything.
 pub(super) fn here() -> Option<IpAddr> {
     let elsewhere = (Ipv4Addr::new(192, 0, 2, 1), 9); // an address for documentation (RFC 5737)
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).and_then(|socket| {

@@ -52,6 +52,11 @@ impl ProgramTraits {
         self.needs_short_keys && key.len() > MAX_GO_KEY
     }
 
+    /// Returns whether its API takes CIDs, so that its applications announce multihashes: the Go and JavaScript stacks.
+    pub fn provides_by_hash(self) -> bool {
+        self.needs_cids || self.needs_short_keys
+    }
+
     pub fn keeps_providers_of(self, key: &[u8]) -> bool {
         !self.misses_cid(key) && !self.finds_too_long(key)
     }

@@ -11,6 +11,7 @@ mod causes;
 mod closest;
 mod copies;
 mod failures;
+mod hash_hint;
 mod no_peers;
 mod providers;
 #[cfg(test)]
@@ -137,6 +138,9 @@ fn judged(query: &Query, state: &State) -> Verdict {
     verdict.text.extend(truth::lies(query, state));
     let hint = if verdict.code == Code::NotFound { state.lookalike(&query.key) } else { None };
     add_sentences(&mut verdict.text, [truth::beside(query, state), hint, truth::rivals(query)].into_iter().flatten());
+    if verdict.code == Code::NotFound {
+        add_sentences(&mut verdict.text, hash_hint::suggest_hash(query, state));
+    }
     if name::is_text_of_cid(&query.key) {
         verdict.text.push_str(match query.kind {
             Kind::Put => ". No value is stored under a CID; use `provide` to announce that this node has the content",

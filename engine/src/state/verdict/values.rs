@@ -35,7 +35,9 @@ pub(super) fn get(query: &Query, state: &State) -> Verdict {
     let holders = best.first().map_or(&[][..], |(_, holders)| holders);
     let (signed, now) = (SignedValue::of(&query.key, value), query.started_at);
     let found = value_in_words(&query.key, value, now);
-    let mut text = format!("{found} (found {}{})", place(holders, !others.is_empty()), sender(query, state, holders));
+    let empty = if value.is_empty() { "empty value, " } else { "" };
+    let mut text =
+        format!("{found} ({empty}found {}{})", place(holders, !others.is_empty()), sender(query, state, holders));
     let is_enough = equal >= query.needed;
     if !is_enough {
         let _ = write!(text, ", but the quorum needs {} equal values and got {equal}", query.needed);
