@@ -7,8 +7,11 @@
 
 mod announcer;
 mod boot;
+mod classic;
+mod firewall;
 mod foreign;
 mod ipfs;
+mod laptop;
 mod moves;
 mod names;
 mod net;
@@ -16,6 +19,7 @@ mod old;
 mod router;
 mod shared;
 mod truths;
+mod vpn;
 
 use std::{env, path::Path};
 

@@ -12,6 +12,7 @@ mod data;
 mod demo;
 mod docs;
 mod files;
+mod guidance;
 mod habits;
 mod headless;
 mod hostile;

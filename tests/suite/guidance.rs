@@ -1,0 +1,91 @@
+//! Results and errors that tell the user what happened in situations that are easy to misread.
+
+use std::process::Command;
+
+use kadscope_engine::dht::{Event, PeerId};
+use tokio::{
+    io::copy_bidirectional,
+    net::{TcpListener, TcpStream},
+};
+
+use crate::common::{
+    Watched,
+    hand::{Answer, ScriptedPeer, message},
+    says,
+};
+
+/// Starts a node whose automatic dial to `peer` hangs in the handshake, and types `dial PEER`. Returns the node and the
+/// accepted connection, once the command is waiting.
+async fn dial_during_automatic_dial(peer: PeerId) -> (Watched, TcpStream) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
+    let port = listener.local_addr().expect("the listener has an address").port();
+    let address = format!("/ip4/127.0.0.1/tcp/{port}/p2p/{peer}").parse().expect("the address is valid");
+    let mut node = Watched::lonely(|config| config.peers = vec![address]).await;
+    let (connection, _) = listener.accept().await.expect("the node dials its bootstrap peer");
+    node.type_line(&format!("dial {peer}")).await;
+    node.until(|event| matches!(event, Event::Command { .. })).await;
+    (node, connection)
+}
+
+async fn command_result(node: &mut Watched) -> String {
+    match node.until(|event| matches!(event, Event::CommandFinished { .. })).await {
+        Event::CommandFinished { answer, .. } => answer.text,
+        other => unreachable!("{other:?} does not finish a command"),
+    }
+}
+
+#[tokio::test]
+async fn dial_reports_the_success_of_a_dial_in_progress() {
+    let server = Watched::lonely(|_| {}).await;
+    let (mut node, mut inbound) = dial_during_automatic_dial(server.state.session.peer).await;
+    let listening = server.state.listening[0].to_string();
+    let port: u16 = listening.rsplit('/').next().and_then(|port| port.parse().ok()).expect("it ends in a port");
+    let mut outbound = TcpStream::connect(("127.0.0.1", port)).await.expect("the server listens");
+    tokio::spawn(async move { copy_bidirectional(&mut inbound, &mut outbound).await });
+    let result = command_result(&mut node).await;
+    assert!(result.starts_with("connected to "), "{result}");
+}
+
+#[tokio::test]
+async fn dial_reports_the_failure_of_a_dial_in_progress() {
+    let (mut node, connection) = dial_during_automatic_dial(PeerId::random()).await;
+    drop(connection);
+    let result = command_result(&mut node).await;
+    assert!(result.starts_with("could not connect: "), "{result}");
+    assert!(!result.contains("being dialed"), "{result}");
+}
+
+#[tokio::test]
+async fn providers_suggests_the_hash_form_among_go_and_javascript_peers() {
+    for (agent, expects_hint) in [("kubo/0.40.0/", true), ("js-libp2p/3.3.0", true), ("rust-libp2p/0.47.0", false)] {
+        let peer = ScriptedPeer::start_as(agent, |kind, _| Answer::Bytes(message(kind, &[]))).await;
+        let mut node = Watched::in_memory(|_| {}).await;
+        says(&mut node, &format!("dial {}", peer.address), true, "connected to").await;
+        node.until_table(1).await;
+        node.until_state(|state| state.peers.servers() == 1).await;
+
+        let (_, result) = node.line("providers 'meet me here'").await;
+        assert!(result.contains(": none known. "), "{agent}: {result}");
+        assert_eq!(result.contains(r#"try `providers hash:"meet me here"`"#), expects_hint, "{agent}: {result}");
+
+        let (_, result) = node.line(r#"providers hash:"meet me here""#).await;
+        assert!(!result.contains("try `providers"), "{agent}: {result}");
+    }
+}
+
+#[tokio::test]
+async fn get_explains_an_empty_value() {
+    let mut node = Watched::lonely(|_| {}).await;
+    node.line(r#"put price """#).await;
+    assert_eq!(node.line("get price").await, (true, "get price: 0x (empty value, found here)".to_owned()));
+}
+
+#[test]
+fn inspect_needs_an_address_for_a_network_without_bootstrap_peers() {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
+    command.env("KADSCOPE_CONFIG", "").args(["inspect", "--network", "ipfs-lan"]);
+    let output = command.output().expect("kadscope starts");
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{error}");
+    assert!(error.contains("ipfs-lan has no bootstrap peers, so it needs the address"), "{error}");
+}

@@ -1,0 +1,58 @@
+//! Laptops with a firewall that drops inbound connections, but lets mDNS through.
+
+mod slow;
+
+use super::{lan, laptop::Laptop, net::Lan};
+use crate::common::skip;
+
+const RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; iif lo accept; \
+    ct state established,related accept; ip protocol icmp accept; ip daddr 224.0.0.251 udp dport 5353 accept; }; }";
+
+/// Returns a network of two hosts with a firewall on the given ones. Returns `None` if the test must be skipped.
+fn lan_with_firewalls(hosts: &[usize]) -> Option<Lan> {
+    let lan = lan(2)?;
+    for &host in hosts {
+        if let Err(reason) = nft(&lan, host, RULES) {
+            skip(&format!("nftables cannot be used: {reason}"));
+            return None;
+        }
+    }
+    Some(lan)
+}
+
+fn nft(lan: &Lan, host: usize, rules: &str) -> Result<(), String> {
+    let output = lan.command(host, "nft").arg(rules).output().map_err(|error| error.to_string())?;
+    if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
+}
+
+#[test]
+fn two_firewalls_are_diagnosed_and_the_advice_works() {
+    let Some(lan) = lan_with_firewalls(&[1, 2]) else { return };
+    let mut first = Laptop::start(&lan, 1, &["--listen", "/ip4/0.0.0.0/tcp/4001"]);
+    let _second = Laptop::start(&lan, 2, &["--listen", "/ip4/0.0.0.0/tcp/4002"]);
+    first.wait_for("dial_failed");
+
+    let diagnosis = "It announces itself by mDNS, but connections time out: probably a firewall. Open TCP port 4001 on \
+        this machine, or TCP port 4002 on 10.99.0.2. To choose a fixed port, start with --listen";
+    first.expect("log", diagnosis);
+    first.expect("put foo bar", diagnosis);
+
+    nft(&lan, 1, "add rule inet fw in tcp dport 4001 accept").expect("the table exists");
+    first.wait_for_line("put foo: acknowledged by 1 of 1 peer");
+}
+
+#[test]
+fn peer_behind_a_firewall_is_usable_and_reported_when_it_stops() {
+    let Some(lan) = lan_with_firewalls(&[1]) else { return };
+    let firewalled = Laptop::start(&lan, 1, &[]);
+    let mut open = Laptop::start(&lan, 2, &[]);
+    open.wait_for("identified");
+    open.expect("put foo bar", "acknowledged by 1 of 1 peer");
+
+    drop(firewalled);
+    open.wait_for("disconnected");
+    open.wait_for("dial_failed");
+    open.expect("log", " lost ");
+    let result = open.run("get other");
+    assert!(!result.contains("firewall"), "a peer that has stopped no longer announces itself: {result}");
+}

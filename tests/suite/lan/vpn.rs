@@ -1,0 +1,49 @@
+//! A demo network on a laptop whose default route leads through a VPN tunnel.
+
+use std::path::Path;
+
+use super::{lan, laptop::Laptop, net::Lan};
+use crate::common::skip;
+
+const TUNNEL_ADDRESS: &str = "10.8.0.2";
+
+/// Returns a network of two hosts, the first with a full-tunnel VPN. Returns `None` if the test must be skipped.
+fn lan_with_vpn() -> Option<Lan> {
+    if !Path::new("/dev/net/tun").exists() {
+        skip("this system has no /dev/net/tun");
+        return None;
+    }
+    let lan = lan(2)?;
+    lan.set(1, &["tuntap", "add", "tun0", "mode", "tun"]);
+    lan.set(1, &["addr", "add", &format!("{TUNNEL_ADDRESS}/24"), "dev", "tun0"]);
+    lan.set(1, &["link", "set", "tun0", "up"]);
+    lan.set(1, &["route", "add", "default", "dev", "tun0"]);
+    Some(lan)
+}
+
+#[test]
+fn demo_network_listens_on_the_local_network_instead_of_the_tunnel() {
+    let Some(lan) = lan_with_vpn() else { return };
+    let lecturer = Laptop::start(&lan, 1, &["--demo", "5", "--tcp", "--mdns"]);
+    let listening = lecturer.wait_for("listening");
+    let address = listening["address"].as_str().expect("the address is a string");
+    assert!(address.starts_with("/ip4/10.99.0.1/tcp/"), "{address}");
+
+    let mut student = Laptop::start(&lan, 2, &[]);
+    student.wait_for("identified");
+    student.expect("put foo bar", "acknowledged by 5 of 5 peers");
+}
+
+#[test]
+fn demo_network_on_the_tunnel_advises_the_address_that_peers_see() {
+    let Some(lan) = lan_with_vpn() else { return };
+    let student = Laptop::start(&lan, 2, &["--no-mdns", "--listen", "/ip4/10.99.0.2/tcp/4001"]);
+    student.wait_for("listening");
+    let tcp = format!("--tcp={TUNNEL_ADDRESS}");
+    let lecturer = Laptop::start(&lan, 1, &["--demo", "5", &tcp, "--peer", "/ip4/10.99.0.2/tcp/4001"]);
+
+    let notice = lecturer.wait_for("notice");
+    assert_eq!(notice["code"], "seen_at_other_interface", "{notice}");
+    let text = notice["text"].as_str().expect("the text is a string");
+    assert!(text.ends_with("restart with --tcp=10.99.0.1"), "{text}");
+}
