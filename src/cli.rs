@@ -437,7 +437,8 @@ impl Arguments {
         {
             return Err(refused("the options of compare stand after it".to_owned()));
         }
-        self.contradiction().map_or(Ok(()), |text| Err(refused(text)))
+        let error = self.contradiction().or_else(|| contradiction::missing_bootstrap_peers(self));
+        error.map_or(Ok(()), |text| Err(refused(text)))
     }
 
     /// Returns whether `--network` has no name, which lists the known networks.

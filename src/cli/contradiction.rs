@@ -66,9 +66,6 @@ impl Arguments {
         }
         let has_no_place =
             matches!(&self.scene, Some(Subcommands::Inspect(Inspect { address, .. })) if address.is_empty());
-        if has_no_place && let Some(error) = missing_bootstrap_peers(&self.options) {
-            return Some(error);
-        }
         let (is_inspecting, is_demo) = (matches!(self.scene, Some(Subcommands::Inspect(_))), nodes.is_some());
         let conflicts = [
             (
@@ -139,9 +136,12 @@ impl Arguments {
 
 /// Returns the error for `inspect --network NAME` if neither the network nor an option provides a peer. `inspect` does
 /// not use mDNS, so it could never find one.
-fn missing_bootstrap_peers(options: &Options) -> Option<String> {
+pub(super) fn missing_bootstrap_peers(arguments: &Arguments) -> Option<String> {
+    let Some(Subcommands::Inspect(Inspect { address, .. })) = &arguments.scene else { return None };
+    let options = &arguments.options;
     let network = options.joined.as_ref()?;
-    if !network.bootstrap.is_empty() || !options.peer.is_empty() || !options.bootstrap.is_empty() {
+    if !network.bootstrap.is_empty() || !address.is_empty() || !options.peer.is_empty() || !options.bootstrap.is_empty()
+    {
         return None;
     }
     let name = &network.name;
