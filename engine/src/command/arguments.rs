@@ -1,4 +1,4 @@
-//! Parses the arguments of a command, with a method for each kind of argument.
+//! Parses the arguments of a command, with one method for each kind of argument.
 
 mod names;
 mod network;
@@ -14,129 +14,130 @@ use std::{
 use data_encoding::HEXLOWER_PERMISSIVE;
 
 use super::{
-    ByKey, Expected, Figure, Meaning, ModeChoice, Moment, NameMatch, Nodes, ParseError, ScriptCommand, Spec, parse,
-    spec,
-    words::{Form, Quoting, Word, Words, option_name},
+    ByKey, Expected, Figure, Meaning, ModeChoice, Moment, NameMatch, Nodes, ParseError, ScriptCommand, Spec, spec,
+    words::{QuoteError, Word, Words, option_name},
 };
 use crate::{
     dht::{Key, Multiaddr, PeerId, Quorum, name, peer_of, printable, verdict::Code},
     files, glossary,
 };
-use names::several;
+use names::ambiguous_suffix_message;
 
-/// Characters of the shortest ending of a peer ID that finds the peer. Shorter endings are too common.
+/// Minimum length, in characters, of a suffix that identifies a peer ID. Shorter suffixes match too many peers.
 pub const MIN_TAIL: usize = 4;
-/// The highest churn per minute: a hundred nodes per second.
-pub const MAX_RATE: u32 = 6_000;
-/// The longest duration that a command accepts. Anything longer is a typo.
-const MAX_DURATION: Duration = Duration::from_secs(60 * 60);
-/// What stands between the first and the last node of a range: a hyphen, or what slides and editors turn it into.
-const DASHES: [char; 6] = ['-', '–', '—', '−', '‐', '\u{2011}'];
-/// The speeds of a replay, as powers of two.
+/// The playback speeds of a replay, as exponents of two.
 pub const SPEEDS: RangeInclusive<i32> = -3..=6;
 
-const NO_DURATION: &str = "is not a duration (examples: 150ms, 2s, 1m)";
-const NO_NODE: &str = "is not a node: use n7, n3-n9, random:10, holders:10, far:1, or the end of a peer ID";
+/// Maximum churn rate in nodes per minute, which is a hundred nodes per second.
+pub const MAX_CHURN_RATE: u32 = 6_000;
+/// The longest duration that a command accepts. Anything longer is assumed to be a typo.
+const MAX_DURATION: Duration = Duration::from_secs(60 * 60);
+/// The separators accepted in a node range: a hyphen, and the dashes that slides and editors replace it with.
+const RANGE_SEPARATORS: [char; 6] = ['-', '–', '—', '−', '‐', '\u{2011}'];
 
-/// The arguments that have not been parsed.
+const INVALID_DURATION: &str = "is not a duration (examples: 150ms, 2s, 1m)";
+const INVALID_NODE: &str = "is not a node: use n7, n3-n9, random:10, holders:10, far:1, or the end of a peer ID";
+
+/// Consumes the arguments of a command from left to right.
 pub(super) struct ArgumentReader<'a> {
     line: &'a str,
+    /// The words that have not been consumed yet.
     words: Words<'a>,
     spec: &'static Spec,
-    find: &'a dyn Fn(&str) -> NameMatch,
-    /// How the key or peer among them was interpreted.
-    pub(super) meaning: Option<Meaning>,
+    find_peer: &'a dyn Fn(&str) -> NameMatch,
+    /// How the key or peer argument was interpreted, if it is more than plain text.
+    pub(super) interpretation: Option<Meaning>,
 }
 
 impl<'a> ArgumentReader<'a> {
-    /// Returns the arguments of a command; `words` starts after its name.
-    pub(super) fn of(
+    /// Creates a reader for `words`, which must start after the name of the command.
+    pub(super) fn new(
         line: &'a str,
         words: Words<'a>,
         spec: &'static Spec,
-        find: &'a dyn Fn(&str) -> NameMatch,
+        find_peer: &'a dyn Fn(&str) -> NameMatch,
     ) -> Self {
-        Self { line, words, spec, find, meaning: None }
+        Self { line, words, spec, find_peer, interpretation: None }
     }
 
+    /// Parses the rest of the line as the value of a record: text, or hex digits after an unquoted `0x`.
     pub(super) fn value(&mut self) -> Result<Vec<u8>, ParseError> {
-        let word = self.words.rest();
-        let word = self.checked(word, "value")?;
+        let word = self.rest_of_line("value")?;
         match word.text.strip_prefix("0x") {
-            Some(digits) if word.form == Form::Bare => self.bytes(&word, digits),
+            Some(digits) if word.is_bare() => self.decode_hex(&word, digits),
             _ => Ok(word.text.into_bytes()),
         }
     }
 
-    /// Parses the rest of the line as text.
+    /// Parses the rest of the line as non-empty text.
     pub(super) fn text(&mut self) -> Result<String, ParseError> {
-        let word = self.words.rest();
-        let word = self.checked(word, "text")?;
-        if word.plain().is_empty() {
-            self.wrong(&word, "the text is empty, so every result would match")
-        } else {
-            Ok(word.text)
+        let word = self.rest_of_line("text")?;
+        if word.unquoted().is_empty() {
+            return Err(self.error(&word, "the text is empty, so every result would match"));
         }
+        Ok(word.text)
     }
 
-    /// Parses what is expected: an unquoted outcome, with or without `not` before it. Anything else is text.
-    pub(super) fn expected(&mut self) -> Result<Expected, ParseError> {
-        let mut bare = self.words.clone().map(|word| (word.form == Form::Bare).then_some(word.raw));
-        let words = (bare.next().flatten(), bare.next().map(Option::unwrap_or_default), bare.next());
-        let expected = match words {
-            (Some(word), None, _) => Code::of_word(word).map(Expected::Outcome),
-            (Some("not"), Some(word), None) => Code::of_word(word).map(Expected::NotOutcome),
+    /// Parses the argument of `expect`: an unquoted outcome, optionally preceded by `not`. Anything else is text.
+    pub(super) fn expectation(&mut self) -> Result<Expected, ParseError> {
+        // A third word is enough to rule out both forms of an outcome.
+        let words: Vec<_> = self.words.clone().take(3).collect();
+        let all_bare = words.iter().all(Word::is_bare);
+        let outcome = match words.as_slice() {
+            [code] if all_bare => Code::of_word(code.raw).map(Expected::Outcome),
+            [first, code] if all_bare && first.raw == "not" => Code::of_word(code.raw).map(Expected::NotOutcome),
             _ => None,
         };
-        let text = self.text()?; // consumes the rest of the line in any case
-        Ok(expected.unwrap_or(Expected::Text(text)))
+
+        // The rest of the line must be consumed even if it is an outcome.
+        let text = self.text()?;
+        Ok(outcome.unwrap_or(Expected::Text(text)))
     }
 
     pub(super) fn file(&mut self) -> Result<PathBuf, ParseError> {
-        let word = self.word("file")?;
-        if word.plain().is_empty() {
-            self.wrong(&word, "the file name is empty")
-        } else {
-            Ok(files::typed_path(word.plain()))
+        let word = self.next_word("file")?;
+        if word.unquoted().is_empty() {
+            return Err(self.error(&word, "the file name is empty"));
         }
+        Ok(files::typed_path(word.unquoted()))
     }
 
-    /// Parses a file name; returns `None` for `off` without quotes.
+    /// Parses a file name, or returns `None` for an unquoted `off`.
     pub(super) fn file_or_off(&mut self) -> Result<Option<PathBuf>, ParseError> {
-        if self.flag("off") { Ok(None) } else { self.file().map(Some) }
+        if self.eat_flag("off") { Ok(None) } else { self.file().map(Some) }
     }
 
-    /// Parses the file of a script, or `again` or `off` without quotes.
+    /// Parses the argument of `script`: a file name, or an unquoted `again` or `off`.
     pub(super) fn script(&mut self) -> Result<ScriptCommand, ParseError> {
-        if self.flag("again") {
+        if self.eat_flag("again") {
             return Ok(ScriptCommand::Again);
         }
         Ok(self.file_or_off()?.map_or(ScriptCommand::Off, ScriptCommand::Play))
     }
 
-    pub(super) fn maybe_name(&mut self) -> Option<String> {
-        self.words.next().map(|word| word.plain().to_owned())
+    pub(super) fn optional_name(&mut self) -> Option<String> {
+        self.words.next().map(|word| word.unquoted().to_owned())
     }
 
-    /// Returns whether no argument is left.
+    /// Returns `true` if all arguments have been consumed.
     pub(super) fn is_at_end(&self) -> bool {
-        self.words.clone().next().is_none()
+        self.words.peek().is_none()
     }
 
-    pub(super) fn maybe_duration(&mut self) -> Result<Option<Duration>, ParseError> {
+    pub(super) fn optional_duration(&mut self) -> Result<Option<Duration>, ParseError> {
         if self.is_at_end() { Ok(None) } else { self.duration().map(Some) }
     }
 
-    pub(super) fn figure(&mut self) -> Result<Figure, ParseError> {
-        let word = self.word("name of a number")?;
-        let known = Figure::ALL.map(Figure::word);
-        match Figure::of_word(word.plain()) {
-            Some(figure) => Ok(figure),
-            None => self.refuse(&word, &format!("is not a number that can be asked for: use {}", known.join(", "))),
-        }
+    /// Parses the name of a number that a quiz can ask for.
+    pub(super) fn variable(&mut self) -> Result<Figure, ParseError> {
+        let word = self.next_word("name of a number")?;
+        Figure::of_word(word.unquoted()).ok_or_else(|| {
+            let names = Figure::ALL.map(Figure::word).join(", ");
+            self.invalid(&word, format!("is not a number that can be asked for: use {names}"))
+        })
     }
 
-    /// Parses any number of peers, up to the end of the line.
+    /// Parses zero or more peers, up to the end of the line.
     pub(super) fn peers(&mut self) -> Result<Vec<PeerId>, ParseError> {
         let mut peers = Vec::new();
         while !self.is_at_end() {
@@ -145,331 +146,387 @@ impl<'a> ArgumentReader<'a> {
         Ok(peers)
     }
 
-    pub(super) fn maybe_peer(&mut self) -> Result<Option<PeerId>, ParseError> {
+    pub(super) fn optional_peer(&mut self) -> Result<Option<PeerId>, ParseError> {
         if self.is_at_end() { Ok(None) } else { self.peer().map(Some) }
     }
 
-    /// Parses `--last` and its duration, if present.
-    pub(super) fn last(&mut self) -> Result<Option<Duration>, ParseError> {
-        if self.flag("--last") { self.duration().map(Some) } else { Ok(None) }
+    /// Parses `--last DUR`, if it is present.
+    pub(super) fn last_option(&mut self) -> Result<Option<Duration>, ParseError> {
+        if self.eat_flag("--last") { self.duration().map(Some) } else { Ok(None) }
     }
 
-    /// Parses an address, which must not contain another peer's ID.
-    pub(super) fn address_of(&mut self, peer: &PeerId) -> Result<Multiaddr, ParseError> {
-        let word = self.word("multiaddr")?;
-        let Some(address) = name::address(word.plain()) else {
-            return self.wrong(&word, no_address(word.plain(), "is not"));
+    /// Parses an address of `peer`, and rejects one that contains the ID of a different peer.
+    pub(super) fn address_for(&mut self, peer: &PeerId) -> Result<Multiaddr, ParseError> {
+        let word = self.next_word("multiaddr")?;
+        let Some(address) = name::address(word.unquoted()) else {
+            return Err(self.error(&word, invalid_address_message(word.unquoted(), "is not")));
         };
-        match peer_of(&address) {
-            Some(other) if other != *peer => {
-                self.wrong(&word, format!("this address belongs to another peer: {other}, not {peer}"))
-            }
-            _ => Ok(address),
+
+        if let Some(other) = peer_of(&address)
+            && other != *peer
+        {
+            return Err(self.error(&word, format!("this address belongs to another peer: {other}, not {peer}")));
         }
+        Ok(address)
     }
 
     pub(super) fn mode(&mut self) -> Result<ModeChoice, ParseError> {
-        let word = self.word("mode")?;
-        word.plain().parse().or_else(|_| self.refuse(&word, "is not a mode: use server, client or auto"))
+        let word = self.next_word("mode")?;
+        word.unquoted().parse().map_err(|_| self.invalid(&word, "is not a mode: use server, client or auto"))
     }
 
-    /// Parses `on` or `off`.
-    pub(super) fn switch(&mut self) -> Result<bool, ParseError> {
-        let word = self.word("on or off")?;
-        match word.plain().to_ascii_lowercase().as_str() {
+    pub(super) fn on_or_off(&mut self) -> Result<bool, ParseError> {
+        let word = self.next_word("on or off")?;
+        match word.unquoted().to_ascii_lowercase().as_str() {
             "on" => Ok(true),
             "off" => Ok(false),
-            _ => self.refuse(&word, "is not valid: use on or off"),
+            _ => Err(self.invalid(&word, "is not valid: use on or off")),
         }
     }
 
     pub(super) fn quorum(&mut self) -> Result<Quorum, ParseError> {
-        let word = self.word("quorum")?;
-        match word.plain().to_ascii_lowercase().as_str() {
+        let word = self.next_word("quorum")?;
+        match word.unquoted().to_ascii_lowercase().as_str() {
             "one" => Ok(Quorum::One),
             "majority" => Ok(Quorum::Majority),
             "all" => Ok(Quorum::All),
-            "0" => self.refuse(&word, "is too small for a quorum: use one, majority, all or a number from 1"),
+            "0" => Err(self.invalid(&word, "is too small for a quorum: use one, majority, all or a number from 1")),
             other => match other.parse::<NonZeroUsize>() {
-                Ok(n) => Ok(Quorum::N(n)),
-                Err(_) => self.refuse(&word, "is not a quorum: use one, majority, all or a number from 1"),
+                Ok(count) => Ok(Quorum::N(count)),
+                Err(_) => Err(self.invalid(&word, "is not a quorum: use one, majority, all or a number from 1")),
             },
         }
     }
 
-    /// Parses a number of nodes or of steps, if there is one.
-    pub(super) fn maybe_count(&mut self, of: &str) -> Result<Option<usize>, ParseError> {
+    /// Parses a positive count, if an argument is left. `unit` names what is counted in the error message.
+    pub(super) fn optional_count(&mut self, unit: &str) -> Result<Option<usize>, ParseError> {
         let Some(word) = self.words.next() else { return Ok(None) };
-        match word.plain().parse() {
+        match word.unquoted().parse() {
             Ok(count @ 1..) => Ok(Some(count)),
-            _ => self.refuse(&word, &format!("is not a number of {of}: use a number from 1")),
+            _ => Err(self.invalid(&word, format!("is not a number of {unit}: use a number from 1"))),
         }
     }
 
-    /// Skips the next word if it is this flag, in either case.
-    pub(super) fn flag(&mut self, flag: &str) -> bool {
-        let before = self.words.clone();
-        let is_there = self.words.next().is_some_and(|word| is_flag(&word, flag));
-        if !is_there {
-            self.words = before;
+    /// Consumes the next word and returns `true` if it matches `flag`, ignoring case.
+    pub(super) fn eat_flag(&mut self, flag: &str) -> bool {
+        let is_match = self.words.peek().is_some_and(|word| matches_flag(&word, flag));
+        if is_match {
+            self.words.next();
         }
-        is_there
+        is_match
     }
 
-    /// Does the same only for this very spelling: others are keys.
-    pub(super) fn exact_flag(&mut self, flag: &str) -> bool {
-        self.words.clone().next().is_some_and(|word| word.raw == flag) && self.flag(flag)
+    /// Like [`Self::eat_flag`], but requires the exact spelling, so that all other spellings remain usable as keys.
+    pub(super) fn eat_exact_flag(&mut self, flag: &str) -> bool {
+        self.words.peek().is_some_and(|word| word.raw == flag) && self.eat_flag(flag)
     }
 
-    /// Parses a key, unless the line ends or a comment begins.
-    pub(super) fn maybe_key(&mut self) -> Result<Option<Key>, ParseError> {
-        if self.words.clone().next().is_none_or(|word| word.raw == "#") {
-            Ok(None)
-        } else {
-            self.key_or_peer().map(Some)
+    /// Parses a key, unless the line ends or a comment starts here.
+    pub(super) fn optional_key(&mut self) -> Result<Option<Key>, ParseError> {
+        match self.words.peek() {
+            Some(word) if word.raw != "#" => self.key_or_peer().map(Some),
+            _ => Ok(None),
         }
     }
 
-    /// Parses a single demo node.
+    /// Parses a selector that matches exactly one demo node.
     pub(super) fn node(&mut self) -> Result<Nodes, ParseError> {
-        let word = self.word("node")?;
-        let node = self.nodes_of(&word)?;
-        if node.is_one() { Ok(node) } else { self.refuse(&word, "selects more than one node") }
+        let word = self.next_word("node")?;
+        let selector = self.parse_selector(&word)?;
+        if !selector.is_one() {
+            return Err(self.invalid(&word, "selects more than one node"));
+        }
+        Ok(selector)
     }
 
-    /// Parses one or more demo nodes, up to the end of the line.
+    /// Parses one or more demo node selectors, up to the end of the line.
     pub(super) fn nodes(&mut self) -> Result<Vec<Nodes>, ParseError> {
-        let first = self.word("node")?;
-        let mut nodes = vec![self.nodes_of(&first)?];
-        while let Some(word) = self.words.next() {
-            nodes.push(self.nodes_of(&self.checked(Some(word), "node")?)?);
-        }
-        Ok(nodes)
-    }
-
-    fn nodes_of(&mut self, word: &Word<'_>) -> Result<Nodes, ParseError> {
-        let name = word.plain();
-        if let Some((of @ ("random" | "holders" | "closest" | "far"), rest)) = name.split_once(':') {
-            let (count, key) = rest.split_once(':').map_or((rest, None), |(count, key)| (count, Some(key)));
-            let or = match of {
-                "holders" => ", half or all",
-                "random" => ", or half",
-                _ => "",
-            };
-            let which = match (of, count.parse()) {
-                ("random", Ok(count @ 1..)) if key.is_none() => return Ok(Nodes::Random(count)),
-                ("random", _) if rest.eq_ignore_ascii_case("half") => return Ok(Nodes::RandomHalf),
-                ("holders", Ok(count @ 1..)) => ByKey::Holders(count),
-                ("holders", _) if count.eq_ignore_ascii_case("half") => ByKey::HalfOfHolders,
-                ("holders", _) if count.eq_ignore_ascii_case("all") => ByKey::AllHolders,
-                ("closest", Ok(count @ 1..)) => ByKey::Closest(count),
-                ("far", Ok(count @ 1..)) => ByKey::Far(count),
-                _ => {
-                    let why = format!("{} must be a number from 1{or} (in {})", printable(rest), printable(name));
-                    return self.wrong(word, why);
-                }
-            };
-            let key = key.map(|key| self.key_within(key)).transpose()?;
-            return Ok(Nodes::ByKey { which, key });
-        }
-        let (first, last) = name.split_once(DASHES).unwrap_or((name, name));
-        match (node_number(first), node_number(last)) {
-            (Some(first), Some(last)) if first <= last => Ok(Nodes::Range { first, last }),
-            (Some(_), Some(_)) => self.refuse(word, "is in reverse order: put the smaller number first"),
-            _ => match self.look_up(name) {
-                NameMatch::One(peer) => Ok(Nodes::Peer(peer)),
-                NameMatch::Many(peers) => self.wrong(word, several(name, peers)),
-                NameMatch::None => self.refuse(word, NO_NODE),
-            },
-        }
-    }
-
-    /// Parses a number of nodes per minute, or `off`.
-    pub(super) fn rate(&mut self) -> Result<Option<u32>, ParseError> {
-        let word = self.word("rate")?;
-        match (word.plain(), word.plain().parse()) {
-            ("0", _) => Ok(None),
-            (off, _) if off.eq_ignore_ascii_case("off") => Ok(None),
-            (_, Ok(rate @ 1..=MAX_RATE)) => Ok(Some(rate)),
-            _ => self.refuse(&word, &format!("is not a rate: use 1 to {MAX_RATE} nodes per minute, or off")),
-        }
-    }
-
-    /// Parses a duration; `0` needs no unit.
-    pub(super) fn duration(&mut self) -> Result<Duration, ParseError> {
-        let word = self.word("duration")?;
-        match humantime::parse_duration(word.plain()) {
-            Ok(duration) if duration <= MAX_DURATION => Ok(duration),
-            Ok(_) => self.refuse(&word, "is too long: use an hour at most"),
-            Err(_) => self.refuse(&word, NO_DURATION),
-        }
-    }
-
-    /// Parses a moment of a recording: a time as the screen shows it, a percentage with its sign, a duration back from
-    /// here (`-5s`), a time of day (`at 14:05`), or `now`.
-    pub(super) fn moment(&mut self) -> Result<Moment, ParseError> {
-        let next = self.words.clone().next().map(|word| word.plain().to_owned()).unwrap_or_default();
-        if next.ends_with('%') {
-            return self.percent().map(Moment::Part);
-        }
-        let word = self.word("duration")?;
-        if next.eq_ignore_ascii_case("now") {
-            return Ok(Moment::Now);
-        }
-        if next.eq_ignore_ascii_case("at") {
-            let word = self.word("time of day")?;
-            let time = time_of_day(word.plain()).map(Moment::TimeOfDay);
-            return time.map_or_else(|| self.refuse(&word, "is not a time of day (example: 14:05)"), Ok);
-        }
-        let moment = match next.strip_prefix(['-', '−', '–']) {
-            Some(back) => length(back).map(Moment::Back),
-            None => length(&next).map(Moment::At),
-        };
-        moment.map_or_else(|| self.refuse(&word, NO_DURATION), Ok)
-    }
-
-    /// Parses the speed of a replay, as the screen shows it (`2×`, `1/2×`) or as a decimal. Returns its power of two.
-    pub(super) fn speed(&mut self) -> Result<i32, ParseError> {
-        let word = self.word("speed")?;
-        let factor = word.plain().trim_end_matches(['x', 'X', '×']);
-        let factor = match factor.split_once('/') {
-            Some(("1", part)) => part.parse().ok().map(|part: f64| 1.0 / part),
-            Some(_) => None,
-            None => factor.parse().ok(),
-        };
-        let found = factor.and_then(|factor| {
-            SPEEDS.into_iter().find(|power| (f64::from(*power).exp2() - factor).abs() < f64::EPSILON)
-        });
-        found.map_or_else(|| self.refuse(&word, "is not a speed: use 1/8, 1/4, 1/2, 1, 2, 4, 8, 16, 32 or 64"), Ok)
-    }
-
-    /// Parses a percentage, with or without its sign.
-    pub(super) fn percent(&mut self) -> Result<u8, ParseError> {
-        let word = self.word("percentage")?;
-        match word.plain().trim_end_matches('%').parse() {
-            Ok(percent @ 0..=100) => Ok(percent),
-            _ => self.refuse(&word, "is not a percentage: use 0 to 100"),
-        }
-    }
-
-    /// Parses a percentage; `off` is 0.
-    pub(super) fn percent_or_off(&mut self) -> Result<u8, ParseError> {
-        if self.flag("off") { Ok(0) } else { self.percent() }
-    }
-
-    /// Parses what help is wanted on, if anything: a command, or a term of the glossary, which may be several words.
-    pub(super) fn help_topic(&mut self) -> Result<Option<String>, ParseError> {
-        let Some(word) = self.words.next() else { return Ok(None) };
-        if let Some(spec) = spec::named(word.plain()) {
-            return Ok(Some(spec.name.to_owned()));
-        }
-        let more = self.words.by_ref().map(|word| word.plain().to_owned());
-        let term = std::iter::once(word.plain().to_owned()).chain(more).collect::<Vec<_>>().join(" ");
-        let is_explained = !glossary::entries(&term).is_empty() || spec::explaining(&term).next().is_some();
-        if glossary::has_term(&term) || is_explained && spec::nearest(&term).is_none() {
-            Ok(Some(term))
-        } else {
-            Err(parse::unknown(word.plain(), word.at.clone()))
-        }
-    }
-
-    /// Fails if there is another argument.
-    pub(super) fn end(&mut self) -> Result<(), ParseError> {
-        match self.words.next() {
-            None => Ok(()),
-            Some(word) => self.unexpected(&word),
-        }
-    }
-
-    fn word(&mut self, what: &str) -> Result<Word<'a>, ParseError> {
-        let word = self.words.next();
-        self.checked(word, what)
-    }
-
-    fn checked(&self, word: Option<Word<'a>>, what: &str) -> Result<Word<'a>, ParseError> {
-        let Some(word) = word else {
-            return self
-                .wrong_at(self.line.len()..self.line.len(), format!("the {what} is missing ({})", self.spec.usage()));
-        };
-        match word.fault {
-            None => Ok(word),
-            Some(Quoting::Open(quote)) => self.wrong(&word, format!("the closing {quote} is missing")),
-            Some(Quoting::Glued) => {
-                self.wrong(&word, format!("a space must follow the closing quote in {}", printable(word.raw)))
+        let mut selectors = Vec::new();
+        loop {
+            let word = self.next_word("node")?;
+            selectors.push(self.parse_selector(&word)?);
+            if self.is_at_end() {
+                return Ok(selectors);
             }
         }
     }
 
-    fn bytes(&self, word: &Word<'_>, digits: &str) -> Result<Vec<u8>, ParseError> {
-        if let Some(other) = digits.chars().find(|c| !c.is_ascii_hexdigit()) {
-            let (other, typed) = (printable(&other.to_string()), printable(word.raw));
-            return self
-                .wrong(word, format!("{other} is not a hex digit (in {typed}); quote the argument to use it as text"));
+    fn parse_selector(&mut self, word: &Word<'_>) -> Result<Nodes, ParseError> {
+        let text = word.unquoted();
+        if let Some((kind @ ("random" | "holders" | "closest" | "far"), parameters)) = text.split_once(':') {
+            return self.parse_counted_selector(word, kind, parameters);
         }
-        let odd = |_| self.refuse(word, "has an odd number of hex digits: each byte needs two");
-        HEXLOWER_PERMISSIVE.decode(digits.as_bytes()).or_else(odd)
+
+        let (first, last) = text.split_once(RANGE_SEPARATORS).unwrap_or((text, text));
+        if let (Some(first), Some(last)) = (node_number(first), node_number(last)) {
+            if first > last {
+                return Err(self.invalid(word, "is in reverse order: put the smaller number first"));
+            }
+            return Ok(Nodes::Range { first, last });
+        }
+
+        match self.resolve_peer(text) {
+            NameMatch::One(peer) => Ok(Nodes::Peer(peer)),
+            NameMatch::Many(count) => Err(self.error(word, ambiguous_suffix_message(text, count))),
+            NameMatch::None => Err(self.invalid(word, INVALID_NODE)),
+        }
     }
 
-    /// Fails with a sentence that begins with the word.
-    fn refuse<T>(&self, word: &Word<'_>, rest: &str) -> Result<T, ParseError> {
-        self.wrong(word, format!("{} {rest}", printable(word.plain())))
+    /// Parses a selector of the form `KIND:COUNT` or `KIND:COUNT:KEY`. `parameters` is the text after the first colon.
+    fn parse_counted_selector(&mut self, word: &Word<'_>, kind: &str, parameters: &str) -> Result<Nodes, ParseError> {
+        let (count, key) = match parameters.split_once(':') {
+            Some((count, key)) => (count, Some(key)),
+            None => (parameters, None),
+        };
+
+        let selector = match (kind, count.parse()) {
+            ("random", Ok(count @ 1..)) if key.is_none() => return Ok(Nodes::Random(count)),
+            ("random", _) if parameters.eq_ignore_ascii_case("half") => return Ok(Nodes::RandomHalf),
+            ("holders", Ok(count @ 1..)) => ByKey::Holders(count),
+            ("holders", _) if count.eq_ignore_ascii_case("half") => ByKey::HalfOfHolders,
+            ("holders", _) if count.eq_ignore_ascii_case("all") => ByKey::AllHolders,
+            ("closest", Ok(count @ 1..)) => ByKey::Closest(count),
+            ("far", Ok(count @ 1..)) => ByKey::Far(count),
+            _ => {
+                let alternatives = match kind {
+                    "holders" => ", half or all",
+                    "random" => ", or half",
+                    _ => "",
+                };
+                let parameters = printable(parameters);
+                let selector = printable(word.unquoted());
+                let message = format!("{parameters} must be a number from 1{alternatives} (in {selector})");
+                return Err(self.error(word, message));
+            }
+        };
+
+        let key = key.map(|key| self.parse_embedded_key(key)).transpose()?;
+        Ok(Nodes::ByKey { which: selector, key })
     }
 
-    fn unexpected<T>(&self, word: &Word<'_>) -> Result<T, ParseError> {
-        let what = if option_name(word.raw).is_some() { "unknown option" } else { "unexpected argument" };
-        self.wrong(word, format!("{what} {} ({})", printable(word.raw), self.spec.usage()))
+    /// Parses a churn rate in nodes per minute, or returns `None` for `off` and `0`.
+    pub(super) fn churn_rate(&mut self) -> Result<Option<u32>, ParseError> {
+        let word = self.next_word("rate")?;
+        let text = word.unquoted();
+        if text == "0" || text.eq_ignore_ascii_case("off") {
+            return Ok(None);
+        }
+
+        match text.parse() {
+            Ok(rate @ 1..=MAX_CHURN_RATE) => Ok(Some(rate)),
+            _ => Err(self.invalid(&word, format!("is not a rate: use 1 to {MAX_CHURN_RATE} nodes per minute, or off"))),
+        }
     }
 
-    fn wrong<T>(&self, word: &Word<'_>, why: impl Display) -> Result<T, ParseError> {
-        self.wrong_at(word.at.clone(), why)
+    /// Parses a duration of at most [`MAX_DURATION`]. Only `0` may be written without a unit.
+    pub(super) fn duration(&mut self) -> Result<Duration, ParseError> {
+        let word = self.next_word("duration")?;
+        match humantime::parse_duration(word.unquoted()) {
+            Ok(duration) if duration <= MAX_DURATION => Ok(duration),
+            Ok(_) => Err(self.invalid(&word, "is too long: use an hour at most")),
+            Err(_) => Err(self.invalid(&word, INVALID_DURATION)),
+        }
     }
 
-    fn wrong_at<T>(&self, at: Range<usize>, why: impl Display) -> Result<T, ParseError> {
-        Err(ParseError { at, text: format!("{}: {why}", self.spec.name) })
+    /// Parses a position in a recording: an absolute time (`1:30`), a percentage (`50%`), a step back (`-5s`), a time
+    /// of day (`at 14:05`), or `now`.
+    pub(super) fn jump_target(&mut self) -> Result<Moment, ParseError> {
+        if self.words.peek().is_some_and(|word| word.unquoted().ends_with('%')) {
+            return self.percent().map(Moment::Part);
+        }
+
+        let word = self.next_word("duration")?;
+        let text = word.unquoted();
+        if text.eq_ignore_ascii_case("now") {
+            return Ok(Moment::Now);
+        }
+        if text.eq_ignore_ascii_case("at") {
+            return self.time_of_day().map(Moment::TimeOfDay);
+        }
+
+        let target = match text.strip_prefix(['-', '−', '–']) {
+            Some(offset) => parse_offset(offset).map(Moment::Back),
+            None => parse_offset(text).map(Moment::At),
+        };
+        target.ok_or_else(|| self.invalid(&word, INVALID_DURATION))
+    }
+
+    fn time_of_day(&mut self) -> Result<Duration, ParseError> {
+        let word = self.next_word("time of day")?;
+        parse_time_of_day(word.unquoted()).ok_or_else(|| self.invalid(&word, "is not a time of day (example: 14:05)"))
+    }
+
+    /// Parses a playback speed, and returns it as an exponent of two.
+    pub(super) fn speed(&mut self) -> Result<i32, ParseError> {
+        let word = self.next_word("speed")?;
+        parse_speed(word.unquoted())
+            .ok_or_else(|| self.invalid(&word, "is not a speed: use 1/8, 1/4, 1/2, 1, 2, 4, 8, 16, 32 or 64"))
+    }
+
+    /// Parses a percentage. The percent sign is optional.
+    pub(super) fn percent(&mut self) -> Result<u8, ParseError> {
+        let word = self.next_word("percentage")?;
+        match word.unquoted().trim_end_matches('%').parse() {
+            Ok(percent @ 0..=100) => Ok(percent),
+            _ => Err(self.invalid(&word, "is not a percentage: use 0 to 100")),
+        }
+    }
+
+    /// Parses a percentage, treating `off` as 0.
+    pub(super) fn percent_or_off(&mut self) -> Result<u8, ParseError> {
+        if self.eat_flag("off") { Ok(0) } else { self.percent() }
+    }
+
+    /// Parses the optional topic of `help`: a command, or a glossary term of one or more words.
+    pub(super) fn help_topic(&mut self) -> Result<Option<String>, ParseError> {
+        let Some(first) = self.words.next() else { return Ok(None) };
+        if let Some(spec) = spec::find(first.unquoted()) {
+            return Ok(Some(spec.name.to_owned()));
+        }
+
+        let mut term = first.unquoted().to_owned();
+        for word in &mut self.words {
+            term.push(' ');
+            term.push_str(word.unquoted());
+        }
+
+        // A term that is only mentioned somewhere is rejected if it looks like a mistyped command.
+        let is_mentioned = !glossary::entries(&term).is_empty() || spec::explaining(&term).next().is_some();
+        if glossary::has_term(&term) || (is_mentioned && spec::suggest(&term).is_none()) {
+            Ok(Some(term))
+        } else {
+            Err(ParseError::unknown_command(first.unquoted(), first.span.clone()))
+        }
+    }
+
+    /// Returns an error if any argument is left.
+    pub(super) fn expect_end(&mut self) -> Result<(), ParseError> {
+        match self.words.next() {
+            Some(word) => Err(self.unexpected(&word)),
+            None => Ok(()),
+        }
+    }
+
+    /// Consumes the next word. `description` names the argument in the error message if it is missing.
+    fn next_word(&mut self, description: &str) -> Result<Word<'a>, ParseError> {
+        let word = self.words.next();
+        self.require_word(word, description)
+    }
+
+    /// Consumes the rest of the line as a single word.
+    fn rest_of_line(&mut self, description: &str) -> Result<Word<'a>, ParseError> {
+        let word = self.words.take_rest();
+        self.require_word(word, description)
+    }
+
+    /// Returns `word` if it is present and correctly quoted.
+    fn require_word(&self, word: Option<Word<'a>>, description: &str) -> Result<Word<'a>, ParseError> {
+        let Some(word) = word else {
+            let end = self.line.len();
+            return Err(self.error_at(end..end, format!("the {description} is missing ({})", self.spec.usage())));
+        };
+
+        match word.quote_error {
+            None => Ok(word),
+            Some(QuoteError::Unclosed(quote)) => Err(self.error(&word, format!("the closing {quote} is missing"))),
+            Some(QuoteError::MissingSpace) => {
+                Err(self.error(&word, format!("a space must follow the closing quote in {}", printable(word.raw))))
+            }
+        }
+    }
+
+    /// Decodes `digits`, the part of `word` after `0x`.
+    fn decode_hex(&self, word: &Word<'_>, digits: &str) -> Result<Vec<u8>, ParseError> {
+        if let Some(invalid) = digits.chars().find(|c| !c.is_ascii_hexdigit()) {
+            let invalid = printable(&invalid.to_string());
+            let argument = printable(word.raw);
+            let message = format!("{invalid} is not a hex digit (in {argument}); quote the argument to use it as text");
+            return Err(self.error(word, message));
+        }
+
+        HEXLOWER_PERMISSIVE
+            .decode(digits.as_bytes())
+            .map_err(|_| self.invalid(word, "has an odd number of hex digits: each byte needs two"))
+    }
+
+    /// Builds an error whose message starts with the word, followed by `predicate`, such as "is not a mode".
+    fn invalid(&self, word: &Word<'_>, predicate: impl Display) -> ParseError {
+        self.error(word, format!("{} {predicate}", printable(word.unquoted())))
+    }
+
+    fn unexpected(&self, word: &Word<'_>) -> ParseError {
+        let problem = if option_name(word.raw).is_some() { "unknown option" } else { "unexpected argument" };
+        self.error(word, format!("{problem} {} ({})", printable(word.raw), self.spec.usage()))
+    }
+
+    fn error(&self, word: &Word<'_>, message: impl Display) -> ParseError {
+        self.error_at(word.span.clone(), message)
+    }
+
+    fn error_at(&self, span: Range<usize>, message: impl Display) -> ParseError {
+        ParseError::new(span, format!("{}: {message}", self.spec.name))
     }
 }
 
-/// Returns whether a word is this flag: an option, or a keyword such as `off`.
-fn is_flag(word: &Word<'_>, flag: &str) -> bool {
+/// Returns `true` if `word` is `flag`, which is an option or a keyword such as `off`.
+fn matches_flag(word: &Word<'_>, flag: &str) -> bool {
     match (option_name(word.raw), option_name(flag)) {
-        (Some(name), Some(option)) => name.eq_ignore_ascii_case(option),
+        (Some(actual), Some(expected)) => actual.eq_ignore_ascii_case(expected),
         _ => word.raw.eq_ignore_ascii_case(flag),
     }
 }
 
-/// Says why a word is not an address. `is_not` stands between it and "a valid multiaddr".
-fn no_address(word: &str, is_not: &str) -> String {
-    match name::with_dns(word) {
-        Some(right) => format!("/ip4/ and /ip6/ take an IP address, not a name: use {right}"),
-        None => format!("{} {is_not} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", printable(word)),
+/// Explains why `text` is not an address. `negation` is inserted between the text and "a valid multiaddr".
+fn invalid_address_message(text: &str, negation: &str) -> String {
+    match name::with_dns(text) {
+        Some(corrected) => format!("/ip4/ and /ip6/ take an IP address, not a name: use {corrected}"),
+        None => format!("{} {negation} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", printable(text)),
     }
 }
 
-/// Parses a length of any size, in units (`90s`) or as the screen shows it (`1:30`).
-fn length(text: &str) -> Option<Duration> {
-    clock_time(text).or_else(|| humantime::parse_duration(text).ok())
+/// Parses a speed as it is displayed (`2×`, `1/2×`) or as a decimal, and returns its exponent of two.
+fn parse_speed(text: &str) -> Option<i32> {
+    let text = text.trim_end_matches(['x', 'X', '×']);
+    let factor: f64 = match text.split_once('/') {
+        Some(("1", denominator)) => 1.0 / denominator.parse::<f64>().ok()?,
+        Some(_) => return None,
+        None => text.parse().ok()?,
+    };
+    SPEEDS.into_iter().find(|&exponent| (f64::from(exponent).exp2() - factor).abs() < f64::EPSILON)
 }
 
-/// Parses a time of day, with or without seconds.
-fn time_of_day(text: &str) -> Option<Duration> {
-    let parts: Option<Vec<u64>> = text.split(':').map(|part| part.parse().ok()).collect();
-    match parts?[..] {
-        [hour @ ..24, minute @ ..60] => Some(Duration::from_secs(hour * 3_600 + minute * 60)),
-        [hour @ ..24, minute @ ..60, second @ ..60] => Some(Duration::from_secs(hour * 3_600 + minute * 60 + second)),
-        _ => None,
-    }
+/// Parses an offset into a recording, either with units (`90s`) or as it is displayed (`1:30`), with no upper limit.
+fn parse_offset(text: &str) -> Option<Duration> {
+    parse_clock_duration(text).or_else(|| humantime::parse_duration(text).ok())
 }
 
-/// Parses minutes and seconds such as 1:30.5, or hours, minutes and seconds.
-fn clock_time(text: &str) -> Option<Duration> {
+/// Parses `HH:MM` or `HH:MM:SS` into the time since midnight.
+fn parse_time_of_day(text: &str) -> Option<Duration> {
+    let parts: Vec<u64> = text.split(':').map(|part| part.parse().ok()).collect::<Option<_>>()?;
+    let seconds = match parts[..] {
+        [hour @ ..24, minute @ ..60] => hour * 3_600 + minute * 60,
+        [hour @ ..24, minute @ ..60, second @ ..60] => hour * 3_600 + minute * 60 + second,
+        _ => return None,
+    };
+    Some(Duration::from_secs(seconds))
+}
+
+/// Parses minutes and seconds (`1:30.5`), or hours, minutes and seconds (`2:00:00`).
+fn parse_clock_duration(text: &str) -> Option<Duration> {
     let (first, rest) = text.split_once(':')?;
-    let parts = [first].into_iter().chain(rest.split(':')).map(|part| part.parse::<f64>().ok());
-    let seconds = parts.reduce(|before, part| Some(before? * 60.0 + part?))??;
-    Duration::try_from_secs_f64(seconds).ok()
+    let mut total: f64 = first.parse().ok()?;
+    for part in rest.split(':') {
+        total = total * 60.0 + part.parse::<f64>().ok()?;
+    }
+    Duration::try_from_secs_f64(total).ok()
 }
 
-/// Returns the number in a demo node's name. Leading zeros are accepted (`n007`).
-pub fn node_number(word: &str) -> Option<usize> {
-    let digits = word.strip_prefix('n')?;
-    digits.bytes().all(|c| c.is_ascii_digit()).then(|| digits.parse().ok())?
+/// Parses the index in the name of a demo node, such as `n7`. Leading zeros are accepted (`n007`).
+pub fn node_number(name: &str) -> Option<usize> {
+    let digits = name.strip_prefix('n')?;
+    // `str::parse` alone would also accept a leading `+`.
+    if !digits.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    digits.parse().ok()
 }

@@ -1,212 +1,245 @@
-//! Completes the word at the cursor.
+//! Tab completion for the command line.
 
 use std::ops::Range;
 
 use super::{
     Spec,
-    copied::{range_of, words_of},
+    copied::{command_span, command_words},
     node_number, spec,
     table::COMMANDS,
     typed,
-    words::{Quoting, Words},
-    write::typed_target,
+    words::{QuoteError, Word, Words},
+    write::format_lookup_target,
 };
 use crate::dht::Key;
 
-/// Most candidates to offer: more than fit on a line, to show that more must be typed.
+/// Limit on the number of candidates. It is more than fit on a line, so the user sees that more must be typed.
 const MAX_CANDIDATES: usize = 100;
 
-/// The names that a line can be completed with.
+/// The selectors offered for an argument that takes exactly one demo node.
+const SINGLE_NODE_SELECTORS: &[&str] = &["random:1", "holders:1", "closest:1", "far:1"];
+/// The selectors offered for an argument that takes any number of demo nodes.
+const MULTI_NODE_SELECTORS: &[&str] =
+    &["random:10", "random:half", "holders:10", "holders:half", "holders:all", "closest:10", "far:10"];
+
+/// The keys and peers from which candidates are drawn.
 pub struct Known<'a> {
-    /// Keys, the most likely ones first.
+    /// The known keys, with the most likely ones first.
     pub keys: &'a mut dyn Iterator<Item = &'a Key>,
-    /// Peers, by node name or by the end of their ID.
+    /// The known peers, each as a node name or as a suffix of its ID.
     pub peers: &'a mut dyn Iterator<Item = String>,
 }
 
-/// A word that may be typed at the cursor.
+/// A word that can be inserted at the cursor.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Candidate {
-    /// As it would be typed.
+    /// The text to insert, quoted if necessary.
     pub word: String,
     pub what: Offer,
 }
 
-/// The kind of a candidate.
+/// What a candidate refers to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Offer {
     Command(&'static Spec),
-    /// A key that was typed, stored or looked up.
+    /// A key that was typed, stored or looked up before.
     Key,
-    /// A peer, by the end of its ID.
+    /// A peer, identified by a suffix of its ID.
     Peer,
     /// A demo node.
     Node,
-    /// A word of the language, for an argument.
+    /// A keyword or an option of the command language.
     Word(&'static str),
 }
 
-/// The candidates for the word at the cursor, and its position.
+/// The result of completing the word at the cursor.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Completion {
-    /// The bytes of the line that a candidate replaces.
+    /// The byte range of the line that a candidate replaces.
     pub at: Range<usize>,
-    /// Best first.
+    /// The candidates, with the best match first.
     pub candidates: Vec<Candidate>,
 }
 
-/// Returns the candidates at the cursor, a byte index into the line.
-pub fn complete(line: &str, cursor: usize, mut known: Known<'_>) -> Completion {
-    let cursor = (0..=cursor.min(line.len())).rev().find(|at| line.is_char_boundary(*at)).unwrap_or(0);
-    let command = range_of(line);
-    let is_mark = |part: &str| !part.trim().is_empty();
-    if cursor < command.start && is_mark(&line[..command.start])
-        || cursor > command.end && is_mark(&line[command.end..])
-    {
-        return Completion { at: cursor..cursor, candidates: Vec::new() }; // next to a bullet, prompt or backtick
+/// Completes the word at `cursor`, which is a byte index into `line`.
+pub fn complete(line: &str, cursor: usize, mut sources: Known<'_>) -> Completion {
+    let mut cursor = cursor.min(line.len());
+    while !line.is_char_boundary(cursor) {
+        cursor -= 1;
     }
-    let word = TypedWord::of(line, cursor);
-    let mut candidates = Candidates::like(&word.fragment);
-    if word.index == 0 && word.arguments(line).is_empty() {
-        candidates.commands();
+    if is_in_decoration(line, cursor) {
+        return Completion { at: cursor..cursor, candidates: Vec::new() };
     }
-    for argument in word.arguments(line) {
-        offer(&mut candidates, argument, &mut known);
+
+    let word = WordAtCursor::find(line, cursor);
+    let mut collector = CandidateCollector::new(&word.fragment);
+    if word.index == 0 {
+        collector.add_commands();
     }
-    Completion { at: word.at, candidates: candidates.best() }
+    for syntax in word.expected_arguments(line) {
+        collector.add_for_argument(syntax, &mut sources);
+    }
+    Completion { at: word.span, candidates: collector.finish() }
 }
 
-/// Offers the values of an argument as the table writes it: `KEY|PEER`, `one|majority|all|N`.
-fn offer(candidates: &mut Candidates, argument: &'static str, Known { keys, peers }: &mut Known<'_>) {
-    let or_peer = argument.contains("PEER");
-    for choice in argument.trim_matches(['[', ']', '…']).split('|') {
-        match choice {
-            "KEY" if or_peer => {
-                keys.for_each(|key| candidates.offer(&key.to_string(), Offer::Key, || typed_target(key)));
-            }
-            "KEY" => keys.for_each(|key| candidates.offer(&key.to_string(), Offer::Key, || typed(key))),
-            "PEER" => candidates.peers(peers),
-            "NODE" => {
-                let many = argument.ends_with('…');
-                candidates.words(if many {
-                    &["random:10", "random:half", "holders:10", "holders:half", "holders:all", "closest:10", "far:10"]
-                } else {
-                    &["random:1", "holders:1", "closest:1", "far:1"]
-                });
-                candidates.peers(peers);
-            }
-            "COMMAND" => candidates.commands(),
-            word if word.chars().all(|c| c.is_ascii_lowercase() || c == '-') => candidates.words(&[word]),
-            _ => {} // numbers, values and addresses cannot be guessed
-        }
-    }
+/// Returns `true` if the cursor is outside the command, next to a bullet, a prompt or a backtick.
+fn is_in_decoration(line: &str, cursor: usize) -> bool {
+    let command = command_span(line);
+    let has_prefix = !line[..command.start].trim().is_empty();
+    let has_suffix = !line[command.end..].trim().is_empty();
+    (has_prefix && cursor < command.start) || (has_suffix && cursor > command.end)
 }
 
-/// The word at the cursor: its index, its position, and the part before the cursor.
-struct TypedWord {
+/// The word that is being completed.
+struct WordAtCursor {
+    /// The position among the words of the line, where 0 is the command name.
     index: usize,
-    at: Range<usize>,
+    /// The byte range that a candidate replaces.
+    span: Range<usize>,
+    /// The part of the word before the cursor.
     fragment: String,
 }
 
-impl TypedWord {
-    fn of(line: &str, cursor: usize) -> Self {
-        let mut count = 0;
-        for (index, word) in words_of(line).enumerate() {
-            if cursor < word.at.start {
-                return Self { index, at: cursor..cursor, fragment: String::new() };
+impl WordAtCursor {
+    fn find(line: &str, cursor: usize) -> Self {
+        let mut index = 0;
+        for word in command_words(line) {
+            if cursor < word.span.start {
+                break;
             }
-            if cursor <= word.at.end {
-                let typed = &line[word.at.start..cursor];
-                let fragment = match Words::of(typed).next() {
-                    Some(typed) if index > 0 => typed.plain().to_owned(),
-                    _ => typed.to_owned(),
-                };
-                let end = match word.fault {
-                    Some(Quoting::Open(_)) => {
-                        cursor + line[cursor..].find(char::is_whitespace).unwrap_or(line.len() - cursor)
-                    }
-                    Some(Quoting::Glued) | None => word.at.end,
-                };
-                return Self { index, at: word.at.start..end, fragment };
+            if cursor <= word.span.end {
+                return Self::from_word(line, cursor, index, &word);
             }
-            count = index + 1;
+            index += 1;
         }
-        Self { index: count, at: cursor..cursor, fragment: String::new() }
+
+        // The cursor is in whitespace, so a new word starts here.
+        Self { index, span: cursor..cursor, fragment: String::new() }
     }
 
-    /// Returns the arguments that may come here, as the table writes them: one by its position, or any option.
-    fn arguments(&self, line: &str) -> Vec<&'static str> {
-        let mut words = words_of(line);
-        let spec = words.next().and_then(|word| spec::named(word.raw));
-        let (Some(spec), Some(before)) = (spec, self.index.checked_sub(1)) else { return Vec::new() };
-        let wants_option = self.fragment.starts_with('-');
-        let mut wanted = spec.arguments.split_whitespace().filter(|word| word.starts_with("[--") == wants_option);
-        if wants_option {
-            return wanted.collect();
-        }
-        let options = words.take(before).filter(|word| word.raw.starts_with("--")).count();
-        let last = || spec.arguments.split_whitespace().last().filter(|last| last.ends_with('…'));
-        wanted.nth(before - options).or_else(last).into_iter().collect()
-    }
-}
-
-/// The candidates that match a fragment: first those that begin with it, then those that contain it.
-struct Candidates {
-    fragment: String,
-    begin: Vec<Candidate>,
-    contain: Vec<Candidate>,
-}
-
-impl Candidates {
-    fn like(fragment: &str) -> Self {
-        Self { fragment: fragment.to_owned(), begin: Vec::new(), contain: Vec::new() }
-    }
-
-    /// Adds a candidate if `text` matches. `typed` returns it as it is typed.
-    fn offer(&mut self, text: &str, what: Offer, typed: impl FnOnce() -> String) {
-        let list = match text.find(&self.fragment) {
-            Some(0) => &mut self.begin,
-            Some(_) => &mut self.contain,
-            None => return,
+    fn from_word(line: &str, cursor: usize, index: usize, word: &Word<'_>) -> Self {
+        let before_cursor = &line[word.span.start..cursor];
+        let fragment = match Words::new(before_cursor).next() {
+            Some(argument) if index > 0 => argument.unquoted().to_owned(),
+            _ => before_cursor.to_owned(),
         };
-        if list.len() < MAX_CANDIDATES {
-            list.push(Candidate { word: typed(), what });
+
+        let end = match word.quote_error {
+            // An unclosed quote extends to the end of the line, but the words after the cursor must be kept.
+            Some(QuoteError::Unclosed(_)) => {
+                line[cursor..].find(char::is_whitespace).map_or(line.len(), |offset| cursor + offset)
+            }
+            Some(QuoteError::MissingSpace) | None => word.span.end,
+        };
+        Self { index, span: word.span.start..end, fragment }
+    }
+
+    /// Returns the syntax of the arguments that are valid here, as written in the command table.
+    ///
+    /// These are all options if the word starts with a dash, and otherwise at most one positional argument.
+    fn expected_arguments(&self, line: &str) -> Vec<&'static str> {
+        let mut words = command_words(line);
+        let Some(spec) = words.next().and_then(|name| spec::find(name.raw)) else { return Vec::new() };
+        let Some(preceding_arguments) = self.index.checked_sub(1) else { return Vec::new() };
+
+        let syntax = spec.arguments.split_whitespace();
+        let is_option = |argument: &&str| argument.starts_with("[--");
+        if self.fragment.starts_with('-') {
+            return syntax.filter(is_option).collect();
+        }
+
+        let position = words.take(preceding_arguments).filter(|word| !word.raw.starts_with("--")).count();
+        let variadic = syntax.clone().next_back().filter(|last| last.ends_with('…'));
+        let positional = syntax.filter(|argument| !is_option(argument)).nth(position);
+        positional.or(variadic).into_iter().collect()
+    }
+}
+
+/// Collects the candidates that match a fragment, and ranks prefix matches above substring matches.
+struct CandidateCollector<'a> {
+    fragment: &'a str,
+    prefix_matches: Vec<Candidate>,
+    substring_matches: Vec<Candidate>,
+}
+
+impl<'a> CandidateCollector<'a> {
+    fn new(fragment: &'a str) -> Self {
+        Self { fragment, prefix_matches: Vec::new(), substring_matches: Vec::new() }
+    }
+
+    /// Adds the candidates for an argument, given its syntax, such as `KEY|PEER` or `one|majority|all|N`.
+    fn add_for_argument(&mut self, syntax: &'static str, sources: &mut Known<'_>) {
+        for choice in syntax.trim_matches(['[', ']', '…']).split('|') {
+            match choice {
+                "KEY" if syntax.contains("PEER") => self.add_keys(sources.keys, format_lookup_target),
+                "KEY" => self.add_keys(sources.keys, typed),
+                "PEER" => self.add_peers(sources.peers),
+                "NODE" => {
+                    let is_variadic = syntax.ends_with('…');
+                    self.add_keywords(if is_variadic { MULTI_NODE_SELECTORS } else { SINGLE_NODE_SELECTORS });
+                    self.add_peers(sources.peers);
+                }
+                "COMMAND" => self.add_commands(),
+                keyword if keyword.chars().all(|c| c.is_ascii_lowercase() || c == '-') => self.add_keywords(&[keyword]),
+                // Numbers, values and addresses cannot be completed.
+                _ => {}
+            }
         }
     }
 
-    /// Adds words of the language that begin with the fragment, in either case.
-    fn words(&mut self, words: &[&'static str]) {
-        self.begin_with(words.iter().map(|word| (*word, Offer::Word(word))));
-    }
-
-    fn commands(&mut self) {
-        self.begin_with(COMMANDS.iter().map(|spec| (spec.name, Offer::Command(spec))));
-    }
-
-    fn begin_with(&mut self, words: impl Iterator<Item = (&'static str, Offer)>) {
-        let fragment = self.fragment.to_ascii_lowercase();
-        let like = words.filter(|(word, _)| word.starts_with(&fragment));
-        self.begin.extend(like.map(|(word, what)| Candidate { word: word.to_owned(), what }));
+    fn add_keys(&mut self, keys: &mut dyn Iterator<Item = &Key>, format: fn(&Key) -> String) {
+        for key in keys {
+            self.add_if_contains(&key.to_string(), Offer::Key, || format(key));
+        }
     }
 
     /// Adds peers, including demo nodes.
-    fn peers(&mut self, peers: &mut dyn Iterator<Item = String>) {
+    fn add_peers(&mut self, peers: &mut dyn Iterator<Item = String>) {
         for peer in peers {
-            let what = if node_number(&peer).is_some() { Offer::Node } else { Offer::Peer };
-            self.offer(&peer, what, || peer.clone());
+            let kind = if node_number(&peer).is_some() { Offer::Node } else { Offer::Peer };
+            self.add_if_contains(&peer, kind, || peer.clone());
         }
     }
 
-    fn best(mut self) -> Vec<Candidate> {
-        self.begin.append(&mut self.contain);
-        self.begin.truncate(MAX_CANDIDATES);
-        self.begin
+    fn add_keywords(&mut self, keywords: &[&'static str]) {
+        for keyword in keywords {
+            self.add_if_prefix(keyword, Offer::Word(keyword));
+        }
+    }
+
+    fn add_commands(&mut self) {
+        for spec in COMMANDS {
+            self.add_if_prefix(spec.name, Offer::Command(spec));
+        }
+    }
+
+    /// Adds a candidate if `text` contains the fragment. `replacement` returns the text to insert.
+    fn add_if_contains(&mut self, text: &str, kind: Offer, replacement: impl FnOnce() -> String) {
+        let matches = match text.find(self.fragment) {
+            Some(0) => &mut self.prefix_matches,
+            Some(_) => &mut self.substring_matches,
+            None => return,
+        };
+        if matches.len() < MAX_CANDIDATES {
+            matches.push(Candidate { word: replacement(), what: kind });
+        }
+    }
+
+    /// Adds a lower-case word of the language if it starts with the fragment, ignoring the case of the fragment.
+    fn add_if_prefix(&mut self, word: &str, kind: Offer) {
+        if word.starts_with(&self.fragment.to_ascii_lowercase()) {
+            self.prefix_matches.push(Candidate { word: word.to_owned(), what: kind });
+        }
+    }
+
+    /// Returns the best candidates in order.
+    fn finish(self) -> Vec<Candidate> {
+        self.prefix_matches.into_iter().chain(self.substring_matches).take(MAX_CANDIDATES).collect()
     }
 }
 
 impl Offer {
-    /// Describes the candidate.
+    /// Returns the description that is shown next to the candidate.
     pub fn about(self) -> &'static str {
         match self {
             Self::Command(spec) => spec.about,
@@ -269,13 +302,13 @@ impl Offer {
 mod tests {
     use super::*;
 
-    fn completed(line: &str) -> (Vec<String>, Range<usize>) {
+    /// Completes a line in which `▏` marks the cursor.
+    fn complete_at_marker(line: &str) -> Completion {
         let cursor = line.find('▏').expect("a cursor");
         let keys = ["greeting", "great day", "meeting", "0x", "hash:a"].map(Key::new);
         let mut peers = ["n0", "n1", "n10", "kQ7vab"].into_iter().map(str::to_owned);
-        let known = Known { keys: &mut keys.iter(), peers: &mut peers };
-        let done = complete(&line.replace('▏', ""), cursor, known);
-        (done.candidates.into_iter().map(|candidate| candidate.word).collect(), done.at)
+        let sources = Known { keys: &mut keys.iter(), peers: &mut peers };
+        complete(&line.replace('▏', ""), cursor, sources)
     }
 
     #[test]
@@ -308,22 +341,23 @@ mod tests {
             ("kill --silent n0 n1▏", &["n1", "n10"], 17..19),
             ("churn o▏", &["off"], 6..7),
         ];
-        for (line, expected, at) in cases {
-            let (candidates, found) = completed(line);
-            assert_eq!(candidates, expected, "{line}");
-            assert_eq!(found, at, "{line}");
+        for (line, expected_words, expected_span) in cases {
+            let completion = complete_at_marker(line);
+            let words: Vec<_> = completion.candidates.iter().map(|candidate| candidate.word.as_str()).collect();
+            assert_eq!(words, expected_words, "{line}");
+            assert_eq!(completion.at, expected_span, "{line}");
         }
     }
 
     #[test]
     fn empty_line_offers_every_command() {
-        assert_eq!(completed("▏").0.len(), COMMANDS.len());
+        assert_eq!(complete_at_marker("▏").candidates.len(), COMMANDS.len());
     }
 
     #[test]
     fn number_of_candidates_is_limited() {
-        let keys: Vec<_> = (0..200).map(|n| Key::new(format!("x{n}"))).collect();
-        let known = Known { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
-        assert_eq!(complete("get ", 4, known).candidates.len(), MAX_CANDIDATES);
+        let keys: Vec<_> = (0..200).map(|index| Key::new(format!("x{index}"))).collect();
+        let sources = Known { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
+        assert_eq!(complete("get ", 4, sources).candidates.len(), MAX_CANDIDATES);
     }
 }

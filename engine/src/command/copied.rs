@@ -1,97 +1,119 @@
-//! Lines as they are copied from slides, a shell, Markdown or a chat: what surrounds the command, and what is none.
+//! Handles lines that were pasted from slides, a shell, Markdown or a chat.
+//!
+//! Such lines may be decorated with a prompt, a bullet or backticks, or may contain no command at all.
 
 use std::ops::Range;
 
-use super::{
-    spec,
-    words::{Form, Words},
-};
+use super::{spec, words::Words};
 use crate::dht::printable;
 
-/// The first characters of a line that begins or ends a block of code in Markdown.
-const FENCES: [&str; 2] = ["```", "~~~"];
-/// Characters that stand before an item of a list.
-const BULLETS: [&str; 7] = ["-", "*", "+", "•", "–", "—", "·"];
-/// With these, the prompts of shells end, and that of this program.
-const PROMPT_ENDS: [char; 5] = ['$', '>', '%', '❯', '›'];
-/// Separators to look at: a long value may have any number of them.
+/// The markers that open and close a Markdown code block.
+const CODE_FENCES: [&str; 2] = ["```", "~~~"];
+const LIST_BULLETS: [&str; 7] = ["-", "*", "+", "•", "–", "—", "·"];
+/// The last characters of common shell prompts, and of kadscope's own prompt.
+const PROMPT_SUFFIXES: [char; 5] = ['$', '>', '%', '❯', '›'];
+/// Limit on the separators examined when searching for a second command. A long value may contain any number of them.
 const MAX_SEPARATORS: usize = 100;
 
-/// Returns whether a line is more than blank, a comment, or the edge of a block of code.
+/// Returns `true` unless the line is blank, a comment or a code fence.
 pub fn has_command(line: &str) -> bool {
     let line = line.trim();
-    let is_fence = FENCES.iter().any(|fence| line.strip_prefix(fence).is_some_and(|rest| !rest.contains('`')));
-    !line.is_empty() && !line.starts_with('#') && !is_fence
+    !line.is_empty() && !line.starts_with('#') && !is_code_fence(line)
 }
 
-/// Returns the command of a line, without the prompt, the bullet or the backticks around it.
+fn is_code_fence(line: &str) -> bool {
+    CODE_FENCES.iter().filter_map(|fence| line.strip_prefix(fence)).any(|info_string| !info_string.contains('`'))
+}
+
+/// Returns the command in a line, without any prompt, bullet or backticks around it.
 pub fn bare_line(line: &str) -> &str {
-    line[range_of(line)].trim()
+    line[command_span(line)].trim()
 }
 
-/// Returns the part of a line after a prompt or a bullet, and within backticks. No command begins like them.
-pub(super) fn range_of(line: &str) -> Range<usize> {
-    let mut at = 0..line.trim_end().len();
+/// Returns the byte range of a line that follows any prompts and bullets, and lies inside any backticks.
+///
+/// This is unambiguous because no command name looks like one of these decorations.
+pub(super) fn command_span(line: &str) -> Range<usize> {
+    let mut start = 0;
+    let mut end = line.trim_end().len();
+
     loop {
-        let left = line[at.clone()].trim_start();
-        at.start = at.end - left.len();
-        if let Some(code) = left.strip_prefix('`') {
-            at = at.start + 1..at.end - usize::from(code.ends_with('`'));
+        let remaining = line[start..end].trim_start();
+        start = end - remaining.len();
+
+        if let Some(code) = remaining.strip_prefix('`') {
+            start += 1;
+            if code.ends_with('`') {
+                end -= 1;
+            }
+        } else if let Some((first_word, rest)) = remaining.split_once(char::is_whitespace)
+            && is_prompt_or_bullet(first_word)
+            && !rest.trim().is_empty()
+        {
+            start += first_word.len();
+        } else {
+            return start..end;
+        }
+    }
+}
+
+fn is_prompt_or_bullet(word: &str) -> bool {
+    let is_list_number = word.strip_suffix(['.', ')']).is_some_and(|number| number.parse::<u16>().is_ok());
+    is_list_number || LIST_BULLETS.contains(&word) || word.ends_with(PROMPT_SUFFIXES)
+}
+
+/// Returns the words of the command in a line, skipping its decorations.
+pub(super) fn command_words(line: &str) -> Words<'_> {
+    let span = command_span(line);
+    Words::starting_at(&line[..span.end], span.start)
+}
+
+/// Returns the byte range of the first command name that follows a `;` or `&&`.
+pub(super) fn find_second_command(line: &str) -> Option<Range<usize>> {
+    for (index, separator) in line.match_indices([';', '&']).take(MAX_SEPARATORS) {
+        let after_separator = index + separator.len();
+        if line[after_separator..].starts_with('&') {
             continue;
         }
-        match left.split_once(char::is_whitespace) {
-            Some((mark, rest)) if is_mark(mark) && !rest.trim().is_empty() => at.start += mark.len(),
-            _ => return at,
+
+        if let Some(word) = Words::starting_at(line, after_separator).next()
+            && spec::find(word.raw).is_some()
+        {
+            return Some(word.span);
         }
     }
+    None
 }
 
-fn is_mark(word: &str) -> bool {
-    let is_number = || word.strip_suffix(['.', ')']).is_some_and(|number| number.parse::<u16>().is_ok());
-    BULLETS.contains(&word) || word.ends_with(PROMPT_ENDS) || is_number()
-}
-
-/// Returns the words of a line's command.
-pub(super) fn words_of(line: &str) -> Words<'_> {
-    let Range { start, end } = range_of(line);
-    Words::from(&line[..end], start)
-}
-
-/// Returns where another command begins, after `;` or `&&`.
-pub(super) fn second_command(line: &str) -> Option<Range<usize>> {
-    let separators = line.match_indices([';', '&']).take(MAX_SEPARATORS).map(|(at, separator)| at + separator.len());
-    separators.filter(|at| !line[*at..].starts_with('&')).find_map(|at| {
-        let name = Words::from(line, at).next()?;
-        spec::named(name.raw).map(|_| name.at)
-    })
-}
-
-/// Returns what in the value or text of a line was probably not meant to belong to it: a comment, or another command.
+/// Returns a warning if the unquoted value or text of a line contains something that was probably not meant to be part
+/// of it: a comment, a second command or a misplaced option.
 pub fn doubt(line: &str) -> Option<String> {
-    let mut words = words_of(line);
-    let spec = spec::named(words.next()?.raw)?;
-    let is_text = |argument: &str| argument == "VALUE" || argument.starts_with("TEXT");
-    let before = spec.arguments.split_whitespace().position(is_text)?;
-    let option = usize::from(words.clone().next().is_some_and(|word| word.raw == "--region"));
-    words.by_ref().take(before + option).for_each(drop);
-    let text = words.rest()?;
-    if text.form != Form::Bare {
+    let mut words = command_words(line);
+    let spec = spec::find(words.next()?.raw)?;
+
+    let is_free_text = |argument: &str| argument == "VALUE" || argument.starts_with("TEXT");
+    let mut leading_words = spec.arguments.split_whitespace().position(is_free_text)?;
+    if words.peek().is_some_and(|word| word.raw == "--region") {
+        leading_words += 1;
+    }
+    for _ in 0..leading_words {
+        words.next();
+    }
+
+    let text = words.take_rest()?;
+    if !text.is_bare() {
         return None;
     }
-    if spec.name == "put" && Words::of(text.raw).any(|word| word.raw == "--region") {
+    if spec.name == "put" && Words::new(text.raw).any(|word| word.raw == "--region") {
         return Some("put: `--region` is a part of the value: the option stands before the key".to_owned());
     }
-    let comment = Words::of(text.raw).find(|word| word.raw == "#").map(|word| word.at.start);
-    let (at, what) = match (comment, second_command(text.raw)) {
-        (Some(at), _) => (at, "a comment"),
-        (None, Some(next)) => (next.start, "each command"),
-        (None, None) => return None,
+
+    let (span, description) = match Words::new(text.raw).find(|word| word.raw == "#") {
+        Some(comment) => (comment.span, "a comment"),
+        None => (find_second_command(text.raw)?, "each command"),
     };
-    Some(format!(
-        "{}: `{}` is a part of the text: write {what} on a line of its own",
-        spec.name,
-        printable(&text.raw[at..])
-    ))
+    let suspect = printable(&text.raw[span.start..]);
+    Some(format!("{}: `{suspect}` is a part of the text: write {description} on a line of its own", spec.name))
 }
 
 #[cfg(test)]
@@ -99,13 +121,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn option_after_the_key_is_doubted() {
-        assert!(doubt("put a --region b").is_some_and(|said| said.contains("before the key")));
-        assert_eq!([doubt("put --region a b"), doubt("put a '--region b'")], [None, None]);
+    fn warns_about_option_after_key() {
+        let warning = doubt("put a --region b").expect("a warning");
+        assert!(warning.contains("before the key"), "{warning}");
+
+        assert_eq!(doubt("put --region a b"), None);
+        assert_eq!(doubt("put a '--region b'"), None);
     }
 
     #[test]
-    fn command_is_found_in_copied_line() {
+    fn decorations_are_stripped() {
         for line in [
             "put a b",
             " $ put a b",
@@ -122,6 +147,7 @@ mod tests {
         ] {
             assert_eq!(bare_line(line), "put a b", "{line}");
         }
+
         for line in ["-", "$", "n0>", "put a `b`", "put - b", "?", "help >"] {
             assert_eq!(bare_line(line), line);
         }
@@ -132,22 +158,25 @@ mod tests {
         for line in ["", "  ", "# my homework", " #x", "```", "```kadscope", "~~~ sh"] {
             assert!(!has_command(line), "{line}");
         }
+
         for line in ["get a", "`get a`", "```get a```", "$ get a"] {
             assert!(has_command(line), "{line}");
         }
     }
 
     #[test]
-    fn comment_or_command_in_value_is_doubted() {
-        for (line, part) in [
+    fn warns_about_comment_or_command_in_value() {
+        for (line, suspect) in [
             ("put greeting hello # stores it", "# stores it"),
             ("put a b; get a", "get a"),
             ("put a b && get a", "get a"),
             ("$ put a b;get a", "get a"),
             ("expect ok # it is there", "# it is there"),
         ] {
-            assert!(doubt(line).is_some_and(|doubt| doubt.contains(&format!(": `{part}` is a part"))), "{line}");
+            let warning = doubt(line).expect(line);
+            assert!(warning.contains(&format!(": `{suspect}` is a part")), "{line}: {warning}");
         }
+
         for line in [
             "put a b",
             "put a \"b # c\"",

@@ -1,8 +1,8 @@
-//! The commands of the demo network, and how they select nodes.
+//! Commands that control the demo network, and the selectors with which they choose nodes.
 
 use std::{fmt, time::Duration};
 
-use super::write::{typed, typed_duration, typed_or_off, word};
+use super::write::{format_duration, format_key_avoiding_off, quote_if_needed, typed};
 use crate::dht::{
     Key, PeerId, is_plain,
     name::{self, Name},
@@ -11,72 +11,77 @@ use crate::dht::{
 /// A command that the demo network runs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DemoCommand {
-    /// Select this node. Commands then run on it.
+    /// Select the node on which subsequent commands run.
     Be {
-        /// A single node.
+        /// A selector that matches exactly one node.
         node: Nodes,
-        /// Whether it is started anew, to look up on disjoint paths.
+        /// Whether to restart the node with lookups over disjoint paths.
         has_paths: bool,
     },
     /// Start new nodes, which join by bootstrapping.
     Spawn {
-        /// At least 1.
+        /// The number of nodes, which is at least 1.
         count: usize,
     },
     /// Stop nodes.
     Kill {
-        /// Whether they keep their connections open, but stop responding.
+        /// Whether the nodes keep their connections open and only stop responding.
         silent: bool,
         nodes: Vec<Nodes>,
     },
-    /// Start nodes again with the same identity and an empty store. They join by bootstrapping.
+    /// Restart nodes with the same identity and an empty store. They rejoin by bootstrapping.
     Restart { nodes: Vec<Nodes> },
-    /// Let nodes leave and join at random.
+    /// Make nodes leave and join at random.
     Churn {
-        /// The average rate; `None` turns churn off.
+        /// The average rate, or `None` to turn churn off.
         per_minute: Option<u32>,
     },
-    /// Set the latency between two nodes.
+    /// Set the latency between any two nodes.
     Latency { one_way: Duration },
-    /// Set how many writes are lost, and sent again later.
+    /// Set the share of writes that are lost and retransmitted later.
     Loss {
-        /// 0 to 100.
+        /// A percentage from 0 to 100.
         percent: u8,
     },
     /// Disconnect nodes from all others, but not from each other.
     Partition { nodes: Vec<Nodes> },
     /// End the partition.
     Heal,
-    /// Start sybils: nodes so close to a key that they hide it.
+    /// Start sybils, which are nodes so close to a key that they hide it from lookups.
     Sybils {
         key: PlainKey,
-        /// At least 1; `None` for k.
+        /// The number of sybils, which is at least 1. The default is k.
         count: Option<usize>,
     },
     /// Stop all sybils.
     EndSybils,
-    /// Let this share of the nodes lie about all keys.
+    /// Make a share of the nodes lie about all keys.
     Liars {
-        /// 0 to 100.
+        /// A percentage from 0 to 100.
         percent: u8,
     },
-    /// Make this share of the nodes clients that cannot be dialed, as behind a router.
+    /// Turn a share of the nodes into clients that cannot be dialed, as if they were behind a NAT.
     Unreachable {
-        /// 0 to 100.
+        /// A percentage from 0 to 100.
         percent: u8,
     },
 }
 
-/// A key that was typed as plain text. Sybils hide no others: a position is the same in every network, and a CID, a peer ID,
-/// or a record under `/ipns/` or `/pk/` may be in use in a real one.
+/// A key that was typed as plain text.
+///
+/// Sybils may only hide such keys. A key has the same position in every network, and a CID, a peer ID, or a record
+/// under `/ipns/` or `/pk/` may be in use in a real one.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PlainKey(Key);
 
 impl PlainKey {
-    /// Returns `None` for a text that stands for more than itself, with or without quotes.
+    /// Creates a key from plain text. Returns `None` if `text` has or resembles a special meaning, even in quotes.
     pub fn of(text: &str) -> Option<Self> {
         let is_name = Name::of(text).is_some() || name::is_nearly_one(text) || name::is_damaged(text);
-        (is_plain(text) && !text.starts_with("hash:") && !is_name).then(|| Self(Key::new(text)))
+        if is_name || !is_plain(text) || text.starts_with("hash:") {
+            return None;
+        }
+        Some(Self(Key::new(text)))
     }
 
     pub fn key(&self) -> &Key {
@@ -84,47 +89,47 @@ impl PlainKey {
     }
 }
 
-/// Demo nodes, as a line selects them.
+/// Selects one or more demo nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Nodes {
-    /// `n7` or `n3-n9`, including the last.
+    /// `n7` or `n3-n9`: an inclusive range of node indices.
     Range {
         first: usize,
-        /// At least `first`.
+        /// The last index, which is never less than `first`.
         last: usize,
     },
-    /// `random:10`: this many running nodes, at random.
+    /// `random:10`: a random sample of the running nodes.
     Random(usize),
-    /// `random:half`: half of them, rounded up.
+    /// `random:half`: a random half of the running nodes, rounded up.
     RandomHalf,
-    /// `holders:10`, or `holders:10:greeting` for another key than that of the last query.
+    /// `holders:10` or `holders:10:greeting`: nodes chosen by a key, which defaults to that of the last query.
     ByKey { which: ByKey, key: Option<Key> },
     /// The node with this peer ID.
     Peer(PeerId),
 }
 
-/// Running nodes, as a key selects them.
+/// Selects running nodes by their relation to a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display)]
 pub enum ByKey {
-    /// This many that hold the key, at random.
+    /// A random sample of the nodes that hold the key.
     #[strum(to_string = "holders:{0}")]
     Holders(usize),
-    /// Half of those that hold it, rounded up.
+    /// Half of the nodes that hold the key, rounded up.
     #[strum(to_string = "holders:half")]
     HalfOfHolders,
-    /// All that hold it.
+    /// All nodes that hold the key.
     #[strum(to_string = "holders:all")]
     AllHolders,
-    /// This many, the closest first, whether or not they hold it.
+    /// The nodes closest to the key, whether or not they hold it.
     #[strum(to_string = "closest:{0}")]
     Closest(usize),
-    /// This many that do not hold it, the farthest first.
+    /// The nodes farthest from the key, among those that do not hold it.
     #[strum(to_string = "far:{0}")]
     Far(usize),
 }
 
 impl Nodes {
-    /// Returns whether it selects exactly one node.
+    /// Returns `true` if the selector matches exactly one node.
     pub fn is_one(&self) -> bool {
         match self {
             Self::Range { first, last } => first == last,
@@ -146,7 +151,10 @@ impl fmt::Display for Nodes {
             Self::Random(count) => write!(f, "random:{count}"),
             Self::RandomHalf => f.write_str("random:half"),
             Self::ByKey { which, key: None } => which.fmt(f),
-            Self::ByKey { which, key: Some(key) } => f.write_str(&word(&format!("{which}:{}", typed(key)))),
+            Self::ByKey { which, key: Some(key) } => {
+                let selector = format!("{which}:{}", typed(key));
+                f.write_str(&quote_if_needed(&selector))
+            }
             Self::Peer(peer) => peer.fmt(f),
         }
     }
@@ -155,21 +163,25 @@ impl fmt::Display for Nodes {
 impl fmt::Display for DemoCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Be { node, has_paths } => write!(f, "be {node}{}", if *has_paths { " --disjoint-paths" } else { "" }),
+            Self::Be { node, has_paths: true } => write!(f, "be {node} --disjoint-paths"),
+            Self::Be { node, has_paths: false } => write!(f, "be {node}"),
             Self::Spawn { count: 1 } => f.write_str("spawn"),
             Self::Spawn { count } => write!(f, "spawn {count}"),
-            Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", listed(nodes)),
-            Self::Kill { silent: false, nodes } => write!(f, "kill {}", listed(nodes)),
-            Self::Restart { nodes } => write!(f, "restart {}", listed(nodes)),
+            Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", format_selectors(nodes)),
+            Self::Kill { silent: false, nodes } => write!(f, "kill {}", format_selectors(nodes)),
+            Self::Restart { nodes } => write!(f, "restart {}", format_selectors(nodes)),
             Self::Churn { per_minute: Some(rate) } => write!(f, "churn {rate}"),
             Self::Churn { per_minute: None } => f.write_str("churn off"),
-            Self::Latency { one_way } => write!(f, "latency {}", typed_duration(*one_way)),
+            Self::Latency { one_way } => write!(f, "latency {}", format_duration(*one_way)),
             Self::Loss { percent } => write!(f, "loss {percent}"),
-            Self::Partition { nodes } => write!(f, "partition {}", listed(nodes)),
+            Self::Partition { nodes } => write!(f, "partition {}", format_selectors(nodes)),
             Self::Heal => f.write_str("heal"),
             Self::Sybils { key, count } => {
-                write!(f, "sybils {}", typed_or_off(key.key()))?;
-                count.map_or(Ok(()), |count| write!(f, " {count}"))
+                write!(f, "sybils {}", format_key_avoiding_off(key.key()))?;
+                if let Some(count) = count {
+                    write!(f, " {count}")?;
+                }
+                Ok(())
             }
             Self::EndSybils => f.write_str("sybils off"),
             Self::Liars { percent: 0 } => f.write_str("liars off"),
@@ -180,7 +192,7 @@ impl fmt::Display for DemoCommand {
     }
 }
 
-/// Returns nodes separated by spaces.
-fn listed(nodes: &[Nodes]) -> String {
-    nodes.iter().map(Nodes::to_string).collect::<Vec<_>>().join(" ")
+/// Formats selectors as a space-separated list.
+fn format_selectors(selectors: &[Nodes]) -> String {
+    selectors.iter().map(Nodes::to_string).collect::<Vec<_>>().join(" ")
 }

@@ -1,26 +1,28 @@
-//! Numbers of the demo network, for the questions and captions of scripts.
+//! Named numbers that describe the demo network, for use in the quizzes and captions of scripts.
 
 kadscope_tap::enum_with_words! {
-    /// A number that a script can ask for, or show.
+    /// A number that a script can ask the viewer for, or display.
     pub enum Figure(word) {
-        /// Running demo nodes.
+        /// The number of running demo nodes.
         Nodes = "nodes",
+        /// The bucket size and replication factor.
         K = "k",
-        /// Running nodes that hold the key of the script's last query.
+        /// The number of running nodes that hold the key of the script's last query.
         Holders = "holders",
-        /// Peers in the routing table of the selected node.
+        /// The number of peers in the routing table of the selected node.
         Peers = "peers",
-        /// Running nodes whose position does not share the first bit with that of the selected node.
+        /// The number of running nodes whose position differs from that of the selected node in the first bit.
         Far = "far",
-        /// Peers in its bucket for those.
+        /// The number of peers in the selected node's bucket for those nodes (CPL 0).
         FarPeers = "far-peers",
-        /// Peers asked by the last query.
+        /// The number of peers that the last query sent a request to.
         Asked = "asked",
     }
 }
 
 impl Figure {
-    pub fn of_word(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|figure| figure.word().eq_ignore_ascii_case(word))
+    /// Looks up a number by its name, ignoring case.
+    pub fn of_word(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|variable| variable.word().eq_ignore_ascii_case(name))
     }
 }

@@ -1,6 +1,7 @@
-//! The command language: a single table for the typed line, `-c`, scripts and lessons.
+//! The command language, which is shared by the prompt, `-c`, scripts and lessons.
 //!
-//! A line is parsed into a [`Command`], which other modules run.
+//! [`COMMANDS`] defines the syntax of every command. This module only parses a line into a [`Command`]; other modules
+//! run it.
 
 mod arguments;
 mod complete;
@@ -13,7 +14,7 @@ mod table;
 mod words;
 mod write;
 
-pub use arguments::{MAX_RATE, MIN_TAIL, SPEEDS, node_number};
+pub use arguments::{MAX_CHURN_RATE, MIN_TAIL, SPEEDS, node_number};
 pub use complete::{Candidate, Completion, Known, Offer, complete};
 pub use copied::{bare_line, doubt, has_command};
 pub use demo::{ByKey, DemoCommand, Nodes, PlainKey};
@@ -27,14 +28,11 @@ use std::{path::PathBuf, time::Duration};
 
 use crate::dht::{CopyKind, CrawlPlan, Key, Multiaddr, PeerId, Quorum, peer_of, verdict::Code};
 
-/// A parsed line.
+/// A parsed command line, classified by the component that runs it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Command {
-    /// For the node.
     Node(NodeCommand),
-    /// For the demo network.
     Demo(DemoCommand),
-    /// For the program around the node.
     Session(SessionCommand),
 }
 
@@ -43,7 +41,7 @@ pub enum Command {
 pub enum NodeCommand {
     /// Fetch a value.
     Get { key: Key },
-    /// Store a value at the closest peers, and perhaps at all others in the region of its key.
+    /// Store a value at the closest peers. With `in_region`, also store it at all other peers in the region of the key.
     Put { key: Key, value: Vec<u8>, in_region: bool },
     /// Announce to the closest peers that this node provides a key.
     Provide { key: Key },
@@ -68,13 +66,13 @@ pub enum NodeCommand {
     Unprovide { key: Key },
     /// Set whether this node responds to other peers.
     Mode(ModeChoice),
-    /// Set how many equal responses or acknowledgments make a success.
+    /// Set how many matching responses or acknowledgments a query needs to succeed.
     Quorum(Quorum),
-    /// Pause this node's queries. It still responds to other peers.
+    /// Pause this node's queries. The node still responds to other peers.
     Pause,
     /// Advance the paused queries.
     Step {
-        /// The number of steps. Each begins when all peers queried in the one before have responded or failed.
+        /// The number of steps. A step begins once every request of the previous step has succeeded or failed.
         steps: u64,
     },
     /// Continue the paused queries.
@@ -85,7 +83,7 @@ pub enum NodeCommand {
     Copies {
         key: Key,
         what: CopyKind,
-        /// The time between two rounds; `None` means a single round.
+        /// The interval between checks, or `None` to check only once.
         every: Option<Duration>,
     },
     /// Stop the repeated checks of all keys.
@@ -96,19 +94,19 @@ pub enum NodeCommand {
     EndCrawl,
 }
 
-/// A direct query.
+/// A request that is sent to a single peer, without a lookup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DirectQuery {
-    /// Whether the peer responds, and how fast.
+    /// Check whether the peer responds, and measure the round-trip time.
     Ping,
-    /// What it knows of a key.
+    /// Ask the peer for the value, the providers and the closest peers of a key.
     Key(Key),
-    /// Its routing table.
+    /// Read the peer's routing table.
     Table,
 }
 
 impl NodeCommand {
-    /// Returns whether it starts a query.
+    /// Returns `true` if the command starts a query.
     pub fn is_query(&self) -> bool {
         match self {
             Self::Get { .. }
@@ -139,14 +137,14 @@ impl NodeCommand {
 /// The peer to dial or to query.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DialTarget {
-    /// Any peer at this address.
+    /// Whichever peer listens on this address.
     Address(Multiaddr),
     /// A known peer, at any of its addresses.
     Peer(PeerId),
 }
 
 impl DialTarget {
-    /// Returns the peer, if it is known before dialing.
+    /// Returns the ID of the peer, if it is known before dialing.
     pub fn peer(&self) -> Option<PeerId> {
         match self {
             Self::Address(address) => peer_of(address),
@@ -155,17 +153,18 @@ impl DialTarget {
     }
 }
 
-/// The format of a saved screen, which the file name's ending selects.
+/// The format in which the screen is saved, as selected by the file extension.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Drawing {
     Text {
-        /// Whether only the picture of the lookup or of the routing table is saved.
+        /// Whether to save only the diagram of the lookup or of the routing table.
         is_alone: bool,
     },
-    /// A picture in color.
+    /// A color image.
     Svg {
         /// Whether the text is dark on a light background.
         is_light: bool,
+        /// Whether to save only the diagram of the lookup or of the routing table.
         is_alone: bool,
     },
 }
@@ -185,52 +184,52 @@ pub enum ModeChoice {
 /// What `expect` requires of the last command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Expected {
-    /// Its English verdict, or a value that it found, contains this text.
+    /// The English verdict of the command, or a value that it found, contains this text.
     Text(String),
-    /// It has this outcome.
+    /// The command has this outcome.
     Outcome(Code),
-    /// It has any other outcome.
+    /// The command has any outcome except this one.
     NotOutcome(Code),
 }
 
-/// A command that the program around the node runs.
+/// A command that is run by the session (the user interface or the script runner) rather than by a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SessionCommand {
-    /// Wait.
+    /// Delay the next command.
     Wait { duration: Duration },
     /// Check the result of the last command.
     Expect(Expected),
     /// Start or stop a recording.
     Record {
-        /// How much of the past to include.
+        /// How far back to include events from before the recording starts.
         last: Option<Duration>,
-        /// `None` stops the recording.
+        /// The file to record to, or `None` to stop recording.
         file: Option<PathBuf>,
     },
-    /// Save what is known now, including the events of this last period.
+    /// Save the current state, along with the events of the period `last`.
     Export { file: PathBuf, last: Option<Duration> },
     /// Save the screen.
     Screen { file: PathBuf, drawing: Drawing },
-    /// Guess which peers the next step asks, then make the step. Without peers, they are selected on the screen.
+    /// Predict which peers the next step queries, then run the step. Without `peers`, the user picks them on screen.
     Guess { peers: Vec<PeerId> },
-    /// Ask the viewer of a script for a number, then show it.
+    /// Ask the viewer of a script to guess a number, then reveal it.
     Quiz { figure: Figure, text: String },
     /// Play a script on the screen.
     Script(ScriptCommand),
-    /// Go to a moment of the recording that is being played.
+    /// Seek to a position in the recording that is being played.
     Jump { to: Moment },
-    /// Set the speed at which it is played.
+    /// Set the playback speed.
     Speed {
-        /// As a power of two.
+        /// The speed factor, as an exponent of two.
         power: i32,
     },
-    /// Show what mDNS heard.
+    /// Show the received mDNS messages.
     Mdns,
     /// Show a node's store, by default that of the selected node.
     Records { node: Option<PeerId> },
     /// Show the peers that this node knows.
     Peers,
-    /// Show its routing table.
+    /// Show this node's routing table.
     Buckets,
     /// Show the queries, and the followed lookup.
     Queries,
@@ -240,44 +239,46 @@ pub enum SessionCommand {
     Network,
     /// Show the requests that the node has sent and received.
     Requests,
-    /// Show the changes in the routing table, all of them or those of this last period.
+    /// Show the changes to the routing table, optionally limited to the period `last`.
     Changes { last: Option<Duration> },
     /// Show the results of a crawl for the network as a whole, or how crowded the region of a key is.
     Census { key: Option<Key> },
-    /// Use the mouse, or leave it to the terminal.
+    /// Capture the mouse, or leave it to the terminal.
     Mouse { on: bool },
-    /// Without a name, lists the themes.
+    /// Switch to a theme, or list the themes if no name is given.
     Theme { name: Option<String> },
     /// Remove the notices from the screen.
     Clear,
     /// Show help on all commands, or on one.
     Help { topic: Option<String> },
-    /// End the program.
+    /// Exit the program.
     Quit,
 }
 
-/// What to do with a script on the screen.
+/// A command that controls the script that is played on screen.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ScriptCommand {
+    /// Play the script in this file.
     Play(PathBuf),
     /// Play the guided tour.
     Tour,
-    /// Start over.
+    /// Restart the current script.
     Again,
+    /// Stop the current script.
     Off,
 }
 
-/// A moment of a recording.
+/// A position in a recording to seek to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Moment {
-    /// The time since its start.
+    /// An offset from the start of the recording.
     At(Duration),
-    /// The percentage of its length.
+    /// A percentage of the length of the recording.
     Part(u8),
-    /// This long before the moment that is shown.
+    /// An offset backwards from the current position.
     Back(Duration),
-    /// A time of day in this machine's zone, as the time since midnight. The latest one counts.
+    /// A local time of day, as the time since midnight. If it occurs more than once, the latest occurrence is used.
     TimeOfDay(Duration),
-    /// The end, or the present of a node that runs.
+    /// The end of the recording, or the present if the node is still running.
     Now,
 }

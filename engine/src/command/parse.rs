@@ -1,4 +1,4 @@
-//! Parses a line: the command's name here, its arguments in `arguments`.
+//! Parses a command line. The command name is handled here, and its arguments in `arguments`.
 
 use std::{fmt, ops::Range};
 
@@ -9,79 +9,9 @@ use crate::dht::{
     printable,
 };
 
-/// Why a line cannot be parsed, and the word that is to blame.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{text}")]
-pub struct ParseError {
-    /// The byte range of the invalid word. Empty and at the end of the line if a word is missing.
-    pub at: Range<usize>,
-    /// The whole sentence. Typed words in it are [`printable`].
-    pub text: String,
-}
-
-/// The result of looking up a peer by name.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum NameMatch {
-    One(PeerId),
-    None,
-    /// This many peer IDs end in it.
-    Many(usize),
-}
-
-/// Parses a line. `find` looks up a peer by a node's name, or by the last four or more characters of its ID.
-///
-/// # Errors
-/// Returns the invalid word, and what was expected.
-pub fn parse(line: &str, find: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
-    parse_whole(line, find).or_else(|error| {
-        if line.get(error.at.clone()) == Some("#")
-            && let Ok(command) = parse_whole(&line[..error.at.start], find)
-        {
-            return Ok(command); // a comment after the arguments
-        }
-        let next = copied::second_command(line).filter(|_| spec::hint(line).is_some());
-        Err(next.map_or(error, |at| ParseError { at, text: "type one command per line".to_owned() }))
-    })
-}
-
-fn parse_whole(line: &str, find: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
-    let mut words = copied::words_of(line);
-    let Some(name) = words.next() else {
-        return Err(ParseError { at: line.len()..line.len(), text: "type a command; help lists them".to_owned() });
-    };
-    let Some(spec) = spec::named(name.raw) else {
-        return Err(unknown(name.raw, name.at));
-    };
-    let mut arguments = ArgumentReader::of(line, words, spec, find);
-    let command = (spec.read)(&mut arguments)?;
-    arguments.end()?;
-    Ok(command)
-}
-
-/// How the key or peer of a line was interpreted, if it is more than its text.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Meaning {
-    Name(Name),
-    /// The hash of a text, which is this key.
-    Hashed(Key),
-    /// Text, although it looks like a name: a mistyped one, or that of an unknown node.
-    NearlyName,
-    /// Text, although it is a CID: the command is about records, which are not stored under CIDs.
-    TextOfCid,
-}
-
-/// Returns how the key or peer of a line is interpreted, even if the line has errors or is incomplete.
-pub fn meaning(line: &str, find: &dyn Fn(&str) -> NameMatch) -> Option<Meaning> {
-    let mut words = copied::words_of(line);
-    let spec = spec::named(words.next()?.raw)?;
-    let mut arguments = ArgumentReader::of(line, words, spec, find);
-    let _ = (spec.read)(&mut arguments); // errors are reported when the line is run
-    arguments.meaning
-}
-
-/// What a Mac types for Option with a digit or `P`, where the terminal does not send it as Alt, and the commands that do
-/// the same as Alt with these keys.
-const OPTION_KEYS: [(char, &str); 9] = [
+/// The characters that macOS produces for Option with a digit or `P` in terminals that do not send Option as Alt, each
+/// with the command that is equivalent to the Alt shortcut.
+const MAC_OPTION_KEYS: [(char, &str); 9] = [
     ('¡', "help"),
     ('™', "peers"),
     ('£', "buckets"),
@@ -93,39 +23,137 @@ const OPTION_KEYS: [(char, &str); 9] = [
     ('π', "pause"),
 ];
 
-/// Returns the error for an unknown command, with the one that was probably meant.
-pub(super) fn unknown(name: &str, at: Range<usize>) -> ParseError {
-    let word_of = |c| OPTION_KEYS.iter().find(|(typed, _)| *typed == c).map(|(_, word)| *word);
-    let typed = printable(name);
-    let text = match (name.chars().map(word_of).collect::<Option<Vec<_>>>(), spec::nearest(name)) {
-        _ if name == "kadscope" => {
+/// An error in a command line, with the position of the offending word.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{text}")]
+pub struct ParseError {
+    /// The byte range of the offending word. If a word is missing, this is the empty range at the end of the line.
+    pub at: Range<usize>,
+    /// The complete message. Any user input in it has been passed through [`printable`].
+    pub text: String,
+}
+
+impl ParseError {
+    pub(super) fn new(span: Range<usize>, message: impl Into<String>) -> Self {
+        Self { at: span, text: message.into() }
+    }
+
+    /// Builds the error for an unknown command, with a suggestion if the intent can be guessed.
+    pub(super) fn unknown_command(name: &str, span: Range<usize>) -> Self {
+        let input = printable(name);
+        let message = if name == "kadscope" {
             "this line is for your shell, not for this prompt: `quit` first, then type it there".to_owned()
-        }
-        (Some(words), _) if !words.is_empty() => {
-            let (keys, words) = (if words.contains(&"pause") { "" } else { ", or press F1 to F8" }, words.join(", "));
-            format!("{typed} is what this terminal types for Option with a key. Type a word instead: {words}{keys}")
-        }
-        (_, Some(meant)) => format!("unknown command {typed}: did you mean {}?", meant.name),
-        (_, None) => format!("unknown command {typed}: help lists them"),
+        } else if let Some(commands) = commands_for_option_keys(name) {
+            let alternative = if commands.contains(&"pause") { "" } else { ", or press F1 to F8" };
+            let commands = commands.join(", ");
+            format!(
+                "{input} is what this terminal types for Option with a key. Type a word instead: {commands}{alternative}"
+            )
+        } else if let Some(suggestion) = spec::suggest(name) {
+            format!("unknown command {input}: did you mean {}?", suggestion.name)
+        } else {
+            format!("unknown command {input}: help lists them")
+        };
+        Self::new(span, message)
+    }
+}
+
+/// Returns the equivalent commands if `text` consists entirely of characters in [`MAC_OPTION_KEYS`].
+fn commands_for_option_keys(text: &str) -> Option<Vec<&'static str>> {
+    if text.is_empty() {
+        return None;
+    }
+    text.chars().map(|c| MAC_OPTION_KEYS.iter().find(|(key, _)| *key == c).map(|(_, command)| *command)).collect()
+}
+
+/// The result of looking up a peer by a node name or by a suffix of its ID.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum NameMatch {
+    One(PeerId),
+    None,
+    /// The suffix is ambiguous, and matches this many peer IDs.
+    Many(usize),
+}
+
+/// Parses a command line.
+///
+/// `find_peer` looks up a peer by a node name, or by the last four or more characters of its ID.
+///
+/// # Errors
+/// Returns an error that points at the offending word and says what was expected instead.
+pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
+    let error = match parse_strict(line, find_peer) {
+        Ok(command) => return Ok(command),
+        Err(error) => error,
     };
-    ParseError { at, text }
+
+    // An unexpected `#` after a complete command starts a comment.
+    if line.get(error.at.clone()) == Some("#")
+        && let Ok(command) = parse_strict(&line[..error.at.start], find_peer)
+    {
+        return Ok(command);
+    }
+
+    let starts_with_command = spec::hint(line).is_some();
+    if starts_with_command && let Some(span) = copied::find_second_command(line) {
+        return Err(ParseError::new(span, "type one command per line"));
+    }
+    Err(error)
+}
+
+/// Parses a line without allowing a trailing comment.
+fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
+    let mut words = copied::command_words(line);
+    let Some(name) = words.next() else {
+        return Err(ParseError::new(line.len()..line.len(), "type a command; help lists them"));
+    };
+    let Some(spec) = spec::find(name.raw) else {
+        return Err(ParseError::unknown_command(name.raw, name.span));
+    };
+
+    let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
+    let command = (spec.parse)(&mut arguments)?;
+    arguments.expect_end()?;
+    Ok(command)
+}
+
+/// How a key or peer argument was interpreted, in the cases where the user should be told.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Meaning {
+    /// The argument names some content, a peer or a record.
+    Name(Name),
+    /// The argument is a text that was hashed to produce this key.
+    Hashed(Key),
+    /// The argument is used as text, although it looks like a mistyped name or the name of an unknown node.
+    NearlyName,
+    /// The argument is a CID, but is used as text because records are not stored under CIDs.
+    TextOfCid,
 }
 
 impl fmt::Display for Meaning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let peer = |peer: &PeerId| format!("peer {peer}");
-        let said = match self {
-            Meaning::Name(Name::Content(cid)) => format!("CID → {}", Hash::of(cid)),
-            Meaning::Name(Name::Peer(id)) => peer(id),
-            Meaning::Name(Name::ContentOrPeer(id)) => format!("CID or peer → {}", spoken(&Key::new(id.to_bytes()))),
-            Meaning::Name(Name::Record(Namespace::Ipns, id)) => format!("IPNS record of {}", peer(id)),
-            Meaning::Name(Name::Record(Namespace::Pk, id)) => format!("public key of {}", peer(id)),
-            Meaning::Hashed(key) => spoken(key),
-            Meaning::NearlyName => "used as text: not a valid CID, nor a known peer or node".to_owned(),
-            Meaning::TextOfCid => "used as text: values are not stored under CIDs; try provide or providers".to_owned(),
-        };
-        f.write_str(&said)
+        match self {
+            Self::Name(Name::Content(cid)) => write!(f, "CID → {}", Hash::of(cid)),
+            Self::Name(Name::Peer(peer)) => write!(f, "peer {peer}"),
+            Self::Name(Name::ContentOrPeer(peer)) => write!(f, "CID or peer → {}", spoken(&Key::new(peer.to_bytes()))),
+            Self::Name(Name::Record(Namespace::Ipns, peer)) => write!(f, "IPNS record of peer {peer}"),
+            Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
+            Self::Hashed(key) => f.write_str(&spoken(key)),
+            Self::NearlyName => f.write_str("used as text: not a valid CID, nor a known peer or node"),
+            Self::TextOfCid => f.write_str("used as text: values are not stored under CIDs; try provide or providers"),
+        }
     }
+}
+
+/// Returns how the key or peer in a line is interpreted, even if the line is incomplete or invalid.
+pub fn meaning(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Option<Meaning> {
+    let mut words = copied::command_words(line);
+    let spec = spec::find(words.next()?.raw)?;
+
+    let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
+    // Errors are ignored here because they are reported when the line is run.
+    let _ = (spec.parse)(&mut arguments);
+    arguments.interpretation
 }
 
 #[cfg(test)]
@@ -133,20 +161,20 @@ mod tests {
     use super::*;
     use crate::{
         command::{
-            ByKey, DemoCommand, DialTarget, Expected, ModeChoice, NodeCommand as N, Nodes, PlainKey,
-            SessionCommand as S, node_number,
+            ByKey, DemoCommand, DialTarget, Expected, ModeChoice, NodeCommand, Nodes, PlainKey, SessionCommand,
+            node_number,
         },
         dht::{Key, Quorum, verdict::Code},
     };
 
     const PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
-    const OTHER: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
+    const OTHER_PEER: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
 
     fn peer() -> PeerId {
         PEER.parse().expect("a peer id")
     }
 
-    fn find(word: &str) -> NameMatch {
+    fn find_peer(word: &str) -> NameMatch {
         match word {
             "n7" | "nXTN" => NameMatch::One(peer()),
             "same" => NameMatch::Many(3),
@@ -154,44 +182,56 @@ mod tests {
         }
     }
 
+    /// Asserts that both lines are valid and parse to the same command.
+    #[track_caller]
+    fn assert_equivalent(line: &str, equivalent: &str) {
+        let command = parse(line, &find_peer).expect(line);
+        assert_eq!(Ok(command), parse(equivalent, &find_peer), "{line}");
+    }
+
     #[test]
-    fn line_is_parsed_as_command() {
+    fn parses_node_commands() {
         let address = || "/ip4/127.0.0.1/tcp/4001".parse().expect("an address");
-        let put = |key: &str, value: &[u8]| N::Put { key: Key::new(key), value: value.to_vec(), in_region: false };
+        let put =
+            |key: &str, value: &[u8]| NodeCommand::Put { key: Key::new(key), value: value.to_vec(), in_region: false };
         for (line, expected) in [
-            ("get greeting", N::Get { key: Key::new("greeting") }),
-            ("  GET   grün  ", N::Get { key: Key::new("grün") }),
-            ("get #a", N::Get { key: Key::new("#a") }),
-            ("get 0x00fF", N::Get { key: Key::new(vec![0, 255]) }),
-            ("get \"0x00fF\"", N::Get { key: Key::new("0x00fF") }),
-            ("get hash:hello", N::Get { key: Key::hash_of("hello") }),
-            ("get hash:'two words'", N::Get { key: Key::hash_of("two words") }),
-            ("get 'hash:hello'", N::Get { key: Key::new("hash:hello") }),
+            ("get greeting", NodeCommand::Get { key: Key::new("greeting") }),
+            ("  GET   grün  ", NodeCommand::Get { key: Key::new("grün") }),
+            ("get #a", NodeCommand::Get { key: Key::new("#a") }),
+            ("get 0x00fF", NodeCommand::Get { key: Key::new(vec![0, 255]) }),
+            ("get \"0x00fF\"", NodeCommand::Get { key: Key::new("0x00fF") }),
+            ("get hash:hello", NodeCommand::Get { key: Key::hash_of("hello") }),
+            ("get hash:'two words'", NodeCommand::Get { key: Key::hash_of("two words") }),
+            ("get 'hash:hello'", NodeCommand::Get { key: Key::new("hash:hello") }),
             ("put a  hello  world ", put("a", b"hello  world")),
             ("put 'a b' \" hello \" ", put("a b", b" hello ")),
             ("put a it's", put("a", b"it's")),
             ("put a 0x0102", put("a", &[1, 2])),
             ("put a hash:b", put("a", b"hash:b")),
             ("put a \"\"", put("a", b"")),
-            ("PUT_PROVIDER a", N::Provide { key: Key::new("a") }),
-            ("Get_Providers a", N::Providers { key: Key::new("a") }),
-            ("closest n7", N::Closest { key: Key::new(peer().to_bytes()) }),
-            ("closest nXTN", N::Closest { key: Key::new(peer().to_bytes()) }),
-            ("closest \"nXTN\"", N::Closest { key: Key::new("nXTN") }),
-            ("closest 11", N::Closest { key: Key::new("11") }),
-            ("closest nobody", N::Closest { key: Key::new("nobody") }),
-            ("bootstrap", N::Bootstrap),
-            ("dial /ip4/127.0.0.1/tcp/4001", N::Dial(DialTarget::Address(address()))),
-            ("add n7 /ip4/127.0.0.1/tcp/4001", N::Add { peer: peer(), address: address() }),
-            ("forget nXTN", N::Forget { peer: peer() }),
-            ("rm a", N::Remove { key: Key::new("a") }),
-            ("unprovide a", N::Unprovide { key: Key::new("a") }),
-            ("mode Auto", N::Mode(ModeChoice::Auto)),
-            ("quorum all", N::Quorum(Quorum::All)),
-            ("quorum 3", N::Quorum(Quorum::N(3.try_into().expect("not 0")))),
+            ("PUT_PROVIDER a", NodeCommand::Provide { key: Key::new("a") }),
+            ("Get_Providers a", NodeCommand::Providers { key: Key::new("a") }),
+            ("closest n7", NodeCommand::Closest { key: Key::new(peer().to_bytes()) }),
+            ("closest nXTN", NodeCommand::Closest { key: Key::new(peer().to_bytes()) }),
+            ("closest \"nXTN\"", NodeCommand::Closest { key: Key::new("nXTN") }),
+            ("closest 11", NodeCommand::Closest { key: Key::new("11") }),
+            ("closest nobody", NodeCommand::Closest { key: Key::new("nobody") }),
+            ("bootstrap", NodeCommand::Bootstrap),
+            ("dial /ip4/127.0.0.1/tcp/4001", NodeCommand::Dial(DialTarget::Address(address()))),
+            ("add n7 /ip4/127.0.0.1/tcp/4001", NodeCommand::Add { peer: peer(), address: address() }),
+            ("forget nXTN", NodeCommand::Forget { peer: peer() }),
+            ("rm a", NodeCommand::Remove { key: Key::new("a") }),
+            ("unprovide a", NodeCommand::Unprovide { key: Key::new("a") }),
+            ("mode Auto", NodeCommand::Mode(ModeChoice::Auto)),
+            ("quorum all", NodeCommand::Quorum(Quorum::All)),
+            ("quorum 3", NodeCommand::Quorum(Quorum::N(3.try_into().expect("not 0")))),
         ] {
-            assert_eq!(parse(line, &find), Ok(Command::Node(expected)), "{line}");
+            assert_eq!(parse(line, &find_peer), Ok(Command::Node(expected)), "{line}");
         }
+    }
+
+    #[test]
+    fn parses_expectations() {
         for (line, expected) in [
             ("expect ok", Expected::Outcome(Code::Ok)),
             ("expect  not_found ", Expected::Outcome(Code::NotFound)),
@@ -204,20 +244,27 @@ mod tests {
             ("expect not 'ok'", Expected::Text("not 'ok'".to_owned())),
             ("expect OK", Expected::Text("OK".to_owned())),
         ] {
-            let command = Command::Session(S::Expect(expected));
-            assert_eq!(parse(line, &find), Ok(command.clone()), "{line}");
-            assert_eq!(parse(&command.to_string(), &find), Ok(command), "{line}");
+            let command = Command::Session(SessionCommand::Expect(expected));
+            assert_eq!(parse(line, &find_peer), Ok(command.clone()), "{line}");
+            assert_eq!(parse(&command.to_string(), &find_peer), Ok(command), "{line}");
         }
-        assert_eq!(parse("exit", &find), Ok(Command::Session(S::Quit)));
-        assert_eq!(parse("?", &find), Ok(Command::Session(S::Help { topic: None })));
-        let help = S::Help { topic: Some("provide".to_owned()) };
-        assert_eq!(parse("help put_provider", &find), Ok(Command::Session(help)));
-        assert_eq!(parse(&format!("forget {OTHER}"), &find).map(|c| c.to_string()), Ok(format!("forget {OTHER}")));
     }
 
     #[test]
-    fn copied_line_is_parsed_without_what_surrounds_it() {
-        for (line, same) in [
+    fn parses_aliases_and_full_peer_ids() {
+        assert_eq!(parse("exit", &find_peer), Ok(Command::Session(SessionCommand::Quit)));
+        assert_eq!(parse("?", &find_peer), Ok(Command::Session(SessionCommand::Help { topic: None })));
+
+        let help = SessionCommand::Help { topic: Some("provide".to_owned()) };
+        assert_eq!(parse("help put_provider", &find_peer), Ok(Command::Session(help)));
+
+        let line = format!("forget {OTHER_PEER}");
+        assert_eq!(parse(&line, &find_peer).map(|command| command.to_string()), Ok(line));
+    }
+
+    #[test]
+    fn pasted_line_is_parsed_without_decorations() {
+        for (line, equivalent) in [
             ("$ put a b", "put a b"),
             ("n0> put a b", "put a b"),
             ("1. `put a b`", "put a b"),
@@ -226,23 +273,23 @@ mod tests {
             ("kill n3 # stop it", "kill n3"),
             ("table", "buckets"),
         ] {
-            assert_eq!(parse(line, &find), parse(same, &find), "{line}");
-            assert!(parse(line, &find).is_ok(), "{line}");
+            assert_equivalent(line, equivalent);
         }
-        for (line, said) in [
+
+        for (line, message) in [
             ("get a; get b", "type one command per line"),
             ("kill n3 && get b", "type one command per line"),
             ("$ gte a", "unknown command gte: did you mean get?"),
             ("$ kadscope demo", "this line is for your shell, not for this prompt: `quit` first, then type it there"),
             ("get greeting #1", "get: unexpected argument #1 (get KEY)"),
         ] {
-            assert_eq!(parse(line, &find).expect_err(line).to_string(), said);
+            assert_eq!(parse(line, &find_peer).expect_err(line).to_string(), message);
         }
     }
 
     #[test]
-    fn moment_is_accepted_as_screen_shows_it() {
-        for (line, same) in [
+    fn jump_accepts_displayed_time_format() {
+        for (line, equivalent) in [
             ("jump 1:30", "jump 1m30s"),
             ("jump 0:00.5", "jump 500ms"),
             ("jump 0:59:59", "jump 59m59s"),
@@ -251,28 +298,29 @@ mod tests {
             ("jump −1:30", "jump -90s"),
             ("jump at 9:05", "jump at 09:05:00"),
         ] {
-            assert_eq!(parse(line, &find), parse(same, &find), "{line}");
-            assert!(parse(line, &find).is_ok(), "{line}");
+            assert_equivalent(line, equivalent);
         }
+
         for line in ["jump 1:", "jump :30", "jump 1:nan", "jump at 24:00", "jump at 5", "jump at", "wait 1:30"] {
-            assert!(parse(line, &find).is_err(), "{line}");
+            assert!(parse(line, &find_peer).is_err(), "{line}");
         }
     }
 
     #[test]
-    fn speed_is_accepted_as_screen_shows_it() {
+    fn speed_accepts_displayed_format() {
         for (line, power) in [("speed 2", 1), ("speed 1×", 0), ("speed 1/8×", -3), ("speed 0.5x", -1), ("speed 64", 6)]
         {
-            assert_eq!(parse(line, &find), Ok(Command::Session(S::Speed { power })), "{line}");
+            assert_eq!(parse(line, &find_peer), Ok(Command::Session(SessionCommand::Speed { power })), "{line}");
         }
+
         for line in ["speed", "speed 3", "speed 0", "speed 1/16", "speed 128", "speed -2", "speed nan", "speed 2/1"] {
-            assert!(parse(line, &find).is_err(), "{line}");
+            assert!(parse(line, &find_peer).is_err(), "{line}");
         }
     }
 
     #[test]
     fn options_ignore_case_and_accept_single_dashes() {
-        for (line, same) in [
+        for (line, equivalent) in [
             ("record OFF", "record off"),
             ("copies Off", "copies off"),
             ("copies --PROVIDERS a", "copies --providers a"),
@@ -285,15 +333,15 @@ mod tests {
             ("screen a.svg —light", "screen a.svg --light"),
             ("crawl –tables", "crawl --tables"),
         ] {
-            assert_eq!(parse(line, &find), parse(same, &find), "{line}");
-            assert!(parse(line, &find).is_ok(), "{line}");
+            assert_equivalent(line, equivalent);
         }
+
         let line = "copies \"OFF\"";
-        assert_eq!(parse(line, &find).map(|command| command.to_string()), Ok(line.to_owned()));
+        assert_eq!(parse(line, &find_peer).map(|command| command.to_string()), Ok(line.to_owned()));
     }
 
     #[test]
-    fn demo_nodes_are_selected_in_several_ways() {
+    fn node_selectors_round_trip() {
         for (line, nodes) in [
             ("kill n7", Nodes::Range { first: 7, last: 7 }),
             ("kill n03-n9", Nodes::Range { first: 3, last: 9 }),
@@ -311,29 +359,34 @@ mod tests {
             ("kill nXTN", Nodes::Peer(peer())),
         ] {
             let command = DemoCommand::Kill { silent: false, nodes: vec![nodes] };
-            assert_eq!(parse(line, &find), Ok(Command::Demo(command.clone())), "{line}");
-            assert_eq!(parse(&command.to_string(), &find), Ok(Command::Demo(command)), "{line}");
+            assert_eq!(parse(line, &find_peer), Ok(Command::Demo(command.clone())), "{line}");
+            assert_eq!(parse(&command.to_string(), &find_peer), Ok(Command::Demo(command)), "{line}");
         }
-        assert!(parse("be holders:1", &find).is_ok());
+        assert!(parse("be holders:1", &find_peer).is_ok());
     }
 
     #[test]
     fn sybils_take_only_plain_text_as_key() {
         for (line, key, count) in [("sybils coffee", "coffee", None), ("sybils 'a b' 25", "a b", Some(25))] {
             let command = DemoCommand::Sybils { key: PlainKey::of(key).expect("plain text"), count };
-            assert_eq!(parse(line, &find), Ok(Command::Demo(command)), "{line}");
+            assert_eq!(parse(line, &find_peer), Ok(Command::Demo(command)), "{line}");
         }
+
         let cid = "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq";
         let ipns = "k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8";
         for key in ["0x00ff", "hash:a", "\u{12} a", "", PEER, cid, &cid[..40], &format!("/ipfs/{cid}")] {
             assert_eq!(PlainKey::of(key), None, "{key}");
         }
+
         for key in
             [&format!("/pk/{PEER}"), &format!("/ipns/{ipns}"), &format!("/ipns/{PEER}"), "/ipns/a", ipns, "/PK/a"]
         {
-            for typed in [key.to_owned(), format!("\"{key}\""), format!("hash:{key}")] {
-                let fault = parse(&format!("sybils {typed}"), &find).expect_err("is refused").text;
-                assert!(fault.starts_with(&format!("sybils: {} is not plain text", printable(&typed))), "{fault}");
+            for argument in [key.to_owned(), format!("\"{key}\""), format!("hash:{key}")] {
+                let message = parse(&format!("sybils {argument}"), &find_peer).expect_err("is refused").text;
+                assert!(
+                    message.starts_with(&format!("sybils: {} is not plain text", printable(&argument))),
+                    "{message}"
+                );
             }
         }
     }
@@ -343,41 +396,45 @@ mod tests {
         for (line, key) in
             [("get —providers", "—providers"), ("copies \"—providers\"", "—providers"), ("copies —", "—")]
         {
-            let Ok(Command::Node(N::Get { key: found } | N::Copies { key: found, .. })) = parse(line, &find) else {
+            let Ok(Command::Node(NodeCommand::Get { key: found } | NodeCommand::Copies { key: found, .. })) =
+                parse(line, &find_peer)
+            else {
                 panic!("{line}");
             };
             assert_eq!(found, Key::new(key), "{line}");
         }
+
         let value = "—last 5m".as_bytes().to_vec();
         assert_eq!(
-            parse("put a —last 5m", &find),
-            Ok(Command::Node(N::Put { key: Key::new("a"), value, in_region: false }))
+            parse("put a —last 5m", &find_peer),
+            Ok(Command::Node(NodeCommand::Put { key: Key::new("a"), value, in_region: false }))
         );
     }
 
     #[test]
-    fn home_folder_is_found_in_typed_paths() {
+    fn leading_tilde_expands_to_home_directory() {
         let home = std::env::home_dir().expect("a home");
         for line in ["export ~/a.json", "export \"~/a.json\""] {
-            let export = S::Export { file: home.join("a.json"), last: None };
-            assert_eq!(parse(line, &find), Ok(Command::Session(export)), "{line}");
+            let export = SessionCommand::Export { file: home.join("a.json"), last: None };
+            assert_eq!(parse(line, &find_peer), Ok(Command::Session(export)), "{line}");
         }
+
         for line in ["export ~a.json", "export a/~/b.json"] {
-            assert_eq!(parse(line, &find).map(|command| command.to_string()), Ok(line.to_owned()));
+            assert_eq!(parse(line, &find_peer).map(|command| command.to_string()), Ok(line.to_owned()));
         }
     }
 
     #[test]
-    fn help_searches_explanations() {
+    fn help_accepts_words_from_descriptions() {
         for topic in ["xor", "IPFS", "bucket", "recording"] {
-            let help = S::Help { topic: Some(topic.to_owned()) };
-            assert_eq!(parse(&format!("help {topic}"), &find), Ok(Command::Session(help)), "{topic}");
+            let help = SessionCommand::Help { topic: Some(topic.to_owned()) };
+            assert_eq!(parse(&format!("help {topic}"), &find_peer), Ok(Command::Session(help)), "{topic}");
         }
     }
 
     #[test]
-    fn unknown_command_names_what_works() {
-        for (line, said) in [
+    fn unknown_command_suggests_alternative() {
+        for (line, message) in [
             (
                 "¡™£",
                 "¡™£ is what this terminal types for Option with a key. Type a word instead: help, peers, buckets, or press F1 to F8",
@@ -390,7 +447,7 @@ mod tests {
             ("gte a", "unknown command gte: did you mean get?"),
             ("§x", "unknown command §x: help lists them"),
         ] {
-            assert_eq!(parse(line, &find).expect_err(line).to_string(), said);
+            assert_eq!(parse(line, &find_peer).expect_err(line).to_string(), message);
         }
     }
 
@@ -434,33 +491,34 @@ mod tests {
             ("kill x", "x"),
             ("get a \u{202e}", "\u{202e}"),
         ] {
-            let error = parse(line, &find).expect_err(line);
+            let error = parse(line, &find_peer).expect_err(line);
             assert_eq!(&line[error.at], word, "{line}");
         }
     }
 
     #[test]
-    fn address_of_another_peer_is_refused() {
-        let line = |at: &str| format!("add n7 /ip4/127.0.0.1/tcp/4001/p2p/{at}");
-        assert!(parse(&line(PEER), &find).is_ok());
-        assert!(parse(&format!("{}/p2p-circuit", line(OTHER)), &find).is_ok());
-        let error = parse(&line(OTHER), &find).expect_err("another's");
-        let other: PeerId = OTHER.parse().expect("a peer id");
+    fn address_of_another_peer_is_rejected() {
+        let line = |peer: &str| format!("add n7 /ip4/127.0.0.1/tcp/4001/p2p/{peer}");
+        assert!(parse(&line(PEER), &find_peer).is_ok());
+        assert!(parse(&format!("{}/p2p-circuit", line(OTHER_PEER)), &find_peer).is_ok());
+        let error = parse(&line(OTHER_PEER), &find_peer).expect_err("the address belongs to another peer");
+        let other: PeerId = OTHER_PEER.parse().expect("a peer id");
         assert_eq!(error.text, format!("add: this address belongs to another peer: {other}, not {}", peer()));
     }
 
     #[test]
     fn overlong_word_is_not_decoded() {
         let word = "z".repeat(64 * 1024);
-        assert!(parse(&format!("closest {word}"), &find).is_ok());
-        assert!(parse(&format!("dial /p2p/{word}"), &find).is_err());
+        assert!(parse(&format!("closest {word}"), &find_peer).is_ok());
+        assert!(parse(&format!("dial /p2p/{word}"), &find_peer).is_err());
     }
 
     #[test]
-    fn node_name_contains_its_number() {
+    fn parses_index_from_node_name() {
         for (name, number) in [("n0", 0), ("n7", 7), ("n007", 7), ("n12", 12)] {
             assert_eq!(node_number(name), Some(number), "{name}");
         }
+
         for name in ["", "n", "7", "N7", "n+7", "n-7", "n7a", "nXTN", "n99999999999999999999999"] {
             assert_eq!(node_number(name), None, "{name}");
         }

@@ -1,83 +1,66 @@
-//! The description of a command, and how typed words find it.
+//! Describes a command, and looks commands up by name.
 
-use std::fmt;
+use std::{fmt, iter};
 
-use super::{Command, NameMatch, ParseError, arguments::ArgumentReader, copied::words_of, parse, table::COMMANDS};
+use super::{Command, NameMatch, ParseError, arguments::ArgumentReader, copied::command_words, parse, table::COMMANDS};
 use crate::glossary;
 
-type Read = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;
+/// Length in bytes of the longest command name or alias.
+const MAX_NAME_LEN: usize = "get_closest_peers".len();
+/// Words of at least this many characters may contain two typos. Shorter words may contain only one.
+const MIN_CHARS_FOR_TWO_TYPOS: usize = 6;
 
+type ArgumentParser = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;
+
+/// The name, syntax and help text of a command.
 pub struct Spec {
     pub name: &'static str,
-    /// Other spellings, including the classic ones. Like the name, they match in either case.
+    /// Alternative names, including the classic Kademlia ones. Names and aliases are case-insensitive.
     pub aliases: &'static [&'static str],
-    /// Its arguments, as help and the hint show them, e.g. `KEY VALUE`: keywords in lower case, optional parts in
-    /// brackets.
+    /// The argument syntax shown in the help and in the hint, such as `KEY VALUE`. Keywords are in lower case, and
+    /// optional parts are in brackets.
     pub arguments: &'static str,
-    /// A valid line.
+    /// A valid command line.
     pub example: &'static str,
-    /// What it does, in half a line.
+    /// A summary of what the command does, about half a line long.
     pub about: &'static str,
-    /// Parses its arguments.
-    pub(super) read: Read,
+    pub(super) parse: ArgumentParser,
 }
 
 impl Spec {
-    /// Returns a command without arguments and aliases.
-    pub(super) const fn bare(name: &'static str, about: &'static str, read: Read) -> Self {
-        Self { name, aliases: &[], arguments: "", example: name, about, read }
+    /// Describes a command that has no arguments and no aliases.
+    pub(super) const fn simple(name: &'static str, about: &'static str, parse: ArgumentParser) -> Self {
+        Self { name, aliases: &[], arguments: "", example: name, about, parse }
     }
 
-    /// Returns whether the program around the node runs it, and not the node.
+    /// Returns `true` if the command is run by the session rather than by a node or the demo network.
     pub fn is_of_session(&self) -> bool {
         matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
     }
 
-    /// Returns its name with its arguments.
+    /// Returns the name of the command, followed by its argument syntax.
     pub fn usage(&self) -> String {
         format!("{} {}", self.name, self.arguments).trim_end().to_owned()
     }
 
-    /// Returns its options, which begin with `--`. That of `put` is not among its arguments, which every newcomer reads.
+    /// Returns the options of the command, including their leading `--`.
     pub fn options(&self) -> impl Iterator<Item = &'static str> {
+        // `--region` is left out of the syntax of `put`, which every newcomer reads.
+        let hidden_option = if self.name == "put" { Some("--region") } else { None };
         let words = self.arguments.split(['[', ']', ' ', '|', '(', ')']);
-        words.filter(|word| word.starts_with("--")).chain((self.name == "put").then_some("--region"))
+        words.filter(|word| word.starts_with("--")).chain(hidden_option)
     }
 
+    /// Returns the name of the command and all of its aliases.
     fn names(&self) -> impl Iterator<Item = &'static str> {
-        std::iter::once(self.name).chain(self.aliases.iter().copied())
+        iter::once(self.name).chain(self.aliases.iter().copied())
+    }
+
+    /// Returns the smallest edit distance between `word` and any name of the command.
+    fn edit_distance(&self, word: &str) -> usize {
+        self.names().map(|name| strsim::osa_distance(name, word)).min().unwrap_or(usize::MAX)
     }
 }
-
-/// Returns the command of a line that is being typed, for the hint on its arguments.
-pub fn hint(line: &str) -> Option<&'static Spec> {
-    words_of(line).next().and_then(|word| named(word.raw))
-}
-
-/// Returns the command with this name or alias, in either case.
-pub(super) fn named(word: &str) -> Option<&'static Spec> {
-    COMMANDS.iter().find(|spec| spec.names().any(|name| name.eq_ignore_ascii_case(word)))
-}
-
-/// Returns the commands whose explanation contains this word.
-pub fn explaining(word: &str) -> impl Iterator<Item = &'static Spec> + '_ {
-    COMMANDS.iter().filter(move |spec| glossary::has_word(spec.about, word))
-}
-
-/// Returns the command whose name or alias was probably mistyped.
-pub(super) fn nearest(word: &str) -> Option<&'static Spec> {
-    if word.len() > 2 * LONGEST {
-        return None;
-    }
-    let word = word.to_lowercase();
-    let far = if word.chars().count() < 6 { 1 } else { 2 }; // two typos in a long word, one in a short one
-    let distance = |spec: &Spec| spec.names().map(|name| strsim::osa_distance(name, &word)).min().unwrap_or(usize::MAX);
-    let near = COMMANDS.iter().min_by_key(|spec| distance(spec))?;
-    (distance(near) <= far).then_some(near)
-}
-
-/// Bytes of the longest name. A word twice as long is not a typo.
-const LONGEST: usize = "get_closest_peers".len();
 
 impl PartialEq for Spec {
     fn eq(&self, other: &Self) -> bool {
@@ -91,6 +74,34 @@ impl fmt::Debug for Spec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)
     }
+}
+
+/// Returns the command that a possibly incomplete line starts with, so that its syntax can be shown as a hint.
+pub fn hint(line: &str) -> Option<&'static Spec> {
+    find(command_words(line).next()?.raw)
+}
+
+/// Finds a command by its name or one of its aliases, ignoring case.
+pub(super) fn find(word: &str) -> Option<&'static Spec> {
+    COMMANDS.iter().find(|spec| spec.names().any(|name| name.eq_ignore_ascii_case(word)))
+}
+
+/// Returns the commands whose summary contains `word`.
+pub fn explaining(word: &str) -> impl Iterator<Item = &'static Spec> + '_ {
+    COMMANDS.iter().filter(move |spec| glossary::contains_word(spec.about, word))
+}
+
+/// Returns the command that `word` is most likely a misspelling of.
+pub(super) fn suggest(word: &str) -> Option<&'static Spec> {
+    // A word this long cannot be a typo, so the edit distances need not be computed.
+    if word.len() > 2 * MAX_NAME_LEN {
+        return None;
+    }
+
+    let word = word.to_lowercase();
+    let max_typos = if word.chars().count() < MIN_CHARS_FOR_TWO_TYPOS { 1 } else { 2 };
+    let closest = COMMANDS.iter().min_by_key(|spec| spec.edit_distance(&word))?;
+    (closest.edit_distance(&word) <= max_typos).then_some(closest)
 }
 
 #[cfg(test)]

@@ -1,12 +1,14 @@
-//! The table of commands, which parsing, help, completion and the manual's list use. To add a command, add a row here
-//! and a variant in `mod` or `demo`.
+//! The command table, which drives parsing, help, completion and the list in the manual.
+//!
+//! To add a command, add an entry here and a variant to [`NodeCommand`], [`DemoCommand`] or [`SessionCommand`].
 
 use super::{
-    Command::{Demo, Node, Session},
-    DemoCommand as D, DirectQuery as Q, Drawing, NodeCommand as N, ScriptCommand, SessionCommand as S, Spec,
+    Command::{self, Demo, Node, Session},
+    DemoCommand, DirectQuery, Drawing, NodeCommand, ParseError, ScriptCommand, SessionCommand, Spec,
+    arguments::ArgumentReader,
 };
 
-/// In the order of the help.
+/// All commands, in the order in which the help lists them.
 pub const COMMANDS: &[Spec] = &[
     Spec {
         name: "get",
@@ -14,7 +16,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY",
         example: "get greeting",
         about: "fetch the value of a key",
-        read: |a| Ok(Node(N::Get { key: a.record_key()? })),
+        parse: |args| Ok(Node(NodeCommand::Get { key: args.record_key()? })),
     },
     Spec {
         name: "put",
@@ -22,7 +24,10 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY VALUE",
         example: "put greeting hello world",
         about: "store a value at the closest peers",
-        read: |a| Ok(Node(N::Put { in_region: a.exact_flag("--region"), key: a.record_key()?, value: a.value()? })),
+        parse: |args| {
+            let in_region = args.eat_exact_flag("--region");
+            Ok(Node(NodeCommand::Put { key: args.record_key()?, value: args.value()?, in_region }))
+        },
     },
     Spec {
         name: "provide",
@@ -30,7 +35,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY",
         example: "provide hash:greeting",
         about: "announce this node as provider; peers keep the first k per key",
-        read: |a| Ok(Node(N::Provide { key: a.content_key()? })),
+        parse: |args| Ok(Node(NodeCommand::Provide { key: args.content_key()? })),
     },
     Spec {
         name: "providers",
@@ -38,7 +43,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY",
         example: "providers hash:greeting",
         about: "find the providers of a key",
-        read: |a| Ok(Node(N::Providers { key: a.content_key()? })),
+        parse: |args| Ok(Node(NodeCommand::Providers { key: args.content_key()? })),
     },
     Spec {
         name: "closest",
@@ -46,16 +51,18 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY|PEER",
         example: "closest \"greeting\"",
         about: "find the peers closest to a key or a peer",
-        read: |a| Ok(Node(N::Closest { key: a.key_or_peer()? })),
+        parse: |args| Ok(Node(NodeCommand::Closest { key: args.key_or_peer()? })),
     },
-    Spec::bare("bootstrap", "look up this node's own ID, and refresh its routing table", |_| Ok(Node(N::Bootstrap))),
+    Spec::simple("bootstrap", "look up this node's own ID, and refresh its routing table", |_| {
+        Ok(Node(NodeCommand::Bootstrap))
+    }),
     Spec {
         name: "dial",
         aliases: &["connect"],
         arguments: "MULTIADDR|PEER",
         example: "dial /ip4/127.0.0.1/tcp/4001",
         about: "connect to an address or a known peer",
-        read: |a| Ok(Node(N::Dial(a.dial_target()?))),
+        parse: |args| Ok(Node(NodeCommand::Dial(args.dial_target()?))),
     },
     Spec {
         name: "add",
@@ -63,9 +70,9 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "PEER MULTIADDR",
         example: "add 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN /ip4/127.0.0.1/tcp/4001",
         about: "add a peer and its address to the routing table",
-        read: |a| {
-            let peer = a.peer()?;
-            Ok(Node(N::Add { peer, address: a.address_of(&peer)? }))
+        parse: |args| {
+            let peer = args.peer()?;
+            Ok(Node(NodeCommand::Add { peer, address: args.address_for(&peer)? }))
         },
     },
     Spec {
@@ -74,7 +81,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "PEER",
         example: "forget 12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN",
         about: "remove a peer from the routing table",
-        read: |a| Ok(Node(N::Forget { peer: a.peer()? })),
+        parse: |args| Ok(Node(NodeCommand::Forget { peer: args.peer()? })),
     },
     Spec {
         name: "remove",
@@ -82,7 +89,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY",
         example: "remove greeting",
         about: "remove a record from this node's store",
-        read: |a| Ok(Node(N::Remove { key: a.record_key()? })),
+        parse: |args| Ok(Node(NodeCommand::Remove { key: args.record_key()? })),
     },
     Spec {
         name: "unprovide",
@@ -90,7 +97,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "KEY",
         example: "unprovide hash:greeting",
         about: "stop providing a key",
-        read: |a| Ok(Node(N::Unprovide { key: a.content_key()? })),
+        parse: |args| Ok(Node(NodeCommand::Unprovide { key: args.content_key()? })),
     },
     Spec {
         name: "mode",
@@ -98,7 +105,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "server|client|auto",
         example: "mode client",
         about: "choose whether this node responds to other peers",
-        read: |a| Ok(Node(N::Mode(a.mode()?))),
+        parse: |args| Ok(Node(NodeCommand::Mode(args.mode()?))),
     },
     Spec {
         name: "quorum",
@@ -106,25 +113,30 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "one|majority|all|N",
         example: "quorum majority",
         about: "set how many peers must return or store a value, at most k",
-        read: |a| Ok(Node(N::Quorum(a.quorum()?))),
+        parse: |args| Ok(Node(NodeCommand::Quorum(args.quorum()?))),
     },
-    Spec::bare("pause", "pause this node's queries; it still responds to other peers", |_| Ok(Node(N::Pause))),
+    Spec::simple("pause", "pause this node's queries; it still responds to other peers", |_| {
+        Ok(Node(NodeCommand::Pause))
+    }),
     Spec {
         name: "step",
         aliases: &[],
         arguments: "[N]",
         example: "step 3",
         about: "advance paused queries by one step, or by N",
-        read: |a| Ok(Node(N::Step { steps: a.maybe_count("steps")?.unwrap_or(1) as u64 })),
+        parse: |args| Ok(Node(NodeCommand::Step { steps: args.optional_count("steps")?.unwrap_or(1) as u64 })),
     },
-    Spec { aliases: &["continue"], ..Spec::bare("resume", "resume paused queries", |_| Ok(Node(N::Resume))) },
+    Spec {
+        aliases: &["continue"],
+        ..Spec::simple("resume", "resume paused queries", |_| Ok(Node(NodeCommand::Resume)))
+    },
     Spec {
         name: "guess",
         aliases: &[],
         arguments: "[PEER]…",
         example: "guess",
         about: "predict which peers the next step asks, then make the step",
-        read: |a| Ok(Session(S::Guess { peers: a.peers()? })),
+        parse: |args| Ok(Session(SessionCommand::Guess { peers: args.peers()? })),
     },
     Spec {
         name: "ping",
@@ -132,7 +144,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "MULTIADDR|PEER",
         example: "ping /ip4/127.0.0.1/tcp/4001",
         about: "open a separate connection to a peer, and measure 5 round trips",
-        read: |a| Ok(Node(N::Ask { target: a.dial_target()?, query: Q::Ping })),
+        parse: |args| Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Ping })),
     },
     Spec {
         name: "ask",
@@ -140,7 +152,9 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "MULTIADDR|PEER KEY",
         example: "ask /ip4/127.0.0.1/tcp/4001 greeting",
         about: "query one peer directly for a key: value, providers, closer peers",
-        read: |a| Ok(Node(N::Ask { target: a.dial_target()?, query: Q::Key(a.content_key()?) })),
+        parse: |args| {
+            Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Key(args.content_key()?) }))
+        },
     },
     Spec {
         name: "table",
@@ -148,12 +162,11 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "[MULTIADDR|PEER]",
         example: "table /ip4/127.0.0.1/tcp/4001",
         about: "show this node's routing table, or read that of a peer",
-        read: |a| {
-            Ok(if a.is_at_end() {
-                Session(S::Buckets)
-            } else {
-                Node(N::Ask { target: a.dial_target()?, query: Q::Table })
-            })
+        parse: |args| {
+            if args.is_at_end() {
+                return Ok(Session(SessionCommand::Buckets));
+            }
+            Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Table }))
         },
     },
     Spec {
@@ -162,7 +175,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "[--providers] KEY|off [--every DUR]",
         example: "copies greeting --every 30s",
         about: "check which of the closest peers hold a key",
-        read: |a| Ok(Node(a.copies()?)),
+        parse: |args| Ok(Node(args.copies()?)),
     },
     Spec {
         name: "crawl",
@@ -170,7 +183,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "[off] [--tables] [--parallel N] [--limit N]",
         example: "crawl --tables",
         about: "visit every reachable peer, and show the whole network (F6)",
-        read: |a| Ok(Node(a.crawl()?)),
+        parse: |args| Ok(Node(args.crawl()?)),
     },
     Spec {
         name: "be",
@@ -178,7 +191,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "NODE [--disjoint-paths]",
         example: "be n7",
         about: "switch to another demo node; commands then run on that node",
-        read: |a| Ok(Demo(D::Be { node: a.node()?, has_paths: a.flag("--disjoint-paths") })),
+        parse: |args| Ok(Demo(DemoCommand::Be { node: args.node()?, has_paths: args.eat_flag("--disjoint-paths") })),
     },
     Spec {
         name: "spawn",
@@ -186,7 +199,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "[N]",
         example: "spawn 10",
         about: "start a new demo node, or N; they join by bootstrapping",
-        read: |a| Ok(Demo(D::Spawn { count: a.maybe_count("nodes")?.unwrap_or(1) })),
+        parse: |args| Ok(Demo(DemoCommand::Spawn { count: args.optional_count("nodes")?.unwrap_or(1) })),
     },
     Spec {
         name: "kill",
@@ -194,7 +207,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "[--silent] NODE…",
         example: "kill n3-n9 holders:10",
         about: "stop demo nodes",
-        read: |a| Ok(Demo(D::Kill { silent: a.flag("--silent"), nodes: a.nodes()? })),
+        parse: |args| Ok(Demo(DemoCommand::Kill { silent: args.eat_flag("--silent"), nodes: args.nodes()? })),
     },
     Spec {
         name: "restart",
@@ -202,7 +215,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "NODE…",
         example: "restart n3-n9",
         about: "restart demo nodes with the same peer ID and an empty store",
-        read: |a| Ok(Demo(D::Restart { nodes: a.nodes()? })),
+        parse: |args| Ok(Demo(DemoCommand::Restart { nodes: args.nodes()? })),
     },
     Spec {
         name: "churn",
@@ -210,7 +223,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "RATE|off",
         example: "churn 60",
         about: "let RATE random nodes leave and RATE new ones join per minute",
-        read: |a| Ok(Demo(D::Churn { per_minute: a.rate()? })),
+        parse: |args| Ok(Demo(DemoCommand::Churn { per_minute: args.churn_rate()? })),
     },
     Spec {
         name: "latency",
@@ -218,7 +231,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "DUR",
         example: "latency 150ms",
         about: "set the one-way latency between demo nodes",
-        read: |a| Ok(Demo(D::Latency { one_way: a.duration()? })),
+        parse: |args| Ok(Demo(DemoCommand::Latency { one_way: args.duration()? })),
     },
     Spec {
         name: "loss",
@@ -226,7 +239,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "PERCENT",
         example: "loss 5",
         about: "lose PERCENT of writes between demo nodes; they are sent again",
-        read: |a| Ok(Demo(D::Loss { percent: a.percent()? })),
+        parse: |args| Ok(Demo(DemoCommand::Loss { percent: args.percent()? })),
     },
     Spec {
         name: "partition",
@@ -234,16 +247,16 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "NODE…",
         example: "partition n0-n99",
         about: "cut demo nodes off from all others, but not from each other",
-        read: |a| Ok(Demo(D::Partition { nodes: a.nodes()? })),
+        parse: |args| Ok(Demo(DemoCommand::Partition { nodes: args.nodes()? })),
     },
-    Spec::bare("heal", "end the partition, and deliver the delayed messages", |_| Ok(Demo(D::Heal))),
+    Spec::simple("heal", "end the partition, and deliver the delayed messages", |_| Ok(Demo(DemoCommand::Heal))),
     Spec {
         name: "sybils",
         aliases: &[],
         arguments: "KEY [N]|off",
         example: "sybils greeting",
         about: "start k (or N) demo nodes that lie, close enough to a key to hide it",
-        read: |a| Ok(Demo(a.sybils()?)),
+        parse: |args| Ok(Demo(args.sybils()?)),
     },
     Spec {
         name: "liars",
@@ -251,7 +264,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "PERCENT|off",
         example: "liars 30",
         about: "let PERCENT of the demo nodes lie about all keys",
-        read: |a| Ok(Demo(D::Liars { percent: a.percent_or_off()? })),
+        parse: |args| Ok(Demo(DemoCommand::Liars { percent: args.percent_or_off()? })),
     },
     Spec {
         name: "unreachable",
@@ -259,7 +272,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "PERCENT|off",
         example: "unreachable 90",
         about: "let PERCENT of the demo nodes be clients that cannot be dialed",
-        read: |a| Ok(Demo(D::Unreachable { percent: a.percent_or_off()? })),
+        parse: |args| Ok(Demo(DemoCommand::Unreachable { percent: args.percent_or_off()? })),
     },
     Spec {
         name: "wait",
@@ -267,7 +280,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "DUR",
         example: "wait 2s",
         about: "in scripts: wait for some time",
-        read: |a| Ok(Session(S::Wait { duration: a.duration()? })),
+        parse: |args| Ok(Session(SessionCommand::Wait { duration: args.duration()? })),
     },
     Spec {
         name: "expect",
@@ -275,7 +288,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "TEXT|[not] OUTCOME",
         example: "expect hello world",
         about: "in scripts: fail unless the last result has this text or outcome",
-        read: |a| Ok(Session(S::Expect(a.expected()?))),
+        parse: |args| Ok(Session(SessionCommand::Expect(args.expectation()?))),
     },
     Spec {
         name: "quiz",
@@ -283,7 +296,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "nodes|k|holders|peers|far|far-peers|asked TEXT",
         example: "quiz holders How many nodes hold the value now?",
         about: "in scripts: ask the viewer for a number, then show it",
-        read: |a| Ok(Session(S::Quiz { figure: a.figure()?, text: a.text()? })),
+        parse: |args| Ok(Session(SessionCommand::Quiz { figure: args.variable()?, text: args.text()? })),
     },
     Spec {
         name: "record",
@@ -291,10 +304,10 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "FILE|off [--last DUR]",
         example: "record lecture.jsonl",
         about: "record events to FILE, for `kadscope replay`",
-        read: |a| {
-            let file = a.file_or_off()?;
-            let last = if file.is_some() { a.last()? } else { None };
-            Ok(Session(S::Record { file, last }))
+        parse: |args| {
+            let file = args.file_or_off()?;
+            let last = if file.is_some() { args.last_option()? } else { None };
+            Ok(Session(SessionCommand::Record { file, last }))
         },
     },
     Spec {
@@ -303,7 +316,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "FILE [--last DUR]",
         example: "export now.json",
         about: "save the current state as .json, or the last crawl as .csv or .dot",
-        read: |a| Ok(Session(S::Export { file: a.file()?, last: a.last()? })),
+        parse: |args| Ok(Session(SessionCommand::Export { file: args.file()?, last: args.last_option()? })),
     },
     Spec {
         name: "screen",
@@ -311,14 +324,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "FILE [--light] [--picture]",
         example: "screen lookup.svg",
         about: "save the screen: as a picture to FILE.svg, as text to other files",
-        read: |a| {
-            let file = a.file()?;
-            let is_picture = file.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("svg"));
-            let (is_light, is_alone) = (a.flag("--light"), a.flag("--picture"));
-            let is_light = is_light || a.flag("--light");
-            let drawing = if is_picture { Drawing::Svg { is_light, is_alone } } else { Drawing::Text { is_alone } };
-            Ok(Session(S::Screen { file, drawing }))
-        },
+        parse: parse_screen,
     },
     Spec {
         name: "script",
@@ -326,16 +332,18 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "FILE|again|off",
         example: "script lecture.txt",
         about: "play a script on the screen: each Enter continues it",
-        read: |a| Ok(Session(S::Script(a.script()?))),
+        parse: |args| Ok(Session(SessionCommand::Script(args.script()?))),
     },
-    Spec::bare("tour", "start the guided tour of the demo network", |_| Ok(Session(S::Script(ScriptCommand::Tour)))),
+    Spec::simple("tour", "start the guided tour of the demo network", |_| {
+        Ok(Session(SessionCommand::Script(ScriptCommand::Tour)))
+    }),
     Spec {
         name: "jump",
         aliases: &["goto"],
         arguments: "DUR|-DUR|PERCENT|now|at TIME",
         example: "jump 1m30s",
         about: "in a recording: go to a time, or to a percentage of its length",
-        read: |a| Ok(Session(S::Jump { to: a.moment()? })),
+        parse: |args| Ok(Session(SessionCommand::Jump { to: args.jump_target()? })),
     },
     Spec {
         name: "speed",
@@ -343,7 +351,7 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "FACTOR",
         example: "speed 2",
         about: "in a recording: set how fast it is played, from 1/8 to 64",
-        read: |a| Ok(Session(S::Speed { power: a.speed()? })),
+        parse: |args| Ok(Session(SessionCommand::Speed { power: args.speed()? })),
     },
     Spec {
         name: "records",
@@ -351,21 +359,29 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "[NODE]",
         example: "records",
         about: "show the records in the store of this node or another (F7)",
-        read: |a| Ok(Session(S::Records { node: a.maybe_peer()? })),
+        parse: |args| Ok(Session(SessionCommand::Records { node: args.optional_peer()? })),
     },
-    Spec::bare("peers", "show the peers that this node knows (F2)", |_| Ok(Session(S::Peers))),
-    Spec::bare("buckets", "show the routing table of this node, bucket by bucket (F3)", |_| Ok(Session(S::Buckets))),
-    Spec::bare("queries", "show the queries, and the lookup of the selected one (F4)", |_| Ok(Session(S::Queries))),
-    Spec::bare("log", "show all notices, newest first (F5)", |_| Ok(Session(S::Log))),
-    Spec::bare("network", "show the nodes of the demo network, or the last crawl (F6)", |_| Ok(Session(S::Network))),
-    Spec::bare("requests", "show the requests that this node sends and receives (F8)", |_| Ok(Session(S::Requests))),
+    Spec::simple("peers", "show the peers that this node knows (F2)", |_| Ok(Session(SessionCommand::Peers))),
+    Spec::simple("buckets", "show the routing table of this node, bucket by bucket (F3)", |_| {
+        Ok(Session(SessionCommand::Buckets))
+    }),
+    Spec::simple("queries", "show the queries, and the lookup of the selected one (F4)", |_| {
+        Ok(Session(SessionCommand::Queries))
+    }),
+    Spec::simple("log", "show all notices, newest first (F5)", |_| Ok(Session(SessionCommand::Log))),
+    Spec::simple("network", "show the nodes of the demo network, or the last crawl (F6)", |_| {
+        Ok(Session(SessionCommand::Network))
+    }),
+    Spec::simple("requests", "show the requests that this node sends and receives (F8)", |_| {
+        Ok(Session(SessionCommand::Requests))
+    }),
     Spec {
         name: "changes",
         aliases: &[],
         arguments: "[DUR]",
         example: "changes 5m",
         about: "show the changes to the routing table, and their causes",
-        read: |a| Ok(Session(S::Changes { last: a.maybe_duration()? })),
+        parse: |args| Ok(Session(SessionCommand::Changes { last: args.optional_duration()? })),
     },
     Spec {
         name: "census",
@@ -373,16 +389,18 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "[KEY]",
         example: "census",
         about: "summarize the last crawl, or how crowded the region of a key is",
-        read: |a| Ok(Session(S::Census { key: a.maybe_key()? })),
+        parse: |args| Ok(Session(SessionCommand::Census { key: args.optional_key()? })),
     },
-    Spec::bare("mdns", "show received mDNS messages, their senders, and which were ignored", |_| Ok(Session(S::Mdns))),
+    Spec::simple("mdns", "show received mDNS messages, their senders, and which were ignored", |_| {
+        Ok(Session(SessionCommand::Mdns))
+    }),
     Spec {
         name: "theme",
         aliases: &["colors"],
         arguments: "[terminal|dark|light|high-contrast|high-contrast-light|color-blind|NAME]",
         example: "theme light",
         about: "change the colors to these, or to a theme of the configuration file",
-        read: |a| Ok(Session(S::Theme { name: a.maybe_name() })),
+        parse: |args| Ok(Session(SessionCommand::Theme { name: args.optional_name() })),
     },
     Spec {
         name: "mouse",
@@ -390,16 +408,39 @@ pub const COMMANDS: &[Spec] = &[
         arguments: "on|off",
         example: "mouse off",
         about: "use the mouse in kadscope, or leave it to the terminal",
-        read: |a| Ok(Session(S::Mouse { on: a.switch()? })),
+        parse: |args| Ok(Session(SessionCommand::Mouse { on: args.on_or_off()? })),
     },
-    Spec { aliases: &["cls"], ..Spec::bare("clear", "clear the notices on the screen", |_| Ok(Session(S::Clear))) },
+    Spec {
+        aliases: &["cls"],
+        ..Spec::simple("clear", "clear the notices on the screen", |_| Ok(Session(SessionCommand::Clear)))
+    },
     Spec {
         name: "help",
         aliases: &["?", "h", "man"],
         arguments: "[COMMAND|TERM]",
         example: "help put",
         about: "show all keys and commands, or explain a command or a term, e.g. bucket",
-        read: |a| Ok(Session(S::Help { topic: a.help_topic()? })),
+        parse: |args| Ok(Session(SessionCommand::Help { topic: args.help_topic()? })),
     },
-    Spec { aliases: &["q", "exit", "bye"], ..Spec::bare("quit", "quit immediately", |_| Ok(Session(S::Quit))) },
+    Spec {
+        aliases: &["q", "exit", "bye"],
+        ..Spec::simple("quit", "quit immediately", |_| Ok(Session(SessionCommand::Quit)))
+    },
 ];
+
+fn parse_screen(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
+    let file = args.file()?;
+
+    // `--light` may come before or after `--picture`.
+    let light_comes_first = args.eat_flag("--light");
+    let picture_only = args.eat_flag("--picture");
+    let is_light = light_comes_first || args.eat_flag("--light");
+
+    let is_svg = file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("svg"));
+    let format = if is_svg {
+        Drawing::Svg { is_light, is_alone: picture_only }
+    } else {
+        Drawing::Text { is_alone: picture_only }
+    };
+    Ok(Session(SessionCommand::Screen { file, drawing: format }))
+}

@@ -1,118 +1,193 @@
-//! Splits a line into words with their positions. Does not interpret them.
+//! Splits a line into words and records their positions, without interpreting them.
 
 use std::ops::Range;
 
-/// The quotes of a string.
-const QUOTES: [char; 2] = ['"', '\''];
-/// The curly quotes that editors and slides insert instead, as several languages use them: the opening one, and those
-/// that may close it. They may also occur within words, as apostrophes do.
+const STRAIGHT_QUOTES: [char; 2] = ['"', '\''];
+/// The typographic quotes that editors and slides substitute in various languages.
+///
+/// Each entry has an opening quote and the quotes that may close it. These characters can also occur inside a word, for
+/// example as an apostrophe.
 const CURLY_QUOTES: [(char, &[char]); 5] =
     [('“', &['”']), ('”', &['”']), ('„', &['“', '”']), ('‘', &['’']), ('‚', &['‘', '’'])];
-/// Precedes a text whose multihash is the key.
-const HASH: &str = "hash:";
+/// The prefix that turns a text into the key that is its multihash.
+const HASH_PREFIX: &str = "hash:";
 
 /// How a word was written.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Form {
-    /// Without quotes.
+pub(super) enum WordForm {
+    /// The word has no quotes.
     Bare,
-    /// In quotes: always text, whatever it looks like.
+    /// The word is quoted, so it is literal text whatever it looks like.
     Quoted,
-    /// After `hash:`, with or without quotes.
+    /// The word starts with `hash:`. The text after the prefix may be quoted.
     Hashed,
 }
 
-/// An error in the quotes of a word.
+/// A mistake in the quoting of a word.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Quoting {
-    /// This closing quote is missing.
-    Open(char),
-    /// No space follows the closing quote.
-    Glued,
+pub(super) enum QuoteError {
+    /// The given closing quote is missing.
+    Unclosed(char),
+    /// The closing quote is not followed by whitespace.
+    MissingSpace,
 }
 
+/// A single word or quoted string of a line.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Word<'a> {
-    /// The byte range in the line, including quotes.
-    pub(super) at: Range<usize>,
-    /// As typed.
+    /// The byte range in the line, including any quotes.
+    pub(super) span: Range<usize>,
+    /// The word exactly as it was typed.
     pub(super) raw: &'a str,
-    /// Without quotes, escapes and `hash:`.
+    /// The word with its quotes, escapes and `hash:` prefix removed.
     pub(super) text: String,
-    pub(super) form: Form,
-    pub(super) fault: Option<Quoting>,
+    pub(super) form: WordForm,
+    pub(super) quote_error: Option<QuoteError>,
 }
 
-impl Word<'_> {
-    /// Returns the word as an argument that is not a key: only quotes are special there.
-    pub(super) fn plain(&self) -> &str {
+impl<'a> Word<'a> {
+    fn bare(start: usize, raw: &'a str) -> Self {
+        Self { span: start..start + raw.len(), raw, text: raw.to_owned(), form: WordForm::Bare, quote_error: None }
+    }
+
+    fn quoted(start: usize, raw: &'a str, text: String, quote_error: Option<QuoteError>) -> Self {
+        Self { span: start..start + raw.len(), raw, text, form: WordForm::Quoted, quote_error }
+    }
+
+    pub(super) fn is_bare(&self) -> bool {
+        self.form == WordForm::Bare
+    }
+
+    /// Returns the word as an argument other than a key: quotes are removed, but `hash:` has no special meaning.
+    pub(super) fn unquoted(&self) -> &str {
         match self.form {
-            Form::Quoted => &self.text,
-            Form::Bare | Form::Hashed => self.raw,
+            WordForm::Quoted => &self.text,
+            WordForm::Bare | WordForm::Hashed => self.raw,
         }
     }
 }
 
-/// Returns the name of an option: what follows `--`, or the single dash that editors and slides turn it into.
+/// Returns the name of an option: the text after `--`, or after the single dash that editors and slides turn it into.
 pub(super) fn option_name(word: &str) -> Option<&str> {
-    let is_name = |name: &&str| name.starts_with(|c: char| c.is_ascii_alphabetic());
-    word.strip_prefix("--").or_else(|| word.strip_prefix(['–', '—']).filter(is_name))
+    if let Some(name) = word.strip_prefix("--") {
+        return Some(name);
+    }
+    word.strip_prefix(['–', '—']).filter(|name| name.starts_with(|c: char| c.is_ascii_alphabetic()))
 }
 
-/// Returns whether a text would be parsed as a quoted string, closed or not.
-pub(super) fn opens_quote(text: &str) -> bool {
-    text.starts_with(|c| QUOTES.contains(&c) || curly(c).is_some())
+/// Returns `true` if `text` would be parsed as a quoted string, whether or not the quote is closed.
+pub(super) fn starts_with_quote(text: &str) -> bool {
+    text.starts_with(|c| STRAIGHT_QUOTES.contains(&c) || closing_curly_quotes(c).is_some())
 }
 
-/// Returns the quotes that close a string opened by this curly quote.
-fn curly(opening: char) -> Option<&'static [char]> {
-    CURLY_QUOTES.iter().find(|(opens, _)| *opens == opening).map(|(_, closing)| *closing)
+/// Returns the quotes that can close a string, if `opening` is an opening curly quote.
+fn closing_curly_quotes(opening: char) -> Option<&'static [char]> {
+    CURLY_QUOTES.iter().find(|(quote, _)| *quote == opening).map(|(_, closing)| *closing)
 }
 
-/// Iterates over the words of a line.
+/// An iterator over the words of a line.
 #[derive(Clone, Debug)]
 pub(super) struct Words<'a> {
     line: &'a str,
-    at: usize,
+    /// The byte offset of the first character that has not been consumed.
+    offset: usize,
 }
 
 impl<'a> Words<'a> {
-    pub(super) fn of(line: &'a str) -> Self {
-        Self::from(line, 0)
+    pub(super) fn new(line: &'a str) -> Self {
+        Self::starting_at(line, 0)
     }
 
-    /// Returns the words from this byte on.
-    pub(super) fn from(line: &'a str, at: usize) -> Self {
-        Self { line, at }
+    /// Creates an iterator that skips the first `offset` bytes. Spans are still relative to the start of `line`.
+    pub(super) fn starting_at(line: &'a str, offset: usize) -> Self {
+        Self { line, offset }
     }
 
-    /// Returns the rest of the line as one word, without outer spaces. If it starts with a quote, returns only that
-    /// string. A curly quote must then close at the end of the line, because a text may begin with a quotation.
-    pub(super) fn rest(&mut self) -> Option<Word<'a>> {
-        self.skip_blanks();
-        if self.left().starts_with(QUOTES) {
+    /// Returns the next word without consuming it.
+    pub(super) fn peek(&self) -> Option<Word<'a>> {
+        self.clone().next()
+    }
+
+    /// Consumes the rest of the line as a single word, without surrounding whitespace.
+    ///
+    /// If the rest starts with a straight quote, only that quoted string is consumed. Curly quotes count only if they
+    /// enclose the entire rest, because ordinary text may begin with a quotation.
+    pub(super) fn take_rest(&mut self) -> Option<Word<'a>> {
+        self.skip_whitespace();
+        if self.remaining().starts_with(STRAIGHT_QUOTES) {
             return self.next();
         }
-        if opens_quote(self.left()) {
-            let mut after = self.clone();
-            let word = after.next().filter(|word| word.fault.is_none());
-            if word.is_some() && after.left().trim().is_empty() {
-                *self = after;
-                return word;
+
+        if starts_with_quote(self.remaining()) {
+            let mut lookahead = self.clone();
+            if let Some(word) = lookahead.next()
+                && word.quote_error.is_none()
+                && lookahead.remaining().trim().is_empty()
+            {
+                *self = lookahead;
+                return Some(word);
             }
         }
-        let start = self.at;
-        let raw = self.left().trim_end();
-        self.at = self.line.len();
-        (!raw.is_empty()).then(|| bare(start, raw))
+
+        let start = self.offset;
+        let raw = self.remaining().trim_end();
+        self.offset = self.line.len();
+        (!raw.is_empty()).then(|| Word::bare(start, raw))
     }
 
-    fn left(&self) -> &'a str {
-        &self.line[self.at..]
+    fn remaining(&self) -> &'a str {
+        &self.line[self.offset..]
     }
 
-    fn skip_blanks(&mut self) {
-        self.at = self.line.len() - self.left().trim_start().len();
+    fn skip_whitespace(&mut self) {
+        self.offset = self.line.len() - self.remaining().trim_start().len();
+    }
+
+    /// Parses a string in straight quotes that opens `prefix_len` bytes into the remaining input.
+    ///
+    /// Inside double quotes, `\"` and `\\` are escapes. All other backslashes are literal, as are all backslashes
+    /// inside single quotes.
+    fn parse_straight_quoted(&self, prefix_len: usize, quote: char) -> Word<'a> {
+        let input = self.remaining();
+        let mut text = String::new();
+        let mut chars = input[prefix_len..].char_indices().skip(1).peekable();
+
+        while let Some((index, c)) = chars.next() {
+            if quote == '"'
+                && c == '\\'
+                && let Some((_, escaped)) = chars.next_if(|(_, next)| matches!(next, '"' | '\\'))
+            {
+                text.push(escaped);
+            } else if c == quote {
+                let end = prefix_len + index + c.len_utf8();
+                let trailing = until_whitespace(&input[end..]);
+                let quote_error = if trailing.is_empty() { None } else { Some(QuoteError::MissingSpace) };
+                return Word::quoted(self.offset, &input[..end + trailing.len()], text, quote_error);
+            } else {
+                text.push(c);
+            }
+        }
+
+        Word::quoted(self.offset, input, text, Some(QuoteError::Unclosed(quote)))
+    }
+
+    /// Parses a string in curly quotes whose text starts `text_start` bytes into the remaining input.
+    ///
+    /// Only a quote at the end of a word closes the string, so that apostrophes do not.
+    fn parse_curly_quoted(&self, text_start: usize, closing_quotes: &[char]) -> Word<'a> {
+        let input = self.remaining();
+
+        for (index, quote) in input[text_start..].match_indices(closing_quotes) {
+            let text_end = text_start + index;
+            let end = text_end + quote.len();
+            let is_end_of_word = input[end..].chars().next().is_none_or(char::is_whitespace);
+            if is_end_of_word {
+                return Word::quoted(self.offset, &input[..end], input[text_start..text_end].to_owned(), None);
+            }
+        }
+
+        let quote_error = QuoteError::Unclosed(closing_quotes[0]);
+        Word::quoted(self.offset, input, input[text_start..].to_owned(), Some(quote_error))
     }
 }
 
@@ -120,80 +195,36 @@ impl<'a> Iterator for Words<'a> {
     type Item = Word<'a>;
 
     fn next(&mut self) -> Option<Word<'a>> {
-        self.skip_blanks();
-        let left = self.left();
-        let (before, form) = match left.strip_prefix(HASH) {
-            Some(_) => (HASH.len(), Form::Hashed),
-            None => (0, Form::Bare),
-        };
-        let said = &left[before..];
-        let first = said.chars().next();
-        let mut word = match (first, first.and_then(curly)) {
-            (None, _) if before == 0 => return None,
-            (Some(quote), _) if QUOTES.contains(&quote) => quoted(self.at, left, before, quote),
-            (_, Some(closing)) => curly_quoted(self.at, left, before, closing),
-            _ => bare(self.at, up_to_blank(left)),
-        };
-        if form == Form::Hashed {
-            if word.form == Form::Bare {
-                word.text.drain(..HASH.len());
-            }
-            word.form = Form::Hashed;
+        self.skip_whitespace();
+        let input = self.remaining();
+        if input.is_empty() {
+            return None;
         }
-        self.at = word.at.end;
+
+        let is_hashed = input.starts_with(HASH_PREFIX);
+        let prefix_len = if is_hashed { HASH_PREFIX.len() } else { 0 };
+        let first = input[prefix_len..].chars().next();
+        let mut word = match (first, first.and_then(closing_curly_quotes)) {
+            (Some(quote), _) if STRAIGHT_QUOTES.contains(&quote) => self.parse_straight_quoted(prefix_len, quote),
+            (Some(quote), Some(closing)) => self.parse_curly_quoted(prefix_len + quote.len_utf8(), closing),
+            _ => Word::bare(self.offset, until_whitespace(input)),
+        };
+
+        if is_hashed {
+            // The text of a quoted word already starts after the prefix.
+            if word.is_bare() {
+                word.text.drain(..prefix_len);
+            }
+            word.form = WordForm::Hashed;
+        }
+
+        self.offset = word.span.end;
         Some(word)
     }
 }
 
-fn up_to_blank(text: &str) -> &str {
+fn until_whitespace(text: &str) -> &str {
     text.split(char::is_whitespace).next().unwrap_or_default()
-}
-
-fn bare(start: usize, raw: &str) -> Word<'_> {
-    Word { at: start..start + raw.len(), raw, text: raw.to_owned(), form: Form::Bare, fault: None }
-}
-
-/// Parses a quoted string that starts `before` bytes into `left`. In `"…"`, `\"` and `\\` are escapes. Other
-/// backslashes are literal, and so are all of them in `'…'`.
-fn quoted(start: usize, left: &str, before: usize, quote: char) -> Word<'_> {
-    let mut text = String::new();
-    let mut characters = left[before..].char_indices().skip(1).peekable();
-    let mut closed = None;
-    while let Some((at, c)) = characters.next() {
-        let escaped = |&(_, next): &(usize, char)| quote == '"' && c == '\\' && (next == '"' || next == '\\');
-        if let Some((_, next)) = characters.next_if(escaped) {
-            text.push(next);
-        } else if c == quote {
-            closed = Some(before + at + c.len_utf8());
-            break;
-        } else {
-            text.push(c);
-        }
-    }
-    let (end, fault) = match closed {
-        None => (left.len(), Some(Quoting::Open(quote))),
-        Some(end) => match up_to_blank(&left[end..]).len() {
-            0 => (end, None),
-            glued => (end + glued, Some(Quoting::Glued)),
-        },
-    };
-    Word { at: start..start + end, raw: &left[..end], text, form: Form::Quoted, fault }
-}
-
-/// Parses a string in curly quotes that starts `before` bytes into `left`. Only a quote at the end of a word closes it.
-fn curly_quoted<'a>(start: usize, left: &'a str, before: usize, closing: &[char]) -> Word<'a> {
-    let mut characters = left[before..].char_indices();
-    let opened = before + characters.next().map_or(0, |(_, quote)| quote.len_utf8());
-    let is_last = |end: usize| left[end..].chars().next().is_none_or(char::is_whitespace);
-    let closed = characters
-        .filter(|(_, c)| closing.contains(c))
-        .map(|(at, c)| (before + at, before + at + c.len_utf8()))
-        .find(|(_, end)| is_last(*end));
-    let (text, end, fault) = match closed {
-        Some((at, end)) => (&left[opened..at], end, None),
-        None => (&left[opened..], left.len(), Some(Quoting::Open(closing[0]))),
-    };
-    Word { at: start..start + end, raw: &left[..end], text: text.to_owned(), form: Form::Quoted, fault }
 }
 
 #[cfg(test)]
@@ -202,8 +233,8 @@ mod tests {
 
     #[test]
     fn line_is_split_at_spaces_outside_quotes() {
-        use Form::{Bare, Hashed, Quoted};
-        let cases: [(&str, &[(&str, Form)]); 12] = [
+        use WordForm::{Bare, Hashed, Quoted};
+        let cases: [(&str, &[(&str, WordForm)]); 12] = [
             ("", &[]),
             (" \t ", &[]),
             ("get a", &[("get", Bare), ("a", Bare)]),
@@ -218,7 +249,7 @@ mod tests {
             (r#""" x"#, &[("", Quoted), ("x", Bare)]),
         ];
         for (line, expected) in cases {
-            let words: Vec<_> = Words::of(line).map(|word| (word.text, word.form)).collect();
+            let words: Vec<_> = Words::new(line).map(|word| (word.text, word.form)).collect();
             let expected: Vec<_> = expected.iter().map(|(text, form)| ((*text).to_owned(), *form)).collect();
             assert_eq!(words, expected, "{line}");
         }
@@ -235,9 +266,9 @@ mod tests {
             ("\"a “b” c\" 'd ’'", &["a “b” c", "d ’"]),
             ("hash:“a b”", &["a b"]),
         ] {
-            assert_eq!(Words::of(line).map(|word| word.text).collect::<Vec<_>>(), words, "{line}");
+            assert_eq!(Words::new(line).map(|word| word.text).collect::<Vec<_>>(), words, "{line}");
         }
-        assert_eq!(Words::of("“a b").next().expect("a word").fault, Some(Quoting::Open('”')));
+        assert_eq!(Words::new("“a b").next().expect("a word").quote_error, Some(QuoteError::Unclosed('”')));
     }
 
     #[test]
@@ -248,38 +279,40 @@ mod tests {
             ("“To be or not” ", "To be or not"),
             ("“To be", "“To be"),
         ] {
-            let mut words = Words::of(line);
-            assert_eq!(words.rest().map(|word| word.text).as_deref(), Some(text), "{line}");
+            let mut words = Words::new(line);
+            assert_eq!(words.take_rest().map(|word| word.text).as_deref(), Some(text), "{line}");
             assert_eq!(words.next(), None, "{line}");
         }
     }
 
     #[test]
     fn quoting_errors_are_reported() {
-        for (line, fault) in [
-            (r#""a b"#, Some(Quoting::Open('"'))),
-            (r#""a\""#, Some(Quoting::Open('"'))),
-            ("'a", Some(Quoting::Open('\''))),
-            (r#""a"b"#, Some(Quoting::Glued)),
+        for (line, expected) in [
+            (r#""a b"#, Some(QuoteError::Unclosed('"'))),
+            (r#""a\""#, Some(QuoteError::Unclosed('"'))),
+            ("'a", Some(QuoteError::Unclosed('\''))),
+            (r#""a"b"#, Some(QuoteError::MissingSpace)),
             (r#""a" b"#, None),
         ] {
-            assert_eq!(Words::of(line).next().expect("a word").fault, fault, "{line}");
+            assert_eq!(Words::new(line).next().expect("a word").quote_error, expected, "{line}");
         }
     }
 
     #[test]
-    fn word_keeps_its_position() {
-        for word in Words::of(r#" grün "ä b" hash:'ö' x"#) {
-            assert_eq!(&r#" grün "ä b" hash:'ö' x"#[word.at.clone()], word.raw);
+    fn span_covers_raw_word() {
+        let line = r#" grün "ä b" hash:'ö' x"#;
+        for word in Words::new(line) {
+            assert_eq!(&line[word.span.clone()], word.raw);
         }
     }
 
     #[test]
     fn rest_of_line_is_one_word() {
-        for (line, text, left) in [(" a  b ", Some("a  b"), 0), ("  ", None, 0), (r#" "a b" c"#, Some("a b"), 1)] {
-            let mut words = Words::of(line);
-            assert_eq!(words.rest().map(|word| word.text).as_deref(), text, "{line}");
-            assert_eq!(words.count(), left, "{line}");
+        for (line, text, words_left) in [(" a  b ", Some("a  b"), 0), ("  ", None, 0), (r#" "a b" c"#, Some("a b"), 1)]
+        {
+            let mut words = Words::new(line);
+            assert_eq!(words.take_rest().map(|word| word.text).as_deref(), text, "{line}");
+            assert_eq!(words.count(), words_left, "{line}");
         }
     }
 }

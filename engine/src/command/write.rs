@@ -1,10 +1,10 @@
-//! Writes commands and keys as they are typed, so that they parse to the same again.
+//! Formats commands and keys in the syntax of the command language, so that parsing the output yields them again.
 
-use std::{fmt, time::Duration};
+use std::{fmt, path::Path, time::Duration};
 
 use super::{
     Command, DialTarget, DirectQuery, Drawing, Expected, Moment, NodeCommand, ScriptCommand, SessionCommand,
-    words::opens_quote,
+    words::starts_with_quote,
 };
 use crate::dht::{
     CopyKind, Key, hex, is_plain,
@@ -26,15 +26,16 @@ impl fmt::Display for NodeCommand {
         match self {
             Self::Get { key } => write!(f, "get {}", typed(key)),
             Self::Put { key, value, in_region } => {
-                let key = if key.bytes() == b"--region" { quoted("--region") } else { typed(key) };
-                write!(f, "put {}{key} {}", if *in_region { "--region " } else { "" }, typed_value(value))
+                let key = if key.bytes() == b"--region" { quote("--region") } else { typed(key) };
+                let option = if *in_region { "--region " } else { "" };
+                write!(f, "put {option}{key} {}", format_value(value))
             }
             Self::Provide { key } => write!(f, "provide {}", typed(key)),
             Self::Providers { key } => write!(f, "providers {}", typed(key)),
-            Self::Closest { key } => write!(f, "closest {}", typed_target(key)),
+            Self::Closest { key } => write!(f, "closest {}", format_lookup_target(key)),
             Self::Bootstrap => f.write_str("bootstrap"),
             Self::Dial(target) => write!(f, "dial {target}"),
-            Self::Add { peer, address } => write!(f, "add {peer} {}", word(&address.to_string())),
+            Self::Add { peer, address } => write!(f, "add {peer} {}", quote_if_needed(&address.to_string())),
             Self::Forget { peer } => write!(f, "forget {peer}"),
             Self::Remove { key } => write!(f, "remove {}", typed(key)),
             Self::Unprovide { key } => write!(f, "unprovide {}", typed(key)),
@@ -49,7 +50,12 @@ impl fmt::Display for NodeCommand {
             Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {target}"),
             Self::Copies { key, what, every } => {
                 let providers = if *what == CopyKind::Provider { " --providers" } else { "" };
-                write!(f, "copies{providers} {}{}", typed_or_off(key), typed_option("--every", *every))
+                write!(
+                    f,
+                    "copies{providers} {}{}",
+                    format_key_avoiding_off(key),
+                    format_duration_option("--every", *every)
+                )
             }
             Self::EndCopies => f.write_str("copies off"),
             Self::Crawl(plan) => {
@@ -64,7 +70,7 @@ impl fmt::Display for NodeCommand {
 impl fmt::Display for DialTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Address(address) => f.write_str(&word(&address.to_string())),
+            Self::Address(address) => f.write_str(&quote_if_needed(&address.to_string())),
             Self::Peer(peer) => peer.fmt(f),
         }
     }
@@ -73,43 +79,50 @@ impl fmt::Display for DialTarget {
 impl fmt::Display for SessionCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Wait { duration } => write!(f, "wait {}", typed_duration(*duration)),
-            Self::Expect(Expected::Text(text)) => write!(f, "expect {}", quoted(text)),
+            Self::Wait { duration } => write!(f, "wait {}", format_duration(*duration)),
+            Self::Expect(Expected::Text(text)) => write!(f, "expect {}", quote(text)),
             Self::Expect(Expected::Outcome(code)) => write!(f, "expect {}", code.word()),
             Self::Expect(Expected::NotOutcome(code)) => write!(f, "expect not {}", code.word()),
             Self::Record { file: None, .. } => f.write_str("record off"),
             Self::Record { file: Some(file), last } => {
-                write!(f, "record {}{}", typed_file(file), typed_option("--last", *last))
+                write!(f, "record {}{}", format_path(file), format_duration_option("--last", *last))
             }
-            Self::Export { file, last } => write!(f, "export {}{}", typed_file(file), typed_option("--last", *last)),
+            Self::Export { file, last } => {
+                write!(f, "export {}{}", format_path(file), format_duration_option("--last", *last))
+            }
             Self::Screen { file, drawing } => {
-                let (light, alone) = match drawing {
-                    Drawing::Svg { is_light, is_alone } => (*is_light, *is_alone),
-                    Drawing::Text { is_alone } => (false, *is_alone),
-                };
-                let option = |is_set, word: &'static str| if is_set { word } else { "" };
-                write!(f, "screen {}{}{}", typed_file(file), option(light, " --light"), option(alone, " --picture"))
+                write!(f, "screen {}", format_path(file))?;
+                if matches!(drawing, Drawing::Svg { is_light: true, .. }) {
+                    f.write_str(" --light")?;
+                }
+                if matches!(drawing, Drawing::Svg { is_alone: true, .. } | Drawing::Text { is_alone: true }) {
+                    f.write_str(" --picture")?;
+                }
+                Ok(())
             }
             Self::Guess { peers } => {
                 f.write_str("guess")?;
-                peers.iter().try_for_each(|peer| write!(f, " {peer}"))
+                for peer in peers {
+                    write!(f, " {peer}")?;
+                }
+                Ok(())
             }
-            Self::Quiz { figure, text } => write!(f, "quiz {} {}", figure.word(), quoted(text)),
-            Self::Script(ScriptCommand::Play(file)) => write!(f, "script {}", typed_script(file)),
+            Self::Quiz { figure, text } => write!(f, "quiz {} {}", figure.word(), quote(text)),
+            Self::Script(ScriptCommand::Play(file)) => write!(f, "script {}", format_script_path(file)),
             Self::Script(ScriptCommand::Tour) => f.write_str("tour"),
             Self::Script(ScriptCommand::Again) => f.write_str("script again"),
             Self::Script(ScriptCommand::Off) => f.write_str("script off"),
-            Self::Jump { to: Moment::At(time) } => write!(f, "jump {}", typed_duration(*time)),
-            Self::Jump { to: Moment::Back(by) } => write!(f, "jump -{}", typed_duration(*by)),
+            Self::Jump { to: Moment::At(time) } => write!(f, "jump {}", format_duration(*time)),
+            Self::Jump { to: Moment::Back(offset) } => write!(f, "jump -{}", format_duration(*offset)),
             Self::Jump { to: Moment::TimeOfDay(time) } => {
                 let seconds = time.as_secs();
                 write!(f, "jump at {:02}:{:02}:{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
             }
             Self::Jump { to: Moment::Now } => f.write_str("jump now"),
-            Self::Jump { to: Moment::Part(part) } => write!(f, "jump {part}%"),
-            Self::Speed { power } => write!(f, "speed {}", typed_speed(*power)),
+            Self::Jump { to: Moment::Part(percent) } => write!(f, "jump {percent}%"),
+            Self::Speed { power } => write!(f, "speed {}", format_speed(*power)),
             Self::Theme { name: None } => f.write_str("theme"),
-            Self::Theme { name: Some(name) } => write!(f, "theme {}", word(name)),
+            Self::Theme { name: Some(name) } => write!(f, "theme {}", quote_if_needed(name)),
             Self::Mouse { on } => f.write_str(if *on { "mouse on" } else { "mouse off" }),
             Self::Mdns => f.write_str("mdns"),
             Self::Records { node: None } => f.write_str("records"),
@@ -121,9 +134,9 @@ impl fmt::Display for SessionCommand {
             Self::Network => f.write_str("network"),
             Self::Requests => f.write_str("requests"),
             Self::Changes { last: None } => f.write_str("changes"),
-            Self::Changes { last: Some(last) } => write!(f, "changes {}", typed_duration(*last)),
+            Self::Changes { last: Some(last) } => write!(f, "changes {}", format_duration(*last)),
             Self::Census { key: None } => f.write_str("census"),
-            Self::Census { key: Some(key) } => write!(f, "census {}", typed_target(key)),
+            Self::Census { key: Some(key) } => write!(f, "census {}", format_lookup_target(key)),
             Self::Clear => f.write_str("clear"),
             Self::Help { topic: None } => f.write_str("help"),
             Self::Help { topic: Some(topic) } => write!(f, "help {topic}"),
@@ -132,74 +145,85 @@ impl fmt::Display for SessionCommand {
     }
 }
 
-/// Returns a key as it is typed: a word, a quoted string, or `0x…` if it is not text.
+/// Formats a key as a command argument: a bare word, a quoted string, or `0x…` if the key is not text.
 pub fn typed(key: &Key) -> String {
-    let means_more = |text: &str| {
-        let separates = text.contains(['&', ';', '|']); // `&h` could be another command
-        separates || Name::of(text).is_some() || name::is_damaged(text) || name::is_dns_name(text)
-    };
-    match std::str::from_utf8(key.bytes()) {
-        Ok(text) if is_plain(text) && means_more(text) => quoted(text),
-        Ok(text) if is_plain(text) => word(text),
+    match str::from_utf8(key.bytes()) {
+        Ok(text) if is_plain(text) && has_special_meaning(text) => quote(text),
+        Ok(text) if is_plain(text) => quote_if_needed(text),
         _ => hex(key.bytes()),
     }
 }
 
-/// Returns the target of `closest` as it is typed: a peer ID, or a key in quotes, so that it does not match the end of
-/// a peer ID.
-pub(super) fn typed_target(key: &Key) -> String {
-    match (name::possible_peer(key), std::str::from_utf8(key.bytes())) {
-        (_, Ok(text)) if is_plain(text) => quoted(text),
-        (Some(peer), _) => peer.to_base58(),
-        _ => hex(key.bytes()),
+/// Returns `true` if `text`, written without quotes, could be parsed as something other than a literal key.
+fn has_special_meaning(text: &str) -> bool {
+    // For example, `&h` could be taken for a second command.
+    let has_separator = text.contains(['&', ';', '|']);
+    has_separator || Name::of(text).is_some() || name::is_damaged(text) || name::is_dns_name(text)
+}
+
+/// Formats an argument that may be a key or a peer. Text is always quoted, so that it cannot match a peer ID suffix.
+pub(super) fn format_lookup_target(key: &Key) -> String {
+    if let Ok(text) = str::from_utf8(key.bytes())
+        && is_plain(text)
+    {
+        return quote(text);
+    }
+
+    match name::possible_peer(key) {
+        Some(peer) => peer.to_base58(),
+        None => hex(key.bytes()),
     }
 }
 
-fn typed_value(value: &[u8]) -> String {
-    match std::str::from_utf8(value) {
-        Ok(text) if is_plain(text) && text.trim() == text && !opens_quote(text) => text.to_owned(),
-        Ok(text) if is_plain(text) || text.is_empty() => quoted(text),
+/// Formats a key for a command that also accepts the keyword `off`.
+pub(super) fn format_key_avoiding_off(key: &Key) -> String {
+    if key.bytes().eq_ignore_ascii_case(b"off") { quote(&key.to_string()) } else { typed(key) }
+}
+
+/// Formats the value of `put`. A value extends to the end of the line, so inner spaces need no quotes.
+fn format_value(value: &[u8]) -> String {
+    match str::from_utf8(value) {
+        Ok(text) if is_plain(text) && text.trim() == text && !starts_with_quote(text) => text.to_owned(),
+        Ok(text) if is_plain(text) || text.is_empty() => quote(text),
         _ => hex(value),
     }
 }
 
-/// Returns a duration as one word.
-pub(super) fn typed_duration(duration: Duration) -> String {
+/// Formats a duration as a single word, such as `1m30s`.
+pub(super) fn format_duration(duration: Duration) -> String {
     humantime::format_duration(duration).to_string().replace(' ', "")
 }
 
-/// Returns an option with its duration as they are typed, after a space.
-fn typed_option(name: &str, duration: Option<Duration>) -> String {
-    duration.map_or_else(String::new, |duration| format!(" {name} {}", typed_duration(duration)))
+/// Formats an option and its duration with a leading space, or returns an empty string if the option is not set.
+fn format_duration_option(name: &str, duration: Option<Duration>) -> String {
+    duration.map_or_else(String::new, |duration| format!(" {name} {}", format_duration(duration)))
 }
 
-/// Returns a key as it is typed after a command that also accepts `off`.
-pub(super) fn typed_or_off(key: &Key) -> String {
-    if key.bytes().eq_ignore_ascii_case(b"off") { quoted(&key.to_string()) } else { typed(key) }
+/// Formats a speed, given as an exponent of two, as a factor such as `4` or `1/4`.
+fn format_speed(exponent: i32) -> String {
+    let factor = 1_u64 << exponent.unsigned_abs().min(63);
+    if exponent < 0 { format!("1/{factor}") } else { factor.to_string() }
 }
 
-/// Returns a speed, given as a power of two, as a factor: 4 or 1/4.
-fn typed_speed(power: i32) -> String {
-    let factor = 1_u64 << power.unsigned_abs().min(63);
-    if power < 0 { format!("1/{factor}") } else { factor.to_string() }
+/// Formats a path so that it cannot be mistaken for the keyword `off`.
+fn format_path(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    if text.eq_ignore_ascii_case("off") { quote(&text) } else { quote_if_needed(&text) }
 }
 
-fn typed_file(file: &std::path::Path) -> String {
-    let text = file.to_string_lossy();
-    if text.eq_ignore_ascii_case("off") { quoted(&text) } else { word(&text) }
+/// Formats the path of a script so that it cannot be mistaken for the keywords `again` and `off`.
+fn format_script_path(path: &Path) -> String {
+    if path.to_string_lossy().eq_ignore_ascii_case("again") { quote("again") } else { format_path(path) }
 }
 
-/// Returns the file of a script as it is typed after a command that also accepts `again`.
-fn typed_script(file: &std::path::Path) -> String {
-    if file.to_string_lossy().eq_ignore_ascii_case("again") { quoted("again") } else { typed_file(file) }
+/// Quotes `text` unless it would be parsed as a single bare word.
+pub(super) fn quote_if_needed(text: &str) -> String {
+    let needs_quotes =
+        text.is_empty() || starts_with_quote(text) || text.starts_with("hash:") || text.contains(char::is_whitespace);
+    if needs_quotes { quote(text) } else { text.to_owned() }
 }
 
-pub(super) fn word(text: &str) -> String {
-    let special = text.is_empty() || opens_quote(text) || text.starts_with("hash:");
-    if special || text.contains(char::is_whitespace) { quoted(text) } else { text.to_owned() }
-}
-
-fn quoted(text: &str) -> String {
+fn quote(text: &str) -> String {
     format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""))
 }
 

@@ -1,182 +1,209 @@
-//! The only place that parses typed keys and peers. `dht::name` knows the forms of their names.
+//! Parses key and peer arguments.
+//!
+//! All keys and peers that the user types are parsed here. The syntax of CIDs, peer IDs and IPNS names is defined in
+//! `dht::name`.
 
 use libp2p::multiaddr::Protocol;
 
-use super::{ArgumentReader, MIN_TAIL, no_address, node_number};
+use super::{ArgumentReader, MIN_TAIL, invalid_address_message, node_number};
 use crate::{
     command::{
         DialTarget, Meaning, NameMatch, ParseError,
-        words::{Form, Word, Words},
+        words::{Word, WordForm, Words},
     },
     dht::{
-        Key, Multiaddr, PeerId,
+        Key, PeerId,
         name::{self, Name},
         peer_of, printable,
     },
 };
 
-const DAMAGED: &str = "is not a valid CID or peer ID: it was cut, or mistyped. Quote it to use it as text";
-const AT_NAME_SERVER: &str =
+const MALFORMED_ID: &str = "is not a valid CID or peer ID: it was cut, or mistyped. Quote it to use it as text";
+const UNSUPPORTED_DNS_NAME: &str =
     "is at a name server, not in a DHT: only names that begin with k51, 12D3 or Qm are. Quote it to use it as text";
 
 impl ArgumentReader<'_> {
-    /// Parses the key of a record. Records are not stored under CIDs, so a CID is just text here.
+    /// Parses the key of a record. Records are not stored under CIDs, so a CID is treated as text.
     pub(in crate::command) fn record_key(&mut self) -> Result<Key, ParseError> {
-        let word = self.word("key")?;
-        match named(&word) {
-            Some(name @ Name::Record(..)) => Ok(self.understood(name)),
+        let word = self.next_word("key")?;
+        match parse_name(&word) {
+            Some(name @ Name::Record(..)) => Ok(self.interpret_as(name)),
             Some(Name::Content(_) | Name::ContentOrPeer(_)) => {
-                self.meaning = Some(Meaning::TextOfCid);
-                self.key_of(&word)
+                self.interpretation = Some(Meaning::TextOfCid);
+                self.literal_key(&word)
             }
-            Some(Name::Peer(_)) | None => self.record_key_of(&word),
+            Some(Name::Peer(_)) | None => self.literal_record_key(&word),
         }
     }
 
-    /// Parses the key of content, under which its providers are found.
+    /// Parses the key under which the providers of some content are announced.
     pub(in crate::command) fn content_key(&mut self) -> Result<Key, ParseError> {
-        let word = self.word("key")?;
-        match named(&word) {
-            Some(name) => Ok(self.understood(name)),
-            None => self.content_key_of(&word),
+        let word = self.next_word("key")?;
+        match parse_name(&word) {
+            Some(name) => Ok(self.interpret_as(name)),
+            None => self.literal_content_key(&word),
         }
     }
 
-    /// Parses the target of a lookup: a peer ID, or a key of any kind.
+    /// Parses the target of a lookup, which is a peer or any kind of key.
     pub(in crate::command) fn key_or_peer(&mut self) -> Result<Key, ParseError> {
-        let word = self.word("key or peer")?;
-        if word.form != Form::Bare || word.raw.starts_with("0x") {
-            return self.key_of(&word);
+        let word = self.next_word("key or peer")?;
+        if !word.is_bare() || word.raw.starts_with("0x") {
+            return self.literal_key(&word);
         }
-        if let Some(name) = named(&word) {
-            return Ok(self.understood(name));
+        if let Some(name) = parse_name(&word) {
+            return Ok(self.interpret_as(name));
         }
-        match self.look_up(word.raw) {
-            NameMatch::One(peer) => Ok(self.understood(Name::Peer(peer))),
-            NameMatch::None => self.content_key_of(&word),
-            NameMatch::Many(peers) => self.wrong(&word, several(word.raw, peers) + ", or quote it to use it as a key"),
+
+        match self.resolve_peer(word.raw) {
+            NameMatch::One(peer) => Ok(self.interpret_as(Name::Peer(peer))),
+            NameMatch::None => self.literal_content_key(&word),
+            NameMatch::Many(count) => {
+                let message = ambiguous_suffix_message(word.raw, count);
+                Err(self.error(&word, format!("{message}, or quote it to use it as a key")))
+            }
         }
     }
 
     pub(in crate::command) fn peer(&mut self) -> Result<PeerId, ParseError> {
-        let word = self.word("peer")?;
-        let name = word.plain();
-        match self.look_up(name) {
+        let word = self.next_word("peer")?;
+        match self.resolve_peer(word.unquoted()) {
             NameMatch::One(peer) => {
-                self.meaning = Some(Meaning::Name(Name::Peer(peer)));
+                self.interpretation = Some(Meaning::Name(Name::Peer(peer)));
                 Ok(peer)
             }
-            NameMatch::Many(peers) => self.wrong(&word, several(name, peers)),
-            NameMatch::None if name::address(name).is_some() => {
-                self.refuse(&word, "contains no peer ID: add /p2p/ID at the end")
-            }
-            NameMatch::None if node_number(name).is_some() => {
-                self.wrong(&word, format!("node {} does not exist here", printable(name)))
-            }
-            NameMatch::None if name.chars().count() < MIN_TAIL => {
-                self.refuse(&word, &format!("is too short: type at least the last {MIN_TAIL} characters of a peer ID"))
-            }
-            NameMatch::None => self.wrong(&word, format!("no known peer ID ends in {}", printable(name))),
+            NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(word.unquoted(), count))),
+            NameMatch::None => Err(self.unknown_peer(&word)),
         }
     }
 
-    /// Parses the peer to dial: an address, or a peer whose addresses are known.
+    /// Builds the error for a word that matches no peer, based on what the word looks like.
+    fn unknown_peer(&self, word: &Word<'_>) -> ParseError {
+        let text = word.unquoted();
+        if name::address(text).is_some() {
+            self.invalid(word, "contains no peer ID: add /p2p/ID at the end")
+        } else if node_number(text).is_some() {
+            self.error(word, format!("node {} does not exist here", printable(text)))
+        } else if text.chars().count() < MIN_TAIL {
+            self.invalid(word, format!("is too short: type at least the last {MIN_TAIL} characters of a peer ID"))
+        } else {
+            self.error(word, format!("no known peer ID ends in {}", printable(text)))
+        }
+    }
+
+    /// Parses the target of a dial: an address, or a peer whose addresses are already known.
     pub(in crate::command) fn dial_target(&mut self) -> Result<DialTarget, ParseError> {
-        let word = self.word("multiaddr or peer")?;
-        let name = word.plain();
-        let is_route = |address: &Multiaddr| !matches!(address.iter().next(), Some(Protocol::P2p(_)));
-        if let Some(address) = name::address(name).filter(is_route) {
+        let word = self.next_word("multiaddr or peer")?;
+        let text = word.unquoted();
+
+        // An address that starts with `/p2p/` has no transport, so it only names a peer.
+        if let Some(address) = name::address(text)
+            && !matches!(address.iter().next(), Some(Protocol::P2p(_)))
+        {
             return Ok(DialTarget::Address(address));
         }
-        match self.look_up(name) {
+
+        match self.resolve_peer(text) {
             NameMatch::One(peer) => {
-                self.meaning = Some(Meaning::Name(Name::Peer(peer)));
+                self.interpretation = Some(Meaning::Name(Name::Peer(peer)));
                 Ok(DialTarget::Peer(peer))
             }
-            NameMatch::Many(peers) => self.wrong(&word, several(name, peers)),
-            NameMatch::None => self.wrong(&word, no_address(name, "is neither a known peer nor")),
+            NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
+            NameMatch::None => Err(self.error(&word, invalid_address_message(text, "is neither a known peer nor"))),
         }
     }
 
-    /// Stores how a word was interpreted, and returns its key.
-    fn understood(&mut self, name: Name) -> Key {
+    /// Records that the argument was interpreted as `name`, and returns the key of that name.
+    fn interpret_as(&mut self, name: Name) -> Key {
         let key = name.key();
-        self.meaning = Some(Meaning::Name(name));
+        self.interpretation = Some(Meaning::Name(name));
         key
     }
 
-    /// Parses a key that is a part of a word.
-    pub(super) fn key_within(&mut self, text: &str) -> Result<Key, ParseError> {
-        let mut words = Words::of(text);
-        match (words.next(), words.next()) {
-            (Some(word), None) => match named(&word) {
-                Some(name) => Ok(self.understood(name)),
-                None => self.key_of(&word),
-            },
-            _ => Ok(Key::new(text)),
+    /// Parses a key that is part of a larger word, as in `holders:10:KEY`.
+    pub(super) fn parse_embedded_key(&mut self, text: &str) -> Result<Key, ParseError> {
+        let mut words = Words::new(text);
+        let (Some(word), None) = (words.next(), words.next()) else {
+            return Ok(Key::new(text));
+        };
+
+        match parse_name(&word) {
+            Some(name) => Ok(self.interpret_as(name)),
+            None => self.literal_key(&word),
         }
     }
 
-    /// Parses a word that is no valid name. As text, a damaged CID would be another key, at which nothing is found.
-    fn content_key_of(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
-        if is_bare(word) && name::is_damaged(word.raw) {
-            return self.refuse(word, DAMAGED);
+    /// Converts a word that is not a valid name into a content key.
+    ///
+    /// A malformed CID is rejected: as text it would be a different key, and the lookup would find nothing.
+    fn literal_content_key(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
+        if may_be_name(word) && name::is_damaged(word.raw) {
+            return Err(self.invalid(word, MALFORMED_ID));
         }
-        self.record_key_of(word)
+        self.literal_record_key(word)
     }
 
-    /// Parses a word that is no valid name as the key of a record. Any text is one, except an IPNS name that no record can
-    /// have.
-    fn record_key_of(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
-        if is_bare(word) && name::is_dns_name(word.raw) {
-            return self.wrong(word, format!("the record of {} {AT_NAME_SERVER}", printable(word.raw)));
+    /// Converts a word that is not a valid name into a record key.
+    ///
+    /// Any text is accepted, except for IPNS names under which no record can exist.
+    fn literal_record_key(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
+        if may_be_name(word) {
+            if name::is_dns_name(word.raw) {
+                return Err(self.error(word, format!("the record of {} {UNSUPPORTED_DNS_NAME}", printable(word.raw))));
+            }
+            if name::is_damaged_ipns(word.raw) {
+                return Err(self.invalid(word, MALFORMED_ID));
+            }
         }
-        if is_bare(word) && name::is_damaged_ipns(word.raw) {
-            return self.refuse(word, DAMAGED);
-        }
-        self.key_of(word)
+        self.literal_key(word)
     }
 
-    fn key_of(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
+    /// Converts a word into a key without interpreting it as a name. Only `hash:` and `0x` have a special meaning.
+    fn literal_key(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
         if word.text.is_empty() {
-            return self.wrong(word, "the key is empty");
+            return Err(self.error(word, "the key is empty"));
         }
+
         match (word.form, word.text.strip_prefix("0x")) {
-            (Form::Hashed, _) => {
+            (WordForm::Hashed, _) => {
                 let key = Key::hash_of(&word.text);
-                self.meaning = Some(Meaning::Hashed(key.clone()));
+                self.interpretation = Some(Meaning::Hashed(key.clone()));
                 Ok(key)
             }
-            (Form::Bare, Some("")) => self.wrong(word, "the key is empty: hex digits must follow 0x"),
-            (Form::Bare, Some(digits)) => self.bytes(word, digits).map(Key::new),
-            (Form::Bare, None) => {
+            (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty: hex digits must follow 0x")),
+            (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
+            (WordForm::Bare, None) => {
                 if name::is_nearly_one(&word.text) || node_number(&word.text).is_some() {
-                    self.meaning.get_or_insert(Meaning::NearlyName);
+                    self.interpretation.get_or_insert(Meaning::NearlyName);
                 }
                 Ok(Key::new(word.text.as_str()))
             }
-            (Form::Quoted, _) => Ok(Key::new(word.text.as_str())),
+            (WordForm::Quoted, _) => Ok(Key::new(word.text.as_str())),
         }
     }
 
-    /// Finds a peer by any form of its ID, an address that ends in it, a node's name, or the end of the ID.
-    pub(super) fn look_up(&self, word: &str) -> NameMatch {
-        let by_id = Name::of(word).and_then(|name| name.peer());
-        let by_address = || name::address(word).and_then(|address| peer_of(&address));
-        by_id.or_else(by_address).map_or_else(|| (self.find)(word), NameMatch::One)
+    /// Resolves a peer from any encoding of its ID, an address that ends in its ID, a node name, or a suffix of its ID.
+    pub(super) fn resolve_peer(&self, text: &str) -> NameMatch {
+        let peer = Name::of(text)
+            .and_then(|name| name.peer())
+            .or_else(|| name::address(text).and_then(|address| peer_of(&address)));
+        match peer {
+            Some(peer) => NameMatch::One(peer),
+            None => (self.find_peer)(text),
+        }
     }
 }
 
-/// Returns whether a word may be a name: it is not quoted, and complete.
-fn is_bare(word: &Word<'_>) -> bool {
-    word.form == Form::Bare && word.fault.is_none()
+/// Returns `true` if the word is unquoted and complete. Other words are never interpreted as names.
+fn may_be_name(word: &Word<'_>) -> bool {
+    word.is_bare() && word.quote_error.is_none()
 }
 
-/// Returns the meaning of an unquoted word, if it is more than text.
-fn named(word: &Word<'_>) -> Option<Name> {
-    is_bare(word).then(|| Name::of(word.raw)).flatten()
+/// Parses an unquoted word as a CID, a peer ID or the name of a record.
+fn parse_name(word: &Word<'_>) -> Option<Name> {
+    if may_be_name(word) { Name::of(word.raw) } else { None }
 }
 
-pub(super) fn several(tail: &str, peers: usize) -> String {
-    format!("{peers} peer IDs end in {}: type more characters", printable(tail))
+pub(super) fn ambiguous_suffix_message(suffix: &str, count: usize) -> String {
+    format!("{count} peer IDs end in {}: type more characters", printable(suffix))
 }

@@ -2,100 +2,115 @@
 
 use std::time::Duration;
 
-use super::{ArgumentReader, is_flag};
+use super::{ArgumentReader, matches_flag};
 use crate::{
     command::{
         DemoCommand, NodeCommand, ParseError, PlainKey,
-        words::{Form, option_name},
+        words::{WordForm, option_name},
     },
     dht::{CopyKind, CrawlPlan, printable},
 };
 
-/// Most peers to query in parallel. Few machines allow more connections.
-const MOST_PARALLEL: usize = 1_000;
-/// Most peers that a crawl may know, at a few hundred bytes each.
-const MOST_LIMIT: usize = 500_000;
-/// The shortest time between two rounds.
-const MIN_EVERY: Duration = Duration::from_secs(1);
-/// Follows a key that sybils do not hide.
-const NOT_PLAIN: &str = "is not plain text. Only a word like greeting can be hidden, since other keys may be in use \
-                         in a real network: no CID, peer ID, 0x…, hash:…, /ipns/… or /pk/…";
+/// Upper bound for `crawl --parallel`. Few machines allow more open connections.
+const MAX_CRAWL_PARALLELISM: usize = 1_000;
+/// Upper bound for `crawl --limit`. Each known peer takes a few hundred bytes.
+const MAX_CRAWL_PEERS: usize = 500_000;
+/// Lower bound for `copies --every`.
+const MIN_COPIES_INTERVAL: Duration = Duration::from_secs(1);
+
+const INVALID_SYBIL_KEY: &str = "is not plain text. Only a word like greeting can be hidden, since other keys may be \
+                                 in use in a real network: no CID, peer ID, 0x…, hash:…, /ipns/… or /pk/…";
 
 impl ArgumentReader<'_> {
-    /// Parses a key and the options of `copies`, or `off` without quotes. Options may come before or after the key.
+    /// Parses the arguments of `copies`: an unquoted `off`, or a key with options before or after it.
     pub(in crate::command) fn copies(&mut self) -> Result<NodeCommand, ParseError> {
-        if self.flag("off") {
+        if self.eat_flag("off") {
             return Ok(NodeCommand::EndCopies);
         }
-        let of_providers = self.words.clone().any(|word| is_flag(&word, "--providers"));
-        let mut every = None;
-        self.copies_options(&mut every)?;
-        let key = if of_providers { self.content_key() } else { self.record_key() }?;
-        self.copies_options(&mut every)?;
-        let what = if of_providers { CopyKind::Provider } else { CopyKind::Value };
-        Ok(NodeCommand::Copies { key, what, every })
+
+        // `--providers` changes how the key is parsed, so it has to be found first.
+        let checks_providers = self.words.clone().any(|word| matches_flag(&word, "--providers"));
+        let kind = if checks_providers { CopyKind::Provider } else { CopyKind::Value };
+
+        let interval_before_key = self.copies_options()?;
+        let key = if checks_providers { self.content_key()? } else { self.record_key()? };
+        let interval = self.copies_options()?.or(interval_before_key);
+        Ok(NodeCommand::Copies { key, what: kind, every: interval })
     }
 
-    fn copies_options(&mut self, every: &mut Option<Duration>) -> Result<(), ParseError> {
+    /// Consumes consecutive options of `copies`, and returns the interval of the last `--every` among them.
+    fn copies_options(&mut self) -> Result<Option<Duration>, ParseError> {
+        let mut interval = None;
         loop {
-            if self.flag("--every") {
-                let word = self.words.clone().next();
-                let duration = self.duration()?;
-                if let Some(word) = word.filter(|_| duration < MIN_EVERY) {
-                    return self.refuse(&word, "is too short: use a second at least");
-                }
-                *every = Some(duration);
-            } else if !self.flag("--providers") {
-                return self.no_option();
+            if self.eat_flag("--every") {
+                interval = Some(self.copies_interval()?);
+            } else if !self.eat_flag("--providers") {
+                self.reject_unknown_option()?;
+                return Ok(interval);
             }
         }
     }
 
-    /// Fails if an unknown option comes next. A key that looks like an option must be quoted.
-    fn no_option(&mut self) -> Result<(), ParseError> {
-        match self.words.clone().next().filter(|word| option_name(word.raw).is_some()) {
-            Some(word) => self.unexpected(&word),
-            None => Ok(()),
+    fn copies_interval(&mut self) -> Result<Duration, ParseError> {
+        let word = self.words.peek();
+        let interval = self.duration()?;
+        if interval < MIN_COPIES_INTERVAL
+            && let Some(word) = word
+        {
+            return Err(self.invalid(&word, "is too short: use a second at least"));
+        }
+        Ok(interval)
+    }
+
+    /// Returns an error if the next word is an option. A key that looks like an option must be quoted.
+    fn reject_unknown_option(&self) -> Result<(), ParseError> {
+        match self.words.peek() {
+            Some(word) if option_name(word.raw).is_some() => Err(self.unexpected(&word)),
+            _ => Ok(()),
         }
     }
 
-    /// Parses the options of `crawl`, or `off`.
+    /// Parses the arguments of `crawl`: `off`, or options in any order.
     pub(in crate::command) fn crawl(&mut self) -> Result<NodeCommand, ParseError> {
-        if self.flag("off") {
+        if self.eat_flag("off") {
             return Ok(NodeCommand::EndCrawl);
         }
+
         let mut plan = CrawlPlan::default();
         loop {
-            if self.flag("--tables") {
+            if self.eat_flag("--tables") {
                 plan.has_tables = true;
-            } else if self.flag("--parallel") {
-                plan.parallel = self.number(MOST_PARALLEL)?;
-            } else if self.flag("--limit") {
-                plan.limit = self.number(MOST_LIMIT)?;
+            } else if self.eat_flag("--parallel") {
+                plan.parallel = self.number_up_to(MAX_CRAWL_PARALLELISM)?;
+            } else if self.eat_flag("--limit") {
+                plan.limit = self.number_up_to(MAX_CRAWL_PEERS)?;
             } else {
                 return Ok(NodeCommand::Crawl(plan));
             }
         }
     }
 
-    /// Parses a key that is plain text, and the number of sybils; or `off`.
+    /// Parses the arguments of `sybils`: `off`, or a plain-text key and an optional number of sybils.
     pub(in crate::command) fn sybils(&mut self) -> Result<DemoCommand, ParseError> {
-        if self.flag("off") {
+        if self.eat_flag("off") {
             return Ok(DemoCommand::EndSybils);
         }
-        let word = self.word("key")?;
-        match PlainKey::of(&word.text).filter(|_| word.form != Form::Hashed) {
-            Some(key) => Ok(DemoCommand::Sybils { key, count: self.maybe_count("nodes")? }),
-            None => self.wrong(&word, format!("{} {NOT_PLAIN}", printable(word.raw))),
+
+        let word = self.next_word("key")?;
+        match PlainKey::of(&word.text) {
+            Some(key) if word.form != WordForm::Hashed => {
+                Ok(DemoCommand::Sybils { key, count: self.optional_count("nodes")? })
+            }
+            _ => Err(self.error(&word, format!("{} {INVALID_SYBIL_KEY}", printable(word.raw)))),
         }
     }
 
-    /// Parses a number from 1 to `most`.
-    fn number(&mut self, most: usize) -> Result<usize, ParseError> {
-        let word = self.word("number")?;
-        match word.plain().parse() {
-            Ok(number) if (1..=most).contains(&number) => Ok(number),
-            _ => self.refuse(&word, &format!("is not a number from 1 to {most}")),
+    /// Parses a number in `1..=max`.
+    fn number_up_to(&mut self, max: usize) -> Result<usize, ParseError> {
+        let word = self.next_word("number")?;
+        match word.unquoted().parse() {
+            Ok(number) if (1..=max).contains(&number) => Ok(number),
+            _ => Err(self.invalid(&word, format!("is not a number from 1 to {max}"))),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The table of commands, and how typed words find its rows.
+//! Tests for the command table and for looking up commands by name.
 
 use std::collections::HashSet;
 
@@ -9,8 +9,9 @@ use crate::command::{NameMatch, parse};
 fn command_names_are_unique() {
     let mut names = HashSet::new();
     for name in COMMANDS.iter().flat_map(Spec::names) {
-        assert!(names.insert(name), "{name} is there twice");
-        assert!(name.len() <= LONGEST && name == name.to_lowercase(), "{name}");
+        assert!(names.insert(name), "{name} is defined twice");
+        assert!(name.len() <= MAX_NAME_LEN, "{name} is longer than MAX_NAME_LEN");
+        assert_eq!(name, name.to_lowercase());
     }
 }
 
@@ -18,12 +19,12 @@ fn command_names_are_unique() {
 fn every_example_parses_as_its_command() {
     for spec in COMMANDS {
         assert_eq!(hint(spec.example).map(|found| found.name), Some(spec.name));
-        assert!(parse(spec.example, &|_| NameMatch::None).is_ok(), "{}", spec.example);
+        parse(spec.example, &|_| NameMatch::None).expect(spec.example);
     }
 }
 
 #[test]
-fn hint_needs_whole_name() {
+fn hint_requires_complete_name() {
     for (line, name) in [
         ("put", Some("put")),
         (" PUT a", Some("put")),
@@ -39,7 +40,7 @@ fn hint_needs_whole_name() {
 }
 
 #[test]
-fn mistyped_name_finds_command() {
+fn suggests_command_for_mistyped_name() {
     for (word, name) in [
         ("gte", Some("get")),
         ("PUTT", Some("put")),
@@ -50,6 +51,6 @@ fn mistyped_name_finds_command() {
         ("foo", None),
         ("grün", None),
     ] {
-        assert_eq!(nearest(word).map(|spec| spec.name), name, "{word}");
+        assert_eq!(suggest(word).map(|spec| spec.name), name, "{word}");
     }
 }
