@@ -1,6 +1,6 @@
-//! Opens a file to record to. A new recording follows those that are already in the file.
+//! Opens a file so that a new recording can be appended to any that it already contains.
 //!
-//! After a power cut, a file can end in half a line or in zeros. This end is moved to `FILE.damaged`.
+//! After a power cut, a file can end in an incomplete line or in zeros. Such a tail is moved to `FILE.damaged`.
 
 use std::{
     fs::{File, OpenOptions},
@@ -11,116 +11,133 @@ use std::{
 };
 
 use super::{
-    gzip::GZIP,
+    gzip::GZIP_MAGIC,
     line,
-    source::{MAX_LINE, Offset, is_recording},
+    source::{MAX_EVENT_LINE_BYTES, Offset, validate_recording},
 };
 use crate::{
     files::{self, Patient, WRITE_TIMEOUT},
     text,
 };
 
-/// How each line begins.
-const START: &[u8] = br#"{"t":"#;
-/// Bytes to read at a time from the end.
-const CHUNK: u64 = 64 * 1024;
+/// The bytes with which every line that kadscope writes starts.
+const LINE_PREFIX: &[u8] = br#"{"t":"#;
+/// The number of bytes to read at a time when scanning a file backwards.
+const SCAN_CHUNK_BYTES: u64 = 64 * 1024;
 
-/// How a file ends.
+/// The condition of the end of an existing file.
 #[derive(PartialEq, Eq, Debug)]
-enum Ending {
-    Whole,
-    /// The last line has no line ending.
-    Open,
-    /// What follows this many bytes is damaged.
-    Damaged(u64),
+enum FileTail {
+    /// The file is empty or ends in a newline.
+    Complete,
+    /// The last line is valid, but lacks its newline.
+    MissingNewline,
+    /// Everything after the first `valid_length` bytes is damaged.
+    Damaged { valid_length: u64 },
 }
 
-/// A file to record to.
+/// A file that has been prepared for appending a recording.
 pub struct Appended {
     pub to: Patient,
-    /// Bytes at its end that were damaged, and were moved.
+    /// The number of damaged bytes that were moved away from the end of the file.
     pub damaged: u64,
-    /// Whether no other recording can be written to it. Some network drives have no locks.
+    /// Whether other recordings are locked out of the file. Some network drives do not support locks.
     pub is_locked: bool,
 }
 
-/// Opens a file to record to.
+/// Opens and locks a file for appending, and repairs its end if necessary.
 ///
 /// # Errors
-/// Returns why this is not possible. The file is then unchanged.
+/// Returns an error if the file cannot be written, is in use, or is not a recording. The file is then left unchanged.
 pub fn append(path: &Path) -> io::Result<Appended> {
-    let file = files::append_alone(path, WRITE_TIMEOUT)?;
-    let mut to = Patient { file, time_limit: Duration::MAX }; // a separate thread writes
-    let now = to.file.metadata()?;
-    if !now.is_file() {
-        return Ok(Appended { to, damaged: 0, is_locked: true });
+    let file = files::open_append_exclusive(path, WRITE_TIMEOUT)?;
+    // Recordings are written on a separate thread, which can wait for a slow reader indefinitely.
+    let mut writer = Patient { file, time_limit: Duration::MAX };
+
+    let metadata = writer.file.metadata()?;
+    if !metadata.is_file() {
+        return Ok(Appended { to: writer, damaged: 0, is_locked: true });
     }
-    let is_locked = files::lock(&to.file)?;
-    match ending(path, now.len())? {
-        Ending::Whole => {}
-        Ending::Open => to.write_all(b"\n")?,
-        Ending::Damaged(good) => {
-            set_aside(path, good)?;
-            to.file.set_len(good)?;
-            to.file.seek(SeekFrom::End(0))?;
-            return Ok(Appended { to, damaged: now.len() - good, is_locked });
+
+    let is_locked = files::lock(&writer.file)?;
+    let mut damaged_bytes = 0;
+    match inspect_tail(path, metadata.len())? {
+        FileTail::Complete => {}
+        FileTail::MissingNewline => writer.write_all(b"\n")?,
+        FileTail::Damaged { valid_length } => {
+            back_up_tail(path, valid_length)?;
+            writer.file.set_len(valid_length)?;
+            writer.file.seek(SeekFrom::End(0))?;
+            damaged_bytes = metadata.len() - valid_length;
         }
     }
-    Ok(Appended { to, damaged: 0, is_locked })
+    Ok(Appended { to: writer, damaged: damaged_bytes, is_locked })
 }
 
-/// Returns the name of the file for damaged ends.
+/// Returns the path of the file that collects the damaged tails of the recording at `path`.
 pub fn damaged(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".damaged");
     name.into()
 }
 
-/// Copies the end of a file to the one for damaged ends.
-fn set_aside(path: &Path, good: u64) -> io::Result<()> {
-    let mut end = File::open(path)?;
-    end.seek(SeekFrom::Start(good))?;
-    io::copy(&mut end, &mut OpenOptions::new().create(true).append(true).open(damaged(path))?)?;
+/// Appends everything from `offset` onwards to `FILE.damaged`.
+fn back_up_tail(path: &Path, offset: u64) -> io::Result<()> {
+    let mut recording = File::open(path)?;
+    recording.seek(SeekFrom::Start(offset))?;
+    let mut backup = OpenOptions::new().create(true).append(true).open(damaged(path))?;
+    io::copy(&mut recording, &mut backup)?;
     Ok(())
 }
 
-/// Returns how a file ends. Fails if it is not a recording.
-fn ending(path: &Path, length: u64) -> io::Result<Ending> {
+/// Determines how a file of the given length ends, and fails if it is not a recording.
+fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
     if length == 0 {
-        return Ok(Ending::Whole);
+        return Ok(FileTail::Complete);
     }
-    let Ok(file) = File::open(path) else { return Ok(Ending::Open) }; // it may be write-only
-    let mut start = Vec::new();
-    (&file).take(START.len() as u64).read_to_end(&mut start)?;
-    if start.starts_with(&GZIP) {
+    // A write-only file cannot be inspected, and an extra newline does no harm.
+    let Ok(file) = File::open(path) else { return Ok(FileTail::MissingNewline) };
+
+    let mut prefix = Vec::new();
+    (&file).take(LINE_PREFIX.len() as u64).read_to_end(&mut prefix)?;
+    if prefix.starts_with(&GZIP_MAGIC) {
         return Err(io::Error::other("this file is compressed with gzip. Decompress it first, or use another file"));
     }
-    if !text::is_clean(&start) {
+    if !text::is_clean(&prefix) {
         return Err(io::Error::other("this file is UTF-16 text. Save it as UTF-8, or use another file"));
     }
+
     let file = Arc::new(file);
-    let text = before(&file, length, |byte| byte != 0)?;
-    let lines = before(&file, text, |byte| byte == b'\n')?;
-    let has_first_line = lines > 0 || text > 0 && is_recording(&file).is_ok();
-    if has_first_line || !(text == 0 || START.starts_with(&start) || start == START) {
-        is_recording(&file).map_err(|why| io::Error::other(format!("{why}. Use another file")))?;
+    let end_of_text = offset_after_last(&file, length, |byte| byte != 0)?;
+    let end_of_lines = offset_after_last(&file, end_of_text, |byte| byte == b'\n')?;
+
+    // A recording that was cut off within its first line cannot be validated, but is accepted.
+    let is_cut_in_first_line = end_of_lines == 0 && (end_of_text == 0 || LINE_PREFIX.starts_with(&prefix));
+    if !is_cut_in_first_line {
+        validate_recording(&file).map_err(|error| io::Error::other(format!("{error}. Use another file")))?;
     }
-    if lines == length {
-        return Ok(Ending::Whole);
+    if end_of_lines == length {
+        return Ok(FileTail::Complete);
     }
-    let mut last = Vec::new();
-    Offset::at(file, lines).take(MAX_LINE.min(length - lines)).read_to_end(&mut last)?;
-    Ok(if line::read(&last).is_ok() { Ending::Open } else { Ending::Damaged(lines) })
+
+    let mut last_line = Vec::new();
+    let limit = MAX_EVENT_LINE_BYTES.min(length - end_of_lines);
+    Offset::with_offset(file, end_of_lines).take(limit).read_to_end(&mut last_line)?;
+    match line::read(&last_line) {
+        Ok(_) => Ok(FileTail::MissingNewline),
+        Err(_) => Ok(FileTail::Damaged { valid_length: end_of_lines }),
+    }
 }
 
-/// Returns the number of bytes up to the last wanted one among the first `end`.
-fn before(file: &Arc<File>, mut end: u64, is_wanted: impl Fn(u8) -> bool) -> io::Result<u64> {
+/// Scans backwards from `end`, and returns the offset just after the last matching byte, or 0 if there is none.
+fn offset_after_last(file: &Arc<File>, mut end: u64, predicate: impl Fn(u8) -> bool) -> io::Result<u64> {
     while end > 0 {
-        let start = end.saturating_sub(CHUNK);
+        let start = end.saturating_sub(SCAN_CHUNK_BYTES);
         let mut chunk = Vec::new();
-        Offset::at(Arc::clone(file), start).take(end - start).read_to_end(&mut chunk)?;
-        if let Some(at) = chunk.iter().rposition(|byte| is_wanted(*byte)) {
-            return Ok(start + at as u64 + 1);
+        Offset::with_offset(Arc::clone(file), start).take(end - start).read_to_end(&mut chunk)?;
+
+        if let Some(index) = chunk.iter().rposition(|&byte| predicate(byte)) {
+            return Ok(start + index as u64 + 1);
         }
         end = start;
     }
@@ -135,50 +152,52 @@ mod tests {
 
     const LINE: &str = "{\"t\":0,\"event\":\"notice\",\"text\":\"a\"}\n";
 
-    fn refused(path: &Path) -> String {
-        append(path).map(|_| ()).expect_err("is refused").to_string()
+    fn open_error(path: &Path) -> String {
+        append(path).map(|_| ()).expect_err("the file is rejected").to_string()
     }
 
     #[test]
     fn recording_continues_on_new_line() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("recording");
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let path = dir.path().join("recording");
         for (before, after) in [
             (String::new(), LINE.to_owned()),
             (LINE.to_owned(), format!("{LINE}{LINE}")),
             (LINE.trim_end().to_owned(), format!("{LINE}{LINE}")),
         ] {
-            fs::write(&path, before).expect("writes");
-            let Appended { mut to, damaged, .. } = append(&path).expect("opens");
-            to.write_all(LINE.as_bytes()).expect("writes");
-            assert_eq!((fs::read_to_string(&path).expect("is text"), damaged), (after, 0));
+            fs::write(&path, before).expect("the file is writable");
+            let mut opened = append(&path).expect("the file can be opened");
+            opened.to.write_all(LINE.as_bytes()).expect("the file is writable");
+
+            assert_eq!(fs::read_to_string(&path).expect("valid UTF-8"), after);
+            assert_eq!(opened.damaged, 0);
         }
     }
 
     #[test]
-    fn damaged_end_is_set_aside() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("recording");
+    fn damaged_tail_is_moved_to_separate_file() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let path = dir.path().join("recording");
         let zeros = "\0".repeat(100_000);
-        for good in [String::new(), LINE.to_owned(), LINE.repeat(2_000)] {
-            for end in [&LINE[..3], &LINE[..9], &zeros, &format!("{}{zeros}", &LINE[..9])] {
-                fs::write(&path, format!("{good}{end}")).expect("writes");
-                let opened = append(&path).unwrap_or_else(|error| panic!("{good:.50} {end:.50}: {error}"));
-                let Appended { mut to, damaged: bytes, .. } = opened;
-                to.write_all(LINE.as_bytes()).expect("writes");
-                assert_eq!(fs::read_to_string(&path).expect("is text"), format!("{good}{LINE}"));
-                assert_eq!(fs::read_to_string(damaged(&path)).expect("is text"), end);
-                assert_eq!(bytes, end.len() as u64);
-                fs::remove_file(damaged(&path)).expect("is there");
+        for valid in [String::new(), LINE.to_owned(), LINE.repeat(2_000)] {
+            for tail in [&LINE[..3], &LINE[..9], &zeros, &format!("{}{zeros}", &LINE[..9])] {
+                fs::write(&path, format!("{valid}{tail}")).expect("the file is writable");
+                let mut opened = append(&path).unwrap_or_else(|error| panic!("{valid:.50} {tail:.50}: {error}"));
+                opened.to.write_all(LINE.as_bytes()).expect("the file is writable");
+
+                assert_eq!(fs::read_to_string(&path).expect("valid UTF-8"), format!("{valid}{LINE}"));
+                assert_eq!(fs::read_to_string(damaged(&path)).expect("valid UTF-8"), tail);
+                assert_eq!(opened.damaged, tail.len() as u64);
+                fs::remove_file(damaged(&path)).expect("the file exists");
             }
         }
     }
 
     #[test]
-    fn other_file_is_refused_and_unchanged() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("other");
-        for (bytes, why) in [
+    fn non_recording_is_rejected_and_left_unchanged() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let path = dir.path().join("other");
+        for (bytes, expected) in [
             (
                 &b"\x1f\x8b\x08\0packed"[..],
                 "this file is compressed with gzip. Decompress it first, or use another file",
@@ -187,22 +206,25 @@ mod tests {
             (b"dear diary", "not a recording: line 1: column 1: expected value. Use another file"),
             (b"{\n  \"version\": 1\n}\n", "this is an export, a picture or other JSON, not a recording"),
         ] {
-            fs::write(&path, bytes).expect("writes");
-            let said = refused(&path);
-            assert!(said.starts_with(why), "{said}");
-            assert_eq!(fs::read(&path).expect("is there"), bytes);
+            fs::write(&path, bytes).expect("the file is writable");
+            let message = open_error(&path);
+            assert!(message.starts_with(expected), "{message}");
+            assert_eq!(fs::read(&path).expect("the file exists"), bytes);
         }
     }
 
     #[test]
-    fn file_takes_one_recording_at_once() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("recording");
-        let first = append(&path).expect("opens");
-        assert_eq!(refused(&path), "a recording is being written to this file");
+    fn file_is_locked_while_recording() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let path = dir.path().join("recording");
+        let first = append(&path).expect("the file can be opened");
+        assert_eq!(open_error(&path), "a recording is being written to this file");
+
         drop(first);
-        append(&path).expect("it is free again");
+        append(&path).expect("the lock is released");
+
+        // Devices are not locked, so two recordings can be open at once.
         #[cfg(unix)]
-        let _both = [(); 2].map(|()| append(Path::new("/dev/null")).expect("a device takes all"));
+        let _both = [(); 2].map(|()| append(Path::new("/dev/null")).expect("a device can be opened twice"));
     }
 }

@@ -1,21 +1,21 @@
-//! A position in a recording: the past up to there, and the next event.
+//! A position in a recording, together with the state that the preceding events have built up.
 
 use std::{collections::BTreeSet, time::SystemTime};
 
-use super::reader::{Next, ReadItem, Reader, ReaderPosition};
+use super::reader::{PositionedItem, ReadItem, Reader, ReaderPosition};
 use crate::dht::{Event, Timestamp};
 
-/// Unknown event names to report. More would be noise.
-const MAX_UNKNOWN: usize = 20;
-/// Characters to report of such a name.
-const MAX_NAME: usize = 40;
+/// Limit on the distinct unknown events that are reported. Further reports would only be noise.
+const MAX_REPORTED_UNKNOWN_EVENTS: usize = 20;
+/// The name of an unknown event is truncated to this many characters.
+const MAX_EVENT_NAME_CHARS: usize = 40;
 
-/// What the events of a recording build up.
+/// A state that is built up by applying the events of a recording.
 pub trait Replayable: Clone + Send + Sync + 'static {
-    /// Applies an event. Returns what kind of moment it is.
+    /// Applies an event, and returns the milestones that it reaches.
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone;
 
-    /// Returns whether a presenter acts here: this event begins what one press of a key does.
+    /// Returns `true` if `event` is the first of the events that one key press of a presenter causes.
     fn is_before_press(&self, _event: &Event) -> bool {
         false
     }
@@ -24,113 +24,127 @@ pub trait Replayable: Clone + Send + Sync + 'static {
     fn add_notice(&mut self, text: String, at: Timestamp);
 }
 
-/// What happens at a moment of a recording.
+/// The notable things that happen at one event of a recording. Playback can stop at any of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "a moment can be several")]
+#[expect(clippy::struct_excessive_bools, reason = "an event can reach several milestones at once")]
 pub struct Milestone {
-    /// A query begins.
+    /// A query starts.
     pub query: bool,
-    /// A lookup reaches its next round or its end, or a caption changes: a viewer may want to stop here.
+    /// A lookup reaches its next round or its end, or a caption changes.
     pub round: bool,
-    /// Everything has happened that one press of a presenter's key does.
+    /// All events that one key press of a presenter causes have been applied.
     pub press: bool,
-    /// A query failed.
+    /// A query fails.
     pub failure: bool,
     /// A peer becomes unreachable.
     pub loss: bool,
-    /// The time of day, if a run begins or the clock is set.
+    /// The wall-clock time, if a run starts or the system clock is adjusted at this event.
     pub clock: Option<SystemTime>,
 }
 
-/// A position in a recording to which the cursor can return.
+/// A saved position in a recording, from which a cursor can resume.
 #[derive(Clone)]
-pub(super) struct Frame<W> {
-    /// The number of events before it.
-    pub(super) events: u64,
-    /// The time of the last of them.
-    pub(super) at: Timestamp,
-    /// The start of the next event's line; `None` at the end.
-    next: Option<ReaderPosition>,
-    /// The names of unknown events that were already reported.
-    unknown: BTreeSet<String>,
-    pub(super) past: W,
+pub(super) struct Checkpoint<S> {
+    pub(super) events_applied: u64,
+    /// The latest timestamp among the applied events.
+    pub(super) time: Timestamp,
+    pub(super) state: S,
+    /// The position of the line with the next event, or `None` at the end of the recording.
+    next_line: Option<ReaderPosition>,
+    /// The names of the unknown events that have already been reported.
+    reported_unknown_events: BTreeSet<String>,
 }
 
-/// A moving position in a recording.
-pub(super) struct Cursor<W, R = Reader> {
+/// Steps through a recording, and applies each event to a state.
+pub(super) struct Cursor<S, R = Reader> {
     reader: R,
-    pub(super) here: Frame<W>,
-    /// The next event.
-    next: Option<(Event, Timestamp)>,
+    pub(super) current: Checkpoint<S>,
+    /// The event that the next step applies.
+    next_event: Option<(Event, Timestamp)>,
 }
 
-impl<W: Replayable, R: Iterator<Item = Next>> Cursor<W, R> {
-    pub(super) fn new(reader: R, past: W) -> Self {
-        let here = Frame { events: 0, at: Timestamp::default(), next: None, unknown: BTreeSet::new(), past };
-        let mut cursor = Self { reader, here, next: None };
-        cursor.look_ahead();
+impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
+    pub(super) fn new(reader: R, initial_state: S) -> Self {
+        let current = Checkpoint {
+            events_applied: 0,
+            time: Timestamp::default(),
+            state: initial_state,
+            next_line: None,
+            reported_unknown_events: BTreeSet::new(),
+        };
+        let mut cursor = Self { reader, current, next_event: None };
+        cursor.read_next_event();
         cursor
     }
 
-    /// Returns the time of the next event.
-    pub(super) fn next_at(&self) -> Option<Timestamp> {
-        self.next.as_ref().map(|(_, at)| *at)
+    pub(super) fn next_event_time(&self) -> Option<Timestamp> {
+        self.next_event.as_ref().map(|(_, at)| *at)
     }
 
-    /// At the end of a file that grows, looks for more.
-    pub(super) fn look_again(&mut self) {
-        if self.next.is_none() {
-            self.look_ahead();
+    /// Checks for newly appended events if the cursor is at the end of a growing file.
+    pub(super) fn poll_new_events(&mut self) {
+        if self.next_event.is_none() {
+            self.read_next_event();
         }
     }
 
-    /// Applies the next event. Returns what kind of moment it is; `None` at the end.
+    /// Applies the next event and returns its milestones, or returns `None` at the end of the recording.
     pub(super) fn step(&mut self) -> Option<Milestone> {
-        let (event, at) = self.next.take()?;
-        self.here.at = self.here.at.max(at);
-        self.here.events += 1;
-        let moment = self.here.past.apply(event, at);
-        self.look_ahead();
-        let ends = self.next.as_ref().is_none_or(|(next, ..)| self.here.past.is_before_press(next));
-        Some(Milestone { press: moment.press || ends, ..moment })
+        let (event, at) = self.next_event.take()?;
+        self.current.time = self.current.time.max(at);
+        self.current.events_applied += 1;
+        let mut milestone = self.current.state.apply(event, at);
+
+        // The effects of a key press end where those of the next one start, or where the recording ends.
+        self.read_next_event();
+        milestone.press |= self.next_event.as_ref().is_none_or(|(next, _)| self.current.state.is_before_press(next));
+        Some(milestone)
     }
 
-    /// Reads up to the next event, and reports what cannot be decoded.
-    fn look_ahead(&mut self) {
-        while let Some(next) = self.reader.next() {
-            match next.what {
+    /// Reads up to the next event, and reports any problems on the way as notices.
+    fn read_next_event(&mut self) {
+        while let Some(PositionedItem { item, position }) = self.reader.next() {
+            match item {
                 ReadItem::Event(event, at) => {
-                    self.here.next = Some(next.place);
-                    return self.next = Some((event, at));
+                    self.current.next_line = Some(position);
+                    self.next_event = Some((event, at));
+                    return;
                 }
-                ReadItem::Flawed(_, text) => self.here.past.add_notice(text, self.here.at),
-                ReadItem::Unknown(line, name) => self.note_unknown(line, &name),
+                ReadItem::Problem { message, .. } => self.current.state.add_notice(message, self.current.time),
+                ReadItem::UnknownEvent { line_number, name } => self.report_unknown_event(line_number, &name),
             }
         }
-        self.here.next = None;
+        self.current.next_line = None;
     }
 
-    fn note_unknown(&mut self, line: u64, name: &str) {
-        let name: String = name.chars().take(MAX_NAME).collect();
-        if self.here.unknown.len() < MAX_UNKNOWN && self.here.unknown.insert(name.clone()) {
-            self.here.past.add_notice(format!("line {line} skipped: unknown event {name:?}"), self.here.at);
+    /// Reports an unknown event, but only the first time that its name occurs.
+    fn report_unknown_event(&mut self, line_number: u64, name: &str) {
+        let reported = &mut self.current.reported_unknown_events;
+        if reported.len() >= MAX_REPORTED_UNKNOWN_EVENTS {
+            return;
+        }
+
+        let name: String = name.chars().take(MAX_EVENT_NAME_CHARS).collect();
+        if reported.insert(name.clone()) {
+            let message = format!("line {line_number} skipped: unknown event {name:?}");
+            self.current.state.add_notice(message, self.current.time);
         }
     }
 }
 
-impl<W: Replayable> Cursor<W> {
-    /// Returns up to where the file was read, in bytes.
-    pub(super) fn offset(&self) -> u64 {
-        self.reader.offset()
+impl<S: Replayable> Cursor<S> {
+    /// Returns how many bytes of the file have been read.
+    pub(super) fn byte_offset(&self) -> u64 {
+        self.reader.byte_offset()
     }
 
-    /// Returns to a saved position.
-    pub(super) fn go(&mut self, frame: Frame<W>) {
-        self.here = frame;
-        self.next = None;
-        if let Some(place) = self.here.next {
-            self.reader.go(place);
-            self.look_ahead();
+    /// Moves the cursor to a saved position.
+    pub(super) fn restore(&mut self, checkpoint: Checkpoint<S>) {
+        self.current = checkpoint;
+        self.next_event = None;
+        if let Some(position) = self.current.next_line {
+            self.reader.seek(position);
+            self.read_next_event();
         }
     }
 }

@@ -1,15 +1,15 @@
-//! Recordings of sessions: the line format, writing a recording, and playing it.
+//! Writes and plays recordings of sessions.
 //!
 //! ```text
-//!   Event ──► tape ──► line::Encoder ──► file (append), standard output
-//!   file ──► source ──► reader (line::read) ──► cursor ──► player: a moving position, and the `Replayable` up to there
-//!                                          └──► stream: each event once, with its line
+//!   writing:  Event ──► tape ──► line (encode) ──► file or standard output
+//!   playing:  file ──► source ──► reader ──► line (decode) ──┬─► cursor ──► player: seeks to any position
+//!                                                            └─► stream: yields each event once
 //! ```
 //!
-//! The lines of another process come through a connection: [`Seam`] joins them to those before, and a [`Spool`] keeps
-//! them for the player.
+//! When the lines come from another process over a connection, [`Seam`] removes the lines that are repeated after a
+//! reconnect, and [`Spool`] stores the rest for the player.
 //!
-//! Does not know states or screens: the caller's [`Replayable`] applies the events.
+//! This module knows nothing about the state or the screen. The caller's [`Replayable`] applies the events.
 
 mod append;
 mod cursor;

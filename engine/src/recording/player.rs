@@ -1,11 +1,8 @@
-//! Plays a recording forwards and backwards, from any position.
+//! Plays a recording forwards and backwards, and seeks to any position in it.
 //!
-//! ```text
-//!   index   plays the whole file once in the background, and keeps up to 64 frames: copies of the past, thinned out
-//!   cursor  the current position: goes to the frame before its target, and plays the events in between
-//! ```
-//!
-//! The memory needed depends on the size of the past, not on the length of the recording.
+//! A background thread plays the whole file once and builds an index of up to [`MAX_CHECKPOINTS`] evenly spaced copies
+//! of the state. To seek, the cursor restores the last checkpoint before the target and replays the events in between.
+//! Memory use therefore depends on the size of the state, and not on the length of the recording.
 
 use std::{
     fs::File,
@@ -19,37 +16,35 @@ use std::{
 use parking_lot::Mutex;
 
 use super::{
-    cursor::{Cursor, Frame, Milestone, Replayable},
-    reader::{self, Next, Reader},
+    cursor::{Checkpoint, Cursor, Milestone, Replayable},
+    reader::{self, PositionedItem, Reader},
     source::{self, Offset, Unreadable},
 };
 use crate::{dht::Timestamp, files};
 
-/// Bytes by which a recording is recognized.
-const START: u64 = 128;
-/// The maximum number of frames.
-const MAX_FRAMES: usize = 64;
-/// Events between two frames, at first.
-const SPACING: u64 = 1_024;
-/// The maximum number of marks in the timeline.
-const MARKS: usize = 512;
-/// The latest runs in which a time of day is found.
-const MAX_CLOCKS: usize = 1_000;
-/// The time that a mark covers at first, in microseconds.
-const FIRST_MARK: u64 = 10_000;
-/// Events after which the index reports its progress.
-const BATCH: u64 = 1_000;
-/// How often to look for new events in a file that grows.
-const GROWS: Duration = Duration::from_millis(50);
-/// How often to check the progress of the index.
-const POLL: Duration = Duration::from_millis(1);
+/// The number of leading bytes that are compared to detect that a file has been rewritten.
+const FINGERPRINT_BYTES: u64 = 128;
+const MAX_CHECKPOINTS: usize = 64;
+/// The initial number of events between two checkpoints. It doubles whenever there are too many checkpoints.
+const INITIAL_CHECKPOINT_SPACING: u64 = 1_024;
+const MAX_TIMELINE_MARKS: usize = 512;
+/// The initial time that one timeline mark covers. It doubles whenever there are too many marks.
+const INITIAL_MICROS_PER_MARK: u64 = 10_000;
+/// Limit on the stored wall-clock times. A time of day can only be found in this many of the latest runs.
+const MAX_CLOCK_READINGS: usize = 1_000;
+/// The indexer publishes its progress after this many events.
+const EVENTS_PER_UPDATE: u64 = 1_000;
+/// How often the indexer checks a growing file for new events.
+const GROWTH_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How often a seek checks whether the indexer has reached its target.
+const INDEX_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// A mark in the timeline. If several events share one, the last of these variants wins.
+/// The most important thing that happened in one interval of the timeline. Later variants take precedence.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum TimelineMark {
     #[default]
     Nothing,
-    /// A query began.
+    /// A query started.
     Query,
     /// A peer became unreachable.
     Loss,
@@ -58,8 +53,8 @@ pub enum TimelineMark {
 }
 
 impl TimelineMark {
-    fn of(moment: Milestone) -> Option<Self> {
-        match moment {
+    fn from_milestone(milestone: Milestone) -> Option<Self> {
+        match milestone {
             Milestone { failure: true, .. } => Some(Self::Failure),
             Milestone { loss: true, .. } => Some(Self::Loss),
             Milestone { query: true, .. } => Some(Self::Query),
@@ -68,317 +63,421 @@ impl TimelineMark {
     }
 }
 
-/// The length and the timeline of a recording.
+/// The length and the timeline of the part of a recording that has been indexed.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Overview {
-    /// Events read so far.
+    /// The number of events indexed so far.
     pub events: u64,
-    /// The time of the first one: a recording may begin long after its session.
+    /// The time of the first event. A recording may start long after its session did.
     pub begin: Timestamp,
-    /// The time of the last one.
+    /// The time of the last event.
     pub end: Timestamp,
-    /// Whether the whole recording was read.
+    /// Whether the indexer has reached the end of the recording.
     pub is_whole: bool,
-    /// The timeline, from `begin` on. All marks cover the same time.
+    /// The timeline, in intervals of equal length that start at the first event.
     pub marks: Vec<TimelineMark>,
-    /// The time that a mark covers, in microseconds.
+    /// The length of one interval of the timeline, in microseconds.
     pub mark: u64,
-    /// The time of day wherever a run begins or the clock is set. Times of a recording leave out the gaps between runs.
+    /// The wall-clock time at each point where a run starts or the system clock is adjusted.
+    ///
+    /// Timestamps cannot be converted without these, because they omit the gaps between runs.
     pub clocks: Vec<(Timestamp, SystemTime)>,
 }
 
-struct Index<W> {
-    frames: Vec<Frame<W>>,
-    spacing: u64,
-    overview: Overview,
-    /// When the last event was read, and how old it was.
-    heard: (Instant, Duration),
+impl Overview {
+    /// Adds a mark to the timeline, halving the resolution as often as is needed to fit it in.
+    fn add_mark(&mut self, at: Timestamp, mark: TimelineMark) {
+        let offset_micros = at.0.saturating_sub(self.begin.0);
+        while offset_micros / self.mark >= MAX_TIMELINE_MARKS as u64 {
+            self.marks = self.marks.chunks(2).map(|pair| pair.iter().copied().max().unwrap_or_default()).collect();
+            self.mark = self.mark.saturating_mul(2);
+        }
+
+        let index = usize::try_from(offset_micros / self.mark).unwrap_or(0);
+        if self.marks.len() <= index {
+            self.marks.resize(index + 1, TimelineMark::Nothing);
+        }
+        self.marks[index] = self.marks[index].max(mark);
+    }
 }
 
-/// A recording that is being played.
-pub struct Player<W> {
-    index: Arc<Mutex<Index<W>>>,
-    indexing: JoinHandle<()>,
-    cursor: Cursor<W>,
-    /// The file, if it still grows, and how it began.
-    growing: Option<(Arc<File>, Vec<u8>)>,
+/// A seekable recording that builds up a state of type `S`.
+pub struct Player<S> {
+    index: Arc<Mutex<Index<S>>>,
+    indexer_thread: JoinHandle<()>,
+    cursor: Cursor<S>,
+    /// The file, if another process is still writing to it.
+    followed: Option<FollowedFile>,
 }
 
-impl<W: Replayable> Player<W> {
-    /// Opens a recording at its beginning. `past` is what is known before the first event.
+struct FollowedFile {
+    file: Arc<File>,
+    /// The first bytes of the file at the time it was opened.
+    fingerprint: Vec<u8>,
+}
+
+impl<S: Replayable> Player<S> {
+    /// Opens a recording, positioned before its first event.
     ///
     /// # Errors
-    /// Returns why it cannot be played.
-    pub fn open(path: &Path, past: W) -> Result<Self, Unreadable> {
-        Self::open_with_progress(path, past, &|_| ())
+    /// Returns an error if the file cannot be read or is not a recording.
+    pub fn open(path: &Path, initial_state: S) -> Result<Self, Unreadable> {
+        Self::open_with_progress(path, initial_state, &|_| ())
     }
 
-    /// Opens a recording; `on_unpacked` is called with the number of bytes that have been unpacked.
+    /// Like [`Self::open`], but calls `on_progress` with the number of bytes written while the file is decompressed.
     ///
     /// # Errors
-    /// Returns why it cannot be played.
-    pub fn open_with_progress(path: &Path, past: W, on_unpacked: &dyn Fn(u64)) -> Result<Self, Unreadable> {
-        let file = source::open(path, on_unpacked)?;
-        Ok(Self::start(Reader::new(&file, false), reader::ahead(Reader::new(&file, false))?, None, past)?)
+    /// Returns an error if the file cannot be read or is not a recording.
+    pub fn open_with_progress(path: &Path, initial_state: S, on_progress: &dyn Fn(u64)) -> Result<Self, Unreadable> {
+        let file = source::open(path, on_progress)?;
+        let index_reader = reader::read_ahead(Reader::from_file(&file))?;
+        Ok(Self::spawn(Reader::from_file(&file), index_reader, None, initial_state)?)
     }
 
-    /// Opens a recording to which another process still writes.
+    /// Opens a recording that another process is still writing.
     ///
     /// # Errors
-    /// Returns why it cannot be followed.
-    pub fn follow(path: &Path, past: W) -> Result<Self, Unreadable> {
+    /// Returns an error if the file cannot be read, or is not an uncompressed UTF-8 recording.
+    pub fn follow(path: &Path, initial_state: S) -> Result<Self, Unreadable> {
         let file = source::open_growing(path)?;
-        let quiet = file.metadata()?.modified().ok().and_then(|written| written.elapsed().ok()).unwrap_or_default();
-        Self::follow_file(file, quiet, past)
+        let modified = file.metadata()?.modified().ok();
+        let last_event_age = modified.and_then(|time| time.elapsed().ok()).unwrap_or_default();
+        Self::follow_file(file, last_event_age, initial_state)
     }
 
-    /// Plays a recording that grows, whose last event was this long ago.
+    /// Plays an open file that is still being written, and whose last event happened `last_event_age` ago.
     ///
     /// # Errors
-    /// Returns why it cannot be followed.
-    pub fn follow_file(file: Arc<File>, quiet: Duration, past: W) -> Result<Self, Unreadable> {
-        let player = Self::start(Reader::new(&file, true), Reader::new(&file, true), Some(quiet), past)?;
-        let start = start(&file)?;
-        Ok(Self { growing: Some((file, start)), ..player })
+    /// Returns an error if the file cannot be read, or if the indexer thread cannot be spawned.
+    pub fn follow_file(file: Arc<File>, last_event_age: Duration, initial_state: S) -> Result<Self, Unreadable> {
+        let cursor_reader = Reader::from_growing_file(&file);
+        let index_reader = Reader::from_growing_file(&file);
+        let mut player = Self::spawn(cursor_reader, index_reader, Some(last_event_age), initial_state)?;
+
+        let fingerprint = read_fingerprint(&file)?;
+        player.followed = Some(FollowedFile { file, fingerprint });
+        Ok(player)
     }
 
-    /// Starts the index, which reads the same recording `ahead` of the cursor.
-    fn start(
-        reader: Reader,
-        ahead: impl Iterator<Item = Next> + Send + 'static,
-        quiet: Option<Duration>,
-        past: W,
+    /// Creates a player and spawns its indexer. `last_event_age` must be `Some` exactly if the file is growing.
+    fn spawn(
+        cursor_reader: Reader,
+        index_reader: impl Iterator<Item = PositionedItem> + Send + 'static,
+        last_event_age: Option<Duration>,
+        initial_state: S,
     ) -> io::Result<Self> {
-        let cursor = Cursor::new(reader, past.clone());
-        let overview = Overview { mark: FIRST_MARK, ..Overview::default() };
-        let heard = (Instant::now(), Duration::ZERO);
-        let index =
-            Arc::new(Mutex::new(Index { frames: vec![cursor.here.clone()], spacing: SPACING, overview, heard }));
-        let shared = Arc::downgrade(&index);
-        let indexing = thread::Builder::new().name("index".to_owned());
-        let indexing = indexing.spawn(move || play(Cursor::new(ahead, past), &shared, quiet))?;
-        Ok(Self { index, indexing, cursor, growing: None })
+        let cursor = Cursor::new(cursor_reader, initial_state.clone());
+        let index = Arc::new(Mutex::new(Index::new(cursor.current.clone())));
+
+        let weak_index = Arc::downgrade(&index);
+        let indexer_thread = thread::Builder::new().name("index".to_owned()).spawn(move || {
+            Indexer::new(Cursor::new(index_reader, initial_state), last_event_age).run(&weak_index);
+        })?;
+        Ok(Self { index, indexer_thread, cursor, followed: None })
     }
 
-    /// Looks for new events at the end of a file that grows.
+    /// Checks for events that have been appended to a followed file.
     pub fn look_again(&mut self) {
-        if self.growing.is_some() {
-            self.cursor.look_again();
+        if self.followed.is_some() {
+            self.cursor.poll_new_events();
         }
     }
 
-    /// Returns the time of the other process, if the file grows: that of the last event, and how long ago it was. The time
-    /// of day may be set meanwhile, and does not matter.
+    /// Estimates the current time of the process that writes the followed file.
+    ///
+    /// The estimate is the time of the last event plus its age, so adjustments of the system clock do not affect it.
     pub fn now(&self) -> Option<Timestamp> {
-        self.growing.as_ref()?;
+        self.followed.as_ref()?;
         let index = self.index.lock();
-        let (heard, age) = index.heard;
-        Some(index.overview.end.after(age + heard.elapsed()))
+        let age = index.last_event_age + index.last_event_read_at.elapsed();
+        Some(index.overview.end.after(age))
     }
 
-    /// Returns whether this is the file that grows.
+    /// Returns `true` if `file` is the followed file.
     pub fn follows(&self, file: &Arc<File>) -> bool {
-        self.growing.as_ref().is_some_and(|(growing, _)| Arc::ptr_eq(growing, file))
+        self.followed.as_ref().is_some_and(|followed| Arc::ptr_eq(&followed.file, file))
     }
 
-    /// Returns whether the file that grows was replaced by the one at this path, or emptied. Meanwhile it may have more
-    /// lines than before.
+    /// Returns `true` if the followed file has been truncated, or replaced by a different file at `path`.
     pub fn is_replaced_by(&self, path: &Path) -> bool {
-        let Some((file, began)) = &self.growing else { return false };
-        let Ok((there, here)) = path.metadata().and_then(|there| Ok((there, file.metadata()?))) else { return false };
-        files::identity(&there) != files::identity(&here)
-            || here.len() < self.cursor.offset()
-            || start(file).is_ok_and(|begins| !begins.starts_with(began))
+        let Some(FollowedFile { file, fingerprint }) = &self.followed else { return false };
+        let Ok(path_metadata) = path.metadata() else { return false };
+        let Ok(file_metadata) = file.metadata() else { return false };
+
+        // A truncated file may already have grown past its old length, so its first bytes are compared as well.
+        files::identity(&path_metadata) != files::identity(&file_metadata)
+            || file_metadata.len() < self.cursor.byte_offset()
+            || read_fingerprint(file).is_ok_and(|current| !current.starts_with(fingerprint))
     }
 
-    /// Returns what is known at the current position.
-    pub fn past(&self) -> &W {
-        &self.cursor.here.past
+    /// Returns the state at the current position.
+    pub fn past(&self) -> &S {
+        &self.cursor.current.state
     }
 
     /// Returns the number of events before the current position, and the time of the last of them.
     pub fn place(&self) -> (u64, Timestamp) {
-        (self.cursor.here.events, self.cursor.here.at)
+        (self.events_applied(), self.cursor.current.time)
     }
 
-    /// Returns the time of the next event.
+    /// Returns the time of the next event, or `None` at the end of the recording.
     pub fn next_at(&self) -> Option<Timestamp> {
-        self.cursor.next_at()
+        self.cursor.next_event_time()
     }
 
-    /// Returns the length and the timeline, as far as they have been read.
+    /// Returns the length and the timeline, as far as they have been indexed.
     pub fn overview(&self) -> Overview {
         self.index.lock().overview.clone()
     }
 
-    /// Waits until the whole recording was read, and returns the time of the last event.
+    /// Blocks until the whole recording has been indexed, and returns the time of its last event.
     pub fn end(&self) -> Timestamp {
-        self.wait_until(|_| false);
+        self.wait_for_index(|_| false);
         self.index.lock().overview.end
     }
 
-    /// Plays the next event. Returns whether there was one.
+    /// Applies the next event. Returns `false` at the end of the recording.
     pub fn step(&mut self) -> bool {
         self.cursor.step().is_some()
     }
 
+    /// Seeks to the end of the recording.
     pub fn to_end(&mut self) {
         self.to_event(u64::MAX);
     }
 
-    /// Goes to the position after this many events, or to the end.
-    pub fn to_event(&mut self, events: u64) {
-        self.wait_until(|overview| overview.events >= events);
-        self.go_before(|frame| frame.events <= events, self.cursor.here.events <= events);
-        while self.cursor.here.events < events && self.step() {}
+    /// Seeks to the position after `count` events, or to the end if the recording is shorter.
+    pub fn to_event(&mut self, count: u64) {
+        self.wait_for_index(|overview| overview.events >= count);
+        self.restore_nearest(|checkpoint| checkpoint.events_applied <= count);
+        while self.events_applied() < count && self.step() {}
     }
 
-    /// Goes to the position after all events up to this time.
-    pub fn to_time(&mut self, at: Timestamp) {
-        self.wait_until(|overview| overview.end > at);
-        self.go_before(|frame| frame.at <= at, self.cursor.here.at <= at);
-        while self.next_at().is_some_and(|next| next <= at) && self.step() {}
+    /// Seeks to the position after all events up to and including `time`.
+    pub fn to_time(&mut self, time: Timestamp) {
+        self.wait_for_index(|overview| overview.end > time);
+        self.restore_nearest(|checkpoint| checkpoint.time <= time);
+        while self.next_at().is_some_and(|next| next <= time) && self.step() {}
     }
 
-    /// Plays up to the next moment of the wanted kind. Returns whether there is one.
-    pub fn forward_to(&mut self, wanted: impl Fn(Milestone) -> bool) -> bool {
-        while let Some(moment) = self.cursor.step() {
-            if wanted(moment) {
+    /// Seeks to the next milestone that matches `predicate`. Returns `false`, and stops at the end, if there is none.
+    pub fn forward_to(&mut self, predicate: impl Fn(Milestone) -> bool) -> bool {
+        while let Some(milestone) = self.cursor.step() {
+            if predicate(milestone) {
                 return true;
             }
         }
         false
     }
 
-    /// Goes back to the last moment of the wanted kind before this one. Returns whether there is one.
-    pub fn back_to(&mut self, wanted: impl Fn(Milestone) -> bool) -> bool {
-        let here = self.cursor.here.events;
-        let mut until = here.saturating_sub(1);
-        let frames: Vec<_> =
-            self.index.lock().frames.iter().map(|frame| frame.events).filter(|at| *at < until).collect();
-        for start in frames.into_iter().rev() {
-            self.to_event(start);
-            let mut last = None;
-            while self.cursor.here.events < until {
-                match self.cursor.step() {
-                    Some(moment) if wanted(moment) => last = Some(self.cursor.here.events),
-                    Some(_) => {}
-                    None => break,
+    /// Seeks to the previous milestone that matches `predicate`. Returns `false`, and stays in place, if there is none.
+    pub fn back_to(&mut self, predicate: impl Fn(Milestone) -> bool) -> bool {
+        let origin = self.events_applied();
+        let mut segment_end = origin.saturating_sub(1);
+        let segment_starts = self.index.lock().checkpoint_positions_before(segment_end);
+
+        // Events can only be played forwards, so the segments between checkpoints are searched from last to first.
+        for segment_start in segment_starts.into_iter().rev() {
+            self.to_event(segment_start);
+            if let Some(position) = self.find_last_match(segment_end, &predicate) {
+                self.to_event(position);
+                return true;
+            }
+            segment_end = segment_start;
+        }
+
+        self.to_event(origin);
+        false
+    }
+
+    /// Plays until `end` events have been applied, and returns the position after the last matching milestone.
+    fn find_last_match(&mut self, end: u64, predicate: impl Fn(Milestone) -> bool) -> Option<u64> {
+        let mut last_match = None;
+        while self.events_applied() < end
+            && let Some(milestone) = self.cursor.step()
+        {
+            if predicate(milestone) {
+                last_match = Some(self.events_applied());
+            }
+        }
+        last_match
+    }
+
+    fn events_applied(&self) -> u64 {
+        self.cursor.current.events_applied
+    }
+
+    /// Blocks until `is_far_enough` holds or the indexer reaches the end. The indexer is faster than the cursor.
+    fn wait_for_index(&self, is_far_enough: impl Fn(&Overview) -> bool) {
+        let is_ready = |overview: &Overview| overview.is_whole || is_far_enough(overview);
+        while !is_ready(&self.index.lock().overview) && !self.indexer_thread.is_finished() {
+            thread::sleep(INDEX_POLL_INTERVAL);
+        }
+    }
+
+    /// Restores the last checkpoint before a target, unless playing on from the current position is faster.
+    fn restore_nearest(&mut self, is_before_target: impl Fn(&Checkpoint<S>) -> bool) {
+        let nearest = self.index.lock().checkpoints.iter().rfind(|checkpoint| is_before_target(checkpoint)).cloned();
+        let Some(checkpoint) = nearest else { return };
+
+        let must_rewind = !is_before_target(&self.cursor.current);
+        if must_rewind || checkpoint.events_applied > self.events_applied() {
+            self.cursor.restore(checkpoint);
+        }
+    }
+}
+
+/// Reads the first bytes of a recording. They identify it because they include the time of its first line.
+fn read_fingerprint(file: &Arc<File>) -> io::Result<Vec<u8>> {
+    let mut fingerprint = Vec::new();
+    Offset::start(Arc::clone(file)).take(FINGERPRINT_BYTES).read_to_end(&mut fingerprint)?;
+    Ok(fingerprint)
+}
+
+/// The results of the [`Indexer`], which it shares with the [`Player`].
+struct Index<S> {
+    checkpoints: Vec<Checkpoint<S>>,
+    /// The number of events between two checkpoints.
+    checkpoint_spacing: u64,
+    overview: Overview,
+    last_event_read_at: Instant,
+    /// How old the last event already was when it was read.
+    last_event_age: Duration,
+}
+
+impl<S> Index<S> {
+    fn new(first_checkpoint: Checkpoint<S>) -> Self {
+        Self {
+            checkpoints: vec![first_checkpoint],
+            checkpoint_spacing: INITIAL_CHECKPOINT_SPACING,
+            overview: Overview { mark: INITIAL_MICROS_PER_MARK, ..Overview::default() },
+            last_event_read_at: Instant::now(),
+            last_event_age: Duration::ZERO,
+        }
+    }
+
+    /// Adds a checkpoint. If there are then too many, drops every other one and doubles the spacing.
+    fn add_checkpoint(&mut self, checkpoint: Checkpoint<S>) {
+        self.checkpoints.push(checkpoint);
+        if self.checkpoints.len() > MAX_CHECKPOINTS {
+            self.checkpoints = self.checkpoints.drain(..).step_by(2).collect();
+            self.checkpoint_spacing *= 2;
+        }
+    }
+
+    /// Returns the event count of every checkpoint that has fewer than `end` events before it, in ascending order.
+    fn checkpoint_positions_before(&self, end: u64) -> Vec<u64> {
+        self.checkpoints.iter().map(|checkpoint| checkpoint.events_applied).filter(|&count| count < end).collect()
+    }
+}
+
+/// Plays a recording once on a background thread, and fills the [`Index`] as it goes.
+struct Indexer<S, R> {
+    cursor: Cursor<S, R>,
+    is_growing: bool,
+    /// The age of the last event in the file. It is zero once the indexer has caught up with the writer.
+    last_event_age: Duration,
+    first_event_time: Timestamp,
+    /// The event count at which the next checkpoint is due.
+    next_checkpoint_at: u64,
+    /// Marks that have not been published yet. They are buffered so that the index is not locked for every event.
+    pending_marks: Vec<(Timestamp, TimelineMark)>,
+    pending_clocks: Vec<(Timestamp, SystemTime)>,
+}
+
+impl<S: Replayable, R: Iterator<Item = PositionedItem>> Indexer<S, R> {
+    fn new(cursor: Cursor<S, R>, last_event_age: Option<Duration>) -> Self {
+        Self {
+            cursor,
+            is_growing: last_event_age.is_some(),
+            last_event_age: last_event_age.unwrap_or_default(),
+            first_event_time: Timestamp::default(),
+            next_checkpoint_at: INITIAL_CHECKPOINT_SPACING,
+            pending_marks: Vec::new(),
+            pending_clocks: Vec::new(),
+        }
+    }
+
+    /// Runs until the player is dropped or, unless the file is growing, until the recording ends.
+    fn run(mut self, index: &Weak<Mutex<Index<S>>>) {
+        loop {
+            let is_at_end = !self.step();
+            let is_update_due = self.cursor.current.events_applied.is_multiple_of(EVENTS_PER_UPDATE);
+            if !is_at_end && !is_update_due && !self.is_checkpoint_due() {
+                continue;
+            }
+
+            let Some(index) = index.upgrade() else { return };
+            self.publish(&index, is_at_end);
+
+            if is_at_end {
+                if !self.is_growing {
+                    return;
                 }
+                // From now on, events are read right after they are written.
+                self.last_event_age = Duration::ZERO;
+                thread::sleep(GROWTH_POLL_INTERVAL);
             }
-            if let Some(last) = last {
-                self.to_event(last);
-                return true;
-            }
-            until = start;
-        }
-        self.to_event(here);
-        false
-    }
-
-    /// Waits until the index has reached a position, or the end. It is faster than the cursor.
-    fn wait_until(&self, is_far: impl Fn(&Overview) -> bool) {
-        let is_there = |overview: &Overview| overview.is_whole || is_far(overview);
-        while !is_there(&self.index.lock().overview) && !self.indexing.is_finished() {
-            thread::sleep(POLL);
         }
     }
 
-    /// Goes to the last frame that is early enough, unless continuing from here is faster.
-    fn go_before(&mut self, is_early: impl Fn(&Frame<W>) -> bool, is_ahead: bool) {
-        let here = self.cursor.here.events;
-        let frame = self.index.lock().frames.iter().rev().find(|frame| is_early(frame)).cloned();
-        if let Some(frame) = frame.filter(|frame| !is_ahead || frame.events > here) {
-            self.cursor.go(frame);
+    /// Applies the next event and buffers its milestones. Returns `false` if there is no further event yet.
+    fn step(&mut self) -> bool {
+        self.cursor.poll_new_events();
+        let Some(milestone) = self.cursor.step() else { return false };
+
+        let time = self.cursor.current.time;
+        if self.cursor.current.events_applied == 1 {
+            self.first_event_time = time;
         }
+        if let Some(mark) = TimelineMark::from_milestone(milestone) {
+            self.pending_marks.push((time, mark));
+        }
+        if let Some(wall_clock) = milestone.clock {
+            self.pending_clocks.push((time, wall_clock));
+        }
+        true
     }
-}
 
-/// Returns the first bytes of a recording, which contain the time of its first line.
-fn start(file: &Arc<File>) -> io::Result<Vec<u8>> {
-    let mut start = Vec::new();
-    Offset::start(Arc::clone(file)).take(START).read_to_end(&mut start)?;
-    Ok(start)
-}
+    fn is_checkpoint_due(&self) -> bool {
+        self.cursor.current.events_applied >= self.next_checkpoint_at
+    }
 
-/// Plays a recording to its end, as long as its player exists. If it grows, there is no end, and the last event so far was
-/// `quiet` ago.
-fn play<W: Replayable>(
-    mut cursor: Cursor<W, impl Iterator<Item = Next>>,
-    index: &Weak<Mutex<Index<W>>>,
-    quiet: Option<Duration>,
-) {
-    let (is_growing, mut age) = (quiet.is_some(), quiet.unwrap_or_default());
-    let (mut moments, mut clocks, mut begin) = (Vec::new(), Vec::new(), Timestamp::default());
-    let mut next_frame = SPACING;
-    loop {
-        cursor.look_again();
-        let moment = cursor.step();
-        if cursor.here.events == 1 {
-            begin = cursor.here.at;
-        }
-        if let Some(mark) = moment.and_then(TimelineMark::of) {
-            moments.push((cursor.here.at, mark));
-        }
-        clocks.extend(moment.and_then(|moment| Some((cursor.here.at, moment.clock?))));
-        let is_whole = moment.is_none();
-        if !is_whole && !cursor.here.events.is_multiple_of(BATCH) && cursor.here.events < next_frame {
-            continue;
-        }
-        let Some(index) = index.upgrade() else { return };
-        let has_frame = cursor.here.events >= next_frame && (cursor.next_at().is_some() || !is_growing);
-        let frame = (has_frame || is_whole && !is_growing).then(|| cursor.here.clone());
+    /// Writes the progress since the last call to the shared index.
+    fn publish(&mut self, index: &Mutex<Index<S>>, is_at_end: bool) {
+        let needs_checkpoint = if self.is_growing {
+            // A checkpoint at the current end has no next line, so a cursor could not resume from it.
+            self.is_checkpoint_due() && self.cursor.next_event_time().is_some()
+        } else {
+            self.is_checkpoint_due() || is_at_end
+        };
+        let current = &self.cursor.current;
+        // The state may be large, so it is cloned before the lock is taken.
+        let checkpoint = needs_checkpoint.then(|| current.clone());
+
         let mut index = index.lock();
-        if cursor.here.events > index.overview.events {
-            index.heard = (Instant::now(), age);
+        if current.events_applied > index.overview.events {
+            index.last_event_read_at = Instant::now();
+            index.last_event_age = self.last_event_age;
         }
-        if is_whole {
-            age = Duration::ZERO; // further events have just been written
-        }
+
         let overview = &mut index.overview;
-        overview.begin = begin;
-        overview.clocks.append(&mut clocks);
-        overview.clocks.drain(..overview.clocks.len().saturating_sub(MAX_CLOCKS));
-        (overview.events, overview.end, overview.is_whole) = (cursor.here.events, cursor.here.at, is_whole);
-        for (at, mark) in moments.drain(..) {
-            overview.mark(at, mark);
-        }
-        if let Some(frame) = frame {
-            index.keep(frame);
-            next_frame = cursor.here.events + index.spacing;
-        }
-        if is_whole && !is_growing {
-            return;
-        }
-        drop(index);
-        if is_whole {
-            thread::sleep(GROWS);
-        }
-    }
-}
+        overview.events = current.events_applied;
+        overview.begin = self.first_event_time;
+        overview.end = current.time;
+        overview.is_whole = is_at_end;
 
-impl<W> Index<W> {
-    /// Adds a frame. If there are too many, drops every other one.
-    fn keep(&mut self, frame: Frame<W>) {
-        self.frames.push(frame);
-        if self.frames.len() > MAX_FRAMES {
-            self.frames = self.frames.drain(..).step_by(2).collect();
-            self.spacing *= 2;
+        overview.clocks.append(&mut self.pending_clocks);
+        let excess = overview.clocks.len().saturating_sub(MAX_CLOCK_READINGS);
+        overview.clocks.drain(..excess);
+        for (at, mark) in self.pending_marks.drain(..) {
+            overview.add_mark(at, mark);
         }
-    }
-}
 
-impl Overview {
-    fn mark(&mut self, at: Timestamp, mark: TimelineMark) {
-        let at = at.0.saturating_sub(self.begin.0);
-        while at / self.mark >= MARKS as u64 {
-            self.marks = self.marks.chunks(2).map(|two| two.iter().copied().max().unwrap_or_default()).collect();
-            self.mark = self.mark.saturating_mul(2);
+        if let Some(checkpoint) = checkpoint {
+            index.add_checkpoint(checkpoint);
+            self.next_checkpoint_at = current.events_applied + index.checkpoint_spacing;
         }
-        let place = usize::try_from(at / self.mark).unwrap_or(0);
-        if self.marks.len() <= place {
-            self.marks.resize(place + 1, TimelineMark::Nothing);
-        }
-        self.marks[place] = self.marks[place].max(mark);
     }
 }

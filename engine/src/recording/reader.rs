@@ -1,4 +1,4 @@
-//! Reads the events of a recording in order, with their times since its beginning, and what cannot be decoded.
+//! Reads the lines of a recording in order, and yields their events and any problems with them.
 
 use std::{
     fs::File,
@@ -9,220 +9,274 @@ use std::{
 
 use super::{
     line::{self, VERSION},
-    source::{CHUNK, MAX_LINE, Offset, after_zeros, unmarked},
+    source::{MAX_EVENT_LINE_BYTES, Offset, READ_BUFFER_BYTES, strip_bom, strip_leading_zeros},
 };
 use crate::dht::{Event, NodeEvent, Timestamp, system, times};
 
-/// A batch that is read ahead has at most this many events and bytes. This many batches may be queued.
-const BATCH: usize = 256;
-const BATCH_BYTES: u64 = 256 * 1024;
-const BATCHES: usize = 4;
+/// Limit on the items in one batch of [`read_ahead`].
+const MAX_BATCH_ITEMS: usize = 256;
+/// Limit on the input bytes in one batch of [`read_ahead`].
+const MAX_BATCH_BYTES: u64 = 256 * 1024;
+/// The number of batches that [`read_ahead`] may be ahead of its consumer.
+const MAX_QUEUED_BATCHES: usize = 4;
 
-/// Microseconds by which a line may be earlier than the one before it: two nodes that report at the same time read the
-/// clock before their events are put in order.
-const SLACK: u64 = 1_000_000;
+/// How much earlier than its predecessor a line may be within one session.
+///
+/// Two nodes that report at the same time each read the clock before their events are put in order.
+const MAX_REORDERING_MICROS: u64 = 1_000_000;
 
-/// A position from which reading can continue.
+/// A position at the start of a line, from which reading can resume.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct ReaderPosition {
-    /// The start of a line, in bytes.
-    offset: u64,
-    /// The number of lines before it.
-    lines: u64,
-    /// The latest time before it.
-    latest: u64,
-    /// Added to all times: each session in a file begins at zero.
-    base: u64,
+    byte_offset: u64,
+    lines_read: u64,
+    /// The latest timestamp before this position.
+    latest_micros: u64,
+    /// The offset that is added to all timestamps, because each session in a file starts at zero.
+    session_start_micros: u64,
 }
 
 impl ReaderPosition {
-    /// Returns the number of the line that begins here.
-    pub(super) fn line(self) -> u64 {
-        self.lines + 1
+    /// Returns the one-based number of the line that starts here.
+    pub(super) fn line_number(self) -> u64 {
+        self.lines_read + 1
+    }
+
+    /// Converts the session-relative time of an event into the time since the start of the recording.
+    fn rebase_timestamp(&mut self, event: &Event, at: Timestamp) -> Timestamp {
+        let is_session_event = matches!(event, Event::Node(NodeEvent::Session(_)));
+        let latest_plausible = at.0.saturating_add(self.session_start_micros + MAX_REORDERING_MICROS);
+        if is_session_event && latest_plausible < self.latest_micros {
+            // The clock has jumped back, so another session starts here.
+            self.session_start_micros = self.latest_micros;
+        }
+
+        let micros = at.0.saturating_add(self.session_start_micros);
+        self.latest_micros = self.latest_micros.max(micros);
+        Timestamp(micros)
     }
 }
 
-/// An item of a recording.
-pub(super) struct Next {
-    pub(super) what: ReadItem,
-    /// The position of its line.
-    pub(super) place: ReaderPosition,
+/// An item of a recording, with the position at which it was read.
+pub(super) struct PositionedItem {
+    pub(super) item: ReadItem,
+    pub(super) position: ReaderPosition,
 }
 
-#[expect(clippy::large_enum_variant, reason = "nearly all are events")]
+/// An event of a recording, or a problem with one of its lines.
+#[expect(clippy::large_enum_variant, reason = "nearly all items are events")]
 pub(super) enum ReadItem {
     Event(Event, Timestamp),
-    /// This line cannot be decoded, or not completely, as this message says.
-    Flawed(u64, String),
-    /// This line has an event with this unknown name.
-    Unknown(u64, String),
+    /// A line that could not be decoded, or only in part.
+    Problem {
+        line_number: u64,
+        message: String,
+    },
+    /// A line with an event that this version does not know.
+    UnknownEvent {
+        line_number: u64,
+        name: String,
+    },
 }
 
-/// Reads a recording from any position.
+/// An iterator over the items of a recording. If it reads from a file, it can also seek.
 pub(super) struct Reader<R = Offset> {
-    from: BufReader<R>,
+    input: BufReader<R>,
     /// The position of the next line.
-    place: ReaderPosition,
-    /// That line, as far as it was read.
+    position: ReaderPosition,
+    /// The part of the next line that has been read so far.
     line: Vec<u8>,
-    /// Returned after the last event.
-    remark: Option<ReadItem>,
-    /// Whether the last line may still be written, so that it counts only with its ending.
+    /// A problem with the previous line, which is yielded after the event of that line.
+    pending_problem: Option<ReadItem>,
+    /// Whether another process is still appending. If so, a line is only decoded once its newline has arrived.
     is_growing: bool,
-    /// Whether nothing more can be read.
-    is_over: bool,
+    /// Whether the end of the input or a read error has been reached.
+    is_exhausted: bool,
 }
 
 impl Reader {
-    /// Reads a file. If it grows, another process still writes to it: after its end, more may follow.
-    pub(super) fn new(file: &Arc<File>, is_growing: bool) -> Self {
-        Self { is_growing, ..Self::of(Offset::start(Arc::clone(file))) }
+    /// Creates a reader for a complete file.
+    pub(super) fn from_file(file: &Arc<File>) -> Self {
+        Self::new(Offset::start(Arc::clone(file)))
     }
 
-    /// Continues at another position.
-    pub(super) fn go(&mut self, place: ReaderPosition) {
-        let from = Offset::at(Arc::clone(&self.from.get_ref().file), place.offset);
-        *self = Self { place, is_growing: self.is_growing, ..Self::of(from) };
+    /// Creates a reader for a file that another process is still writing. It may yield more items after `None`.
+    pub(super) fn from_growing_file(file: &Arc<File>) -> Self {
+        Self { is_growing: true, ..Self::from_file(file) }
     }
 
-    pub(super) fn offset(&self) -> u64 {
-        self.place.offset
+    pub(super) fn seek(&mut self, position: ReaderPosition) {
+        let file = Arc::clone(&self.input.get_ref().file);
+        let input = Offset::with_offset(file, position.byte_offset);
+        *self = Self { position, is_growing: self.is_growing, ..Self::new(input) };
+    }
+
+    pub(super) fn byte_offset(&self) -> u64 {
+        self.position.byte_offset
     }
 }
 
 impl<R: Read> Reader<R> {
-    /// Reads something that can be read only once.
-    pub(super) fn of(from: R) -> Self {
-        let from = BufReader::with_capacity(CHUNK, from);
+    pub(super) fn new(input: R) -> Self {
         Self {
-            from,
-            place: ReaderPosition::default(),
+            input: BufReader::with_capacity(READ_BUFFER_BYTES, input),
+            position: ReaderPosition::default(),
             line: Vec::new(),
-            remark: None,
+            pending_problem: None,
             is_growing: false,
-            is_over: false,
+            is_exhausted: false,
         }
     }
 
-    /// Returns the next item, unless the next line has none.
-    fn next_line(&mut self) -> Option<Next> {
-        let place = self.place;
-        let what = self.remark.take().or_else(|| {
-            self.read().unwrap_or_else(|error| {
+    /// Advances by at most one line, and returns `None` if that line yields no item.
+    fn advance(&mut self) -> Option<PositionedItem> {
+        let position = self.position;
+        if let Some(item) = self.pending_problem.take() {
+            return Some(PositionedItem { item, position });
+        }
+
+        let item = match self.read_line() {
+            Ok(item) => item?,
+            Err(error) => {
                 self.line.clear();
-                self.is_over = true;
-                Some(ReadItem::Flawed(
-                    place.line(),
-                    format!("line {} cannot be read: {}", place.line(), system(&error)),
-                ))
-            })
-        })?;
-        Some(Next { what, place })
+                self.is_exhausted = true;
+                let line_number = position.line_number();
+                let message = format!("line {line_number} cannot be read: {}", system(&error));
+                ReadItem::Problem { line_number, message }
+            }
+        };
+        Some(PositionedItem { item, position })
     }
 
-    /// Reads a line. Returns `None` if it has no event of its own.
-    fn read(&mut self) -> io::Result<Option<ReadItem>> {
-        let left = MAX_LINE - self.line.len() as u64;
-        self.from.by_ref().take(left).read_until(b'\n', &mut self.line)?;
-        let (number, length, is_whole) = (self.place.line(), self.line.len() as u64, self.line.ends_with(b"\n"));
-        let is_long = !is_whole && length == MAX_LINE;
-        if length == 0 || self.is_growing && !is_whole && !is_long {
-            self.is_over = true; // until it is asked again, if the file grows
+    /// Reads and decodes one line. Returns `None` if there is no complete line, or if it yields no item.
+    fn read_line(&mut self) -> io::Result<Option<ReadItem>> {
+        let limit = MAX_EVENT_LINE_BYTES - self.line.len() as u64;
+        self.input.by_ref().take(limit).read_until(b'\n', &mut self.line)?;
+
+        let length = self.line.len() as u64;
+        let has_newline = self.line.ends_with(b"\n");
+        let is_too_long = !has_newline && length == MAX_EVENT_LINE_BYTES;
+        let is_still_being_written = self.is_growing && !has_newline && !is_too_long;
+        if length == 0 || is_still_being_written {
+            self.is_exhausted = true;
             return Ok(None);
         }
-        self.place.offset += length;
-        self.place.lines += 1;
-        if is_long {
-            self.line = Vec::new(); // frees its memory
-            self.place.offset += self.from.skip_until(b'\n')? as u64;
-            let text = format!("line {number} skipped: longer than {} MiB", MAX_LINE / 1024 / 1024);
-            return Ok(Some(ReadItem::Flawed(number, text)));
+
+        let line_number = self.position.line_number();
+        self.position.byte_offset += length;
+        self.position.lines_read += 1;
+
+        if is_too_long {
+            // Unlike `clear`, this frees the oversized buffer.
+            self.line = Vec::new();
+            self.position.byte_offset += self.input.skip_until(b'\n')? as u64;
+            let message = format!("line {line_number} skipped: longer than {} MiB", MAX_EVENT_LINE_BYTES / 1024 / 1024);
+            return Ok(Some(ReadItem::Problem { line_number, message }));
         }
-        let item = self.decode(number, is_whole);
+
+        let item = self.decode_line(line_number);
         self.line.clear();
         Ok(item)
     }
 
-    /// Decodes the line that was read. Only the last one may lack its ending.
-    fn decode(&mut self, number: u64, is_whole: bool) -> Option<ReadItem> {
-        let flawed = |what: String| Some(ReadItem::Flawed(number, format!("line {number}{what}")));
-        let line = unmarked(&self.line);
-        let rest = if is_whole { after_zeros(line) } else { line };
-        let zeros = line.len() - rest.len();
-        let read = if is_whole && rest.trim_ascii().is_empty() { None } else { Some(line::read(rest)) };
-        if zeros > 0 && !matches!(read, Some(Err(_))) {
-            self.remark = flawed(format!(": {} skipped before it, as after a power cut", times(zeros, "zero")));
+    /// Decodes the buffered line. Only the last line of a recording may lack its newline.
+    fn decode_line(&mut self, line_number: u64) -> Option<ReadItem> {
+        let problem =
+            |detail: &str| ReadItem::Problem { line_number, message: format!("line {line_number}: {detail}") };
+
+        let has_newline = self.line.ends_with(b"\n");
+        let line = strip_bom(&self.line);
+        let content = if has_newline { strip_leading_zeros(line) } else { line };
+        let is_blank = has_newline && content.trim_ascii().is_empty();
+        let decoded = if is_blank { None } else { Some(line::read(content)) };
+
+        let zero_count = line.len() - content.len();
+        if zero_count > 0 && !matches!(decoded, Some(Err(_))) {
+            let detail = format!("{} skipped before it, as after a power cut", times(zero_count, "zero"));
+            self.pending_problem = Some(problem(&detail));
         }
-        let (at, event) = match read? {
+
+        let (at, event) = match decoded? {
             Ok(line::Read::Event(at, event)) => (at, event),
-            Ok(line::Read::Later(at, event, version)) => {
-                self.remark = flawed(format!(
-                    ": written by a newer kadscope (format version {version}, but this one reads {VERSION}): unknown \
+            Ok(line::Read::NewerVersion(at, event, version)) => {
+                self.pending_problem = Some(problem(&format!(
+                    "written by a newer kadscope (format version {version}, but this one reads {VERSION}): unknown \
                      parts are skipped"
-                ));
+                )));
                 (at, event)
             }
-            Ok(line::Read::Partial(at, event, fault)) => {
-                self.remark = flawed(format!(": {fault}"));
+            Ok(line::Read::Partial(at, event, error)) => {
+                self.pending_problem = Some(problem(&error.to_string()));
                 (at, event)
             }
             Ok(line::Read::Derived) => return None,
-            Ok(line::Read::Unknown(name)) => return Some(ReadItem::Unknown(number, name)),
-            Err(fault) if is_whole => return flawed(format!(": {fault}")),
-            Err(_) => return flawed(" is cut off: the recording ends here".to_owned()),
+            Ok(line::Read::Unknown(name)) => return Some(ReadItem::UnknownEvent { line_number, name }),
+            Err(error) if has_newline => return Some(problem(&error.to_string())),
+            Err(_) => {
+                let message = format!("line {line_number} is cut off: the recording ends here");
+                return Some(ReadItem::Problem { line_number, message });
+            }
         };
-        Some(self.timed(event, at))
+
+        let at = self.position.rebase_timestamp(&event, at);
+        Some(ReadItem::Event(event, at))
     }
 
-    /// Returns an event with its time since the beginning of the recording.
-    fn timed(&mut self, event: Event, at: Timestamp) -> ReadItem {
-        let ReaderPosition { latest, base, .. } = &mut self.place;
-        if matches!(event, Event::Node(NodeEvent::Session(_))) && at.0.saturating_add(*base + SLACK) < *latest {
-            *base = *latest; // another session starts
+    /// Waits for one item, and then adds as many as are available without blocking. An empty batch marks the end.
+    fn next_batch(&mut self) -> Vec<PositionedItem> {
+        let start_offset = self.position.byte_offset;
+        let mut batch = Vec::with_capacity(MAX_BATCH_ITEMS);
+        batch.extend(self.next());
+
+        while batch.len() < MAX_BATCH_ITEMS
+            && self.position.byte_offset - start_offset < MAX_BATCH_BYTES
+            && self.has_buffered_line()
+        {
+            batch.extend(self.advance());
         }
-        let at = at.0.saturating_add(*base);
-        *latest = at.max(*latest);
-        ReadItem::Event(event, Timestamp(at))
+        batch
+    }
+
+    /// Returns `true` if a line can be read without blocking. A pipe may have no further data for a long time.
+    fn has_buffered_line(&self) -> bool {
+        !self.is_exhausted && self.input.buffer().contains(&b'\n')
     }
 }
 
 impl<R: Read> Iterator for Reader<R> {
-    type Item = Next;
+    type Item = PositionedItem;
 
-    fn next(&mut self) -> Option<Next> {
-        self.is_over &= !self.is_growing;
-        while !self.is_over {
-            let next = self.next_line();
-            if next.is_some() {
-                return next;
+    fn next(&mut self) -> Option<PositionedItem> {
+        // More lines may have been appended since the last call.
+        if self.is_growing {
+            self.is_exhausted = false;
+        }
+
+        while !self.is_exhausted {
+            if let Some(item) = self.advance() {
+                return Some(item);
             }
         }
         None
     }
 }
 
-/// Reads a recording to its end on a separate thread, a little ahead of the returned iterator.
+/// Moves `reader` to a background thread, which stays a few batches ahead of the returned iterator.
 ///
 /// # Errors
-/// Returns why the thread cannot be started.
-pub(super) fn ahead<R: Read + Send + 'static>(mut reader: Reader<R>) -> io::Result<impl Iterator<Item = Next> + Send> {
-    let (batches, read) = sync_channel::<Vec<Next>>(BATCHES);
+/// Returns an error if the thread cannot be spawned.
+pub(super) fn read_ahead<R: Read + Send + 'static>(
+    mut reader: Reader<R>,
+) -> io::Result<impl Iterator<Item = PositionedItem> + Send> {
+    let (sender, receiver) = sync_channel(MAX_QUEUED_BATCHES);
     thread::Builder::new().name("reader".to_owned()).spawn(move || {
         loop {
-            let (mut batch, from) = (Vec::with_capacity(BATCH), reader.place.offset);
-            batch.extend(reader.next());
-            while batch.len() < BATCH
-                && reader.place.offset - from < BATCH_BYTES
-                && !reader.is_over
-                && reader.from.buffer().contains(&b'\n')
-            // a pipe may have no more for a while
-            {
-                batch.extend(reader.next_line());
-            }
-            if batch.is_empty() || batches.send(batch).is_err() {
-                return; // the recording has ended, or the receiver is gone
+            let batch = reader.next_batch();
+            if batch.is_empty() || sender.send(batch).is_err() {
+                // Either the recording has ended or the iterator was dropped.
+                return;
             }
         }
     })?;
-    Ok(read.into_iter().flatten())
+    Ok(receiver.into_iter().flatten())
 }

@@ -1,8 +1,9 @@
-//! The file of a recording, which another program may move or empty meanwhile, as log rotation does.
+//! The output file of a recording, which another program may move or truncate at any time, as log rotation does.
 
 use std::{
     fs,
     io::{self, Write as _},
+    mem,
     path::{Path, PathBuf},
 };
 
@@ -12,115 +13,133 @@ use super::{
 };
 use crate::files::{Patient, identity};
 
-/// A file is exchanged when it has this part of its limit: some lines follow until its successor can begin.
-const FULL: (u64, u64) = (7, 8);
-
-/// What happened to the file since the last line.
+/// The state of the file on disk, compared with what has been written to it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Fate {
-    Nothing,
-    /// It has another name now.
+pub(super) enum FileStatus {
+    Intact,
+    /// The file has been renamed.
     Moved,
-    /// Its content was removed, usually after it was copied.
-    Emptied,
+    /// The contents have been removed, usually after being copied elsewhere.
+    Truncated,
     Deleted,
-    /// It has nearly reached its limit.
+    /// The file has nearly reached its size limit.
     Full,
 }
 
-/// A file to record to.
+/// An open file that a recording is appended to.
 pub struct RecordedFile {
     path: PathBuf,
-    to: Patient,
-    /// Bytes so far; `None` for a device or a pipe.
+    writer: Patient,
+    /// The expected length of the file, or `None` for a device or a pipe.
     length: Option<u64>,
-    /// Bytes that the file may have.
-    limit: Option<u64>,
-    /// What is to be reported about it.
-    troubles: Vec<WriteError>,
+    /// The size limit of this file, which is half of the limit for this file and its predecessor together.
+    max_length: Option<u64>,
+    /// Problems that were found when the file was opened, and have not been reported yet.
+    warnings: Vec<WriteError>,
 }
 
 impl RecordedFile {
-    /// Opens a file to record to, after its content. With `max_bytes`, it is renamed to `FILE.1` in time, so that both
-    /// files together never have more.
+    /// Opens a file for appending.
+    ///
+    /// If `max_bytes` is set, the file is rotated to `FILE.1` early enough that the two files together never exceed it.
     ///
     /// # Errors
-    /// Returns why this is not possible. The file is then unchanged.
+    /// Returns an error if the file cannot be written or is not a recording. The file is then left unchanged.
     pub fn open(path: &Path, max_bytes: Option<u64>) -> io::Result<Self> {
-        let Appended { to, damaged, is_locked } = append(path)?;
-        let mut troubles = Vec::new();
-        troubles.extend((damaged > 0).then_some(WriteError::Damaged(damaged)));
-        troubles.extend((!is_locked).then_some(WriteError::NoLocks));
-        let length = to.file.metadata().ok().filter(fs::Metadata::is_file).map(|file| file.len());
-        Ok(Self { path: path.to_owned(), to, length, limit: max_bytes.map(|bytes| bytes / 2), troubles })
+        let Appended { to: writer, damaged: damaged_bytes, is_locked } = append(path)?;
+
+        let mut warnings = Vec::new();
+        if damaged_bytes > 0 {
+            warnings.push(WriteError::Damaged(damaged_bytes));
+        }
+        if !is_locked {
+            warnings.push(WriteError::NoLocks);
+        }
+
+        let length = writer.file.metadata().ok().filter(fs::Metadata::is_file).map(|metadata| metadata.len());
+        let max_length = max_bytes.map(|bytes| bytes / 2);
+        Ok(Self { path: path.to_owned(), writer, length, max_length, warnings })
     }
 
     pub(super) fn write(&mut self, lines: &[u8]) -> io::Result<()> {
-        self.to.write_all(lines)?;
+        self.writer.write_all(lines)?;
         if let Some(length) = &mut self.length {
             *length += lines.len() as u64;
         }
         Ok(())
     }
 
-    /// Returns what is to be reported about it, once.
-    pub(super) fn take_troubles(&mut self) -> Vec<WriteError> {
-        std::mem::take(&mut self.troubles)
+    pub(super) fn take_warnings(&mut self) -> Vec<WriteError> {
+        mem::take(&mut self.warnings)
     }
 
-    /// Returns whether its content was removed. This is fast enough to ask before each write.
-    pub(super) fn is_emptied(&self) -> bool {
-        self.length.is_some_and(|length| self.to.file.metadata().is_ok_and(|file| file.len() < length))
+    /// Returns `true` if the file is shorter than expected. This is cheap enough to call before every write.
+    pub(super) fn is_truncated(&self) -> bool {
+        let Some(expected_length) = self.length else { return false };
+        self.writer.file.metadata().is_ok_and(|metadata| metadata.len() < expected_length)
     }
 
-    /// Returns whether it has nearly reached its limit.
+    /// Returns `true` if the file has reached seven eighths of its size limit.
+    ///
+    /// The remainder leaves room for the lines that arrive before the next file can be started.
     pub(super) fn is_full(&self) -> bool {
-        let full = self.limit.map(|limit| limit / FULL.1 * FULL.0);
-        self.length.zip(full).is_some_and(|(length, full)| length >= full)
-    }
-
-    pub(super) fn fate(&self) -> Fate {
-        let there = fs::metadata(&self.path).ok().map(|file| identity(&file));
-        let Ok(here) = self.to.file.metadata() else { return Fate::Deleted };
-        match there == Some(identity(&here)) {
-            _ if self.is_emptied() => Fate::Emptied,
-            true if self.is_full() => Fate::Full,
-            true => Fate::Nothing,
-            false if self.length.is_some() && has_name(&here) => Fate::Moved,
-            false => Fate::Deleted,
+        match (self.length, self.max_length) {
+            (Some(length), Some(max_length)) => length >= max_length / 8 * 7,
+            _ => false,
         }
     }
 
-    /// Begins a new file if the old one was moved or emptied, or is full. Returns whether it did.
-    pub(super) fn renew(&mut self) -> io::Result<bool> {
-        match self.fate() {
-            Fate::Nothing | Fate::Deleted => return Ok(false),
-            Fate::Emptied => self.length = Some(0),
-            fate => {
-                if fate == Fate::Full {
-                    fs::rename(&self.path, former(&self.path))?;
-                }
-                *self = Self { limit: self.limit, ..Self::open(&self.path, None)? };
+    pub(super) fn status(&self) -> FileStatus {
+        let identity_at_path = fs::metadata(&self.path).ok().map(|metadata| identity(&metadata));
+        let Ok(metadata) = self.writer.file.metadata() else { return FileStatus::Deleted };
+        let is_still_at_path = identity_at_path == Some(identity(&metadata));
+
+        if self.is_truncated() {
+            FileStatus::Truncated
+        } else if is_still_at_path {
+            if self.is_full() { FileStatus::Full } else { FileStatus::Intact }
+        } else if self.length.is_some() && has_links(&metadata) {
+            FileStatus::Moved
+        } else {
+            FileStatus::Deleted
+        }
+    }
+
+    /// Starts a new file if the current one was moved, was truncated or is full. Returns `true` if it did.
+    pub(super) fn rotate_if_needed(&mut self) -> io::Result<bool> {
+        match self.status() {
+            FileStatus::Intact | FileStatus::Deleted => return Ok(false),
+            FileStatus::Truncated => self.length = Some(0),
+            FileStatus::Moved => self.reopen()?,
+            FileStatus::Full => {
+                fs::rename(&self.path, rotated_path(&self.path))?;
+                self.reopen()?;
             }
         }
         Ok(true)
     }
+
+    fn reopen(&mut self) -> io::Result<()> {
+        *self = Self { max_length: self.max_length, ..Self::open(&self.path, None)? };
+        Ok(())
+    }
 }
 
-/// Returns the name of the file before this one: `FILE.1`, as log rotation calls it.
-fn former(path: &Path) -> PathBuf {
+/// Returns `FILE.1`, which is the name that log rotation gives to the previous file.
+fn rotated_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".1");
     name.into()
 }
 
+/// Returns `true` if an open file still has a name in some directory.
 #[cfg(unix)]
-fn has_name(file: &fs::Metadata) -> bool {
-    std::os::unix::fs::MetadataExt::nlink(file) > 0
+fn has_links(metadata: &fs::Metadata) -> bool {
+    std::os::unix::fs::MetadataExt::nlink(metadata) > 0
 }
 
-/// On this system, a file that is open cannot lose its name.
+/// Always returns `true`, because an open file cannot lose its name on this platform.
 #[cfg(not(unix))]
-fn has_name(_: &fs::Metadata) -> bool {
+fn has_links(_metadata: &fs::Metadata) -> bool {
     true
 }

@@ -1,42 +1,59 @@
-//! Joins the lines of a new connection to those of the one before. A node repeats its last minutes to each connection, so
-//! nothing is missing after a short interruption.
+//! Stitches together the lines received over successive connections to a node.
+//!
+//! A node repeats its last few minutes to every new connection, so that nothing is lost in a short interruption. The
+//! lines that had already been received have to be filtered out.
 
-use std::time::Duration;
+use std::{mem, time::Duration};
 
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::line::timestamp;
+use super::line::timestamp_from_secs;
 use crate::dht::Timestamp;
 
-/// How the lines of a new connection continue those before.
+/// How the lines of a new connection relate to those received before.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Continuation {
-    /// There were none.
+    /// No lines were received before.
     First,
-    /// Nothing is missing.
+    /// The new lines overlap the old ones, so nothing is missing.
     Whole,
-    /// The lines of this time are missing.
+    /// The lines of a period of this length are missing.
     Gap(Duration),
-    /// The node was started again.
+    /// The node has been restarted in the meantime.
     Restarted,
 }
 
-/// The end of the lines so far.
+/// Remembers how far the received lines reach, and recognizes those that are repeated after a reconnect.
 #[derive(Default)]
 pub struct Seam {
-    /// The peer ID and the start of the node.
-    session: Option<(Value, Value)>,
+    session: Option<SessionIdentity>,
     latest: Timestamp,
-    /// The number of lines with that time.
-    at_latest: usize,
-    /// The last line before the interruption, by time and number, until the repetition is over.
-    repeats_to: Option<(Timestamp, usize)>,
+    /// The number of lines received with the timestamp `latest`.
+    lines_at_latest: usize,
+    /// The end of the repeated lines, until the new connection has passed it.
+    overlap: Option<Overlap>,
 }
 
+/// Identifies one run of a node.
+#[derive(PartialEq)]
+struct SessionIdentity {
+    peer: Value,
+    started: Value,
+}
+
+/// The last line that was received before an interruption. Several lines can share a timestamp, so they are counted.
+struct Overlap {
+    end: Timestamp,
+    /// The number of lines with the timestamp `end` that have yet to be repeated.
+    lines_left_at_end: usize,
+}
+
+/// The fields of a line that are needed for stitching.
 #[derive(Deserialize)]
-struct Head {
-    t: f64,
+struct LineHeader {
+    #[serde(rename = "t")]
+    seconds: f64,
     #[serde(default)]
     peer: Value,
     #[serde(default)]
@@ -44,50 +61,62 @@ struct Head {
 }
 
 impl Seam {
-    /// Returns the time of the last line.
+    /// Returns the time of the last line received.
     pub fn latest(&self) -> Timestamp {
         self.latest
     }
 
-    /// Begins with the first line of a new connection, which identifies the node.
-    pub fn join(&mut self, first: &[u8]) -> Continuation {
-        let head: Option<Head> = serde_json::from_slice(first).ok();
-        let begin = head.as_ref().map(|head| timestamp(head.t)).unwrap_or_default();
-        let session = head.map(|head| (head.peer, head.started));
-        let before = std::mem::replace(&mut self.session, session);
-        let not_repeated = self.repeats_to.take().map_or(0, |(_, count)| count); // the connection was lost before
-        if before.is_none() {
+    /// Starts a new connection, given its first line, which identifies the node.
+    pub fn join(&mut self, first_line: &[u8]) -> Continuation {
+        let header: Option<LineHeader> = serde_json::from_slice(first_line).ok();
+        let start = header.as_ref().map(|header| timestamp_from_secs(header.seconds)).unwrap_or_default();
+        let session = header.map(|header| SessionIdentity { peer: header.peer, started: header.started });
+        let previous_session = mem::replace(&mut self.session, session);
+
+        // The previous connection may have been lost before it got through all repeated lines.
+        let lines_not_repeated = self.overlap.take().map_or(0, |overlap| overlap.lines_left_at_end);
+
+        if previous_session.is_none() {
             return Continuation::First;
         }
-        if before != self.session {
-            (self.latest, self.at_latest) = (Timestamp::default(), 0);
+        if previous_session != self.session {
+            self.latest = Timestamp::default();
+            self.lines_at_latest = 0;
             return Continuation::Restarted;
         }
-        if begin > self.latest {
-            return Continuation::Gap(begin.since(self.latest));
+        if start > self.latest {
+            return Continuation::Gap(start.since(self.latest));
         }
-        self.repeats_to = Some((self.latest, std::mem::take(&mut self.at_latest) + not_repeated));
+
+        self.overlap = Some(Overlap { end: self.latest, lines_left_at_end: self.lines_at_latest + lines_not_repeated });
+        self.lines_at_latest = 0;
         Continuation::Whole
     }
 
-    /// Returns whether this line is not a repetition.
+    /// Registers a received line. Returns `false` if it repeats a line from an earlier connection.
     pub fn is_new(&mut self, line: &[u8]) -> bool {
-        let Ok(at) = serde_json::from_slice::<Head>(line).map(|head| timestamp(head.t)) else { return true };
-        if let Some((latest, count)) = &mut self.repeats_to {
-            if at < *latest {
+        let Ok(header) = serde_json::from_slice::<LineHeader>(line) else { return true };
+        let at = timestamp_from_secs(header.seconds);
+
+        if let Some(overlap) = &mut self.overlap {
+            if at < overlap.end {
                 return false;
             }
-            if at == *latest && *count > 0 {
-                *count -= 1;
-                self.at_latest += 1;
+            if at == overlap.end && overlap.lines_left_at_end > 0 {
+                overlap.lines_left_at_end -= 1;
+                self.lines_at_latest += 1;
                 return false;
             }
-            self.repeats_to = None;
+            self.overlap = None;
         }
+
         if at > self.latest {
-            (self.latest, self.at_latest) = (at, 0);
+            self.latest = at;
+            self.lines_at_latest = 0;
         }
-        self.at_latest += usize::from(at == self.latest);
+        if at == self.latest {
+            self.lines_at_latest += 1;
+        }
         true
     }
 }
@@ -98,32 +127,36 @@ mod tests {
 
     const SESSION: &str = r#"{"t":1,"event":"session","peer":"a","started":"x"}"#;
 
-    fn line(t: f64, name: &str) -> String {
-        format!(r#"{{"t":{t},"event":"{name}"}}"#)
+    fn line(seconds: f64, name: &str) -> String {
+        format!(r#"{{"t":{seconds},"event":"{name}"}}"#)
     }
 
-    /// Returns what a new connection with these lines adds.
-    fn added(seam: &mut Seam, lines: &[String]) -> (Continuation, Vec<String>) {
-        let joint = seam.join(lines[0].as_bytes());
-        (joint, lines.iter().filter(|line| seam.is_new(line.as_bytes())).cloned().collect())
+    /// Simulates a connection that delivers `lines`, and returns those that are new.
+    fn connect(seam: &mut Seam, lines: &[String]) -> (Continuation, Vec<String>) {
+        let continuation = seam.join(lines[0].as_bytes());
+        let mut new_lines = Vec::new();
+        for line in lines {
+            if seam.is_new(line.as_bytes()) {
+                new_lines.push(line.clone());
+            }
+        }
+        (continuation, new_lines)
     }
 
     #[test]
-    fn repeated_lines_are_left_out() {
-        let all: Vec<String> = [SESSION.to_owned()]
-            .into_iter()
-            .chain([(1.0, "a"), (2.0, "b"), (2.0, "c"), (2.0, "d"), (3.5, "e")].map(|(t, name)| line(t, name)))
-            .collect();
+    fn repeated_lines_are_skipped() {
+        let all = [SESSION.to_owned(), line(1.0, "a"), line(2.0, "b"), line(2.0, "c"), line(2.0, "d"), line(3.5, "e")];
         for cut in 1..all.len() {
             let mut seam = Seam::default();
-            assert_eq!(added(&mut seam, &all[..cut]), (Continuation::First, all[..cut].to_vec()));
-            assert_eq!(added(&mut seam, &all), (Continuation::Whole, all[cut..].to_vec()), "cut at {cut}");
-            assert_eq!(added(&mut seam, &all), (Continuation::Whole, Vec::new()), "again");
-            for second in 1..cut {
+            assert_eq!(connect(&mut seam, &all[..cut]), (Continuation::First, all[..cut].to_vec()));
+            assert_eq!(connect(&mut seam, &all), (Continuation::Whole, all[cut..].to_vec()), "cut at {cut}");
+            assert_eq!(connect(&mut seam, &all), (Continuation::Whole, Vec::new()), "a third connection adds nothing");
+
+            for second_cut in 1..cut {
                 let mut seam = Seam::default();
-                added(&mut seam, &all[..cut]);
-                assert_eq!(added(&mut seam, &all[..second]).1, Vec::<String>::new());
-                assert_eq!(added(&mut seam, &all).1, all[cut..], "cut at {cut}, then at {second}");
+                connect(&mut seam, &all[..cut]);
+                assert_eq!(connect(&mut seam, &all[..second_cut]).1, Vec::<String>::new());
+                assert_eq!(connect(&mut seam, &all).1, all[cut..], "cut at {cut}, then at {second_cut}");
             }
         }
     }
@@ -131,17 +164,18 @@ mod tests {
     #[test]
     fn gap_differs_from_restart() {
         let mut seam = Seam::default();
-        added(&mut seam, &[SESSION.to_owned(), line(2.0, "a")]);
+        connect(&mut seam, &[SESSION.to_owned(), line(2.0, "a")]);
+
         let later = SESSION.replace("\"t\":1", "\"t\":62");
-        let (joint, lines) = added(&mut seam, &[later.clone(), line(63.0, "b")]);
-        assert_eq!((joint, lines.len()), (Continuation::Gap(Duration::from_secs(60)), 2));
-        assert_eq!(added(&mut seam, &[SESSION.to_owned()]), (Continuation::Whole, Vec::new()));
+        let (continuation, lines) = connect(&mut seam, &[later.clone(), line(63.0, "b")]);
+        assert_eq!(continuation, Continuation::Gap(Duration::from_secs(60)));
+        assert_eq!(lines.len(), 2);
+
+        assert_eq!(connect(&mut seam, &[SESSION.to_owned()]), (Continuation::Whole, Vec::new()));
+
         let restarted = SESSION.replace('x', "y");
-        let (joint, lines) = added(&mut seam, &[restarted, line(1.5, "c")]);
-        assert_eq!(
-            (joint, lines.len()),
-            (Continuation::Restarted, 2),
-            "the restart is reported, even if no line was new before"
-        );
+        let (continuation, lines) = connect(&mut seam, &[restarted, line(1.5, "c")]);
+        assert_eq!(continuation, Continuation::Restarted, "the restart is reported, even if no line was new before");
+        assert_eq!(lines.len(), 2);
     }
 }

@@ -1,4 +1,4 @@
-//! Opens a recording, so that it can be read from any position. The file may be compressed, or a pipe.
+//! Opens a recording for random access, even if it is compressed, has a different encoding, or comes from a pipe.
 
 use std::{
     fs::{self, File},
@@ -8,34 +8,41 @@ use std::{
 };
 
 use super::{
-    gzip::{GZIP, Gunzip},
+    gzip::{GZIP_MAGIC, GzipReader},
     line::{self, LineFault},
 };
 use crate::{
     dht::system,
     files,
-    text::{self, CleanReader},
+    text::{self, NormalizingReader},
 };
 
-/// Bytes of the longest line to read: many times more than the largest routing table needs.
-pub(super) const MAX_LINE: u64 = 16 * 1024 * 1024;
-/// Lines before the first event that may be something else, such as a message of the program that wrote the file.
-const MAX_BEFORE: usize = 10;
-/// Bytes to read at a time.
-pub(super) const CHUNK: usize = 256 * 1024;
-/// Bytes to which a recording may unpack in the temporary folder: hours of a busy network. A recording that is already
-/// unpacked may have any length.
-const MAX_UNPACKED: u64 = 8 << 30;
-/// The first bytes of other compressed files, their format, and the command that unpacks them.
-const PACKERS: [(&[u8], &str, &str); 5] = [
-    (b"\x28\xb5\x2f\xfd", "zstd", "unzstd"),
-    (b"\xfd7zXZ\0", "xz", "unxz"),
-    (b"BZh", "bzip2", "bunzip2"),
-    (b"\x04\x22\x4d\x18", "lz4", "unlz4"),
-    (b"PK\x03\x04", "zip", "unzip"),
+/// Limit on the length of a line. It is many times what the largest routing table needs.
+pub(super) const MAX_EVENT_LINE_BYTES: u64 = 16 * 1024 * 1024;
+pub(super) const READ_BUFFER_BYTES: usize = 256 * 1024;
+/// Limit on the invalid lines before the first event, such as messages of the program that wrote the file.
+const MAX_LEADING_INVALID_LINES: usize = 10;
+/// Limit on the size of the temporary copy of a recording, which is enough for hours of a busy network. A recording
+/// that needs no copy may have any size.
+const MAX_TEMPORARY_COPY_BYTES: u64 = 8 << 30;
+
+/// A compression format that is recognized only in order to give a helpful error.
+struct UnsupportedCompression {
+    magic: &'static [u8],
+    name: &'static str,
+    /// The command that decompresses the format.
+    command: &'static str,
+}
+
+const UNSUPPORTED_COMPRESSIONS: [UnsupportedCompression; 5] = [
+    UnsupportedCompression { magic: b"\x28\xb5\x2f\xfd", name: "zstd", command: "unzstd" },
+    UnsupportedCompression { magic: b"\xfd7zXZ\0", name: "xz", command: "unxz" },
+    UnsupportedCompression { magic: b"BZh", name: "bzip2", command: "bunzip2" },
+    UnsupportedCompression { magic: b"\x04\x22\x4d\x18", name: "lz4", command: "unlz4" },
+    UnsupportedCompression { magic: b"PK\x03\x04", name: "zip", command: "unzip" },
 ];
 
-/// Why a file cannot be played.
+/// An error that prevents a recording or a running node from being opened.
 #[derive(Debug, thiserror::Error)]
 pub enum Unreadable {
     #[error("cannot read the file: {}", system(.0))]
@@ -46,32 +53,32 @@ pub enum Unreadable {
     Empty,
     #[error("the gzip file is damaged: {}", system(.0))]
     Packed(io::Error),
-    /// The format, and the command that unpacks it.
+    /// The file is compressed in an unsupported format. The fields are its name and the command that decompresses it.
     #[error("it is packed with {}: unpack it first (`{} FILE`)", .0, .1)]
     PackedBy(&'static str, &'static str),
-    /// It unpacks to more than this many bytes.
+    /// The decompressed recording exceeds this many bytes.
     #[error("it is larger than {} GiB when unpacked: unpack it to a file, and replay that file", (*.0) >> 30)]
     TooBig(u64),
-    /// It cannot be unpacked to this folder.
+    /// The decompressed recording cannot be written to this directory.
     #[error("cannot unpack it to {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), system(.1))]
     NotUnpacked(PathBuf, io::Error),
-    /// The lines of a window cannot be kept in this folder.
+    /// The lines received from an attached node cannot be stored in this directory.
     #[error("cannot keep its lines in {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), system(.1))]
     NotKept(PathBuf, io::Error),
-    /// No connection to the node.
+    /// The connection to the node failed.
     #[error("cannot connect: {}", system(.0))]
     NotConnected(io::Error),
     #[error("sockets need Linux or macOS. Start the node with --record FILE, and use `kadscope attach FILE`")]
     NoSockets,
-    /// The socket belongs to this user.
+    /// The socket belongs to a different user, whose name is given.
     #[error(
         "this socket belongs to the user {0}, and only that user can open it. Run the command as that user, or with sudo"
     )]
     OfOtherUser(String),
-    /// Nothing listens there, but other copies of the program listen elsewhere: the commands for them.
+    /// Nothing listens on the socket, but other instances are running. The text lists the commands to attach to them.
     #[error("the program that listened there has ended. Other copies of it run: {0}")]
     OtherInstances(String),
-    /// The connection ended before the first line, for this reason.
+    /// The connection was closed before the first line arrived, for the given reason.
     #[error("it ended without a line: {0}")]
     Silent(String),
     #[error("the node has ended, or closed the connection")]
@@ -80,7 +87,7 @@ pub enum Unreadable {
     Missing,
     #[error("only a plain file can be followed while it is written: use `kadscope replay` for others")]
     NotGrowing,
-    /// Another kind of file that kadscope writes.
+    /// The file is one of the other kinds that kadscope writes, or is reformatted JSON.
     #[error("this is an export, a picture or other JSON, not a recording (one event per line, as `record` writes it)")]
     Export,
     #[error("this is a script, not a recording: `kadscope run FILE` runs it, `kadscope demo --script FILE` plays it")]
@@ -93,181 +100,225 @@ pub enum Unreadable {
     NoNode,
 }
 
-/// Opens a recording, and checks that it is one. Compressed files, pipes and other encodings are first written to a
-/// temporary file, so that they can be read from any position. `on_unpacked` is called with the number of bytes
-/// written.
-pub(super) fn open(path: &Path, on_unpacked: &dyn Fn(u64)) -> Result<Arc<File>, Unreadable> {
+/// Opens a file, and checks that it is a recording.
+///
+/// Compressed files, pipes and other encodings are first copied to a temporary file to allow seeking. During the copy,
+/// `on_progress` is called with the number of bytes written so far.
+pub(super) fn open(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Arc<File>, Unreadable> {
     if fs::metadata(path)?.is_dir() {
         return Err(Unreadable::Folder);
     }
+
     let file = File::open(path)?;
-    let is_file = file.metadata()?.is_file();
-    let mut from = BufReader::with_capacity(CHUNK, file);
-    let start = from.fill_buf()?;
-    if start.is_empty() {
-        return Err(Unreadable::Empty);
-    }
-    refuse_packers(start)?;
-    let is_packed = start.starts_with(&GZIP);
-    if is_file && !is_packed && text::is_clean(start) {
-        let file = Arc::new(from.into_inner());
-        is_recording(&file)?;
+    let is_regular_file = file.metadata()?.is_file();
+    let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, file);
+    let prefix = input.fill_buf()?;
+    check_supported(prefix)?;
+
+    let is_gzip = prefix.starts_with(&GZIP_MAGIC);
+    if is_regular_file && !is_gzip && text::is_clean(prefix) {
+        let file = Arc::new(input.into_inner());
+        validate_recording(&file)?;
         return Ok(file);
     }
-    let from = clean(from)?;
-    let plain = files::temporary().map_err(not_unpacked)?;
-    match unpack(BufReader::with_capacity(CHUNK, from), &plain, MAX_UNPACKED, on_unpacked) {
-        Ok(()) => Ok(Arc::new(plain)),
-        Err(Unreadable::Io(error)) if is_packed && error.raw_os_error().is_none() => Err(Unreadable::Packed(error)),
-        Err(why) => Err(why),
+
+    let decoded = BufReader::with_capacity(READ_BUFFER_BYTES, decode_stream(input)?);
+    let copy = files::temporary().map_err(temporary_file_error)?;
+    match copy_recording(decoded, &copy, MAX_TEMPORARY_COPY_BYTES, on_progress) {
+        Ok(()) => Ok(Arc::new(copy)),
+        // An I/O error without an OS error code comes from the decompressor.
+        Err(Unreadable::Io(error)) if is_gzip && error.raw_os_error().is_none() => Err(Unreadable::Packed(error)),
+        Err(error) => Err(error),
     }
 }
 
-/// Checks that a file that begins like this is not packed with anything but gzip.
-fn refuse_packers(start: &[u8]) -> Result<(), Unreadable> {
-    let packer = PACKERS.iter().find(|(magic, ..)| start.starts_with(magic));
-    packer.map_or(Ok(()), |(_, packer, command)| Err(Unreadable::PackedBy(packer, command)))
-}
-
-/// Unpacks what is packed, and converts other encodings to UTF-8.
-pub(super) fn clean<'a>(mut from: impl BufRead + Send + 'a) -> Result<Box<dyn Read + Send + 'a>, Unreadable> {
-    let start = from.fill_buf()?;
-    refuse_packers(start)?;
-    Ok(match start {
-        [] => return Err(Unreadable::Empty),
-        _ if start.starts_with(&GZIP) => Box::new(CleanReader::new(BufReader::with_capacity(CHUNK, Gunzip::new(from)))),
-        _ if text::is_clean(start) => Box::new(from),
-        _ => Box::new(CleanReader::new(from)),
-    })
-}
-
-/// Opens a recording to which another process still writes.
+/// Opens a recording that another process is still writing. Such a file cannot be decompressed or converted.
 pub(super) fn open_growing(path: &Path) -> Result<Arc<File>, Unreadable> {
     let file = File::open(path).map_err(|error| match error.kind() {
         io::ErrorKind::NotFound => Unreadable::Missing,
         _ => error.into(),
     })?;
-    let mut start = vec![0; CHUNK];
-    let read = if file.metadata()?.is_file() { (&file).read(&mut start)? } else { 0 };
-    start.truncate(read);
-    if start.starts_with(&GZIP) || !text::is_clean(&start) {
+
+    let mut buffer = vec![0; READ_BUFFER_BYTES];
+    let bytes_read = if file.metadata()?.is_file() { (&file).read(&mut buffer)? } else { 0 };
+    let prefix = &buffer[..bytes_read];
+    if prefix.starts_with(&GZIP_MAGIC) || !text::is_clean(prefix) {
         return Err(Unreadable::NotGrowing);
     }
+
     let file = Arc::new(file);
-    is_recording(&file)?;
+    validate_recording(&file)?;
     Ok(file)
 }
 
-fn not_unpacked(error: io::Error) -> Unreadable {
-    Unreadable::NotUnpacked(files::temporary_folder(), error)
+/// Wraps `input` in a reader that decompresses it and converts it to UTF-8, as far as either is necessary.
+pub(super) fn decode_stream<'a>(mut input: impl BufRead + Send + 'a) -> Result<Box<dyn Read + Send + 'a>, Unreadable> {
+    let prefix = input.fill_buf()?;
+    check_supported(prefix)?;
+
+    if prefix.starts_with(&GZIP_MAGIC) {
+        let decompressed = BufReader::with_capacity(READ_BUFFER_BYTES, GzipReader::new(input));
+        Ok(Box::new(NormalizingReader::new(decompressed)))
+    } else if text::is_clean(prefix) {
+        Ok(Box::new(input))
+    } else {
+        Ok(Box::new(NormalizingReader::new(input)))
+    }
 }
 
-/// Copies the input to a file, if it begins like a recording.
-fn unpack(mut from: impl BufRead, mut plain: &File, most: u64, on_unpacked: &dyn Fn(u64)) -> Result<(), Unreadable> {
-    let start = check_start(&mut from)?;
-    let (mut rest, mut unpacked) = (io::Cursor::new(start).chain(from), 0);
+/// Fails if the first bytes of a file show that it is empty, or is compressed with anything other than gzip.
+fn check_supported(prefix: &[u8]) -> Result<(), Unreadable> {
+    if prefix.is_empty() {
+        return Err(Unreadable::Empty);
+    }
+    match UNSUPPORTED_COMPRESSIONS.iter().find(|format| prefix.starts_with(format.magic)) {
+        Some(format) => Err(Unreadable::PackedBy(format.name, format.command)),
+        None => Ok(()),
+    }
+}
+
+fn temporary_file_error(error: io::Error) -> Unreadable {
+    Unreadable::NotUnpacked(files::temporary_dir(), error)
+}
+
+/// Copies `input` to `output`, provided that it starts like a recording and has at most `max_bytes` bytes.
+fn copy_recording(
+    mut input: impl BufRead,
+    mut output: &File,
+    max_bytes: u64,
+    on_progress: &dyn Fn(u64),
+) -> Result<(), Unreadable> {
+    let consumed = read_through_first_event(&mut input)?;
+    let mut input = io::Cursor::new(consumed).chain(input);
+    let mut bytes_copied = 0;
+
     loop {
-        let chunk = match rest.fill_buf() {
+        let chunk = match input.fill_buf() {
             Ok([]) => return Ok(()),
             Ok(chunk) => chunk,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             Err(error) if error.raw_os_error().is_some() => return Err(error.into()),
-            Err(_) => return Ok(()), // what precedes the damage is readable
+            // The compressed data is damaged from here on, but everything before it can still be played.
+            Err(_) => return Ok(()),
         };
-        unpacked += chunk.len() as u64;
-        if unpacked > most {
-            return Err(Unreadable::TooBig(most));
+
+        let chunk_len = chunk.len();
+        bytes_copied += chunk_len as u64;
+        if bytes_copied > max_bytes {
+            return Err(Unreadable::TooBig(max_bytes));
         }
-        plain.write_all(chunk).map_err(not_unpacked)?;
-        let length = chunk.len();
-        rest.consume(length);
-        on_unpacked(unpacked);
+
+        output.write_all(chunk).map_err(temporary_file_error)?;
+        input.consume(chunk_len);
+        on_progress(bytes_copied);
     }
 }
 
-/// Checks that an uncompressed file begins like a recording.
-pub(super) fn is_recording(file: &Arc<File>) -> Result<(), Unreadable> {
-    check_start(&mut BufReader::with_capacity(CHUNK, Offset::start(Arc::clone(file)))).map(|_| ())
+/// Checks that an uncompressed file starts like a recording.
+pub(super) fn validate_recording(file: &Arc<File>) -> Result<(), Unreadable> {
+    let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, Offset::start(Arc::clone(file)));
+    read_through_first_event(&mut input)?;
+    Ok(())
 }
 
-/// Reads up to the first event, and so checks that this is a recording. Returns all bytes read.
-fn check_start(from: &mut impl BufRead) -> Result<Vec<u8>, Unreadable> {
-    let (mut start, mut first, mut others) = (Vec::new(), None, 0);
+/// Reads up to and including the first valid line, and returns all bytes that were consumed.
+///
+/// Blank lines and a few invalid ones are skipped. If no valid line follows, the error describes the first invalid one.
+fn read_through_first_event(input: &mut impl BufRead) -> Result<Vec<u8>, Unreadable> {
+    let mut consumed = Vec::new();
+    let mut first_error = None;
+    let mut invalid_lines = 0;
+
     loop {
-        let (at, left) = (start.len(), MAX_LINE - start.len() as u64);
-        let read = from.by_ref().take(left).read_until(b'\n', &mut start);
-        let is_over = !matches!(read, Ok(1..));
-        let line = after_zeros(unmarked(&start[at..]));
-        if !is_over && line.trim_ascii().is_empty() && start.len() as u64 != MAX_LINE {
+        let line_start = consumed.len();
+        let limit = MAX_EVENT_LINE_BYTES - line_start as u64;
+        let read_result = input.by_ref().take(limit).read_until(b'\n', &mut consumed);
+        let is_at_end = !matches!(read_result, Ok(1..));
+        let is_at_limit = consumed.len() as u64 == MAX_EVENT_LINE_BYTES;
+
+        let line = strip_leading_zeros(strip_bom(&consumed[line_start..]));
+        if line.trim_ascii().is_empty() && !is_at_end && !is_at_limit {
             continue;
         }
-        let why = match (line::read(line), read) {
-            (Ok(_), _) => return Ok(start),
-            (_, Err(error)) => return Err(error.into()),
-            _ if start.len() as u64 == MAX_LINE => Unreadable::Long,
-            _ if line.is_empty() => Unreadable::Empty,
-            _ if is_export(line.trim_ascii()) => Unreadable::Export,
-            (Err(fault), _) => Unreadable::Other(fault),
+
+        // A valid line counts even if a read error came right after it.
+        let Err(decode_error) = line::read(line) else { return Ok(consumed) };
+        read_result?;
+
+        let error = if is_at_limit {
+            Unreadable::Long
+        } else if line.is_empty() {
+            Unreadable::Empty
+        } else if looks_like_export(line.trim_ascii()) {
+            Unreadable::Export
+        } else {
+            Unreadable::Other(decode_error)
         };
-        others += 1;
-        let is_other = is_over || others > MAX_BEFORE || !matches!(why, Unreadable::Other(_));
-        if is_other {
-            return Err(first.unwrap_or(why));
+
+        invalid_lines += 1;
+        let can_skip =
+            matches!(error, Unreadable::Other(_)) && !is_at_end && invalid_lines <= MAX_LEADING_INVALID_LINES;
+        if !can_skip {
+            return Err(first_error.unwrap_or(error));
         }
-        first.get_or_insert(why);
+        first_error.get_or_insert(error);
     }
 }
 
-/// Returns whether a file is a recording, packed or not.
+/// Returns `true` if `path` is a regular file that contains a recording, whether or not it is compressed.
 pub fn is_recorded(path: &Path) -> bool {
+    // Opening a pipe would block.
     if !path.is_file() {
-        return false; // a pipe would be waited for
+        return false;
     }
+
     let Ok(file) = File::open(path) else { return false };
-    clean(BufReader::new(file)).is_ok_and(|from| check_start(&mut BufReader::new(from)).is_ok())
+    let Ok(decoded) = decode_stream(BufReader::new(file)) else { return false };
+    read_through_first_event(&mut BufReader::new(decoded)).is_ok()
 }
 
-/// Returns whether the first line is one of the other files that kadscope writes (JSON in several lines, a crawl as a
-/// table or graph, a picture), or of reformatted JSON.
-fn is_export(line: &[u8]) -> bool {
-    matches!(line, b"{" | b"[") || [&b"peer,"[..], b"digraph", b"<svg"].iter().any(|start| line.starts_with(start))
+/// Returns `true` if `line` is the first line of multi-line JSON, of a crawl in CSV or DOT format, or of an SVG image.
+fn looks_like_export(line: &[u8]) -> bool {
+    const EXPORT_PREFIXES: [&[u8]; 3] = [b"peer,", b"digraph", b"<svg"];
+    matches!(line, b"{" | b"[") || EXPORT_PREFIXES.iter().any(|prefix| line.starts_with(prefix))
 }
 
-/// Returns a line without a byte-order mark. (Joined files have marks inside.)
-pub(super) fn unmarked(line: &[u8]) -> &[u8] {
-    line.strip_prefix(text::MARK).unwrap_or(line)
+/// Removes a leading byte order mark. Concatenated files can have one at the start of any line.
+pub(super) fn strip_bom(line: &[u8]) -> &[u8] {
+    line.strip_prefix(text::UTF8_BOM).unwrap_or(line)
 }
 
-/// Returns a line without the zeros before it: a power cut leaves them in place of what was written last.
-pub(super) fn after_zeros(line: &[u8]) -> &[u8] {
-    &line[line.iter().take_while(|byte| **byte == 0).count()..]
+/// Removes leading zero bytes, which a power cut leaves in place of the data that was written last.
+pub(super) fn strip_leading_zeros(line: &[u8]) -> &[u8] {
+    let zero_count = line.iter().take_while(|&&byte| byte == 0).count();
+    &line[zero_count..]
 }
 
-/// A separate position in a shared file.
+/// Reads a shared file at its own offset, independently of other readers and writers.
 pub struct Offset {
     pub(super) file: Arc<File>,
-    at: u64,
+    offset: u64,
 }
 
 impl Offset {
-    /// Begins at the start of a file.
+    /// Creates a reader at the start of the file.
     pub fn start(file: Arc<File>) -> Self {
-        Self::at(file, 0)
+        Self::with_offset(file, 0)
     }
 
-    pub(super) fn at(file: Arc<File>, at: u64) -> Self {
-        Self { file, at }
+    pub(super) fn with_offset(file: Arc<File>, offset: u64) -> Self {
+        Self { file, offset }
     }
 }
 
 impl Read for Offset {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         #[cfg(unix)]
-        let read = std::os::unix::fs::FileExt::read_at(&*self.file, into, self.at)?;
+        let bytes_read = std::os::unix::fs::FileExt::read_at(&*self.file, buf, self.offset)?;
         #[cfg(windows)]
-        let read = std::os::windows::fs::FileExt::seek_read(&*self.file, into, self.at)?;
-        self.at += read as u64;
-        Ok(read)
+        let bytes_read = std::os::windows::fs::FileExt::seek_read(&*self.file, buf, self.offset)?;
+        self.offset += bytes_read as u64;
+        Ok(bytes_read)
     }
 }
 
@@ -276,26 +327,35 @@ mod tests {
     use super::*;
 
     const LINE: &[u8] = b"{\"t\":1,\"event\":\"notice\",\"text\":\"a\"}\n";
+    const MAX_BYTES: u64 = 1 << 20;
 
     #[test]
-    fn unpacking_stops_at_first_line_and_at_limit() {
-        let plain = tempfile::tempfile().expect("a file");
-        let length = || plain.metadata().expect("is open").len();
-        let endless = |start: &'static [u8]| BufReader::new(start.chain(io::repeat(0)));
-        let unpack = |start, told: &dyn Fn(u64)| unpack(endless(start), &plain, 1 << 20, told);
-        assert!(matches!(unpack(b"dear diary\n", &|_| ()), Err(Unreadable::Other(_))));
-        assert!(matches!(unpack(b"", &|_| ()), Err(Unreadable::Long)));
-        assert_eq!(length(), 0);
-        let last = std::cell::Cell::new(0);
-        assert!(matches!(unpack(LINE, &|bytes| last.set(bytes)), Err(Unreadable::TooBig(_))));
-        assert!(length() <= 1 << 20 && last.get() == length());
+    fn copy_stops_at_invalid_start_and_at_size_limit() {
+        let output = tempfile::tempfile().expect("a temporary file");
+        let output_len = || output.metadata().expect("the file is open").len();
+        let copy_endless = |prefix: &'static [u8], on_progress: &dyn Fn(u64)| {
+            copy_recording(BufReader::new(prefix.chain(io::repeat(0))), &output, MAX_BYTES, on_progress)
+        };
+
+        let result = copy_endless(b"dear diary\n", &|_| ());
+        assert!(matches!(result, Err(Unreadable::Other(_))), "{result:?}");
+        let result = copy_endless(b"", &|_| ());
+        assert!(matches!(result, Err(Unreadable::Long)), "{result:?}");
+        assert_eq!(output_len(), 0);
+
+        let progress = std::cell::Cell::new(0);
+        let result = copy_endless(LINE, &|bytes| progress.set(bytes));
+        assert!(matches!(result, Err(Unreadable::TooBig(_))), "{result:?}");
+        assert!(output_len() <= MAX_BYTES, "{} bytes were written", output_len());
+        assert_eq!(progress.get(), output_len());
     }
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn full_temporary_folder_is_an_error() {
-        let full = fs::OpenOptions::new().write(true).open("/dev/full").expect("Linux has it");
-        let error = unpack(LINE, &full, 1 << 20, &|_| ()).expect_err("takes nothing").to_string();
-        assert!(error.starts_with("cannot unpack it to /") && error.contains(": No space left on device"), "{error}");
+    fn full_temporary_directory_is_an_error() {
+        let full = fs::OpenOptions::new().write(true).open("/dev/full").expect("Linux has /dev/full");
+        let error = copy_recording(LINE, &full, MAX_BYTES, &|_| ()).expect_err("the device is full").to_string();
+        assert!(error.starts_with("cannot unpack it to /"), "{error}");
+        assert!(error.contains(": No space left on device"), "{error}");
     }
 }

@@ -1,4 +1,6 @@
-//! A temporary file for lines that arrive while they are played. It has no name, so it ends with the process.
+//! A temporary file that stores incoming lines while they are being played.
+//!
+//! The file has no name, so it disappears when the process exits.
 
 use std::{
     fs::File,
@@ -9,39 +11,40 @@ use std::{
 use super::Unreadable;
 use crate::files;
 
-/// Writes to the file. Readers have positions of their own.
+/// The writing end of the temporary file. It uses positional writes, so that readers can keep their own offsets.
 pub struct Spool {
     file: Arc<File>,
-    written: u64,
+    bytes_written: u64,
 }
 
 impl Spool {
-    /// Creates the file in the temporary folder.
+    /// Creates an empty file in the temporary directory.
     ///
     /// # Errors
-    /// Returns why this is not possible.
+    /// Returns an error if the file cannot be created.
     pub fn new() -> Result<Self, Unreadable> {
-        let file = files::temporary().map_err(|error| Unreadable::NotKept(files::temporary_folder(), error))?;
-        Ok(Self { file: Arc::new(file), written: 0 })
+        let file = files::temporary().map_err(|error| Unreadable::NotKept(files::temporary_dir(), error))?;
+        Ok(Self { file: Arc::new(file), bytes_written: 0 })
     }
 
+    /// Returns a handle for reading the file.
     pub fn file(&self) -> Arc<File> {
         Arc::clone(&self.file)
     }
 
-    /// Returns the number of bytes written.
+    /// Returns the number of bytes written so far.
     pub fn written(&self) -> u64 {
-        self.written
+        self.bytes_written
     }
 }
 
 impl Write for Spool {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+    fn write(&mut self, buf: &[u8]) -> io::Result<usize> {
         #[cfg(unix)]
-        let written = std::os::unix::fs::FileExt::write_at(&*self.file, bytes, self.written)?;
+        let written = std::os::unix::fs::FileExt::write_at(&*self.file, buf, self.bytes_written)?;
         #[cfg(windows)]
-        let written = std::os::windows::fs::FileExt::seek_write(&*self.file, bytes, self.written)?;
-        self.written += written as u64;
+        let written = std::os::windows::fs::FileExt::seek_write(&*self.file, buf, self.bytes_written)?;
+        self.bytes_written += written as u64;
         Ok(written)
     }
 

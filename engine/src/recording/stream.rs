@@ -1,4 +1,6 @@
-//! Reads a recording once, line by line: from a file, packed or not, or from a pipe to which a program still writes.
+//! Reads a recording once from start to end.
+//!
+//! The input may be a plain file, a compressed file, or a pipe that another program is still writing to.
 
 use std::io::{BufReader, Read};
 
@@ -6,31 +8,39 @@ use kadscope_tap::name::forget_places;
 
 use super::{
     Unreadable,
-    reader::{self, ReadItem, Reader},
+    reader::{self, PositionedItem, ReadItem, Reader},
     source,
 };
 use crate::dht::{Event, Timestamp};
 
-/// What a line has.
+/// The event or the problem found in one line.
 pub struct Entry {
-    /// The number of the line, from 1.
+    /// The one-based line number.
     pub line: u64,
-    /// The event, or what is wrong with the line.
+    /// The event, or a message that describes what is wrong with the line.
     pub event: Result<(Event, Timestamp), String>,
 }
 
-/// Reads all lines with events, and those that cannot be decoded.
+/// Returns an iterator over all lines that contain an event or cannot be decoded.
 ///
 /// # Errors
-/// Returns why nothing can be read.
-pub fn stream(from: impl Read + Send + 'static) -> Result<impl Iterator<Item = Entry>, Unreadable> {
-    forget_places(); // of the file before
-    let next = reader::ahead(Reader::of(source::clean(BufReader::new(from))?))?;
-    Ok(next.map(|next| match next.what {
-        ReadItem::Event(event, at) => Entry { line: next.place.line(), event: Ok((event, at)) },
-        ReadItem::Flawed(line, text) => Entry { line, event: Err(text) },
-        ReadItem::Unknown(line, name) => Entry { line, event: Err(format!("line {line}: unknown event {name:?}")) },
-    }))
+/// Returns an error if the input is empty, unreadable, or compressed in an unsupported format.
+pub fn stream(input: impl Read + Send + 'static) -> Result<impl Iterator<Item = Entry>, Unreadable> {
+    // The peer positions from a previously read file must not apply to this one.
+    forget_places();
+
+    let text = source::decode_stream(BufReader::new(input))?;
+    Ok(reader::read_ahead(Reader::new(text))?.map(to_entry))
+}
+
+fn to_entry(PositionedItem { item, position }: PositionedItem) -> Entry {
+    match item {
+        ReadItem::Event(event, at) => Entry { line: position.line_number(), event: Ok((event, at)) },
+        ReadItem::Problem { line_number, message } => Entry { line: line_number, event: Err(message) },
+        ReadItem::UnknownEvent { line_number, name } => {
+            Entry { line: line_number, event: Err(format!("line {line_number}: unknown event {name:?}")) }
+        }
+    }
 }
 
 #[cfg(test)]
@@ -40,13 +50,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn event_arrives_although_a_line_without_one_follows() {
-        let (from, mut to) = pipe().expect("a pipe");
+    fn blank_line_does_not_delay_preceding_event() {
+        let (reader, mut writer) = pipe().expect("a pipe");
         let event = r#"{"t":1,"event":"notice","text":"a"}"#;
-        to.write_all(format!("{event}\n\n").as_bytes()).expect("has room");
-        let mut entries = stream(from).expect("is a recording");
-        assert!(entries.next().is_some_and(|entry| entry.event.is_ok()), "while the pipe stays open");
-        drop(to);
+        writer.write_all(format!("{event}\n\n").as_bytes()).expect("the pipe has room");
+
+        let mut entries = stream(reader).expect("the input is a recording");
+        let entry = entries.next().expect("an entry arrives while the pipe is still open");
+        entry.event.expect("the entry is an event");
+
+        drop(writer);
         assert!(entries.next().is_none());
     }
 }

@@ -1,12 +1,14 @@
-//! Writes lines to a file or to standard output on a separate thread, so that reporting an event never blocks.
+//! Writes a recording to a file or to standard output on a separate thread, so that reporting an event never blocks.
 //!
-//! Entries wait in a queue. If it is full, further ones are lost, which is reported.
+//! Entries wait in a bounded queue. When the queue is full, further entries are dropped and the loss is reported.
 //!
-//! A file may be moved, emptied or full. Then the tape asks for a snapshot, and a new file begins with it.
+//! If the file is moved, is truncated or reaches its size limit, the writer requests a snapshot of the current state
+//! and starts a new file with it.
 
 use std::{
     collections::{HashMap, HashSet},
     io::{self, Write},
+    mem,
     sync::{
         Arc,
         atomic::{AtomicU64, Ordering::Relaxed},
@@ -18,74 +20,77 @@ use std::{
 
 use super::{
     line::{Derived, Encoder},
-    recorded_file::{Fate, RecordedFile},
+    recorded_file::{FileStatus, RecordedFile},
 };
 use crate::dht::{Event, PeerId, StartedNodes, Timestamp, in_words};
 
-/// Entries that may wait to be written: some seconds of a busy network.
-const WAITING: usize = 32 * 1024;
-/// Bytes to write at once.
-const CHUNK: usize = 64 * 1024;
-/// The longest time between two checks whether the file still exists.
+/// The capacity of the queue, which is enough for a few seconds of a busy network.
+const MAX_QUEUED_ENTRIES: usize = 32 * 1024;
+/// Encoded lines are flushed once they reach this size.
+const FLUSH_THRESHOLD_BYTES: usize = 64 * 1024;
+/// The longest time between two checks of whether the file was moved, truncated or deleted.
 const FILE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long before a file is emptied it may have been copied. Events since then are written again.
-const COPYING: Duration = Duration::from_secs(10);
-/// The most nodes that start with a line each. In larger networks, a line has as many nodes.
-const EACH_NAMED: usize = 10_000;
-/// How often to check whether everything is written.
-const POLL: Duration = Duration::from_millis(5);
+/// How long before its truncation a file may have been copied by log rotation. The events of this period are repeated.
+const COPY_TRUNCATE_WINDOW: Duration = Duration::from_secs(10);
+/// Networks up to this size get one line per started node. Larger networks get one line per this many nodes.
+const MAX_INDIVIDUAL_STARTS: usize = 10_000;
+/// How often [`join_writer`] checks whether the thread has finished.
+const JOIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// An entry to write.
+/// An item in the queue of the writer.
 #[derive(Clone, PartialEq, Debug)]
-#[expect(clippy::large_enum_variant, reason = "nearly all are events")]
+#[expect(clippy::large_enum_variant, reason = "nearly all entries are events")]
 pub enum TapeEntry {
-    /// An event of a node.
+    /// An event of the node `peer`.
     Event {
         peer: PeerId,
         at: Timestamp,
         event: Event,
-        /// What the state derives from it.
+        /// The data that the state derived from the event.
         derived: Derived,
     },
-    /// A line, written unchanged.
+    /// A line that is written verbatim.
     Text(String),
-    /// What a new file begins with, if the old one was moved or emptied, or is full. Otherwise it is skipped.
+    /// The start of a new file. It is ignored unless the current file was moved, was truncated or is full.
     Snapshot(Beginning),
 }
 
-/// What lines begin with.
+/// The entries with which a recording starts.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Beginning {
     pub entries: Vec<TapeEntry>,
-    /// The demo nodes that ran before all of them.
+    /// The demo nodes that were already running before the first entry.
     pub running: Vec<StartedNodes>,
 }
 
 impl Beginning {
-    /// Returns its lines.
+    /// Encodes the entries as lines.
     pub fn text(self) -> String {
-        let mut transcript = Transcript { ran_before: self.running, ..Transcript::default() };
-        self.entries.into_iter().for_each(|entry| transcript.add(entry));
-        String::from_utf8_lossy(&transcript.chunk).into_owned()
+        let mut encoder = EntryEncoder::new(self.running);
+        for entry in self.entries {
+            encoder.push(entry);
+        }
+        String::from_utf8_lossy(&encoder.buffer).into_owned()
     }
 }
 
-/// What the writer reports: mostly why some entries are not written.
+/// A condition that the writer reports. Most of them mean that some entries were not written.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum WriteError {
-    /// No program reads the output any longer.
+    /// The program that was reading the output has closed it.
     ReaderClosed,
     FileDeleted,
-    /// Writing failed for this reason.
+    /// A write failed for the given reason.
     Failed(String),
-    /// This many entries came faster than they could be written.
+    /// This many entries were dropped because they arrived faster than they could be written.
     Overflow(u64),
-    /// The file ended in this many damaged bytes, which were moved.
+    /// The existing file ended in this many damaged bytes, which were moved to a separate file.
     Damaged(u64),
-    /// The disk has no locks that would keep another recording out of the file.
+    /// The file system does not support locks, so another recording could write to the same file.
     NoLocks,
-    /// A [snapshot](TapeEntry::Snapshot) is needed, because a new file must begin. If the old one was emptied, the
-    /// snapshot must be followed by all events after this time.
+    /// A new file must be started, which requires a snapshot entry.
+    ///
+    /// If the old file was truncated, the snapshot must be followed by all events after the given time.
     NeedsSnapshot(Option<Timestamp>),
 }
 
@@ -98,276 +103,346 @@ impl From<io::Error> for WriteError {
     }
 }
 
-/// The destination of the lines.
+/// The destination of a recording.
 pub enum Out {
     Stream(Box<dyn Write + Send>),
     File(RecordedFile),
 }
 
-/// A thread that writes entries.
+/// A handle to the thread that writes a recording.
 pub struct Tape {
-    entries: SyncSender<TapeEntry>,
-    count: Arc<Count>,
-    /// Returns whether it has written all entries that were queued.
+    sender: SyncSender<TapeEntry>,
+    counters: Arc<WriterCounters>,
+    /// The thread returns `true` if it wrote all entries that were queued.
     thread: JoinHandle<bool>,
 }
 
-/// The progress of the thread.
 #[derive(Default)]
-struct Count {
-    written: AtomicU64,
-    lost: AtomicU64,
+struct WriterCounters {
+    lines_written: AtomicU64,
+    entries_dropped: AtomicU64,
 }
 
 impl Tape {
-    /// Starts to write. The writing thread calls `trouble` with each error.
+    /// Spawns the writer thread, which starts by writing `preamble`, and calls `on_error` for each problem.
     ///
     /// # Errors
-    /// Returns why the thread cannot be started.
-    pub fn new(out: Out, beginning: Beginning, trouble: impl Fn(WriteError) + Send + 'static) -> io::Result<Self> {
-        let (entries, inbox) = sync_channel(WAITING);
-        let count = Arc::new(Count::default());
-        let writer = TapeWriter {
-            out,
-            count: Arc::clone(&count),
-            transcript: Transcript::default(),
-            written_until: Timestamp::default(),
-            emptied_after: None,
-            has_asked: false,
-        };
+    /// Returns an error if the thread cannot be spawned.
+    pub fn new(output: Out, preamble: Beginning, on_error: impl Fn(WriteError) + Send + 'static) -> io::Result<Self> {
+        let (sender, receiver) = sync_channel(MAX_QUEUED_ENTRIES);
+        let counters = Arc::new(WriterCounters::default());
+        let writer = WriterThread::new(output, Arc::clone(&counters));
+
         let thread = thread::Builder::new().name("tape".to_owned()).spawn(move || {
-            let ended = writer.run(beginning, &inbox, &trouble);
-            drop(inbox); // further entries are ignored
-            ended.map_err(trouble).unwrap_or(false)
+            let result = writer.run(preamble, &receiver, &on_error);
+            // Close the queue before reporting an error, so that further entries are rejected.
+            drop(receiver);
+            result.unwrap_or_else(|error| {
+                on_error(error);
+                false
+            })
         })?;
-        Ok(Self { entries, count, thread })
+        Ok(Self { sender, counters, thread })
     }
 
-    /// Queues an entry, without blocking. Returns whether it was queued: not if the writer is too slow, or has ended.
+    /// Queues an entry without blocking. Returns `false` if the queue is full or the writer has stopped.
     pub fn write(&self, entry: TapeEntry) -> bool {
-        let queued = self.entries.try_send(entry);
-        if let Err(TrySendError::Full(_)) = queued {
-            self.count.lost.fetch_add(1, Relaxed);
+        match self.sender.try_send(entry) {
+            Ok(()) => true,
+            Err(TrySendError::Full(_)) => {
+                self.counters.entries_dropped.fetch_add(1, Relaxed);
+                false
+            }
+            Err(TrySendError::Disconnected(_)) => false,
         }
-        queued.is_ok()
     }
 
-    /// Waits until everything is written, but gives up if nothing is written for `time_limit`. Returns the number of
-    /// lines, or `None` if some are missing.
-    pub fn close(self, time_limit: Duration) -> Option<u64> {
-        let Self { entries, count, thread } = self;
-        drop(entries);
-        let is_whole = join_writer(thread, &count.written, time_limit)?.ok()? && count.lost.load(Relaxed) == 0;
-        is_whole.then(|| count.written.load(Relaxed))
+    /// Waits until the queue has been written, but gives up if the writer makes no progress for `stall_timeout`.
+    ///
+    /// Returns the number of lines written, or `None` if the recording is incomplete.
+    pub fn close(self, stall_timeout: Duration) -> Option<u64> {
+        let Self { sender, counters, thread } = self;
+        drop(sender);
+
+        let wrote_queue = join_writer(thread, &counters.lines_written, stall_timeout)?.ok()?;
+        let is_complete = wrote_queue && counters.entries_dropped.load(Relaxed) == 0;
+        is_complete.then(|| counters.lines_written.load(Relaxed))
     }
 }
 
-/// Waits until a thread has ended, but gives up if `written` stays the same for `time_limit`.
+/// Joins a thread, but gives up and returns `None` if `progress` does not change for `stall_timeout`.
 pub(crate) fn join_writer<T>(
     thread: JoinHandle<T>,
-    written: &AtomicU64,
-    time_limit: Duration,
+    progress: &AtomicU64,
+    stall_timeout: Duration,
 ) -> Option<thread::Result<T>> {
-    let (mut before, mut since) = (written.load(Relaxed), Instant::now());
-    while !thread.is_finished() && since.elapsed() < time_limit {
-        thread::sleep(POLL);
-        let now = written.load(Relaxed);
-        if std::mem::replace(&mut before, now) != now {
-            since = Instant::now();
+    let mut last_progress = progress.load(Relaxed);
+    let mut last_change = Instant::now();
+
+    while !thread.is_finished() && last_change.elapsed() < stall_timeout {
+        thread::sleep(JOIN_POLL_INTERVAL);
+        let current = progress.load(Relaxed);
+        if current != last_progress {
+            last_progress = current;
+            last_change = Instant::now();
         }
     }
     thread.is_finished().then(|| thread.join())
 }
 
-/// Turns entries into lines, and keeps what the lines so far have said about demo nodes.
+/// Encodes entries into a buffer, and tracks what the lines so far have said about the demo nodes.
 #[derive(Default)]
-struct Transcript {
+struct EntryEncoder {
     encoder: Encoder,
-    /// Encoded lines, and their number.
-    chunk: Vec<u8>,
-    lines: u64,
-    /// The time of the last event.
-    latest: Timestamp,
-    /// The node that the lines are about.
-    peer: Option<PeerId>,
-    names: HashMap<PeerId, String>,
-    /// The running nodes, according to the lines.
-    running: HashSet<PeerId>,
-    /// Nodes that ran before the first line, until a line says so.
-    ran_before: Vec<StartedNodes>,
+    /// Lines that have been encoded but not flushed.
+    buffer: Vec<u8>,
+    buffered_lines: u64,
+    last_event_time: Timestamp,
+    /// The node that the most recent lines are about.
+    current_peer: Option<PeerId>,
+    node_names: HashMap<PeerId, String>,
+    /// The nodes whose start has been written, and whose stop has not.
+    running_nodes: HashSet<PeerId>,
+    /// Nodes that were running before the first line, and whose start has yet to be written.
+    unannounced_nodes: Vec<StartedNodes>,
 }
 
-impl Transcript {
-    fn add(&mut self, entry: TapeEntry) {
+impl EntryEncoder {
+    fn new(already_running: Vec<StartedNodes>) -> Self {
+        Self { unannounced_nodes: already_running, ..Self::default() }
+    }
+
+    fn push(&mut self, entry: TapeEntry) {
         match entry {
-            TapeEntry::Event { peer, at, event, derived } => self.add_event(peer, at, event, &derived),
+            TapeEntry::Event { peer, at, event, derived } => self.push_event(peer, at, event, &derived),
             TapeEntry::Text(text) => {
-                self.chunk.extend_from_slice(text.as_bytes());
-                self.chunk.push(b'\n');
-                self.lines += 1;
+                self.buffer.extend_from_slice(text.as_bytes());
+                self.buffer.push(b'\n');
+                self.buffered_lines += 1;
             }
-            TapeEntry::Snapshot(_) => {} // is none within another
+            // The writer handles snapshots itself, and they are never nested.
+            TapeEntry::Snapshot(_) => {}
         }
     }
 
-    fn add_event(&mut self, peer: PeerId, at: Timestamp, event: Event, derived: &Derived) {
-        if !self.note(&event) {
+    fn push_event(&mut self, peer: PeerId, at: Timestamp, event: Event, derived: &Derived) {
+        if !self.track_nodes(&event) {
             return;
         }
-        self.latest = at;
-        if self.peer.replace(peer).is_some_and(|former| former != peer) && !matches!(event, Event::Looking { .. }) {
-            let name = self.names.get(&peer).cloned().unwrap_or_default();
-            self.encode(&Event::Looking { name, peer }, &Derived::Nothing); // a deselected node may still report events
+        self.last_event_time = at;
+
+        // A node may still report events after it was deselected, so every change of node has to be announced.
+        let previous_peer = self.current_peer.replace(peer);
+        if previous_peer.is_some_and(|previous| previous != peer) && !matches!(event, Event::Looking { .. }) {
+            let name = self.node_names.get(&peer).cloned().unwrap_or_default();
+            self.encode(&Event::Looking { name, peer }, &Derived::Nothing);
         }
-        let mut running = std::mem::take(&mut self.ran_before);
+
+        let mut started_nodes = mem::take(&mut self.unannounced_nodes);
         match event {
-            Event::NetworkStarted(started) => running.push(Arc::unwrap_or_clone(started)),
+            Event::NetworkStarted(nodes) => started_nodes.push(Arc::unwrap_or_clone(nodes)),
             event => self.encode(&event, derived),
         }
-        for event in starts(&running) {
-            self.note(&event);
+        for event in start_events(&started_nodes) {
+            self.track_nodes(&event);
             self.encode(&event, &Derived::Nothing);
         }
     }
 
     fn encode(&mut self, event: &Event, derived: &Derived) {
-        self.chunk.extend_from_slice(self.encoder.lines(self.latest, event, derived));
-        self.lines += 1;
+        self.buffer.extend_from_slice(self.encoder.lines(self.last_event_time, event, derived));
+        self.buffered_lines += 1;
     }
 
-    /// Updates the demo nodes from an event. Returns whether it is new: when a recording begins, a node may be running
-    /// whose start is only reported afterwards.
-    fn note(&mut self, event: &Event) -> bool {
+    /// Updates the known demo nodes from an event. Returns `false` if the event repeats the start of a node.
+    ///
+    /// This happens when a node is already running at the start of a recording, but its event only arrives afterwards.
+    fn track_nodes(&mut self, event: &Event) -> bool {
         match event {
-            Event::Looking { name, peer } => _ = self.names.insert(*peer, name.clone()),
-            Event::NodeStarted { name, peer } => {
-                self.names.insert(*peer, name.clone());
-                return self.running.insert(*peer);
+            Event::Looking { name, peer } => {
+                self.node_names.insert(*peer, name.clone());
             }
-            Event::NodeStopped { peer, .. } => _ = self.running.remove(peer),
+            Event::NodeStarted { name, peer } => {
+                self.node_names.insert(*peer, name.clone());
+                return self.running_nodes.insert(*peer);
+            }
+            Event::NodeStopped { peer, .. } => {
+                self.running_nodes.remove(peer);
+            }
             _ => {}
         }
         true
     }
+
+    fn should_flush(&self) -> bool {
+        self.buffer.len() >= FLUSH_THRESHOLD_BYTES
+    }
 }
 
-struct TapeWriter {
-    out: Out,
-    count: Arc<Count>,
-    transcript: Transcript,
-    /// The time of the last event that was written.
-    written_until: Timestamp,
-    /// If the file was emptied, the time of the last event before. Nothing is written until the snapshot arrives.
-    emptied_after: Option<Timestamp>,
-    /// Whether a snapshot has been asked for since the last look at the file.
-    has_asked: bool,
+/// Returns the events that announce the start of these nodes: one per node, or one per batch in a large network.
+fn start_events(groups: &[StartedNodes]) -> impl Iterator<Item = Event> {
+    let node_count: usize = groups.iter().map(|group| group.peers.len()).sum();
+    let is_small_network = node_count <= MAX_INDIVIDUAL_STARTS;
+    let batch_size = if is_small_network { 1 } else { MAX_INDIVIDUAL_STARTS };
+
+    let batches =
+        groups.iter().flat_map(move |group| (group.first..).step_by(batch_size).zip(group.peers.chunks(batch_size)));
+    batches.map(move |(first, peers)| match *peers {
+        [peer] if is_small_network => Event::NodeStarted { name: format!("n{first}"), peer },
+        _ => Event::NetworkStarted(Arc::new(StartedNodes { first, peers: peers.to_vec() })),
+    })
 }
 
-impl TapeWriter {
-    /// Writes entries until there are no more. Returns whether all of them were written.
+/// The state of the thread that writes a recording.
+struct WriterThread {
+    output: Out,
+    counters: Arc<WriterCounters>,
+    encoder: EntryEncoder,
+    /// The time of the last event that was flushed.
+    flushed_until: Timestamp,
+    /// The time of the last event before the file was truncated. While this is set, lines are discarded.
+    truncated_after: Option<Timestamp>,
+    /// Whether the last check of the file requested a snapshot that has not arrived yet.
+    snapshot_requested: bool,
+}
+
+impl WriterThread {
+    fn new(output: Out, counters: Arc<WriterCounters>) -> Self {
+        Self {
+            output,
+            counters,
+            encoder: EntryEncoder::default(),
+            flushed_until: Timestamp::default(),
+            truncated_after: None,
+            snapshot_requested: false,
+        }
+    }
+
+    /// Writes entries until the queue is closed. Returns `true` if all of them were written.
     fn run(
         mut self,
-        beginning: Beginning,
-        inbox: &Receiver<TapeEntry>,
-        trouble: &dyn Fn(WriteError),
+        preamble: Beginning,
+        queue: &Receiver<TapeEntry>,
+        on_error: &dyn Fn(WriteError),
     ) -> Result<bool, WriteError> {
-        let (mut looked, mut reported) = (Instant::now(), 0);
-        self.begin(beginning)?;
+        let mut last_file_check = Instant::now();
+        let mut reported_drops = 0;
+        self.write_preamble(preamble)?;
+
         loop {
-            match inbox.recv_timeout(FILE_CHECK_INTERVAL) {
+            match queue.recv_timeout(FILE_CHECK_INTERVAL) {
                 Ok(entry) => {
-                    self.take(entry)?;
-                    while self.transcript.chunk.len() < CHUNK
-                        && let Ok(entry) = inbox.try_recv()
-                    {
-                        self.take(entry)?;
-                    }
-                    self.flush()?;
-                    if let Out::File(file) = &mut self.out {
-                        file.take_troubles().into_iter().for_each(trouble); // only now does a node receive notices
+                    self.write_batch(entry, queue)?;
+                    // The warnings from opening the file wait until now, because a node receives no notices earlier.
+                    if let Out::File(file) = &mut self.output {
+                        for warning in file.take_warnings() {
+                            on_error(warning);
+                        }
                     }
                 }
                 Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => return Ok(self.emptied_after.is_none()),
+                Err(RecvTimeoutError::Disconnected) => return Ok(self.truncated_after.is_none()),
             }
-            let lost = self.count.lost.load(Relaxed);
-            if lost > reported {
-                trouble(WriteError::Overflow(lost - reported));
-                reported = lost;
+
+            let drops = self.counters.entries_dropped.load(Relaxed);
+            if drops > reported_drops {
+                on_error(WriteError::Overflow(drops - reported_drops));
+                reported_drops = drops;
             }
-            if let Out::File(file) = &self.out {
-                let is_urgent = !self.has_asked && (self.emptied_after.is_some() || file.is_full());
-                if !is_urgent && looked.elapsed() < FILE_CHECK_INTERVAL {
-                    continue;
-                }
-                looked = Instant::now();
-                let fate = file.fate();
-                self.has_asked = fate != Fate::Nothing;
-                match fate {
-                    Fate::Nothing => {}
-                    Fate::Moved | Fate::Full => trouble(WriteError::NeedsSnapshot(None)),
-                    Fate::Emptied => {
-                        let after = *self.emptied_after.get_or_insert(self.written_until);
-                        trouble(WriteError::NeedsSnapshot(Some(after.before(COPYING))));
-                    }
-                    Fate::Deleted => return Err(WriteError::FileDeleted),
-                }
+
+            if self.needs_immediate_check() || last_file_check.elapsed() >= FILE_CHECK_INTERVAL {
+                last_file_check = Instant::now();
+                self.check_file(on_error)?;
             }
         }
     }
 
-    /// Writes what a file begins with.
-    fn begin(&mut self, Beginning { entries, running }: Beginning) -> io::Result<()> {
-        self.transcript = Transcript { ran_before: running, ..Transcript::default() };
-        for entry in entries {
-            self.transcript.add(entry);
-            if self.transcript.chunk.len() >= CHUNK {
+    /// Returns `true` if a new file is known to be needed, and no snapshot has been requested for it yet.
+    fn needs_immediate_check(&self) -> bool {
+        let Out::File(file) = &self.output else { return false };
+        !self.snapshot_requested && (self.truncated_after.is_some() || file.is_full())
+    }
+
+    /// Requests a snapshot if a new file has to be started, and fails if the file was deleted.
+    fn check_file(&mut self, on_error: &dyn Fn(WriteError)) -> Result<(), WriteError> {
+        let Out::File(file) = &self.output else { return Ok(()) };
+        let status = file.status();
+        self.snapshot_requested = status != FileStatus::Intact;
+
+        match status {
+            FileStatus::Intact => {}
+            FileStatus::Moved | FileStatus::Full => on_error(WriteError::NeedsSnapshot(None)),
+            FileStatus::Truncated => {
+                let truncated_after = *self.truncated_after.get_or_insert(self.flushed_until);
+                on_error(WriteError::NeedsSnapshot(Some(truncated_after.before(COPY_TRUNCATE_WINDOW))));
+            }
+            FileStatus::Deleted => return Err(WriteError::FileDeleted),
+        }
+        Ok(())
+    }
+
+    /// Resets the encoder and writes the first lines of a file.
+    fn write_preamble(&mut self, preamble: Beginning) -> io::Result<()> {
+        self.encoder = EntryEncoder::new(preamble.running);
+        for entry in preamble.entries {
+            self.encoder.push(entry);
+            if self.encoder.should_flush() {
                 self.flush()?;
             }
         }
         self.flush()
     }
 
-    /// Encodes an entry, or begins a new file with it.
-    fn take(&mut self, entry: TapeEntry) -> io::Result<()> {
-        let TapeEntry::Snapshot(beginning) = entry else {
-            self.transcript.add(entry);
-            return Ok(());
-        };
+    /// Writes `first`, along with as many already queued entries as fit in the buffer.
+    fn write_batch(&mut self, first: TapeEntry, queue: &Receiver<TapeEntry>) -> io::Result<()> {
+        self.on_entry(first)?;
+        while !self.encoder.should_flush()
+            && let Ok(entry) = queue.try_recv()
+        {
+            self.on_entry(entry)?;
+        }
+        self.flush()
+    }
+
+    fn on_entry(&mut self, entry: TapeEntry) -> io::Result<()> {
+        match entry {
+            TapeEntry::Snapshot(snapshot) => self.on_snapshot(snapshot),
+            entry => {
+                self.encoder.push(entry);
+                Ok(())
+            }
+        }
+    }
+
+    /// Starts a new file with the snapshot, if a new file is still needed.
+    fn on_snapshot(&mut self, snapshot: Beginning) -> io::Result<()> {
         self.flush()?;
-        let Out::File(file) = &mut self.out else { return Ok(()) };
-        if file.renew()? {
-            (self.emptied_after, self.has_asked) = (None, false);
-            self.begin(beginning)?;
+        let Out::File(file) = &mut self.output else { return Ok(()) };
+
+        if file.rotate_if_needed()? {
+            self.truncated_after = None;
+            self.snapshot_requested = false;
+            self.write_preamble(snapshot)?;
         }
         Ok(())
     }
 
-    /// Writes the encoded lines.
+    /// Writes the buffered lines, or discards them if the file was truncated and the snapshot is still outstanding.
     fn flush(&mut self) -> io::Result<()> {
-        let Transcript { chunk, lines, latest, .. } = &mut self.transcript;
-        match &mut self.out {
-            Out::Stream(to) => to.write_all(chunk).and_then(|()| to.flush())?,
-            Out::File(_) if self.emptied_after.is_some() => {}
-            Out::File(file) if file.is_emptied() => self.emptied_after = Some(self.written_until),
-            Out::File(file) => file.write(chunk)?,
+        match &mut self.output {
+            Out::Stream(stream) => {
+                stream.write_all(&self.encoder.buffer)?;
+                stream.flush()?;
+            }
+            Out::File(_) if self.truncated_after.is_some() => {}
+            Out::File(file) if file.is_truncated() => self.truncated_after = Some(self.flushed_until),
+            Out::File(file) => file.write(&self.encoder.buffer)?,
         }
-        self.written_until = *latest;
-        self.count.written.fetch_add(std::mem::take(lines), Relaxed);
-        chunk.clear();
+
+        self.flushed_until = self.encoder.last_event_time;
+        self.counters.lines_written.fetch_add(self.encoder.buffered_lines, Relaxed);
+        self.encoder.buffered_lines = 0;
+        self.encoder.buffer.clear();
         Ok(())
     }
-}
-
-/// Returns the events for lines that say that these nodes have started: one for each, or for many.
-fn starts(started: &[StartedNodes]) -> impl Iterator<Item = Event> {
-    let is_each_named = started.iter().map(|nodes| nodes.peers.len()).sum::<usize>() <= EACH_NAMED;
-    let parts = started.iter().flat_map(move |StartedNodes { first, peers }| {
-        let size = if is_each_named { 1 } else { EACH_NAMED };
-        (*first..).step_by(size).zip(peers.chunks(size))
-    });
-    parts.map(move |(first, peers)| match *peers {
-        [peer] if is_each_named => Event::NodeStarted { name: format!("n{first}"), peer },
-        _ => Event::NetworkStarted(Arc::new(StartedNodes { first, peers: peers.to_vec() })),
-    })
 }

@@ -1,4 +1,4 @@
-//! Decodes lines into events. Unknown fields are skipped, and the order of fields does not matter.
+//! Decodes lines into events. Unknown fields are ignored, and the order of the fields does not matter.
 
 use std::borrow::Cow;
 
@@ -7,36 +7,44 @@ use serde::{
     de::{DeserializeSeed, EnumAccess, Error as _, IgnoredAny, VariantAccess, Visitor, value::StrDeserializer},
     forward_to_deserialize_any,
 };
-use serde_json::{Error, Map, Value, de::StrRead};
+use serde_json::{Map, Value};
+use serde_path_to_error::{Segment, Track};
 
 use super::{LineFault, VERSION, mend};
 use crate::dht::{Event, NodeEvent, Position, Timestamp, field};
 
-/// The content of a line.
+/// Lines with more fields than this are not repaired, because a repair may decode the line once per field. No event has
+/// this many fields.
+const MAX_REPAIRABLE_FIELDS: usize = 64;
+
+/// The result of decoding a line.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Read {
     Event(Timestamp, Event),
-    /// The start of a session, in this later version of the format.
-    Later(Timestamp, Event, u64),
-    /// An event without one field, which has this fault.
+    /// The start of a session that was written in a newer version of the format, with the number of that version.
+    NewerVersion(Timestamp, Event, u64),
+    /// An event from which one invalid field was dropped, with the error in that field.
     Partial(Timestamp, Event, LineFault),
-    /// Nothing but derived fields.
+    /// A line that contains only derived data.
     Derived,
-    /// An unknown event with this name.
+    /// An event that this version does not know, with its name.
     Unknown(String),
 }
 
-/// The fields that tell what a line is.
+/// The fields that determine how the rest of a line is decoded.
+///
+/// The name of this struct appears in the error message for a line that is not a JSON object.
 #[derive(Deserialize)]
 struct Head<'a> {
-    t: Option<f64>,
+    #[serde(rename = "t")]
+    seconds: Option<f64>,
     #[serde(borrow, default)]
     event: Cow<'a, str>,
     #[serde(default)]
     version: Value,
     query: Option<IgnoredAny>,
     step: Option<IgnoredAny>,
-    /// Where a peer is that has a name of its own, or the key of a query.
+    /// The position in the key space of a peer that has a custom name, or of the key of a query.
     #[serde(default)]
     position: Value,
 }
@@ -48,124 +56,199 @@ struct Placed<'a> {
     peer: Cow<'a, str>,
 }
 
-/// Each field is left out once to find the wrong one, so there must not be many.
-const MAX_FIELDS: usize = 64;
+/// A failure to decode a line as it is.
+struct StrictError {
+    fault: LineFault,
+    /// The top-level field in which deserialization failed, if it is known.
+    field: Option<String>,
+}
 
-/// Decodes a line. If one field is wrong, the event lacks only that field, provided that it has a meaning without it.
+impl From<LineFault> for StrictError {
+    fn from(fault: LineFault) -> Self {
+        Self { fault, field: None }
+    }
+}
+
+/// Decodes a line.
+///
+/// If a single field is invalid and the event is meaningful without it, the event is returned without that field.
 ///
 /// # Errors
-/// Returns what is wrong with it.
+/// Returns an error if the line cannot be decoded even after an attempt to repair it.
 pub fn read(line: &[u8]) -> Result<Read, LineFault> {
-    read_strictly(line).or_else(|fault| read_flawed(line).unwrap_or(Err(fault)))
+    decode_strict(line).or_else(|error| decode_lenient(line, error.fault))
 }
 
-/// Reads a line without the field that is wrong. No event has as many fields as [`MAX_FIELDS`].
-fn read_flawed(line: &[u8]) -> Option<Result<Read, LineFault>> {
-    let fields = mend::fields(line).filter(|fields| fields.len() <= MAX_FIELDS)?;
-    let read = |fields: &Map<String, Value>| read_strictly(Value::Object(fields.clone()).to_string().as_bytes());
-    let fault = match read(&fields) {
-        Ok(read) => return Some(Ok(read)),
-        Err(fault) => fault,
+/// Tries increasingly invasive repairs on a line that failed to decode with `original_fault`.
+fn decode_lenient(line: &[u8], original_fault: LineFault) -> Result<Read, LineFault> {
+    let Some(fields) = mend::parse_lenient(line).filter(|fields| fields.len() <= MAX_REPAIRABLE_FIELDS) else {
+        return Err(original_fault);
     };
-    let fields = mend::with_numbers(fields);
-    if let Ok(read) = read(&fields) {
-        return Some(Ok(read));
+    let fault = match decode_fields(&fields) {
+        Ok(decoded) => return Ok(decoded),
+        Err(error) => error.fault,
+    };
+
+    let fields = mend::unquote_scalars(fields);
+    let failed_field = match decode_fields(&fields) {
+        Ok(decoded) => return Ok(decoded),
+        Err(error) => error.field,
+    };
+
+    // `serde_path_to_error` cannot name the field if the error comes from a `#[serde(flatten)]` type, which serde
+    // buffers, or from a check that spans several fields. In those cases, every field is dropped in turn.
+    let suspects = match &failed_field {
+        Some(name) => vec![name],
+        None => fields.keys().collect(),
+    };
+    for name in suspects {
+        if let Some(remaining) = mend::without_field(&fields, name)
+            && let Ok(Read::Event(at, event)) = decode_fields(&remaining)
+        {
+            return Ok(Read::Partial(at, event, fault));
+        }
     }
-    let partial = mend::without_one(&fields).find_map(|line| match read_strictly(line.as_bytes()) {
-        Ok(Read::Event(at, event)) => Some((at, event)),
-        _ => None,
-    });
-    match partial {
-        Some((at, event)) => Some(Ok(Read::Partial(at, event, fault))),
-        None => matches!(fault, LineFault::Missing(_)).then_some(Err(fault)), // columns are those of the mended line
-    }
+
+    // Any column in `fault` refers to the repaired line, which the user never sees.
+    Err(if matches!(fault, LineFault::MissingField(_)) { fault } else { original_fault })
 }
 
-fn read_strictly(line: &[u8]) -> Result<Read, LineFault> {
-    let line = std::str::from_utf8(line).map_err(|_| LineFault::NotText)?;
-    let fault = |error: Error| LineFault::of(&error, line);
-    let Head { t, event: name, version, query, step, position } = serde_json::from_str(line).map_err(fault)?;
-    let at = timestamp(t.ok_or_else(|| LineFault::Missing("t".to_owned()))?);
+fn decode_fields(fields: &Map<String, Value>) -> Result<Read, StrictError> {
+    decode_strict(Value::Object(fields.clone()).to_string().as_bytes())
+}
+
+/// Decodes a line without repairing it.
+fn decode_strict(line: &[u8]) -> Result<Read, StrictError> {
+    let line = str::from_utf8(line).map_err(|_| LineFault::NotUtf8)?;
+    let Head { seconds, event: name, version, query, step, position } = from_json(line)?;
+
+    let at = timestamp_from_secs(seconds.ok_or_else(|| LineFault::missing_field("t"))?);
     if name.is_empty() {
-        return Err(LineFault::Missing("event".to_owned()));
+        return Err(LineFault::missing_field("event").into());
     }
     if name == "command_finished" && (query.is_some() || step.is_some()) {
         return Ok(Read::Derived);
     }
-    let has_position = !position.is_null() && ["position", "session", "query_started"].contains(&&*name);
-    let position = has_position.then(|| position_of(&position)).transpose()?;
-    if let (Some(position), "position" | "session") = (&position, &*name) {
-        let Placed { peer } = serde_json::from_str(line).map_err(fault)?;
-        place(&peer, position)?;
+
+    let position = match &*name {
+        "position" | "session" | "query_started" if !position.is_null() => Some(parse_position(&position)?),
+        _ => None,
+    };
+    if let Some(position) = &position
+        && matches!(&*name, "position" | "session")
+    {
+        register_position(line, position)?;
     }
     if name == "position" {
-        return position.map(|_| Read::Derived).ok_or_else(|| LineFault::Missing("position".to_owned()));
+        return if position.is_some() { Ok(Read::Derived) } else { Err(LineFault::missing_field("position").into()) };
     }
-    let of_node = decode::<NodeEvent>(&name, line).map(|event| event.map(Event::Node));
-    let Some(event) = of_node.or_else(|| decode::<Event>(&name, line)) else {
+
+    let Some(event) = decode_event(&name, line)? else {
         return Ok(Read::Unknown(name.into_owned()));
     };
-    let event = match (event.map_err(fault)?, position) {
+    let event = match (event, position) {
         (Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known }), Some(position)) => {
             Event::Node(NodeEvent::QueryStarted { query, kind, key: key.placed_at(position), cause, known })
         }
         (event, _) => event,
     };
-    match (event, version.as_u64()) {
-        (event, Some(version)) if version > VERSION => Ok(Read::Later(at, event, version)),
-        (event, _) => Ok(Read::Event(at, event)),
+
+    match version.as_u64() {
+        Some(version) if version > VERSION => Ok(Read::NewerVersion(at, event, version)),
+        _ => Ok(Read::Event(at, event)),
     }
 }
 
-/// Converts the field `t` of a line.
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "what is no time is the nearest")]
-pub(in crate::recording) fn timestamp(seconds: f64) -> Timestamp {
+fn from_json<'de, T: Deserialize<'de>>(line: &'de str) -> Result<T, LineFault> {
+    serde_json::from_str(line).map_err(|error| LineFault::from_json_error(&error, line, None))
+}
+
+/// Converts the `t` field of a line into a timestamp.
+#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "out-of-range times saturate")]
+pub(in crate::recording) fn timestamp_from_secs(seconds: f64) -> Timestamp {
     Timestamp((seconds * 1e6).round() as u64)
 }
 
-fn position_of(digits: &Value) -> Result<Position, LineFault> {
-    digits.as_str().and_then(Position::of_hex).ok_or_else(|| LineFault::Wrong {
+fn parse_position(value: &Value) -> Result<Position, LineFault> {
+    value.as_str().and_then(Position::of_hex).ok_or_else(|| LineFault::InvalidField {
         field: "position".to_owned(),
-        reason: format!("{} is not a text of 2 to 64 hex digits", field::shown(&digits.to_string())),
+        reason: format!("{} is not a text of 2 to 64 hex digits", field::shown(&value.to_string())),
     })
 }
 
-fn place(peer: &str, position: &Position) -> Result<(), LineFault> {
-    let wrong =
-        |reason| LineFault::Wrong { field: "peer".to_owned(), reason: format!("{} is {reason}", field::shown(peer)) };
-    field::place(peer, position).map_err(wrong)
+/// Registers `position` as the position of the peer that `line` names.
+fn register_position(line: &str, position: &Position) -> Result<(), LineFault> {
+    let Placed { peer } = from_json(line)?;
+    field::place(&peer, position).map_err(|reason| LineFault::InvalidField {
+        field: "peer".to_owned(),
+        reason: format!("{} is {reason}", field::shown(&peer)),
+    })
 }
 
-/// Decodes an event of this enum; `None` if the enum has no event of this name.
-fn decode<'de, E: Deserialize<'de>>(name: &str, line: &'de str) -> Option<Result<E, Error>> {
+/// Decodes `line` as the event called `name`. Returns `None` if there is no such event.
+fn decode_event(name: &str, line: &str) -> Result<Option<Event>, StrictError> {
+    match decode_variant::<NodeEvent>(name, line)? {
+        Some(event) => Ok(Some(Event::Node(event))),
+        None => decode_variant(name, line),
+    }
+}
+
+/// Decodes `line` as the variant of `E` called `name`. Returns `None` if `E` has no such variant.
+fn decode_variant<'de, E: Deserialize<'de>>(name: &str, line: &'de str) -> Result<Option<E>, StrictError> {
+    let mut json = serde_json::Deserializer::from_str(line);
+    deserialize_variant(name, &mut json).map_err(|error| {
+        let field = find_failed_field::<E>(name, line);
+        StrictError { fault: LineFault::from_json_error(&error, line, field.as_deref()), field }
+    })
+}
+
+/// Decodes an invalid line a second time to find the top-level field in which it fails.
+///
+/// Tracking the path allocates a string for every key, so it is not done for valid lines.
+fn find_failed_field<'de, E: Deserialize<'de>>(name: &str, line: &'de str) -> Option<String> {
+    let mut json = serde_json::Deserializer::from_str(line);
+    let mut track = Track::new();
+    deserialize_variant::<E, _>(name, serde_path_to_error::Deserializer::new(&mut json, &mut track)).err()?;
+
+    match track.path().iter().next()? {
+        Segment::Map { key } => Some(key.clone()),
+        _ => None,
+    }
+}
+
+fn deserialize_variant<'de, E, D>(name: &str, content: D) -> Result<Option<E>, D::Error>
+where
+    E: Deserialize<'de>,
+    D: Deserializer<'de>,
+{
     let mut is_known = true;
-    let fields = Fields { name, is_known: &mut is_known, line: &mut serde_json::Deserializer::from_str(line) };
-    let event = E::deserialize(fields);
-    is_known.then_some(event)
+    let result = E::deserialize(VariantDeserializer { name, is_known: &mut is_known, content });
+    if is_known { result.map(Some) } else { Ok(None) }
 }
 
-/// Passes a line to serde as an enum, whose variant is the name of the event, and whose content is the whole line.
-struct Fields<'a, 'de> {
+/// Presents a line to serde as an enum whose variant is the name of the event, and whose content is the entire line.
+struct VariantDeserializer<'a, D> {
     name: &'a str,
+    /// Set to whether the enum has a variant called `name`.
     is_known: &'a mut bool,
-    line: &'a mut serde_json::Deserializer<StrRead<'de>>,
+    content: D,
 }
 
-impl<'de> Deserializer<'de> for Fields<'_, 'de> {
-    type Error = Error;
+impl<'de, D: Deserializer<'de>> Deserializer<'de> for VariantDeserializer<'_, D> {
+    type Error = D::Error;
 
     fn deserialize_enum<V: Visitor<'de>>(
         self,
-        _: &'static str,
-        events: &'static [&'static str],
+        _name: &'static str,
+        variants: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Error> {
-        *self.is_known = events.contains(&self.name);
+    ) -> Result<V::Value, D::Error> {
+        *self.is_known = variants.contains(&self.name);
         visitor.visit_enum(self)
     }
 
-    fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Error> {
-        Err(Error::custom("only an enum has a name"))
+    fn deserialize_any<V: Visitor<'de>>(self, _visitor: V) -> Result<V::Value, D::Error> {
+        Err(D::Error::custom("only an enum has a name"))
     }
 
     forward_to_deserialize_any! {
@@ -174,31 +257,36 @@ impl<'de> Deserializer<'de> for Fields<'_, 'de> {
     }
 }
 
-impl<'de> EnumAccess<'de> for Fields<'_, 'de> {
-    type Error = Error;
+impl<'de, D: Deserializer<'de>> EnumAccess<'de> for VariantDeserializer<'_, D> {
+    type Error = D::Error;
     type Variant = Self;
 
-    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Self), Error> {
-        Ok((seed.deserialize(StrDeserializer::new(self.name))?, self))
+    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Self), D::Error> {
+        let variant = seed.deserialize(StrDeserializer::<D::Error>::new(self.name))?;
+        Ok((variant, self))
     }
 }
 
-impl<'de> VariantAccess<'de> for Fields<'_, 'de> {
-    type Error = Error;
+impl<'de, D: Deserializer<'de>> VariantAccess<'de> for VariantDeserializer<'_, D> {
+    type Error = D::Error;
 
-    fn unit_variant(self) -> Result<(), Error> {
+    fn unit_variant(self) -> Result<(), D::Error> {
         Ok(())
     }
 
-    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Error> {
-        seed.deserialize(self.line)
+    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, D::Error> {
+        seed.deserialize(self.content)
     }
 
-    fn tuple_variant<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
-        self.line.deserialize_seq(visitor)
+    fn tuple_variant<V: Visitor<'de>>(self, _len: usize, visitor: V) -> Result<V::Value, D::Error> {
+        self.content.deserialize_seq(visitor)
     }
 
-    fn struct_variant<V: Visitor<'de>>(self, _: &'static [&'static str], visitor: V) -> Result<V::Value, Error> {
-        self.line.deserialize_map(visitor)
+    fn struct_variant<V: Visitor<'de>>(
+        self,
+        _fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, D::Error> {
+        self.content.deserialize_map(visitor)
     }
 }

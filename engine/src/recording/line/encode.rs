@@ -5,20 +5,20 @@ use serde::Serialize;
 
 use super::{Derived, FinishedQuery};
 use crate::dht::{
-    Change, ChangeCause, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, RoutingChange, Timestamp, field,
-    verdict::Code,
+    Change, ChangeCause, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field, verdict::Code,
 };
 
-/// Writes events as lines.
+/// Encodes events as lines, reusing a single buffer.
 #[derive(Default)]
 pub struct Encoder {
-    lines: LineBuffer,
+    buffer: LineBuffer,
 }
 
-/// The result of a command that ran a query or a step.
+/// The fields of the `command_finished` line for a command that ran a query or a step.
 #[derive(Serialize)]
 struct CommandFinished<'a> {
-    n: u64,
+    #[serde(rename = "n")]
+    command_id: u64,
     ok: bool,
     outcome: Code,
     verdict: &'a str,
@@ -28,7 +28,7 @@ struct CommandFinished<'a> {
     step: Option<u64>,
 }
 
-/// A finished query with its derived fields.
+/// The fields of a `query_finished` line, including the derived ones.
 #[derive(Serialize)]
 struct QueryFinished<'a> {
     query: QueryId,
@@ -42,10 +42,10 @@ struct QueryFinished<'a> {
     #[serde(flatten)]
     result: &'a Outcome,
     #[serde(flatten)]
-    found: &'a FinishedQuery,
+    summary: &'a FinishedQuery,
 }
 
-/// A change of the routing table with its derived field.
+/// The fields of a `routing_changed` line, including the derived `connected`.
 #[derive(Serialize)]
 struct RoutingChanged<'a> {
     #[serde(with = "field")]
@@ -59,48 +59,80 @@ struct RoutingChanged<'a> {
 }
 
 impl Encoder {
-    /// Returns the line of an event. If the event ends a command, a second line has the result of the command.
+    /// Encodes an event as a line. If the event completes a command, a second line with its result follows.
     pub fn lines(&mut self, at: Timestamp, event: &Event, derived: &Derived) -> &[u8] {
-        self.lines.clear();
+        self.buffer.clear();
+        self.write_event(at, event, derived);
+        if let Some(line) = CommandFinished::from_event(event, derived) {
+            self.buffer.fields(at, "command_finished", &line);
+        }
+        self.buffer.bytes()
+    }
+
+    fn write_event(&mut self, at: Timestamp, event: &Event, derived: &Derived) {
         match (event, derived) {
             (
-                Event::Node(NodeEvent::QueryFinished { query, asked, answered, failed, outcome: result }),
-                Derived::Query(found),
+                Event::Node(NodeEvent::QueryFinished { query, asked, answered, failed, outcome }),
+                Derived::Query(summary),
             ) => {
-                let FinishedQuery { kind, ref key, outcome, .. } = **found;
-                let (query, asked, answered, failed, ok) = (*query, *asked, *answered, *failed, outcome == Code::Ok);
-                let line = QueryFinished { query, kind, key, ok, outcome, asked, answered, failed, result, found };
-                self.lines.fields(at, "query_finished", &line);
+                let line = QueryFinished {
+                    query: *query,
+                    kind: summary.kind,
+                    key: &summary.key,
+                    ok: summary.outcome == Code::Ok,
+                    outcome: summary.outcome,
+                    asked: *asked,
+                    answered: *answered,
+                    failed: *failed,
+                    result: outcome,
+                    summary,
+                };
+                self.buffer.fields(at, "query_finished", &line);
             }
-            (Event::Node(NodeEvent::RoutingChanged(what)), Derived::Connected(connected)) => {
-                let RoutingChange { peer, cpl, ref change, ref cause } = **what;
-                let line = RoutingChanged { peer, cpl, connected: *connected, change, cause: cause.as_ref() };
-                self.lines.fields(at, "routing_changed", &line);
+            (Event::Node(NodeEvent::RoutingChanged(routing)), Derived::Connected(connected)) => {
+                let line = RoutingChanged {
+                    peer: routing.peer,
+                    cpl: routing.cpl,
+                    connected: *connected,
+                    change: &routing.change,
+                    cause: routing.cause.as_ref(),
+                };
+                self.buffer.fields(at, "routing_changed", &line);
             }
-            (Event::Node(event), _) => self.lines.node_event(at, event),
-            (event, _) => self.lines.event(at, event),
+            (Event::Node(event), _) => self.buffer.node_event(at, event),
+            (event, _) => self.buffer.event(at, event),
         }
-        let result = match (event, derived) {
+    }
+}
+
+impl<'a> CommandFinished<'a> {
+    /// Returns the result of the command that `event` completes, if it completes one.
+    fn from_event(event: &Event, derived: &'a Derived) -> Option<Self> {
+        match (event, derived) {
             (
                 Event::Node(NodeEvent::QueryFinished { query, .. })
                 | Event::ReadBack { query, .. }
                 | Event::RegionStored { query, .. }
                 | Event::StoreChecked { query, .. }
                 | Event::Copies { query, .. },
-                Derived::Query(finished),
-            ) => {
-                let FinishedQuery { command, outcome, ref verdict, .. } = **finished;
-                let (ok, query) = (outcome == Code::Ok, Some(*query));
-                command.map(|n| CommandFinished { n, ok, outcome, verdict, query, step: None })
-            }
-            (&Event::Stepped { step, .. }, &Derived::Step { command: n, ref verdict }) => {
-                Some(CommandFinished { n, ok: true, outcome: Code::Ok, verdict, query: None, step: Some(step) })
-            }
+                Derived::Query(summary),
+            ) => Some(Self {
+                command_id: summary.command?,
+                ok: summary.outcome == Code::Ok,
+                outcome: summary.outcome,
+                verdict: &summary.verdict,
+                query: Some(*query),
+                step: None,
+            }),
+            (Event::Stepped { step, .. }, Derived::Step { command, verdict }) => Some(Self {
+                command_id: *command,
+                ok: true,
+                outcome: Code::Ok,
+                verdict,
+                query: None,
+                step: Some(*step),
+            }),
             _ => None,
-        };
-        if let Some(result) = result {
-            self.lines.fields(at, "command_finished", &result);
         }
-        self.lines.bytes()
     }
 }

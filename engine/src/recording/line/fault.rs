@@ -1,56 +1,82 @@
-//! Errors in a line.
+//! The error for a line that cannot be decoded.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::dht::field::shown;
 
-/// Why a line cannot be decoded.
+/// An error that prevents a line from being decoded.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum LineFault {
     #[error("not UTF-8 text; save the file as UTF-8")]
-    NotText,
-    /// It is not a JSON object, or a field has the wrong type.
+    NotUtf8,
+    /// The line is not a JSON object, or a field has the wrong type.
     #[error("column {column}: {reason}")]
     Json {
         column: usize,
-        /// In the words of the JSON parser.
+        /// The message of the JSON parser.
         reason: String,
     },
     #[error("the field {0} is missing")]
-    Missing(String),
-    /// A field has an invalid value.
+    MissingField(String),
+    /// A field has the right type, but an invalid value.
     #[error("{field}: {reason}")]
-    Wrong { field: String, reason: String },
+    InvalidField { field: String, reason: String },
 }
 
 impl LineFault {
-    /// Converts an error of serde, of which only the text tells the field.
-    pub(super) fn of(error: &serde_json::Error, line: &str) -> Self {
-        let (text, column) = (error.to_string(), error.column());
-        let place = format!(" at line {} column {column}", error.line()); // the line is always 1
-        let reason = text.strip_suffix(&place).unwrap_or(&text);
-        if let Some(field) = reason.strip_prefix("missing field `") {
-            return Self::Missing(field.trim_end_matches('`').to_owned());
+    pub(super) fn missing_field(name: &str) -> Self {
+        Self::MissingField(name.to_owned())
+    }
+
+    /// Classifies an error from deserializing `line`. `failed_field` is the field in which it occurred, if known.
+    ///
+    /// serde reports missing fields and invalid values only as text, so the message has to be parsed. The path of the
+    /// error does not help with a missing field, because it ends at the enclosing object.
+    pub(super) fn from_json_error(error: &serde_json::Error, line: &str, failed_field: Option<&str>) -> Self {
+        let message = error.to_string();
+        let column = error.column();
+        // The line number is dropped because the parser only ever sees a single line.
+        let location = format!(" at line {} column {column}", error.line());
+        let reason = message.strip_suffix(&location).unwrap_or(&message);
+
+        if let Some(name) = reason.strip_prefix("missing field `") {
+            return Self::missing_field(name.trim_end_matches('`'));
         }
-        match reason.rsplit_once(" is not ").and_then(|(value, _)| field_with(value, line.get(..column)?, line)) {
-            Some(field) => Self::Wrong { field, reason: reason.to_owned() },
-            None => Self::Json { column, reason: reason.to_owned() },
+        if let Some((value, _)) = reason.rsplit_once(" is not ")
+            && let Some(field) = field_containing(value, line, column, failed_field)
+        {
+            return Self::InvalidField { field, reason: reason.to_owned() };
         }
+        Self::Json { column, reason: reason.to_owned() }
     }
 }
 
-/// Returns the name of the field that has this text, by itself or somewhere inside: if there are several, the last one
-/// that begins in `read`, the part of the line up to the error.
-fn field_with(text: &str, read: &str, line: &str) -> Option<String> {
-    fn has(value: &Value, text: &str) -> bool {
-        match value {
-            Value::String(value) => shown(value) == text,
-            Value::Array(values) => values.iter().any(|value| has(value, text)),
-            Value::Object(fields) => fields.values().any(|value| has(value, text)),
-            _ => false,
-        }
+/// Returns the name of the top-level field that contains the invalid `text`, or `None` if the line is not valid JSON.
+fn field_containing(text: &str, line: &str, column: usize, failed_field: Option<&str>) -> Option<String> {
+    let before_error = line.get(..column)?;
+    let fields: Map<String, Value> = serde_json::from_str(line).ok()?;
+
+    if let Some(name) = failed_field
+        && fields.get(name).is_some_and(|value| contains_string(value, text))
+    {
+        return Some(name.to_owned());
     }
-    let fields: serde_json::Map<String, Value> = serde_json::from_str(line).ok()?;
-    let with_text = fields.into_iter().filter(|(_, value)| has(value, text)).map(|(name, _)| name);
-    with_text.max_by_key(|name| read.rfind(&format!("\"{name}\":")))
+
+    // `serde_path_to_error` loses the path inside `#[serde(flatten)]` types and in checks that run after all fields
+    // have been read, so those fields are found by their value. If several match, the last one before the error wins.
+    fields
+        .into_iter()
+        .filter(|(_, value)| contains_string(value, text))
+        .map(|(name, _)| name)
+        .max_by_key(|name| before_error.rfind(&format!("\"{name}\":")))
+}
+
+/// Returns `true` if `value` contains, at any depth, a string that error messages display as `text`.
+fn contains_string(value: &Value, text: &str) -> bool {
+    match value {
+        Value::String(string) => shown(string) == text,
+        Value::Array(items) => items.iter().any(|item| contains_string(item, text)),
+        Value::Object(fields) => fields.values().any(|field| contains_string(field, text)),
+        _ => false,
+    }
 }

@@ -1,128 +1,156 @@
-//! Reads lines with a flaw, as other programs and damaged files have them: what is wrong is left out, and the rest counts.
+//! Repairs the flaws that are common in lines from other programs and from damaged files.
 
 use serde_json::{Map, Number, Value};
 
-/// What other languages write for numbers that JSON does not have.
-const NO_NUMBERS: [&str; 3] = ["NaN", "-Infinity", "Infinity"];
-/// The largest whole number that every floating-point number below it can represent.
-const MAX_WHOLE: f64 = 9_007_199_254_740_992.0;
+/// The literals that other languages write for numbers that JSON cannot represent.
+const NON_FINITE_LITERALS: [&str; 3] = ["NaN", "-Infinity", "Infinity"];
+/// 2^53. An `f64` can represent every integer up to this magnitude exactly.
+const MAX_EXACT_INTEGER: f64 = 9_007_199_254_740_992.0;
+/// Length in bytes of a Unicode escape such as `\udce9`.
+const UNICODE_ESCAPE_LEN: usize = 6;
 
-/// Fields with text, also if it looks like a number.
-const TEXTS: [&str; 14] = [
+/// The fields that hold strings, even if their values look like numbers.
+const STRING_FIELDS: [&str; 14] = [
     "peer", "known", "closer", "position", "text", "hex", "line", "agent", "name", "reason", "protocol", "program",
     "verdict", "address",
 ];
 
-/// Returns the fields of a line as this program writes them: invalid letters are replaced, `20.0` is 20, and what is
-/// `null` or no number is missing.
-pub(super) fn fields(line: &[u8]) -> Option<Map<String, Value>> {
-    let text = valid(&String::from_utf8_lossy(line));
-    let object = text.trim_end().trim_end_matches(','); // a line of a JSON array
-    match usual(serde_json::from_str(object).ok()?) {
-        Some(Value::Object(mut fields)) => {
-            if fields.get("event").is_some_and(|event| event == "session") {
-                fields.entry("t").or_insert_with(|| 0.into()); // it is the start
-            }
-            Some(fields)
-        }
-        _ => None,
+/// Parses a line that may not be strictly valid JSON, and normalizes its fields to the form that kadscope writes.
+///
+/// Invalid characters are replaced, `20.0` becomes `20`, and values that are `null` or not finite are removed.
+pub(super) fn parse_lenient(line: &[u8]) -> Option<Map<String, Value>> {
+    let json = sanitize_json(&String::from_utf8_lossy(line));
+    // A line that was taken from a JSON array ends in a comma.
+    let json = json.trim_end().trim_end_matches(',');
+    let Value::Object(mut fields) = normalize(serde_json::from_str(json).ok()?)? else { return None };
+
+    // A session starts at time zero unless it says otherwise.
+    if is_event(&fields, "session") {
+        fields.entry("t").or_insert_with(|| 0.into());
     }
+    Some(fields)
 }
 
-/// Returns the fields with numbers in place of texts such as `"20"`, which spreadsheets and some programs write.
-pub(super) fn with_numbers(fields: Map<String, Value>) -> Map<String, Value> {
-    let numbers = |(name, value): (String, Value)| {
-        let value = if TEXTS.contains(&name.as_str()) { value } else { number_of(value) };
-        (name, value)
-    };
-    fields.into_iter().map(numbers).collect()
+/// Converts quoted numbers and booleans such as `"20"`, which spreadsheets and some programs write, into real ones.
+pub(super) fn unquote_scalars(fields: Map<String, Value>) -> Map<String, Value> {
+    fields
+        .into_iter()
+        .map(|(name, value)| {
+            let value = if STRING_FIELDS.contains(&name.as_str()) { value } else { unquote_value(value) };
+            (name, value)
+        })
+        .collect()
 }
 
-fn number_of(value: Value) -> Value {
+fn unquote_value(value: Value) -> Value {
     match value {
         Value::String(text) => match serde_json::from_str(&text.to_ascii_lowercase()) {
-            Ok(value @ (Value::Number(_) | Value::Bool(_))) => usual(value).unwrap_or_default(),
+            Ok(scalar @ (Value::Number(_) | Value::Bool(_))) => normalize(scalar).unwrap_or_default(),
             _ => Value::String(text),
         },
-        Value::Array(values) => Value::Array(values.into_iter().map(number_of).collect()),
-        Value::Object(fields) => Value::Object(with_numbers(fields)),
+        Value::Array(items) => Value::Array(items.into_iter().map(unquote_value).collect()),
+        Value::Object(fields) => Value::Object(unquote_scalars(fields)),
         other => other,
     }
 }
 
-/// Returns the line in all forms that lack one field. A value that was found stays found: it is shown as it was written.
-pub(super) fn without_one(fields: &Map<String, Value>) -> impl Iterator<Item = String> {
-    let is_found = fields.get("event").is_some_and(|event| event == "record_found");
-    fields.keys().filter(|name| !["t", "event"].contains(&name.as_str())).map(move |name| {
-        let mut rest = fields.clone();
-        if let Some(bad) = rest.remove(name)
-            && is_found
-            && name == "value"
-        {
-            let text = Map::from_iter([("text".to_owned(), Value::String(bad.to_string()))]);
-            rest.insert(name.clone(), Value::Object(text));
-        }
-        Value::Object(rest).to_string()
-    })
+/// Returns a copy of `fields` without the field `name`, or `None` if that field is required in every line.
+pub(super) fn without_field(fields: &Map<String, Value>, name: &str) -> Option<Map<String, Value>> {
+    if matches!(name, "t" | "event") {
+        return None;
+    }
+
+    let mut remaining = fields.clone();
+    let removed = remaining.remove(name)?;
+
+    // A record that was found must still count as found, so its invalid value is kept as the text that was written.
+    if name == "value" && is_event(fields, "record_found") {
+        let text = Map::from_iter([("text".to_owned(), Value::String(removed.to_string()))]);
+        remaining.insert(name.to_owned(), Value::Object(text));
+    }
+    Some(remaining)
 }
 
-/// Replaces what is not JSON: outside of texts, what is no number by `null`; inside, half a surrogate pair, which Python
-/// writes for bytes that are no text.
-fn valid(line: &str) -> String {
-    let (mut clean, mut rest, mut is_text) = (String::with_capacity(line.len()), line, false);
+fn is_event(fields: &Map<String, Value>, name: &str) -> bool {
+    fields.get("event").is_some_and(|event| event == name)
+}
+
+/// Rewrites common extensions of JSON into valid JSON.
+///
+/// Outside of strings, non-finite numbers become `null` and trailing commas are removed. Inside strings, unpaired
+/// surrogates, which Python writes for bytes that are not text, become the replacement character.
+fn sanitize_json(line: &str) -> String {
+    let mut output = String::with_capacity(line.len());
+    let mut rest = line;
+    let mut in_string = false;
+
     while let Some(next) = rest.chars().next() {
-        if !is_text && let Some(word) = NO_NUMBERS.iter().find(|word| rest.starts_with(**word)) {
-            clean.push_str("null");
-            rest = &rest[word.len()..];
-            continue;
-        }
-        if !is_text && next == ',' && rest[1..].trim_start().starts_with(['}', ']']) {
-            rest = &rest[1..]; // a comma after the last item
-            continue;
-        }
-        let taken = match (surrogate(rest), surrogate(rest.get(ESCAPE..).unwrap_or_default())) {
-            (Some(0xd800..0xdc00), Some(0xdc00..)) => 2 * ESCAPE,
-            (Some(_), _) => {
-                clean.push('\u{fffd}');
-                rest = &rest[ESCAPE..];
+        if !in_string {
+            if let Some(after) = NON_FINITE_LITERALS.iter().find_map(|literal| rest.strip_prefix(literal)) {
+                output.push_str("null");
+                rest = after;
                 continue;
             }
-            (None, _) if is_text && next == '\\' => 1 + rest[1..].chars().next().map_or(0, char::len_utf8),
+            if let Some(after) = rest.strip_prefix(',')
+                && after.trim_start().starts_with(['}', ']'])
+            {
+                rest = after;
+                continue;
+            }
+        }
+
+        let first_surrogate = leading_surrogate(rest);
+        let second_surrogate = rest.get(UNICODE_ESCAPE_LEN..).and_then(leading_surrogate);
+        let token_len = match (first_surrogate, second_surrogate) {
+            (Some(0xd800..0xdc00), Some(0xdc00..)) => 2 * UNICODE_ESCAPE_LEN,
+            (Some(_), _) => {
+                output.push(char::REPLACEMENT_CHARACTER);
+                rest = &rest[UNICODE_ESCAPE_LEN..];
+                continue;
+            }
+            // An escape is copied as a whole, so that an escaped quote does not end the string.
+            (None, _) if in_string && next == '\\' => 1 + rest[1..].chars().next().map_or(0, char::len_utf8),
             (None, _) => next.len_utf8(),
         };
-        is_text ^= next == '"';
-        let (taken, after) = rest.split_at(taken);
-        clean.push_str(taken);
-        rest = after;
+
+        if next == '"' {
+            in_string = !in_string;
+        }
+        output.push_str(&rest[..token_len]);
+        rest = &rest[token_len..];
     }
-    clean
+    output
 }
 
-/// Bytes of an escaped character: `\udce9`.
-const ESCAPE: usize = 6;
-
-/// Returns the half of a surrogate pair with which a text begins.
-fn surrogate(text: &str) -> Option<u16> {
+/// Returns the code unit if `text` starts with an escaped UTF-16 surrogate.
+fn leading_surrogate(text: &str) -> Option<u16> {
     let digits = text.strip_prefix("\\u")?.get(..4)?;
     u16::from_str_radix(digits, 16).ok().filter(|unit| (0xd800..0xe000).contains(unit))
 }
 
-/// Returns a value in its usual form; `None` if it is missing.
-fn usual(value: Value) -> Option<Value> {
-    Some(match value {
-        Value::Null => return None,
-        Value::Number(number) => Value::Number(whole(&number).unwrap_or(number)),
-        Value::Array(values) => Value::Array(values.into_iter().filter_map(usual).collect()),
+/// Recursively removes `null` values and converts integral floats to integers. Returns `None` for `null` itself.
+fn normalize(value: Value) -> Option<Value> {
+    match value {
+        Value::Null => None,
+        Value::Number(number) => Some(Value::Number(float_to_integer(&number).unwrap_or(number))),
+        Value::Array(items) => Some(Value::Array(items.into_iter().filter_map(normalize).collect())),
         Value::Object(fields) => {
-            Value::Object(fields.into_iter().filter_map(|(name, value)| Some((name, usual(value)?))).collect())
+            let fields = fields.into_iter().filter_map(|(name, value)| Some((name, normalize(value)?)));
+            Some(Value::Object(fields.collect()))
         }
-        other => other,
-    })
+        other => Some(other),
+    }
 }
 
-fn whole(number: &Number) -> Option<Number> {
-    let float = number.as_f64().filter(|float| number.is_f64() && float.fract() == 0.0 && float.abs() < MAX_WHOLE)?;
-    #[expect(clippy::cast_possible_truncation, reason = "it is whole and in range")]
-    let whole = float as i64;
-    Some(whole.into())
+/// Converts a float such as `20.0` into an integer, if that loses nothing.
+fn float_to_integer(number: &Number) -> Option<Number> {
+    let float = number.as_f64()?;
+    let is_integral = number.is_f64() && float.fract() == 0.0 && float.abs() < MAX_EXACT_INTEGER;
+    if !is_integral {
+        return None;
+    }
+
+    #[expect(clippy::cast_possible_truncation, reason = "the value is integral and in range")]
+    let integer = float as i64;
+    Some(integer.into())
 }

@@ -1,17 +1,17 @@
-//! The line format: one JSON object per event, the same on standard output, in a recording and in a replay.
+//! The JSON Lines format of events, which is the same on standard output, in recordings and in replays.
 //!
 //! ```text
 //!   {"t":0.250131,"event":"command","n":1,"line":"get greeting"}
-//!     │            │               └ its fields; readers skip those that they do not know
-//!     │            └ the event's name; readers skip events that they do not know
-//!     └ seconds since the session's start, in whole microseconds
+//!     │            │               └ the fields of the event; readers ignore unknown fields
+//!     │            └ the name of the event; readers ignore unknown events
+//!     └ seconds since the start of the session, with microsecond precision
 //! ```
 //!
-//! The types of the events define the fields and their order, by serde.
+//! The fields and their order are defined by the serde implementations of the event types.
 //!
-//! Some fields are *derived*: the state adds them to an event that it has applied (`verdict`, `rounds`, …). They are
-//! for programs that read the lines; a replay derives them again. A `command_finished` with a `query` or a `step` is
-//! derived as a whole.
+//! Some fields, such as `verdict` and `rounds`, are *derived*: the state computes them when it applies an event. They
+//! are written for other programs to use, and a replay ignores them and computes them again. A `command_finished` line
+//! with a `query` or `step` field is derived in its entirety.
 
 mod decode;
 mod encode;
@@ -20,7 +20,7 @@ mod mend;
 #[cfg(test)]
 mod tests;
 
-pub(super) use decode::timestamp;
+pub(super) use decode::timestamp_from_secs;
 pub use decode::{Read, read};
 pub use encode::Encoder;
 pub use fault::LineFault;
@@ -36,31 +36,32 @@ use crate::dht::{
     verdict::Code,
 };
 
-/// What the state derives from an event that it has applied.
+/// The data that the state derives from an event when it applies it.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub enum Derived {
     #[default]
     Nothing,
-    /// Whether the peer of a change in the routing table is connected.
+    /// Whether the peer affected by a routing table change is connected.
     Connected(bool),
     /// The result of a query.
     Query(Box<FinishedQuery>),
-    /// This step completes its command.
+    /// The event is the last step of a `step` command.
     Step {
+        /// The ID of the command.
         command: u64,
         /// The result of the command, as a sentence.
         verdict: String,
     },
 }
 
-/// The result of a query, with everything that a reader needs to know of it.
+/// A summary of a finished query, for programs that read the lines.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct FinishedQuery {
     #[serde(skip)]
     pub kind: Kind,
     #[serde(skip)]
     pub key: Key,
-    /// The command that started it.
+    /// The ID of the command that started the query.
     #[serde(skip)]
     pub command: Option<u64>,
     #[serde(skip)]
@@ -69,18 +70,18 @@ pub struct FinishedQuery {
     pub lasted: Duration,
     /// The result, as a sentence.
     pub verdict: String,
-    /// The highest hop that was queried, plus one.
+    /// The highest zero-based hop that was queried, plus one.
     pub rounds: u16,
     /// The peers that acknowledged the value, or to which the announcement was sent.
     #[serde(with = "field", skip_serializing_if = "Vec::is_empty")]
     pub stored: Vec<PeerId>,
-    /// The different values found.
+    /// The distinct values that were found.
     #[serde(with = "field", skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<Vec<u8>>,
-    /// The providers found, at most a few of them.
+    /// The first few providers that were found.
     #[serde(with = "field", skip_serializing_if = "Vec::is_empty")]
     pub providers: Vec<PeerId>,
-    /// How many more were found.
+    /// The number of providers that were found but are not listed.
     #[serde(skip_serializing_if = "is_default")]
     pub more_providers: usize,
     /// How many of the peers that kad counts as queried are providers without an address.

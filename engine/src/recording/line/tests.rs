@@ -1,4 +1,4 @@
-//! Every event can be written and read back, and errors in lines are described.
+//! Tests that every event survives a round trip, and that invalid lines produce helpful errors.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,62 +19,70 @@ use crate::dht::{
 };
 use random::RandomEvents;
 
-static RANDOM: LazyLock<RandomEvents<Event>> = LazyLock::new(|| {
-    RandomEvents::new((1..9).map(every::peer), |line| match super::read(line) {
+static RANDOM_EVENTS: LazyLock<RandomEvents<Event>> = LazyLock::new(|| {
+    RandomEvents::new((1..9).map(every::peer), |line| match read(line) {
         Ok(Read::Event(_, event)) => Some(event),
         _ => None,
     })
 });
 
-/// The text of samples that consist of words only.
-const OTHER: &str = "something else";
+/// The text of those samples that have no structured fields.
+const FREE_TEXT: &str = "something else";
 
-/// The file with the lines of every event.
-const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/golden/every-event.jsonl");
+/// The golden file, which has at least one line for every event.
+const GOLDEN_PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/golden/every-event.jsonl");
 
-fn read(line: &str) -> Result<Read, LineFault> {
-    super::read(line.as_bytes())
+/// The interval between the timestamps of consecutive events in the golden file.
+const GOLDEN_INTERVAL_MICROS: u64 = 250_131;
+
+fn read_str(line: &str) -> Result<Read, LineFault> {
+    read(line.as_bytes())
 }
 
-/// Returns every event as lines, with `…` in place of sentences, which may be reworded.
-fn written() -> String {
-    let (mut encoder, mut written) = (Encoder::default(), String::new());
-    for (number, (event, derived)) in (0..).zip(every::events()) {
-        let lines = encoder.lines(Timestamp(number * 250_131), &event, &derived);
-        written.push_str(std::str::from_utf8(lines).expect("is text"));
+/// Encodes every sample event. Messages for users are replaced with `…`, because their wording may change.
+fn encode_all_events() -> String {
+    let mut encoder = Encoder::default();
+    let mut written = String::new();
+    for (index, (event, derived)) in (0..).zip(every::events()) {
+        let lines = encoder.lines(Timestamp(index * GOLDEN_INTERVAL_MICROS), &event, &derived);
+        written.push_str(std::str::from_utf8(lines).expect("valid UTF-8"));
     }
+
     let mut sentences: Vec<_> = Failure::samples().iter().map(ToString::to_string).collect();
     sentences.extend(Warning::samples().iter().map(ToString::to_string));
     sentences.push(every::refused().text);
-    for sentence in sentences.iter().filter(|sentence| *sentence != OTHER) {
-        written = written.replace(&serde_json::to_string(sentence).expect("is text"), "\"…\"");
+    for sentence in sentences.iter().filter(|sentence| *sentence != FREE_TEXT) {
+        written = written.replace(&serde_json::to_string(sentence).expect("a string can be serialized"), "\"…\"");
     }
     written
 }
 
-/// Programs read these lines, and a change to an existing one breaks them. `KADSCOPE_BLESS=1 cargo test --lib
-/// golden_lines` writes the file again: `git diff` must show only added lines.
+/// Other programs depend on these lines, so existing ones must never change. To regenerate the file, run
+/// `KADSCOPE_BLESS=1 cargo test --lib golden_lines`, and check that `git diff` shows only added lines.
 #[test]
 fn events_are_written_as_golden_lines() {
-    let written = written();
+    let written = encode_all_events();
     if env::var_os("KADSCOPE_BLESS").is_some() {
-        fs::write(GOLDEN, &written).expect("can be written");
+        fs::write(GOLDEN_PATH, &written).expect("the file is writable");
     }
-    let golden = fs::read_to_string(GOLDEN).expect("is there");
-    for (golden, written) in golden.lines().zip(written.lines()) {
-        assert_eq!(golden, written);
+
+    let golden = fs::read_to_string(GOLDEN_PATH).expect("the file exists");
+    // Comparing line by line first gives a readable failure message.
+    for (golden_line, written_line) in golden.lines().zip(written.lines()) {
+        assert_eq!(golden_line, written_line);
     }
     assert_eq!(golden, written);
 }
 
 #[test]
 fn golden_lines_are_read_as_their_events() {
-    let golden = fs::read_to_string(GOLDEN).expect("is there");
-    let read = golden.lines().map(|line| read(line).expect(line));
-    let mut read = read.filter(|read| *read != Read::Derived);
-    for (number, (event, _)) in (0..).zip(every::events()) {
+    let golden = fs::read_to_string(GOLDEN_PATH).expect("the file exists");
+    let mut decoded =
+        golden.lines().map(|line| read_str(line).expect(line)).filter(|decoded| *decoded != Read::Derived);
+
+    for (index, (event, _)) in (0..).zip(every::events()) {
         let event = match event {
-            Event::Notice { warning } if warning != Warning::Recorded(OTHER.to_owned()) => {
+            Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
                 Event::Notice { warning: Warning::Recorded("…".to_owned()) }
             }
             Event::CommandFinished { n, answer: Answer { failure: Some(_), .. } } => {
@@ -82,33 +90,38 @@ fn golden_lines_are_read_as_their_events() {
             }
             event => event,
         };
-        assert_eq!(read.next(), Some(Read::Event(Timestamp(number * 250_131), event)));
+        assert_eq!(decoded.next(), Some(Read::Event(Timestamp(index * GOLDEN_INTERVAL_MICROS), event)));
     }
-    assert_eq!(read.next(), None);
+    assert_eq!(decoded.next(), None);
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 64, rng_seed: RngSeed::Fixed(62), ..ProptestConfig::default() })]
 
     #[test]
-    fn every_event_survives_being_written_and_read(seed: u64) {
-        let (mut random, mut encoder) = (Rng::with_seed(seed), Encoder::default());
+    fn every_event_round_trips(seed: u64) {
+        let mut rng = Rng::with_seed(seed);
+        let mut encoder = Encoder::default();
         for _ in 0..100 {
-            let at = Timestamp(random.u64(..) >> random.u32(14..64));
-            let from_elsewhere = RANDOM.any(&mut random); // may combine fields that kadscope never writes together
-            let ours = super::read(encoder.lines(at, &from_elsewhere, &Derived::Nothing));
-            let Ok(Read::Event(_, event)) = &ours else { return Err(TestCaseError::fail(format!("{ours:?}"))) };
+            let at = Timestamp(rng.u64(..) >> rng.u32(14..64));
+            // A random event may combine fields that kadscope never writes together. One round trip normalizes it.
+            let arbitrary = RANDOM_EVENTS.any(&mut rng);
+            let normalized = read(encoder.lines(at, &arbitrary, &Derived::Nothing));
+            let Ok(Read::Event(_, event)) = &normalized else {
+                return Err(TestCaseError::fail(format!("{normalized:?}")));
+            };
+
             let line = encoder.lines(at, event, &Derived::Nothing);
-            prop_assert_eq!(&super::read(line), &ours);
-            let text = std::str::from_utf8(line).expect("is text");
+            prop_assert_eq!(&read(line), &normalized);
+            let text = std::str::from_utf8(line).expect("valid UTF-8");
             prop_assert!(!text.trim_end().contains(crate::dht::is_hostile), "{text}");
         }
     }
 
     #[test]
-    fn whatever_is_read_nothing_panics(line: Vec<u8>, text in "\\{\"t\":[-0-9.e]{1,9},\"event\":\"[a-z_]{4,16}\"(,\"[a-z]{1,8}\":(-?[0-9]{1,30}|\"[^\"]{0,9}\"|\\[\\]|null)){0,4}\\}") {
-        let _ = super::read(&line);
-        let _ = read(&text);
+    fn arbitrary_input_does_not_panic(line: Vec<u8>, text in "\\{\"t\":[-0-9.e]{1,9},\"event\":\"[a-z_]{4,16}\"(,\"[a-z]{1,8}\":(-?[0-9]{1,30}|\"[^\"]{0,9}\"|\\[\\]|null)){0,4}\\}") {
+        let _ = read(&line);
+        let _ = read_str(&text);
     }
 }
 
@@ -138,17 +151,18 @@ fn unknown_parts_are_skipped() {
     let notice = |text: &str| {
         Ok(Read::Event(Timestamp(1_500_000), Event::Notice { warning: Warning::Recorded(text.to_owned()) }))
     };
-    assert_eq!(read(r#"{"new":{"a":[1,{}]},"event":"notice","text":"a","t":1.5,"x":null}"#), notice("a"));
-    assert_eq!(read(r#"{"t":1.5,"event":"moonrise","peer":"x"}"#), Ok(Read::Unknown("moonrise".to_owned())));
-    let later = read(
+    assert_eq!(read_str(r#"{"new":{"a":[1,{}]},"event":"notice","text":"a","t":1.5,"x":null}"#), notice("a"));
+    assert_eq!(read_str(r#"{"t":1.5,"event":"moonrise","peer":"x"}"#), Ok(Read::Unknown("moonrise".to_owned())));
+
+    let newer = read_str(
         r#"{"t":0,"event":"session","version":9,"peer":"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN","protocol":"/p","k":20,"alpha":3,"mode":"server","nodes":0}"#,
     );
-    assert!(matches!(later, Ok(Read::Later(_, Event::Node(NodeEvent::Session(_)), 9))), "{later:?}");
+    assert!(matches!(newer, Ok(Read::NewerVersion(_, Event::Node(NodeEvent::Session(_)), 9))), "{newer:?}");
 }
 
 #[test]
 fn errors_in_line_are_described() {
-    for (line, fault) in [
+    for (line, message) in [
         ("", "column 0: EOF while parsing a value"),
         ("hello", "column 1: expected value"),
         ("{}", "the field t is missing"),
@@ -160,26 +174,51 @@ fn errors_in_line_are_described() {
         (r#"{"t":1,"event":"mode_changed","mode":"a\nb"}"#, "mode: a�b is not a mode"),
         (r#"{"t":1,"event":"record_expired","key":{"hex":"abc"}}"#, "key: abc is not pairs of hex digits"),
     ] {
-        assert_eq!(read(line).expect_err(line).to_string(), fault, "{line}");
+        assert_eq!(read_str(line).expect_err(line).to_string(), message, "{line}");
     }
+}
+
+/// The path of an error is known for `closer`. It is not known for `count`, which belongs to a flattened type, or for
+/// `phase`, which is checked after all fields have been read.
+#[test]
+fn invalid_field_is_found_with_and_without_error_path() {
+    let peer = every::peer(2);
+    let read_rpc = |fields: &str| {
+        read_str(&format!(r#"{{"t":1,"event":"rpc","direction":"out","kind":"GET_VALUE","peer":"{peer}",{fields}}}"#))
+    };
+    let invalid = |field: &str, reason: &str| LineFault::InvalidField { field: field.into(), reason: reason.into() };
+    let Ok(Read::Event(at, event)) = read_rpc(r#""phase":"answered""#) else { panic!("the line is valid") };
+
+    let expected = Read::Partial(at, event.clone(), invalid("closer", " is not a peer ID"));
+    assert_eq!(read_rpc(r#""phase":"answered","closer":[""]"#), Ok(expected));
+
+    let result = read_rpc(r#""phase":"answered","count":"x""#);
+    assert!(matches!(&result, Ok(Read::Partial(_, partial, _)) if *partial == event), "{result:?}");
+
+    assert_eq!(read_rpc(r#""phase":"x""#), Err(invalid("phase", "x is not a phase of a message")));
 }
 
 #[test]
 fn warnings_and_failed_dials_have_unique_codes() {
     let mut encoder = Encoder::default();
-    let mut written = |event: &Event| -> serde_json::Value {
-        serde_json::from_slice(encoder.lines(Timestamp(0), event, &Derived::Nothing)).expect("is JSON")
+    let mut to_json = |event: &Event| -> serde_json::Value {
+        serde_json::from_slice(encoder.lines(Timestamp(0), event, &Derived::Nothing)).expect("valid JSON")
     };
+
     let mut codes = BTreeSet::new();
     for warning in Warning::samples() {
-        let line = written(&Event::Notice { warning: warning.clone() });
-        assert_eq!((&line["code"], line["text"].is_string()), (&warning.code().into(), true), "{line}");
+        let line = to_json(&Event::Notice { warning: warning.clone() });
+        assert_eq!(line["code"], warning.code(), "{line}");
+        assert!(line["text"].is_string(), "{line}");
         assert!(codes.insert(warning.code()), "{line}");
     }
+
     let failures: BTreeSet<_> = Failure::samples().iter().map(Failure::code).collect();
     assert_eq!(failures.len(), Failure::samples().len());
-    let line = written(&Event::CommandFinished { n: 1, answer: every::refused() });
-    assert_eq!((&line["outcome"], &line["failure"]), (&"failed".into(), &"refused".into()), "{line}");
+
+    let line = to_json(&Event::CommandFinished { n: 1, answer: every::refused() });
+    assert_eq!(line["outcome"], "failed", "{line}");
+    assert_eq!(line["failure"], "refused", "{line}");
 }
 
 #[test]
@@ -190,47 +229,53 @@ fn contradictory_outcome_is_ignored() {
         let line =
             format!(r#"{{"t":0,"event":"command_finished","n":1,"ok":{ok},"outcome":"{outcome}","verdict":"said"}}"#);
         let answer = Answer::new(code, "said");
-        assert_eq!(read(&line), Ok(Read::Event(Timestamp(0), Event::CommandFinished { n: 1, answer })));
+        assert_eq!(read_str(&line), Ok(Read::Event(Timestamp(0), Event::CommandFinished { n: 1, answer })));
     }
 }
 
-/// The tables of docs/events.md have every field of every event, and no other.
+/// The tables of docs/events.md must list exactly the fields that each event has.
 #[test]
 fn manual_lists_every_field() {
-    let quoted = |cell: &str| -> BTreeSet<String> {
-        let cell = cell.replace("*why*", "`failure` `reason` `found` `after` `ways` `limit`"); // as the page says
+    let backticked_words = |cell: &str| -> BTreeSet<String> {
+        // The page defines `*why*` as shorthand for these fields.
+        let cell = cell.replace("*why*", "`failure` `reason` `found` `after` `ways` `limit`");
         cell.split('`').skip(1).step_by(2).map(str::to_owned).collect()
     };
     let tables = include_str!("../../../../docs/events.md").split("| event | fields |").skip(1);
     let rows = tables.flat_map(|table| table.lines().skip(2).take_while(|line| line.starts_with('|')));
-    let mut told = BTreeMap::new();
+    let mut documented = BTreeMap::new();
     for row in rows {
         let (names, fields) = row[1..].split_once('|').expect("two cells");
-        told.extend(quoted(names).into_iter().map(|name| (name, quoted(fields))));
+        documented.extend(backticked_words(names).into_iter().map(|name| (name, backticked_words(fields))));
     }
+
     let mut written: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     let mut encoder = Encoder::default();
     for (event, derived) in every::events() {
         for line in encoder.lines(Timestamp(0), &event, &derived).split_inclusive(|byte| *byte == b'\n') {
-            let line: serde_json::Value = serde_json::from_slice(line).expect("is JSON");
+            let line: serde_json::Value = serde_json::from_slice(line).expect("valid JSON");
             let fields = written.entry(line["event"].as_str().expect("a name").to_owned()).or_default();
-            names_in(&line, fields);
+            collect_field_names(&line, fields);
         }
     }
-    assert_eq!(told, written);
+    assert_eq!(documented, written);
 }
 
-/// Collects the names of all fields, except those of every line and those of encoded bytes.
-fn names_in(value: &serde_json::Value, names: &mut BTreeSet<String>) {
+/// Collects the names of all fields at any depth, except for `t`, `event`, and the `text` or `hex` of encoded bytes.
+fn collect_field_names(value: &serde_json::Value, names: &mut BTreeSet<String>) {
     match value {
         serde_json::Value::Object(bytes) if bytes.len() == 1 => {}
         serde_json::Value::Object(fields) => {
             for (name, value) in fields.iter().filter(|(name, _)| *name != "t" && *name != "event") {
                 names.insert(name.clone());
-                names_in(value, names);
+                collect_field_names(value, names);
             }
         }
-        serde_json::Value::Array(values) => values.iter().for_each(|value| names_in(value, names)),
+        serde_json::Value::Array(items) => {
+            for item in items {
+                collect_field_names(item, names);
+            }
+        }
         _ => {}
     }
 }
