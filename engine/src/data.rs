@@ -1,9 +1,12 @@
-//! The folder of `--data`: what this node publishes, and when it last did, across restarts.
+//! The directory given by `--data`, which keeps this node's own records and their publication times across restarts.
 //!
-//! `records.jsonl` has one line per change. A line is written and synced before its command goes on, so the process
-//! may be killed at any moment. A shorter file replaces it at each start, and when most of it is outdated. If another
-//! program moves or changes the file meanwhile, it is written anew. `lock` keeps other processes out. `identity` has the
-//! node's private key, and is read elsewhere.
+//! The directory contains three files:
+//!
+//! - `records.jsonl` is a journal with one line per change. Each change is synced to disk before its command continues,
+//!   so the process may be killed at any time. The journal is compacted at every start and whenever most of it is
+//!   obsolete. If another program moves or modifies it, it is rewritten from memory.
+//! - `lock` keeps other processes out.
+//! - `identity` holds the private key of the node, and is read by a different module.
 
 mod lock;
 
@@ -11,6 +14,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, DirBuilder, File, Metadata},
     io::{self, BufRead as _, BufReader, ErrorKind, Read as _, Write as _},
+    iter, mem,
     path::{Path, PathBuf},
     sync::Arc,
     time::{Duration, SystemTime, UNIX_EPOCH},
@@ -22,42 +26,43 @@ use serde::{Deserialize, Serialize};
 use crate::{
     dht::{CopyKind, DataWarning, Key, PeerId, Warning, field, system},
     files::{self, PRIVATE, WRITE_TIMEOUT},
-    text::{CleanReader, MARK, MAX_LINE},
+    text::{MAX_LINE, NormalizingReader, UTF8_BOM},
     time_of_day,
 };
-use lock::Lock;
 pub use lock::User;
+use lock::{DirLock, LockError, LockFn};
 
-/// The version of the format. Later versions begin with the same line, and a higher number.
-const VERSION: u32 = 1;
-const RECORDS: &str = "records.jsonl";
-/// The next `records.jsonl`, until it is complete.
-const NEXT: &str = "records.next";
-/// Bytes of outdated lines that are not worth a new file.
-const SLACK: u64 = 1024 * 1024;
+/// The version of the journal format. Future versions must start with the same header line, with a higher number.
+const FORMAT_VERSION: u32 = 1;
+const JOURNAL_FILE: &str = "records.jsonl";
+/// The name under which a new journal is written before it replaces the old one.
+const NEXT_JOURNAL_FILE: &str = "records.next";
+/// The journal may always accumulate this many bytes of obsolete lines before it is compacted.
+const COMPACTION_SLACK_BYTES: u64 = 1024 * 1024;
 
-/// Why a folder cannot be used.
+/// An error that prevents a data directory from being used.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot use the data folder {}: {}", path.display(), system(source))]
-    Unusable { path: PathBuf, source: io::Error },
-    #[error("{}", lock::in_use(folder, user.as_ref()))]
-    InUse { folder: PathBuf, user: Option<User> },
+    Io { path: PathBuf, source: io::Error },
+    #[error("{}", lock::in_use_message(dir, owner.as_ref()))]
+    InUse { dir: PathBuf, owner: Option<User> },
     #[error("{} was written by a later version of kadscope. Use that version, or another data folder", .0.display())]
-    Later(PathBuf),
+    NewerVersion(PathBuf),
     #[error(
-        "the data folder {} has {count} records of this node, more than --max-records {most} allows. Start with a \
+        "the data folder {} has {count} records of this node, more than --max-records {limit} allows. Start with a \
          larger number", path.display()
     )]
-    TooMany { path: PathBuf, count: usize, most: usize },
+    TooManyRecords { path: PathBuf, count: usize, limit: usize },
 }
 
-/// A line of the file.
+/// One line of the journal.
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
-enum Line {
-    /// The first line.
-    Data {
+enum JournalEntry {
+    /// The first line of every journal.
+    #[serde(rename = "data")]
+    Header {
         version: u32,
     },
     Put {
@@ -78,434 +83,556 @@ enum Line {
     Published {
         key: Key,
         #[serde(flatten)]
-        sent: Sent,
+        publication: Publication,
     },
     /// The provider record was sent to another peer.
     Announced {
         key: Key,
         #[serde(flatten)]
-        sent: Sent,
+        publication: Publication,
     },
 }
 
-/// When a record was last sent to other peers.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-struct Sent {
-    /// In seconds since 1970.
-    at: u64,
-    /// The publisher. `--identity` can change it.
-    #[serde(with = "field")]
-    by: PeerId,
-}
-
-impl Sent {
-    fn line(self, kind: CopyKind, key: Key) -> Line {
+impl JournalEntry {
+    fn for_publication(kind: CopyKind, key: Key, publication: Publication) -> Self {
         match kind {
-            CopyKind::Value => Line::Published { key, sent: self },
-            CopyKind::Provider => Line::Announced { key, sent: self },
+            CopyKind::Value => Self::Published { key, publication },
+            CopyKind::Provider => Self::Announced { key, publication },
         }
+    }
+
+    /// Encodes the entry as a line, including its newline.
+    fn encode(&self) -> io::Result<Vec<u8>> {
+        let mut line = serde_json::to_vec(self)?;
+        line.push(b'\n');
+        Ok(line)
     }
 }
 
+/// When and by whom a record was last sent to other peers.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct Publication {
+    #[serde(rename = "at")]
+    unix_seconds: u64,
+    /// The peer ID of the node at that time. It can change between runs because of `--identity`.
+    #[serde(rename = "by", with = "field")]
+    publisher: PeerId,
+}
+
 #[derive(Default, Debug)]
-struct Record {
-    /// Empty for a provider record.
+struct OwnRecord {
+    /// The value, which is empty for a provider record.
     value: Vec<u8>,
-    sent: Option<Sent>,
+    publication: Option<Publication>,
 }
 
-/// This node's own records, by what they are and their keys.
+/// This node's own records, which are the result of applying all entries of the journal.
 #[derive(Default, Debug)]
-struct Records(BTreeMap<(CopyKind, Key), Record>);
+struct OwnRecords {
+    by_key: BTreeMap<(CopyKind, Key), OwnRecord>,
+}
 
-impl Records {
-    fn apply(&mut self, line: Line) {
-        match line {
-            Line::Data { .. } => {}
-            Line::Put { key, value } => _ = self.0.insert((CopyKind::Value, key), Record { value, sent: None }),
-            Line::Provide { key } => _ = self.0.insert((CopyKind::Provider, key), Record::default()),
-            Line::Remove { key } => _ = self.0.remove(&(CopyKind::Value, key)),
-            Line::Unprovide { key } => _ = self.0.remove(&(CopyKind::Provider, key)),
-            Line::Published { key, sent } => self.sent(&(CopyKind::Value, key), sent),
-            Line::Announced { key, sent } => self.sent(&(CopyKind::Provider, key), sent),
+impl OwnRecords {
+    fn get(&self, kind: CopyKind, key: &Key) -> Option<&OwnRecord> {
+        self.by_key.get(&(kind, key.clone()))
+    }
+
+    fn count(&self, kind: CopyKind) -> usize {
+        self.by_key.keys().filter(|(record_kind, _)| *record_kind == kind).count()
+    }
+
+    fn apply(&mut self, entry: JournalEntry) {
+        match entry {
+            JournalEntry::Header { .. } => {}
+            JournalEntry::Put { key, value } => {
+                self.by_key.insert((CopyKind::Value, key), OwnRecord { value, publication: None });
+            }
+            JournalEntry::Provide { key } => {
+                self.by_key.insert((CopyKind::Provider, key), OwnRecord::default());
+            }
+            JournalEntry::Remove { key } => {
+                self.by_key.remove(&(CopyKind::Value, key));
+            }
+            JournalEntry::Unprovide { key } => {
+                self.by_key.remove(&(CopyKind::Provider, key));
+            }
+            JournalEntry::Published { key, publication } => self.set_publication(CopyKind::Value, key, publication),
+            JournalEntry::Announced { key, publication } => self.set_publication(CopyKind::Provider, key, publication),
         }
     }
 
-    fn sent(&mut self, record: &(CopyKind, Key), sent: Sent) {
-        if let Some(record) = self.0.get_mut(record) {
-            record.sent = Some(sent);
+    fn set_publication(&mut self, kind: CopyKind, key: Key, publication: Publication) {
+        if let Some(record) = self.by_key.get_mut(&(kind, key)) {
+            record.publication = Some(publication);
         }
     }
 
-    /// Returns the lines of a new file.
-    fn lines(&self) -> impl Iterator<Item = Line> {
-        let lines = self.0.iter().flat_map(|((kind, key), Record { value, sent })| {
-            let record = match kind {
-                CopyKind::Value => Line::Put { key: key.clone(), value: value.clone() },
-                CopyKind::Provider => Line::Provide { key: key.clone() },
+    /// Returns the entries of the shortest journal that reproduces these records.
+    fn to_entries(&self) -> impl Iterator<Item = JournalEntry> {
+        let entries = self.by_key.iter().flat_map(|((kind, key), record)| {
+            let creation = match kind {
+                CopyKind::Value => JournalEntry::Put { key: key.clone(), value: record.value.clone() },
+                CopyKind::Provider => JournalEntry::Provide { key: key.clone() },
             };
-            [record].into_iter().chain(sent.map(|sent| sent.line(*kind, key.clone())))
+            let publication =
+                record.publication.map(|publication| JournalEntry::for_publication(*kind, key.clone(), publication));
+            iter::once(creation).chain(publication)
         });
-        [Line::Data { version: VERSION }].into_iter().chain(lines)
+        iter::once(JournalEntry::Header { version: FORMAT_VERSION }).chain(entries)
     }
 }
 
-/// The folder, as the parts of a node share it.
+/// A data directory that is shared between the parts of a node.
 pub type SharedData = Arc<Mutex<Data>>;
 
-/// The open folder. No other process can open it meanwhile, if its disk has locks.
+/// An open data directory. No other process can open it at the same time, provided that its file system has locks.
+///
+/// If a method that changes a record fails, the directory is left as it was.
 #[derive(Debug)]
 pub struct Data {
-    folder: PathBuf,
-    records: Records,
-    file: File,
-    length: u64,
-    /// The length at which the file is replaced.
-    most: u64,
+    dir: PathBuf,
+    records: OwnRecords,
+    journal: JournalFile,
+    /// The length above which the journal is compacted.
+    compaction_threshold: u64,
     warnings: Vec<Warning>,
-    /// Whether the last look at the file found that it cannot be written.
+    /// Whether the last check failed to rewrite the journal. Consecutive failures are only reported once.
     is_failing: bool,
-    lock: Lock,
-}
-
-/// What a file contains.
-#[derive(Default)]
-struct Found {
-    records: Records,
-    /// The first damaged line.
-    damage: Option<u64>,
-    /// Bytes of its lines, if all of them are whole.
-    length: Option<u64>,
+    lock: DirLock,
 }
 
 impl Data {
-    /// Opens a folder for this process, and creates it if it does not exist. A damaged file is set aside; its readable
-    /// lines are used.
+    /// Opens and locks a data directory, creating it if it does not exist.
+    ///
+    /// If the journal is damaged, its readable lines are used and the original is kept as a backup.
     ///
     /// # Errors
-    /// Returns why the folder cannot be used. Its files are then unchanged.
-    pub fn open(folder: &Path, user: &User) -> Result<Self, Error> {
-        Self::open_locked(folder, user, files::lock)
+    /// Returns an error if the directory is inaccessible, is in use, or was written by a newer version. Its files are
+    /// then left unchanged.
+    pub fn open(dir: &Path, owner: &User) -> Result<Self, Error> {
+        Self::open_with_lock(dir, owner, files::lock)
     }
 
-    fn open_locked(folder: &Path, user: &User, lock: fn(&File) -> io::Result<bool>) -> Result<Self, Error> {
-        let unusable = |source| Error::Unusable { path: folder.to_owned(), source };
-        create(folder).map_err(unusable)?;
-        let lock = lock::lock(&folder.join("lock"), user, lock)
-            .map_err(unusable)?
-            .map_err(|user| Error::InUse { folder: folder.to_owned(), user })?;
-        let path = folder.join(RECORDS);
+    fn open_with_lock(dir: &Path, owner: &User, lock_file: LockFn) -> Result<Self, Error> {
+        let io_error = |source| Error::Io { path: dir.to_owned(), source };
+
+        create_private_dir(dir).map_err(io_error)?;
+        let lock = DirLock::acquire(&dir.join("lock"), owner, lock_file).map_err(|error| match error {
+            LockError::Held(owner) => Error::InUse { dir: dir.to_owned(), owner },
+            LockError::Io(source) => io_error(source),
+        })?;
+
         let mut warnings = Vec::new();
         if !lock.is_exclusive {
-            warnings.push(Warning::NoLocks { file: folder.display().to_string() });
+            warnings.push(Warning::NoLocks { file: display_path(dir) });
         }
-        let found = match File::open(&path) {
-            Ok(file) => read(file).map_err(unusable)?.ok_or(Error::Later(path.clone()))?,
+
+        let path = dir.join(JOURNAL_FILE);
+        let contents = match File::open(&path) {
+            Ok(file) => read_journal(file).map_err(io_error)?.ok_or_else(|| Error::NewerVersion(path.clone()))?,
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                warnings.extend(
-                    moved(folder).map(|found| Warning::Data(DataWarning::Missing { file: text(&path), found })),
-                );
-                Found::default()
+                if let Some(found) = find_rotated_journal(dir) {
+                    warnings.push(Warning::Data(DataWarning::Missing { file: display_path(&path), found }));
+                }
+                JournalContents::default()
             }
-            Err(error) => return Err(unusable(error)),
+            Err(error) => return Err(io_error(error)),
         };
-        if let Some(line) = found.damage {
-            let aside = text(&set_aside(folder, "damaged").map_err(unusable)?);
-            warnings.push(Warning::Data(DataWarning::Damaged { file: text(&path), line, aside }));
+
+        if let Some(line) = contents.first_damaged_line {
+            let backup = back_up_journal(dir, "damaged").map_err(io_error)?;
+            let warning = DataWarning::Damaged { file: display_path(&path), line, aside: display_path(&backup) };
+            warnings.push(Warning::Data(warning));
         }
-        // Without a lock, another node may be writing to the file: replaced, it would lose what follows.
-        let kept = found
-            .length
-            .filter(|_| !lock.is_exclusive && found.damage.is_none())
-            .and_then(|length| reopen(&path, length));
-        let (file, length) = kept.map_or_else(|| write(folder, &found.records, None), Ok).map_err(unusable)?;
-        let (folder, records, most) = (folder.to_owned(), found.records, most(length));
-        Ok(Self { folder, records, file, length, most, warnings, is_failing: false, lock })
+
+        // Without a lock, another node may be appending to the journal, and would lose its changes if it were replaced.
+        let journal = if !lock.is_exclusive
+            && let Some(length) = contents.intact_length()
+            && let Some(journal) = JournalFile::reopen(&path, length)
+        {
+            journal
+        } else {
+            JournalFile::create(dir, &contents.records, None).map_err(io_error)?
+        };
+
+        Ok(Self {
+            dir: dir.to_owned(),
+            records: contents.records,
+            compaction_threshold: compaction_threshold(journal.length),
+            journal,
+            warnings,
+            is_failing: false,
+            lock,
+        })
     }
 
     /// Returns the path of the node's private key.
     pub fn identity(&self) -> PathBuf {
-        self.folder.join("identity")
+        self.dir.join("identity")
     }
 
-    /// Returns the path of the file with the records.
+    /// Returns the path of the journal.
     pub fn file(&self) -> PathBuf {
-        self.folder.join(RECORDS)
+        self.dir.join(JOURNAL_FILE)
     }
 
-    /// Checks that a node can keep all records.
+    /// Checks that all records fit into a store with the given capacity.
     ///
     /// # Errors
-    /// Returns an error if there are more than `most` values, or keys that this node provides.
-    pub fn check_room(&self, most: usize) -> Result<(), Error> {
-        let count = |kind| self.records.0.keys().filter(|(of, _)| *of == kind).count();
-        let count = count(CopyKind::Value).max(count(CopyKind::Provider));
-        if count > most { Err(Error::TooMany { path: self.folder.clone(), count, most }) } else { Ok(()) }
-    }
-
-    /// Returns what was wrong with the folder since the last call.
-    pub fn take_warnings(&mut self) -> Vec<Warning> {
-        std::mem::take(&mut self.warnings)
-    }
-
-    /// Looks whether the file is still there as it was written, and writes it anew if not: the next start needs it. Call
-    /// this from time to time.
-    pub fn check(&mut self) {
-        match self.mend() {
-            Ok(()) => self.is_failing = false,
-            Err(error) if !self.is_failing => {
-                self.is_failing = true;
-                self.warnings
-                    .push(Warning::Data(DataWarning::NotWritten { file: text(&self.file()), reason: system(&error) }));
-            }
-            Err(_) => {}
+    /// Returns an error if there are more than `limit` values, or more than `limit` provided keys.
+    pub fn check_room(&self, limit: usize) -> Result<(), Error> {
+        let count = self.records.count(CopyKind::Value).max(self.records.count(CopyKind::Provider));
+        if count > limit {
+            return Err(Error::TooManyRecords { path: self.dir.clone(), count, limit });
         }
+        Ok(())
     }
 
-    /// Returns the own records: what they are, their keys, and their values, which provider records do not have.
+    /// Returns the warnings that have accumulated since the last call.
+    pub fn take_warnings(&mut self) -> Vec<Warning> {
+        mem::take(&mut self.warnings)
+    }
+
+    /// Rewrites the journal if another program has moved or modified it, so that it is there for the next start.
+    ///
+    /// This should be called periodically.
+    pub fn check(&mut self) {
+        let result = self.restore_if_changed();
+        if let Err(error) = &result
+            && !self.is_failing
+        {
+            let warning = DataWarning::NotWritten { file: display_path(&self.file()), reason: system(error) };
+            self.warnings.push(Warning::Data(warning));
+        }
+        self.is_failing = result.is_err();
+    }
+
+    /// Returns the kind, key and value of every record. The value of a provider record is empty.
     pub fn records(&self) -> impl Iterator<Item = (CopyKind, &Key, &[u8])> {
-        self.records.0.iter().map(|((kind, key), record)| (*kind, key, &*record.value))
+        self.records.by_key.iter().map(|((kind, key), record)| (*kind, key, record.value.as_slice()))
     }
 
-    /// Returns when this peer last sent a record to others, if it did. A time in the future is wrong and ignored.
-    pub fn last_sent(&self, kind: CopyKind, key: &Key, by: &PeerId) -> Option<SystemTime> {
-        let sent = self.record(kind, key)?.sent.filter(|sent| sent.by == *by)?;
-        let at = UNIX_EPOCH.checked_add(Duration::from_secs(sent.at))?;
-        (at <= time_of_day::now()).then_some(at)
+    /// Returns when `publisher` last sent a record to other peers. A time in the future must be wrong, and is ignored.
+    pub fn last_sent(&self, kind: CopyKind, key: &Key, publisher: &PeerId) -> Option<SystemTime> {
+        let publication = self.publication_by(kind, key, publisher)?;
+        let time = UNIX_EPOCH.checked_add(Duration::from_secs(publication.unix_seconds))?;
+        (time <= time_of_day::now()).then_some(time)
     }
 
-    /// Returns whether this peer ever sent a record to others. (Its clock may have been wrong.)
-    pub fn was_sent(&self, kind: CopyKind, key: &Key, by: &PeerId) -> bool {
-        self.record(kind, key).and_then(|record| record.sent).is_some_and(|sent| sent.by == *by)
+    /// Returns `true` if `publisher` has sent a record to other peers, even if its clock was wrong at the time.
+    pub fn was_sent(&self, kind: CopyKind, key: &Key, publisher: &PeerId) -> bool {
+        self.publication_by(kind, key, publisher).is_some()
     }
 
-    /// Returns the own value of a key.
+    fn publication_by(&self, kind: CopyKind, key: &Key, publisher: &PeerId) -> Option<Publication> {
+        self.records.get(kind, key)?.publication.filter(|publication| publication.publisher == *publisher)
+    }
+
+    /// Returns the value that this node has put under `key`.
     pub fn value(&self, key: &Key) -> Option<&[u8]> {
-        self.record(CopyKind::Value, key).map(|record| &*record.value)
+        self.records.get(CopyKind::Value, key).map(|record| record.value.as_slice())
     }
 
-    fn record(&self, kind: CopyKind, key: &Key) -> Option<&Record> {
-        self.records.0.get(&(kind, key.clone()))
-    }
-
-    /// Keeps an own value.
+    /// Persists a value that this node has put.
     ///
     /// # Errors
-    /// Returns why it cannot be written. The folder is then as before, as with the following functions.
+    /// Returns an error if the journal cannot be written.
     pub fn put(&mut self, key: &Key, value: &[u8]) -> io::Result<()> {
         if self.value(key) == Some(value) {
             return Ok(());
         }
-        self.change(Line::Put { key: key.clone(), value: value.to_owned() })
+        self.append(JournalEntry::Put { key: key.clone(), value: value.to_owned() }, Durability::Synced)
     }
 
-    /// Keeps a key that this node provides.
+    /// Persists that this node provides `key`.
     ///
     /// # Errors
-    /// Returns why it cannot be written.
+    /// Returns an error if the journal cannot be written.
     pub fn provide(&mut self, key: &Key) -> io::Result<()> {
-        if self.record(CopyKind::Provider, key).is_some() {
+        if self.records.get(CopyKind::Provider, key).is_some() {
             return Ok(());
         }
-        self.change(Line::Provide { key: key.clone() })
+        self.append(JournalEntry::Provide { key: key.clone() }, Durability::Synced)
     }
 
-    /// Drops an own record.
+    /// Removes a record, if it exists.
     ///
     /// # Errors
-    /// Returns why this cannot be written.
+    /// Returns an error if the journal cannot be written.
     pub fn remove(&mut self, kind: CopyKind, key: &Key) -> io::Result<()> {
-        if self.record(kind, key).is_none() {
+        if self.records.get(kind, key).is_none() {
             return Ok(());
         }
-        let key = key.clone();
-        self.change(match kind {
-            CopyKind::Value => Line::Remove { key },
-            CopyKind::Provider => Line::Unprovide { key },
-        })
+
+        let entry = match kind {
+            CopyKind::Value => JournalEntry::Remove { key: key.clone() },
+            CopyKind::Provider => JournalEntry::Unprovide { key: key.clone() },
+        };
+        self.append(entry, Durability::Synced)
     }
 
-    /// Notes that an own record was sent to other peers now. Does not wait for the disk: if the line is lost, the
-    /// record is only sent once more.
+    /// Records that `publisher` has just sent a record to other peers.
+    ///
+    /// This does not wait for the disk. If the entry is lost, the record is merely sent once more.
     ///
     /// # Errors
-    /// Returns why this cannot be written.
-    pub fn sent(&mut self, kind: CopyKind, key: &Key, by: PeerId) -> io::Result<()> {
-        if self.record(kind, key).is_none() {
+    /// Returns an error if the journal cannot be written.
+    pub fn sent(&mut self, kind: CopyKind, key: &Key, publisher: PeerId) -> io::Result<()> {
+        if self.records.get(kind, key).is_none() {
             return Ok(());
         }
-        let at = time_of_day::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-        self.append(Sent { at, by }.line(kind, key.clone()), |_| Ok(()))
+
+        let unix_seconds = time_of_day::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+        let entry = JournalEntry::for_publication(kind, key.clone(), Publication { unix_seconds, publisher });
+        self.append(entry, Durability::Buffered)
     }
 
-    fn change(&mut self, line: Line) -> io::Result<()> {
-        self.append(line, File::sync_data)
-    }
-
-    /// Writes a line, and applies it.
-    fn append(&mut self, line: Line, sync: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
-        self.mend()?;
-        if self.length > self.most {
-            self.renew()?;
+    /// Writes an entry to the journal, and then applies it to the records in memory.
+    fn append(&mut self, entry: JournalEntry, durability: Durability) -> io::Result<()> {
+        self.restore_if_changed()?;
+        if self.journal.length > self.compaction_threshold {
+            self.rewrite_journal()?;
         }
-        let text = text_of(&line)?;
-        if let Err(error) = self.file.write_all(&text).and_then(|()| sync(&self.file)) {
-            self.file.set_len(self.length)?; // the next line would follow half of this one
+
+        self.journal.append(&entry, durability)?;
+        self.records.apply(entry);
+        Ok(())
+    }
+
+    /// Rewrites the journal if another program has moved, deleted or modified it, for example to rotate logs.
+    fn restore_if_changed(&mut self) -> io::Result<()> {
+        let path = self.file();
+        let on_disk = fs::metadata(&path).ok();
+        if on_disk.as_ref().is_some_and(|metadata| self.journal.matches(metadata)) {
+            return Ok(());
+        }
+
+        if !self.lock.is_exclusive
+            && let Ok(Some(contents)) = File::open(&path).and_then(read_journal)
+            && let Some(length) = contents.intact_length()
+        {
+            return self.merge_shared_journal(contents.records, length);
+        }
+
+        let has_contents = on_disk.is_some_and(|metadata| metadata.len() > 0);
+        let backup = if has_contents { Some(back_up_journal(&self.dir, "replaced")?) } else { None };
+        self.rewrite_journal()?;
+
+        let warning = DataWarning::Replaced { file: display_path(&path), aside: backup.as_deref().map(display_path) };
+        self.warnings.push(Warning::Data(warning));
+        Ok(())
+    }
+
+    /// Adopts the records of another node that shares the directory, so that neither node drops those of the other.
+    fn merge_shared_journal(&mut self, on_disk: OwnRecords, length: u64) -> io::Result<()> {
+        let has_our_records = self.records.by_key.keys().all(|key| on_disk.by_key.contains_key(key));
+        self.records.by_key.extend(on_disk.by_key);
+
+        if has_our_records && let Some(journal) = JournalFile::reopen(&self.file(), length) {
+            self.journal = journal;
+            return Ok(());
+        }
+        self.rewrite_journal()
+    }
+
+    fn rewrite_journal(&mut self) -> io::Result<()> {
+        self.journal = JournalFile::create(&self.dir, &self.records, Some(&mut self.journal.file))?;
+        self.compaction_threshold = compaction_threshold(self.journal.length);
+        Ok(())
+    }
+}
+
+/// Whether a write waits until it has reached the disk.
+#[derive(Clone, Copy)]
+enum Durability {
+    Synced,
+    Buffered,
+}
+
+/// The journal, open for appending.
+#[derive(Debug)]
+struct JournalFile {
+    file: File,
+    /// The length that the file has unless another program has modified it.
+    length: u64,
+}
+
+impl JournalFile {
+    /// Opens an existing journal, provided that its length is that of the text that was read from it.
+    ///
+    /// The two differ if an editor has saved the file in a different encoding.
+    fn reopen(path: &Path, length: u64) -> Option<Self> {
+        let file = files::append(path, PRIVATE, WRITE_TIMEOUT).ok()?;
+        (file.metadata().ok()?.len() == length).then_some(Self { file, length })
+    }
+
+    /// Atomically replaces the journal with a compact one. `old_file` is the handle of the old journal, if it is open.
+    fn create(dir: &Path, records: &OwnRecords, old_file: Option<&mut File>) -> io::Result<Self> {
+        // A process that was killed in this function may have left the temporary file behind.
+        let next_path = dir.join(NEXT_JOURNAL_FILE);
+        if let Err(error) = fs::remove_file(&next_path)
+            && error.kind() != ErrorKind::NotFound
+        {
             return Err(error);
         }
-        self.length += text.len() as u64;
-        self.records.apply(line);
-        Ok(())
-    }
 
-    /// Writes the file anew if another program has moved, deleted or changed it, e.g. to rotate logs.
-    fn mend(&mut self) -> io::Result<()> {
-        let path = self.file();
-        let there = fs::metadata(&path).ok();
-        if there.as_ref().is_some_and(|there| self.is_unchanged(there)) {
-            return Ok(());
+        let mut contents = Vec::new();
+        for entry in records.to_entries() {
+            contents.extend(entry.encode()?);
         }
-        if !self.lock.is_exclusive
-            && let Ok(Some(Found { records, damage: None, length: Some(length) })) = File::open(&path).and_then(read)
+
+        let mut file = files::append(&next_path, PRIVATE, WRITE_TIMEOUT)?;
+        if let Err(error) = file.write_all(&contents).and_then(|()| file.sync_all()) {
+            // The disk may be full, so the space is released.
+            let _ = fs::remove_file(&next_path);
+            return Err(error);
+        }
+
+        let path = dir.join(JOURNAL_FILE);
+        let mut rename_result = fs::rename(&next_path, &path);
+        // On some file systems, Windows cannot replace a file that is open. Overwriting the old handle closes it.
+        if cfg!(windows)
+            && rename_result.is_err()
+            && let Some(old_file) = old_file
         {
-            // Another node shares the folder. Both need the records of both.
-            let has_all = self.records.0.keys().all(|record| records.0.contains_key(record));
-            self.records.0.extend(records.0);
-            if has_all && let Some((file, length)) = reopen(&path, length) {
-                (self.file, self.length) = (file, length);
-                return Ok(());
-            }
-            return self.renew();
+            *old_file = file.try_clone()?;
+            rename_result = fs::rename(&next_path, &path);
+            *old_file = files::append(&path, PRIVATE, WRITE_TIMEOUT)?;
         }
-        let aside = there.filter(|there| there.len() > 0).map(|_| set_aside(&self.folder, "replaced")).transpose()?;
-        self.renew()?;
-        self.warnings
-            .push(Warning::Data(DataWarning::Replaced { file: text(&path), aside: aside.as_deref().map(text) }));
+        rename_result?;
+
+        #[cfg(unix)]
+        sync_dir(dir)?;
+        Ok(Self { file, length: contents.len() as u64 })
+    }
+
+    fn append(&mut self, entry: &JournalEntry, durability: Durability) -> io::Result<()> {
+        let line = entry.encode()?;
+        let result = self.file.write_all(&line).and_then(|()| match durability {
+            Durability::Synced => self.file.sync_data(),
+            Durability::Buffered => Ok(()),
+        });
+
+        if let Err(error) = result {
+            // Otherwise the next line would be appended to a fragment of this one.
+            self.file.set_len(self.length)?;
+            return Err(error);
+        }
+        self.length += line.len() as u64;
         Ok(())
     }
 
-    fn is_unchanged(&self, there: &Metadata) -> bool {
-        there.len() == self.length
-            && self.file.metadata().is_ok_and(|here| files::identity(&here) == files::identity(there))
-    }
-
-    fn renew(&mut self) -> io::Result<()> {
-        (self.file, self.length) = write(&self.folder, &self.records, Some(&mut self.file))?;
-        self.most = most(self.length);
-        Ok(())
+    /// Returns `true` if `on_disk` describes this same file, with the expected length.
+    fn matches(&self, on_disk: &Metadata) -> bool {
+        on_disk.len() == self.length
+            && self.file.metadata().is_ok_and(|metadata| files::identity(&metadata) == files::identity(on_disk))
     }
 }
 
-/// Returns the length at which a file is replaced that had this length when it was new.
-fn most(length: u64) -> u64 {
-    2 * length + SLACK
+/// The result of reading a journal.
+#[derive(Default)]
+struct JournalContents {
+    records: OwnRecords,
+    first_damaged_line: Option<u64>,
+    /// The number of bytes read, or `None` if the last line is incomplete.
+    length: Option<u64>,
 }
 
-fn text_of(line: &Line) -> io::Result<Vec<u8>> {
-    let mut text = serde_json::to_vec(line)?;
-    text.push(b'\n');
-    Ok(text)
+impl JournalContents {
+    /// Returns the length of the journal if it is undamaged, so that further lines can be appended to it.
+    fn intact_length(&self) -> Option<u64> {
+        if self.first_damaged_line.is_some() { None } else { self.length }
+    }
 }
 
-/// Creates a folder that only its owner may read, if there is none.
-fn create(folder: &Path) -> io::Result<()> {
-    let mut builder = DirBuilder::new();
-    #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
-    builder.recursive(true).create(folder)
-}
+/// Reads a journal, skipping damaged lines. Returns `None` if it was written in a newer version of the format.
+fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
+    // An editor may have saved the file in a different encoding.
+    let mut reader = BufReader::new(NormalizingReader::new(BufReader::new(file)));
+    let mut contents = JournalContents::default();
+    let mut length = 0;
+    let mut has_newline = true;
+    let mut line = Vec::new();
 
-/// Reads a file. Returns `None` if a later version wrote it.
-fn read(file: File) -> io::Result<Option<Found>> {
-    let mut lines = BufReader::new(CleanReader::new(BufReader::new(file))); // an editor may have saved it
-    let (mut found, mut length, mut is_whole, mut text) = (Found::default(), 0, true, Vec::new());
-    for number in 1.. {
-        text.clear();
-        let read = lines.by_ref().take(MAX_LINE as u64).read_until(b'\n', &mut text)?;
-        if read == 0 {
-            if number == 1 {
-                found.damage = Some(number); // it always has a first line
+    for line_number in 1.. {
+        let is_first_line = line_number == 1;
+        line.clear();
+        let bytes_read = reader.by_ref().take(MAX_LINE as u64).read_until(b'\n', &mut line)?;
+        if bytes_read == 0 {
+            // Even a journal without records has a header.
+            if is_first_line {
+                contents.first_damaged_line = Some(line_number);
             }
             break;
         }
-        length += read as u64;
-        is_whole = text.ends_with(b"\n");
-        match serde_json::from_slice(text.strip_prefix(MARK).unwrap_or(&text)) {
-            Ok(Line::Data { version }) if version > VERSION => return Ok(None),
-            Ok(line) => {
-                if number == 1 && !matches!(line, Line::Data { .. }) {
-                    found.damage = Some(number);
+        length += bytes_read as u64;
+        has_newline = line.ends_with(b"\n");
+
+        match serde_json::from_slice(line.strip_prefix(UTF8_BOM).unwrap_or(&line)) {
+            Ok(JournalEntry::Header { version }) if version > FORMAT_VERSION => return Ok(None),
+            Ok(entry) => {
+                if is_first_line && !matches!(entry, JournalEntry::Header { .. }) {
+                    contents.first_damaged_line = Some(line_number);
                 }
-                found.records.apply(line);
+                contents.records.apply(entry);
             }
-            // The process was killed while it wrote this, so no command has reported it as done.
-            Err(_) if number > 1 && !text.ends_with(b"\n") && lines.fill_buf()?.is_empty() => {}
-            Err(_) => _ = found.damage.get_or_insert(number),
+            // The process was killed while writing this last line, so no command has reported the change as done.
+            Err(_) if !is_first_line && !has_newline && reader.fill_buf()?.is_empty() => {}
+            Err(_) => {
+                contents.first_damaged_line.get_or_insert(line_number);
+            }
         }
     }
-    found.length = is_whole.then_some(length);
-    Ok(Some(found))
+
+    contents.length = has_newline.then_some(length);
+    Ok(Some(contents))
 }
 
-/// Opens a file to add to it, if this is its length: that of another encoding differs from what was read.
-fn reopen(path: &Path, length: u64) -> Option<(File, u64)> {
-    let file = files::append(path, PRIVATE, WRITE_TIMEOUT).ok()?;
-    (file.metadata().ok()?.len() == length).then_some((file, length))
+/// Returns the length above which a journal is compacted, given its length after the last compaction.
+fn compaction_threshold(compacted_length: u64) -> u64 {
+    2 * compacted_length + COMPACTION_SLACK_BYTES
 }
 
-/// Gives a file that is to be replaced a second name, under which it stays. Returns this name.
-fn set_aside(folder: &Path, why: &str) -> io::Result<PathBuf> {
-    let name = |number: u32| folder.join(format!("records.{why}-{number}.jsonl"));
-    let aside = (1..u32::MAX).map(name).find(|path| !path.exists()).expect("a folder has fewer files");
-    let file = folder.join(RECORDS);
-    fs::hard_link(&file, &aside).or_else(|_| fs::copy(&file, &aside).map(|_| ()))?; // not all file systems have links
-    Ok(aside)
-}
-
-/// Returns a file that seems to be a missing `records.jsonl` under another name, as log rotation gives it.
-fn moved(folder: &Path) -> Option<String> {
-    let names = fs::read_dir(folder).ok()?.filter_map(|file| file.ok()?.file_name().into_string().ok());
-    names.filter(|name| name.starts_with(RECORDS)).min()
-}
-
-fn text(path: &Path) -> String {
-    path.display().to_string()
-}
-
-/// Replaces the file with a new one, which has no outdated lines. Returns it with its length. `open` is the old file, if it is open.
-fn write(folder: &Path, records: &Records, open: Option<&mut File>) -> io::Result<(File, u64)> {
-    let next = folder.join(NEXT);
-    match fs::remove_file(&next) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-        _ => {} // a process may have been killed here
-    }
-    let mut text = Vec::new();
-    for line in records.lines() {
-        text.append(&mut text_of(&line)?);
-    }
-    let mut file = files::append(&next, PRIVATE, WRITE_TIMEOUT)?;
-    if let Err(error) = file.write_all(&text).and_then(|()| file.sync_all()) {
-        let _ = fs::remove_file(&next); // the disk may be full
-        return Err(error);
-    }
-    let path = folder.join(RECORDS);
-    match (fs::rename(&next, &path), open) {
-        // On some disks, Windows replaces a file only if it is closed.
-        (Err(_), Some(open)) if cfg!(windows) => {
-            *open = file.try_clone()?;
-            let renamed = fs::rename(&next, &path);
-            *open = files::append(&path, PRIVATE, WRITE_TIMEOUT)?;
-            renamed?;
-        }
-        (renamed, _) => renamed?,
-    }
+/// Creates a directory that only its owner can access, unless it already exists.
+fn create_private_dir(dir: &Path) -> io::Result<()> {
+    let mut builder = DirBuilder::new();
     #[cfg(unix)]
-    match File::open(folder)?.sync_all() {
-        // a new name counts only then, but not all file systems can sync a folder
-        Err(error) if !matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => return Err(error),
-        _ => {}
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(dir)
+}
+
+/// Makes a rename in `dir` durable, if the file system supports syncing directories.
+#[cfg(unix)]
+fn sync_dir(dir: &Path) -> io::Result<()> {
+    match File::open(dir)?.sync_all() {
+        Err(error) if matches!(error.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => Ok(()),
+        result => result,
     }
-    Ok((file, text.len() as u64))
+}
+
+/// Preserves the journal as `records.REASON-N.jsonl` before it is replaced, and returns that path.
+fn back_up_journal(dir: &Path, reason: &str) -> io::Result<PathBuf> {
+    let journal = dir.join(JOURNAL_FILE);
+    let backup = (1..u32::MAX)
+        .map(|number| dir.join(format!("records.{reason}-{number}.jsonl")))
+        .find(|path| !path.exists())
+        .expect("a directory has fewer than 2^32 files");
+
+    // Not all file systems support hard links.
+    if fs::hard_link(&journal, &backup).is_err() {
+        fs::copy(&journal, &backup)?;
+    }
+    Ok(backup)
+}
+
+/// Returns the name of a file that looks like the journal after log rotation has renamed it.
+fn find_rotated_journal(dir: &Path) -> Option<String> {
+    let names = fs::read_dir(dir).ok()?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    names.filter(|name| name.starts_with(JOURNAL_FILE)).min()
+}
+
+fn display_path(path: &Path) -> String {
+    path.display().to_string()
 }
 
 #[cfg(test)]

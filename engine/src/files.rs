@@ -1,5 +1,7 @@
-//! Writes the user's files. The new text of a regular file is written next to it and then renamed, so that nothing is
-//! lost. Only regular files are replaced: links are followed, devices and pipes are written to.
+//! Writes files that the user has named, without ever losing their old contents.
+//!
+//! A regular file is replaced by writing a temporary file next to it and renaming that. Symbolic links are followed
+//! rather than replaced, and devices and pipes are written to directly.
 
 use std::{
     env,
@@ -10,21 +12,22 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The permissions of a new file, before the umask applies.
+/// The mode of an ordinary new file, before the umask is applied.
 pub const PUBLIC: u32 = 0o666;
-
-const IS_RECORDED_TO: &str = "a recording is being written to this file";
-/// The permissions of a new file that only its owner may read.
+/// The mode of a new file that only its owner may read and write.
 pub const PRIVATE: u32 = 0o600;
 
-/// How long a pipe may have no reader, or accept nothing, before writing to it fails.
+/// How long a pipe may have no reader, or accept no data, before a write to it fails.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The time between two attempts to write to a pipe.
-const POLL: Duration = Duration::from_millis(5);
-/// Links to follow before the system reports that they form a loop.
-const MAX_LINKS: usize = 40;
+/// The delay between two attempts to open or write to a pipe.
+const PIPE_RETRY_INTERVAL: Duration = Duration::from_millis(5);
+/// Limit on the symbolic links to follow. Beyond it, the operating system reports a loop when the file is opened.
+const MAX_SYMLINK_DEPTH: usize = 40;
 
-/// Returns the path that a user means: `~/` is the home folder, also where no shell has replaced it.
+const FILE_IN_USE: &str = "a recording is being written to this file";
+const PIPE_WITHOUT_READER: &str = "no program reads from this pipe";
+
+/// Expands a leading `~` to the home directory, for paths that have not passed through a shell.
 pub fn typed_path(path: impl Into<PathBuf>) -> PathBuf {
     let path = path.into();
     match (path.strip_prefix("~"), env::home_dir()) {
@@ -33,119 +36,138 @@ pub fn typed_path(path: impl Into<PathBuf>) -> PathBuf {
     }
 }
 
-/// Replaces the content of a file. On failure, the old content is kept.
+/// Replaces the contents of a file, or creates it.
 ///
 /// # Errors
-/// Returns why the file cannot be written.
-pub fn replace(path: &Path, text: &[u8]) -> io::Result<()> {
-    let target = follow(path);
-    let old = match fs::metadata(&target) {
-        Ok(old) if !old.is_file() || is_descriptor(&target) => {
-            return Patient { file: append(&target, PUBLIC, WRITE_TIMEOUT)?, time_limit: WRITE_TIMEOUT }
-                .write_all(text);
-        }
-        Ok(old) => old,
-        Err(error) if error.kind() == ErrorKind::NotFound => return put(&target, text, None),
+/// Returns an error if the file cannot be written. Its old contents are then preserved.
+pub fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
+    let target = resolve_symlinks(path);
+    let metadata = match fs::metadata(&target) {
+        Ok(metadata) => metadata,
+        Err(error) if error.kind() == ErrorKind::NotFound => return write_atomically(&target, contents, None),
         Err(error) => return Err(error),
     };
-    lock(&OpenOptions::new().write(true).open(&target)?)?; // a rename would ignore its permissions and locks
-    if has_other_names(&old) || put(&target, text, Some(&old)).is_err() {
-        overwrite(&target, text)?;
+
+    if !metadata.is_file() || is_descriptor_path(&target) {
+        let file = append(&target, PUBLIC, WRITE_TIMEOUT)?;
+        return Patient { file, time_limit: WRITE_TIMEOUT }.write_all(contents);
     }
-    Ok(())
+
+    // A rename would bypass the permissions and locks of the file, so they are checked first.
+    lock(&OpenOptions::new().write(true).open(&target)?)?;
+
+    if !has_multiple_links(&metadata) && write_atomically(&target, contents, Some(&metadata)).is_ok() {
+        return Ok(());
+    }
+    overwrite_in_place(&target, contents)
 }
 
-/// Opens a file to append to, and creates it with these permissions if it does not exist. Writing never blocks: a full
-/// pipe returns `WouldBlock`. Waits up to `time_limit` until a pipe has a reader.
+/// Opens a file for appending, and creates it with `mode` if it does not exist.
+///
+/// If the file is a pipe, this waits up to `timeout` for a reader. Writes to the returned file never block: a
+/// full pipe returns `WouldBlock`.
 ///
 /// # Errors
-/// Returns why the file cannot be written, e.g. that nothing reads from the pipe.
-pub fn append(path: &Path, mode: u32, time_limit: Duration) -> io::Result<File> {
-    let file = open(path, mode, time_limit)?;
+/// Returns an error if the file cannot be opened, is a pipe without a reader, or is the terminal of the explorer.
+pub fn append(path: &Path, mode: u32, timeout: Duration) -> io::Result<File> {
+    let file = open_nonblocking(path, mode, timeout)?;
     if is_own_terminal(&file) && is_drawn_on() {
         return Err(io::Error::other("the explorer uses this terminal"));
     }
     Ok(file)
 }
 
-/// Opens a file to record to. Windows keeps other writers out from now on; elsewhere [`lock`] does.
-pub(crate) fn append_alone(path: &Path, time_limit: Duration) -> io::Result<File> {
+/// Opens a file for a recording. On Windows this also keeps other writers out; elsewhere the caller must lock the file.
+pub(crate) fn open_append_exclusive(path: &Path, timeout: Duration) -> io::Result<File> {
     #[cfg(windows)]
-    if path.metadata().map_or(true, |file| file.is_file()) {
-        use std::{io::Seek, os::windows::fs::OpenOptionsExt as _};
+    if path.metadata().map_or(true, |metadata| metadata.is_file()) {
+        use std::os::windows::fs::OpenOptionsExt as _;
 
-        /// Others may read, rename and delete the file.
-        const READ_AND_DELETE: u32 = 1 | 4;
-        const SHARING_VIOLATION: i32 = 32;
-        // a file that is open only to append cannot be cut
-        return match OpenOptions::new().create(true).truncate(false).write(true).share_mode(READ_AND_DELETE).open(path)
-        {
-            Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Err(io::Error::other(IS_RECORDED_TO)),
-            file => file.inspect(|mut file| _ = Seek::seek(&mut file, io::SeekFrom::End(0))), // a device has no end
+        const FILE_SHARE_READ: u32 = 1;
+        /// Allows other processes to rename and delete the file.
+        const FILE_SHARE_DELETE: u32 = 4;
+        const ERROR_SHARING_VIOLATION: i32 = 32;
+
+        // Append mode is not used, because a file in that mode cannot be truncated.
+        let mut options = OpenOptions::new();
+        options.create(true).truncate(false).write(true).share_mode(FILE_SHARE_READ | FILE_SHARE_DELETE);
+        return match options.open(path) {
+            Ok(mut file) => {
+                // Seeking fails on a device, which has no end.
+                let _ = file.seek(SeekFrom::End(0));
+                Ok(file)
+            }
+            Err(error) if error.raw_os_error() == Some(ERROR_SHARING_VIOLATION) => Err(io::Error::other(FILE_IN_USE)),
+            Err(error) => Err(error),
         };
     }
-    append(path, PUBLIC, time_limit)
+    append(path, PUBLIC, timeout)
 }
 
 #[cfg(unix)]
-fn open(path: &Path, mode: u32, time_limit: Duration) -> io::Result<File> {
+fn open_nonblocking(path: &Path, mode: u32, timeout: Duration) -> io::Result<File> {
     use std::os::{fd::AsFd as _, unix::fs::OpenOptionsExt as _};
 
     use rustix::{fs::OFlags, io::Errno};
 
-    // opened again, they would have separate positions, and one text would overwrite the other
-    match follow(path).to_str() {
+    // Reopening standard output or error would create a second file offset, and the two writers would overwrite each
+    // other's text. A duplicated descriptor shares the offset.
+    match resolve_symlinks(path).to_str() {
         Some("/proc/self/fd/1" | "/dev/fd/1") => return io::stdout().as_fd().try_clone_to_owned().map(File::from),
         Some("/proc/self/fd/2" | "/dev/fd/2") => return io::stderr().as_fd().try_clone_to_owned().map(File::from),
         _ => {}
     }
+
     let mut options = OpenOptions::new();
     options.create(true).append(true).mode(mode).custom_flags(OFlags::NONBLOCK.bits().cast_signed());
+
     let start = Instant::now();
     loop {
         match options.open(path) {
+            // The pipe has no reader yet, but a script may be starting one at the same time.
             Err(error) if error.raw_os_error() == Some(Errno::NXIO.raw_os_error()) => {
-                if start.elapsed() >= time_limit {
-                    return Err(io::Error::other("no program reads from this pipe"));
+                if start.elapsed() >= timeout {
+                    return Err(io::Error::other(PIPE_WITHOUT_READER));
                 }
-                thread::sleep(POLL); // a script may start the reader at the same time
+                thread::sleep(PIPE_RETRY_INTERVAL);
             }
-            opened => return opened,
+            result => return result,
         }
     }
 }
 
 #[cfg(not(unix))]
-fn open(path: &Path, _: u32, _: Duration) -> io::Result<File> {
+fn open_nonblocking(path: &Path, _mode: u32, _timeout: Duration) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).open(path)
 }
 
-/// Returns whether a file is the terminal of this program.
+/// Returns `true` if `file` is the terminal that this process runs in.
 #[cfg(unix)]
 pub fn is_own_terminal(file: &File) -> bool {
     use std::{io::IsTerminal as _, os::unix::fs::MetadataExt as _};
 
-    let device = |file: io::Result<Metadata>| file.map(|file| file.rdev()).ok();
-    let own = ["/dev/stdout", "/dev/tty"].map(|name| device(fs::metadata(name)));
-    file.is_terminal() && own.contains(&device(file.metadata()))
+    let device_id = |metadata: io::Result<Metadata>| metadata.ok().map(|metadata| metadata.rdev());
+    let own_devices = ["/dev/stdout", "/dev/tty"].map(|path| device_id(fs::metadata(path)));
+    file.is_terminal() && own_devices.contains(&device_id(file.metadata()))
 }
 
-/// Returns `false`: on this system, a terminal has no file name.
+/// Always returns `false`, because a terminal has no path on this platform.
 #[cfg(not(unix))]
-pub fn is_own_terminal(_: &File) -> bool {
+pub fn is_own_terminal(_file: &File) -> bool {
     false
 }
 
-/// Returns whether the explorer is drawing on its terminal, where any other text would garble the screen.
+/// Returns `true` if the explorer is drawing on the terminal, so that any other output would garble the screen.
 pub fn is_drawn_on() -> bool {
     crossterm::terminal::is_raw_mode_enabled().unwrap_or(false)
 }
 
-/// Locks a file while it is open: others can neither record to it nor replace it. Returns whether that is so: some
-/// network drives have no locks.
+/// Locks a file until it is closed, so that other instances can neither record to it nor replace it.
+///
+/// Returns `false` if the file system does not support locks, as is the case for some network drives.
 ///
 /// # Errors
-/// Returns an error if a recording is being written to the file.
+/// Returns an error if the file is already locked, which means that a recording is being written to it.
 #[cfg(unix)]
 pub fn lock(file: &File) -> io::Result<bool> {
     use rustix::{
@@ -154,39 +176,40 @@ pub fn lock(file: &File) -> io::Result<bool> {
     };
 
     match flock(file, FlockOperation::NonBlockingLockExclusive) {
-        Err(Errno::WOULDBLOCK) => Err(io::Error::other(IS_RECORDED_TO)),
-        locked => Ok(locked.is_ok()),
+        Ok(()) => Ok(true),
+        Err(Errno::WOULDBLOCK) => Err(io::Error::other(FILE_IN_USE)),
+        Err(_) => Ok(false),
     }
 }
 
-/// Does nothing: on this system, a lock would also keep others from reading.
+/// Does nothing, because a lock on this platform would also keep readers out.
 ///
 /// # Errors
-/// None.
+/// Never fails on this platform.
 #[cfg(not(unix))]
-pub fn lock(_: &File) -> io::Result<bool> {
+pub fn lock(_file: &File) -> io::Result<bool> {
     Ok(true)
 }
 
-/// A file that may be a pipe with a slow reader.
+/// A writer for a non-blocking file, such as a pipe with a slow reader, that retries until a timeout expires.
 pub struct Patient {
     pub file: File,
-    /// How long the pipe may accept nothing before writing fails.
+    /// How long the file may accept no data before a write fails.
     pub time_limit: Duration,
 }
 
 impl Write for Patient {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+    fn write(&mut self, buf: &[u8]) -> io::Result<usize> {
         let start = Instant::now();
         loop {
-            match self.file.write(bytes) {
+            match self.file.write(buf) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
                     if start.elapsed() > self.time_limit {
-                        return Err(io::Error::other("no program reads from this pipe"));
+                        return Err(io::Error::other(PIPE_WITHOUT_READER));
                     }
-                    thread::sleep(POLL);
+                    thread::sleep(PIPE_RETRY_INTERVAL);
                 }
-                written => return written,
+                result => return result,
             }
         }
     }
@@ -196,108 +219,119 @@ impl Write for Patient {
     }
 }
 
-/// Returns the folder for large temporary files: `TMPDIR`, or one that is on a disk. `/tmp` often is in memory.
-pub fn temporary_folder() -> PathBuf {
-    let usual = Path::new("/var/tmp");
-    if env::var_os("TMPDIR").is_none() && usual.is_dir() { usual.to_owned() } else { env::temp_dir() }
+/// Returns the directory for large temporary files.
+///
+/// Unless `TMPDIR` is set, `/var/tmp` is preferred, because `/tmp` is often held in memory.
+pub fn temporary_dir() -> PathBuf {
+    let var_tmp = Path::new("/var/tmp");
+    if env::var_os("TMPDIR").is_none() && var_tmp.is_dir() { var_tmp.to_owned() } else { env::temp_dir() }
 }
 
-/// Creates a file without a name, for much data. It ends with the process.
+/// Creates an unnamed file in [`temporary_dir`], which disappears when it is closed or the process exits.
 ///
 /// # Errors
-/// Returns why this is not possible.
+/// Returns an error if the file cannot be created.
 pub fn temporary() -> io::Result<File> {
-    tempfile::tempfile_in(temporary_folder())
+    tempfile::tempfile_in(temporary_dir())
 }
 
-/// Follows links. The last one may lead to a file that does not exist.
-fn follow(path: &Path) -> PathBuf {
+/// Follows symbolic links. Unlike [`fs::canonicalize`], this works if the final target does not exist.
+fn resolve_symlinks(path: &Path) -> PathBuf {
     let mut target = path.to_owned();
-    for _ in 0..MAX_LINKS {
-        if is_descriptor(&target) {
-            break; // its target has no name, or is already open
+    for _ in 0..MAX_SYMLINK_DEPTH {
+        // The file behind a descriptor either has no path, or is already open.
+        if is_descriptor_path(&target) {
+            break;
         }
-        let Ok(next) = fs::read_link(&target) else { break };
-        target = target.parent().unwrap_or(Path::new("")).join(next);
+        let Ok(link) = fs::read_link(&target) else { break };
+        target = target.parent().unwrap_or(Path::new("")).join(link);
     }
     target
 }
 
-/// Returns whether a path stands for an open file of a process, such as `/dev/fd/3`.
-fn is_descriptor(path: &Path) -> bool {
-    let folder = path.parent().unwrap_or(Path::new(""));
-    folder == Path::new("/dev/fd") || folder.starts_with("/proc") && folder.ends_with("fd")
+/// Returns `true` if `path` refers to an open file descriptor, as `/dev/fd/3` does.
+fn is_descriptor_path(path: &Path) -> bool {
+    path.parent().is_some_and(|dir| dir == Path::new("/dev/fd") || (dir.starts_with("/proc") && dir.ends_with("fd")))
 }
 
-/// Writes a new file next to the old one, and renames it.
-fn put(path: &Path, text: &[u8], old: Option<&Metadata>) -> io::Result<()> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    fs::metadata(folder)?; // the next error would name a file that the user does not know
-    let mut part = tempfile::Builder::new();
+/// Writes a temporary file next to `path`, and renames it. It gets the owner and mode of the `existing` file, if any.
+fn write_atomically(path: &Path, contents: &[u8], existing: Option<&Metadata>) -> io::Result<()> {
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    // A missing directory is reported here, because the next error would name a temporary file unknown to the user.
+    fs::metadata(dir)?;
+
+    let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
-    part.permissions(std::os::unix::fs::PermissionsExt::from_mode(PUBLIC));
-    let mut part = part.prefix(".").suffix(".part").tempfile_in(folder).map_err(|error| error.kind())?;
-    if let Some(old) = old {
-        keep_owner(part.as_file(), old)?;
-        part.as_file().set_permissions(old.permissions())?;
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(PUBLIC));
+    let mut temp_file = builder.prefix(".").suffix(".part").tempfile_in(dir).map_err(|error| error.kind())?;
+
+    if let Some(existing) = existing {
+        copy_owner(existing, temp_file.as_file())?;
+        temp_file.as_file().set_permissions(existing.permissions())?;
     }
-    part.as_file_mut().write_all(text)?;
-    part.as_file().sync_all()?; // some systems report a full disk only now
-    part.persist(path).map_err(|error| error.error)?;
+
+    temp_file.as_file_mut().write_all(contents)?;
+    // Some file systems only report a full disk when the file is synced.
+    temp_file.as_file().sync_all()?;
+    temp_file.persist(path).map_err(|error| error.error)?;
     Ok(())
 }
 
-/// Overwrites a file that a rename cannot replace: its folder is read-only, it is a mount point, or it has other names
-/// or another owner. First appends the text, so that a full disk is noticed while the old text is intact.
-fn overwrite(path: &Path, text: &[u8]) -> io::Result<()> {
+/// Overwrites a file that cannot be replaced by a rename.
+///
+/// That is the case if its directory is read-only, if it is a mount point, or if it has hard links or another owner.
+fn overwrite_in_place(path: &Path, contents: &[u8]) -> io::Result<()> {
     let mut file = OpenOptions::new().write(true).open(path)?;
-    let end = file.seek(SeekFrom::End(0))?;
-    if let Err(error) = file.write_all(text).and_then(|()| file.sync_all()) {
-        file.set_len(end)?;
+
+    // Appending the new contents first detects a full disk while the old contents are still intact.
+    let old_length = file.seek(SeekFrom::End(0))?;
+    if let Err(error) = file.write_all(contents).and_then(|()| file.sync_all()) {
+        file.set_len(old_length)?;
         return Err(error);
     }
+
     file.rewind()?;
-    file.write_all(text)?;
-    file.set_len(text.len() as u64)?;
+    file.write_all(contents)?;
+    file.set_len(contents.len() as u64)?;
     file.sync_all()
 }
 
-/// Returns what distinguishes a file from another that replaces it.
+/// Returns a value that distinguishes a file from another one that replaces it at the same path.
 #[cfg(unix)]
-pub fn identity(file: &Metadata) -> impl PartialEq + use<> {
+pub fn identity(metadata: &Metadata) -> impl PartialEq + use<> {
     use std::os::unix::fs::MetadataExt as _;
-    (file.dev(), file.ino())
+    (metadata.dev(), metadata.ino())
 }
 
-/// Returns what distinguishes a file from another that replaces it.
+/// Returns a value that distinguishes a file from another one that replaces it at the same path.
 #[cfg(not(unix))]
-pub fn identity(file: &Metadata) -> impl PartialEq + use<> {
-    file.created().ok()
+pub fn identity(metadata: &Metadata) -> impl PartialEq + use<> {
+    metadata.created().ok()
 }
 
 #[cfg(unix)]
-fn has_other_names(file: &Metadata) -> bool {
-    std::os::unix::fs::MetadataExt::nlink(file) > 1
+fn has_multiple_links(metadata: &Metadata) -> bool {
+    std::os::unix::fs::MetadataExt::nlink(metadata) > 1
 }
 
 #[cfg(not(unix))]
-fn has_other_names(_: &Metadata) -> bool {
+fn has_multiple_links(_metadata: &Metadata) -> bool {
     false
 }
 
 #[cfg(unix)]
-fn keep_owner(file: &File, old: &Metadata) -> io::Result<()> {
+fn copy_owner(source: &Metadata, target: &File) -> io::Result<()> {
     use std::os::unix::fs::{MetadataExt as _, fchown};
 
-    let new = file.metadata()?;
-    if (new.uid(), new.gid()) == (old.uid(), old.gid()) {
+    let current = target.metadata()?;
+    if current.uid() == source.uid() && current.gid() == source.gid() {
         return Ok(());
     }
-    fchown(file, Some(old.uid()), Some(old.gid()))
+    fchown(target, Some(source.uid()), Some(source.gid()))
 }
 
 #[cfg(not(unix))]
-#[expect(clippy::unnecessary_wraps, reason = "elsewhere it can fail")]
-fn keep_owner(_: &File, _: &Metadata) -> io::Result<()> {
+#[expect(clippy::unnecessary_wraps, reason = "the Unix version can fail")]
+fn copy_owner(_source: &Metadata, _target: &File) -> io::Result<()> {
     Ok(())
 }

@@ -1,66 +1,85 @@
-//! The glossary: what the words on the screen mean. Its text is in `glossary.txt`.
+//! The glossary, which explains the terms that appear on the screen. Its text is in `glossary.txt`.
 
 use std::sync::LazyLock;
 
-/// What stands between a term and its meaning.
-const SEPARATOR: &str = " = ";
+/// Separates a term from its definition in `glossary.txt`.
+const DEFINITION_SEPARATOR: &str = " = ";
 
-/// A word and its meaning, in a line or two.
+/// A term and its definition. The term may be a comma-separated list of synonyms.
 pub type Meaning = (&'static str, &'static str);
 
-/// The words of one pane, page or picture.
+/// The terms that belong to one pane, page or diagram.
 pub struct Section {
     topic: &'static str,
     pub title: String,
     pub meanings: Vec<Meaning>,
 }
 
-/// All of it, as `help` lists it.
-pub static GLOSSARY: LazyLock<Vec<Section>> = LazyLock::new(|| {
-    let section = |text: &'static str| {
-        let (topic, lines) = text.split_once(']').expect("a topic stands in brackets");
-        let meanings = lines.trim().lines().map(|line| line.split_once(SEPARATOR).expect("each line has a meaning"));
-        Section { topic, title: format!("Glossary: {topic}"), meanings: meanings.collect() }
-    };
-    include_str!("glossary.txt").split("\n[").skip(1).map(section).collect()
-});
+impl Section {
+    /// Parses a section, starting after the opening bracket of its `[topic]` heading.
+    fn parse(text: &'static str) -> Self {
+        let (topic, body) = text.split_once(']').expect("every heading has a closing bracket");
+        let entries = body
+            .trim()
+            .lines()
+            .map(|line| line.split_once(DEFINITION_SEPARATOR).expect("every line has a definition"))
+            .collect();
+        Self { topic, title: format!("Glossary: {topic}"), meanings: entries }
+    }
+}
 
-/// Returns the section with this topic in brackets.
+/// All sections, in the order in which `help` lists them.
+pub static GLOSSARY: LazyLock<Vec<Section>> =
+    LazyLock::new(|| include_str!("glossary.txt").split("\n[").skip(1).map(Section::parse).collect());
+
+/// Returns the section with the heading `[topic]`.
 ///
 /// # Panics
-/// Panics if there is none.
+/// Panics if there is no such section.
 pub fn section(topic: &str) -> &'static Section {
-    GLOSSARY.iter().find(|section| section.topic == topic).expect("a topic of glossary.txt")
+    GLOSSARY.iter().find(|section| section.topic == topic).expect("the topic exists in glossary.txt")
 }
 
-/// Returns the entries for a term, each with its section: those with exactly this term, or else those whose term contains
-/// it, or else those whose meaning does.
-pub fn entries(term: &str) -> Vec<(&'static Section, &'static Meaning)> {
-    let term = term.to_lowercase();
-    let all = || GLOSSARY.iter().flat_map(|section| section.meanings.iter().map(move |entry| (section, entry)));
-    let matches: [&dyn Fn(&Meaning) -> bool; 3] = [
-        &|(name, _)| name.to_lowercase().split(',').any(|name| name.trim() == term),
-        &|(name, _)| name.to_lowercase().contains(&term),
-        &|(_, meaning)| has_word(meaning, &term),
-    ];
-    let found = matches.iter().map(|matches| all().filter(|(_, entry)| matches(entry)).collect::<Vec<_>>());
-    found.into_iter().find(|found| !found.is_empty()).unwrap_or_default()
+/// Searches the glossary, ignoring case, and returns the best matches with their sections.
+///
+/// Exact matches of a term are preferred, then terms that contain the query, and then definitions that mention it.
+pub fn entries(query: &str) -> Vec<(&'static Section, &'static Meaning)> {
+    let query = query.to_lowercase();
+
+    let mut matches = filter_entries(|(term, _)| term.to_lowercase().split(',').any(|name| name.trim() == query));
+    if matches.is_empty() {
+        matches = filter_entries(|(term, _)| term.to_lowercase().contains(&query));
+    }
+    if matches.is_empty() {
+        matches = filter_entries(|(_, definition)| contains_word(definition, &query));
+    }
+    matches
 }
 
-/// Returns the entries for exactly this term, in either case.
+fn filter_entries(predicate: impl Fn(&Meaning) -> bool) -> Vec<(&'static Section, &'static Meaning)> {
+    GLOSSARY
+        .iter()
+        .flat_map(|section| section.meanings.iter().map(move |entry| (section, entry)))
+        .filter(|(_, entry)| predicate(entry))
+        .collect()
+}
+
+/// Returns the entries for exactly this term, ignoring case.
 pub fn exact(term: &str) -> impl Iterator<Item = &'static Meaning> {
-    let is_one = move |(names, _): &&Meaning| names.split(',').any(|name| name.trim().eq_ignore_ascii_case(term));
-    GLOSSARY.iter().flat_map(|section| &section.meanings).filter(is_one)
+    GLOSSARY
+        .iter()
+        .flat_map(|section| &section.meanings)
+        .filter(move |(names, _)| names.split(',').any(|name| name.trim().eq_ignore_ascii_case(term)))
 }
 
-/// Returns whether this is exactly one of its terms, in either case.
+/// Returns `true` if the glossary defines exactly this term, ignoring case.
 pub fn has_term(term: &str) -> bool {
     exact(term).next().is_some()
 }
 
-/// Returns whether a text contains a word, in either case.
-pub fn has_word(text: &str, word: &str) -> bool {
-    text.split(|c: char| !c.is_alphanumeric()).any(|other| other.eq_ignore_ascii_case(word))
+/// Returns `true` if `text` contains `word` as a whole word, ignoring case.
+pub fn contains_word(text: &str, word: &str) -> bool {
+    text.split(|c: char| !c.is_alphanumeric()).any(|candidate| candidate.eq_ignore_ascii_case(word))
 }
 
 #[cfg(test)]

@@ -1,155 +1,202 @@
-//! Reads text as editors save it: UTF-8 or UTF-16, with or without a byte-order mark, with any line endings.
+//! Reads text in any form that editors save.
+//!
+//! The text may be UTF-8 or UTF-16, with or without a byte order mark, and may use any line ending.
 
 use std::{
     fs::File,
     io::{self, BufRead, BufReader, Read},
+    mem,
+    ops::Range,
     path::Path,
 };
 
 use crate::dht::system;
 
-/// The byte-order mark in UTF-8.
-pub const MARK: &[u8] = "\u{feff}".as_bytes();
-/// Bytes of the longest line to read: more than any command or address needs.
+/// The byte order mark, encoded as UTF-8.
+pub const UTF8_BOM: &[u8] = "\u{feff}".as_bytes();
+/// Limit on the length of a line, in bytes. It is more than any command or address needs.
 pub const MAX_LINE: usize = 1024 * 1024;
-/// Stands for an invalid character. UTF-8 never contains this byte, so the line is refused and not altered.
-const BROKEN: u8 = 0xff;
+
+const BOM: char = '\u{feff}';
+/// The byte that replaces invalid UTF-16. It never occurs in UTF-8, so the line is rejected instead of altered.
+const INVALID_UTF8_BYTE: u8 = 0xff;
+/// The UTF-16 code units that start a surrogate pair.
+const HIGH_SURROGATES: Range<u16> = 0xd800..0xdc00;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ByteOrder {
+    LittleEndian,
+    BigEndian,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Encoding {
     Utf8,
-    Utf16 { is_big_endian: bool },
+    Utf16(ByteOrder),
 }
 
 impl Encoding {
-    /// Detects the encoding. Without a byte-order mark, a zero in every other byte means UTF-16: text has no NUL
-    /// characters.
-    fn of(start: &[u8]) -> Self {
-        match start {
-            [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..] => Self::Utf16 { is_big_endian: false },
-            [0xfe, 0xff, ..] | [0, 1..=255, 0, 1..=255, ..] => Self::Utf16 { is_big_endian: true },
+    /// Detects the encoding from the first bytes of a text.
+    ///
+    /// Text contains no NUL characters, so a zero in every other byte indicates UTF-16 even without a byte order mark.
+    fn detect(prefix: &[u8]) -> Self {
+        match prefix {
+            [0xff, 0xfe, ..] | [1..=255, 0, 1..=255, 0, ..] => Self::Utf16(ByteOrder::LittleEndian),
+            [0xfe, 0xff, ..] | [0, 1..=255, 0, 1..=255, ..] => Self::Utf16(ByteOrder::BigEndian),
             _ => Self::Utf8,
         }
     }
 }
 
-/// Returns whether text that begins like this needs no [`CleanReader`]: it is UTF-8, and its first line ends in LF or
-/// CRLF.
-pub fn is_clean(start: &[u8]) -> bool {
-    let end = start.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
-    let ends_in_cr = end.is_some_and(|at| start[at] == b'\r' && start.get(at + 1).is_some_and(|next| *next != b'\n'));
-    Encoding::of(start) == Encoding::Utf8 && !ends_in_cr
+/// Returns `true` if text that starts with `prefix` can be read without a [`NormalizingReader`].
+///
+/// That is the case if it is UTF-8 and its first line does not end in a lone CR.
+pub fn is_clean(prefix: &[u8]) -> bool {
+    let line_end = prefix.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
+    let has_lone_cr = line_end.is_some_and(|index| matches!(prefix[index..], [b'\r', next, ..] if next != b'\n'));
+    Encoding::detect(prefix) == Encoding::Utf8 && !has_lone_cr
 }
 
-/// Reads a whole file.
+/// Reads a whole file into memory.
 ///
 /// # Errors
-/// Returns why the file cannot be read, e.g. that it has more than `most` bytes.
-pub fn read(file: &File, most: u64) -> io::Result<Vec<u8>> {
+/// Returns an error if the file cannot be read, or if it is larger than `max_bytes`.
+pub fn read(file: &File, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    let read = file.take(most + 1).read_to_end(&mut bytes)?;
-    if read as u64 > most { Err(io::ErrorKind::FileTooLarge.into()) } else { Ok(bytes) }
+    file.take(max_bytes + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > max_bytes {
+        return Err(io::ErrorKind::FileTooLarge.into());
+    }
+    Ok(bytes)
 }
 
-/// Decodes text, and ends each line with LF; returns `None` if the bytes are not text.
+/// Decodes bytes into a string with LF line endings and no leading byte order mark.
+///
+/// Returns `None` if the bytes are not valid text.
 pub fn decode(bytes: &[u8]) -> Option<String> {
-    let text = io::read_to_string(CleanReader::new(bytes)).ok()?;
-    Some(text.trim_start_matches('\u{feff}').to_owned())
+    let text = io::read_to_string(NormalizingReader::new(bytes)).ok()?;
+    Some(text.trim_start_matches(BOM).to_owned())
 }
 
-/// Converts text to UTF-8 with LF line endings. Byte-order marks stay.
-pub struct CleanReader<R> {
-    from: R,
-    /// Known after the first read.
+/// A reader that converts text to UTF-8 with LF line endings. Byte order marks are preserved.
+pub struct NormalizingReader<R> {
+    inner: R,
+    /// The encoding of the input, which is detected on the first read.
     encoding: Option<Encoding>,
-    /// Whether the last byte was a CR: an LF after it belongs to the same line ending.
-    is_after_cr: bool,
-    /// Bytes of a UTF-16 character that is not complete.
-    part: Vec<u8>,
-    converted: Vec<u8>,
-    /// Bytes of `converted` that were already returned.
-    taken: usize,
+    line_endings: LineEndingConverter,
+    /// The bytes of a UTF-16 character that has not been read completely.
+    incomplete_char: Vec<u8>,
+    output: Vec<u8>,
+    /// The number of bytes of `output` that have already been returned.
+    output_position: usize,
 }
 
-impl<R: BufRead> CleanReader<R> {
-    pub fn new(from: R) -> Self {
-        Self { from, encoding: None, is_after_cr: false, part: Vec::new(), converted: Vec::new(), taken: 0 }
+impl<R: BufRead> NormalizingReader<R> {
+    pub fn new(inner: R) -> Self {
+        Self {
+            inner,
+            encoding: None,
+            line_endings: LineEndingConverter::default(),
+            incomplete_char: Vec::new(),
+            output: Vec::new(),
+            output_position: 0,
+        }
     }
 
-    /// Converts what can be read without waiting. Returns whether there was anything.
-    fn convert(&mut self) -> io::Result<bool> {
-        self.taken = 0;
-        self.converted.clear();
-        let chunk = self.from.fill_buf()?;
-        let length = chunk.len();
-        if length == 0 {
-            let is_cut = !std::mem::take(&mut self.part).is_empty();
-            self.converted.extend(is_cut.then_some(BROKEN));
-            return Ok(is_cut);
+    /// Replaces the output with the conversion of the next chunk of input. Returns `false` at the end of the input.
+    fn refill(&mut self) -> io::Result<bool> {
+        self.output.clear();
+        self.output_position = 0;
+
+        let chunk = self.inner.fill_buf()?;
+        if chunk.is_empty() {
+            if self.incomplete_char.is_empty() {
+                return Ok(false);
+            }
+            // The input ends in the middle of a character.
+            self.incomplete_char.clear();
+            self.output.push(INVALID_UTF8_BYTE);
+            return Ok(true);
         }
-        match *self.encoding.get_or_insert_with(|| Encoding::of(chunk)) {
-            Encoding::Utf8 => end_lines_in_lf(chunk, &mut self.converted, &mut self.is_after_cr),
-            Encoding::Utf16 { is_big_endian } => {
-                self.part.extend_from_slice(chunk);
-                let text = utf16(&mut self.part, is_big_endian);
-                end_lines_in_lf(&text, &mut self.converted, &mut self.is_after_cr);
+
+        match *self.encoding.get_or_insert_with(|| Encoding::detect(chunk)) {
+            Encoding::Utf8 => self.line_endings.convert(chunk, &mut self.output),
+            Encoding::Utf16(byte_order) => {
+                self.incomplete_char.extend_from_slice(chunk);
+                let utf8 = drain_utf16(&mut self.incomplete_char, byte_order);
+                self.line_endings.convert(&utf8, &mut self.output);
             }
         }
-        self.from.consume(length);
+
+        let chunk_len = chunk.len();
+        self.inner.consume(chunk_len);
         Ok(true)
     }
 }
 
-impl<R: BufRead> Read for CleanReader<R> {
-    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-        while self.taken == self.converted.len() {
-            if !self.convert()? {
+impl<R: BufRead> Read for NormalizingReader<R> {
+    fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+        while self.output_position == self.output.len() {
+            if !self.refill()? {
                 return Ok(0);
             }
         }
-        let read = (&self.converted[self.taken..]).read(into)?;
-        self.taken += read;
-        Ok(read)
+
+        let bytes_read = (&self.output[self.output_position..]).read(buf)?;
+        self.output_position += bytes_read;
+        Ok(bytes_read)
     }
 }
 
-/// Removes the complete characters from UTF-16 bytes, and returns them as UTF-8.
-fn utf16(bytes: &mut Vec<u8>, is_big_endian: bool) -> Vec<u8> {
-    let unit = |pair: &[u8]| {
-        let pair = [pair[0], pair[1]];
-        if is_big_endian { u16::from_be_bytes(pair) } else { u16::from_le_bytes(pair) }
+/// Removes all complete characters from a buffer of UTF-16 bytes, and returns them as UTF-8.
+fn drain_utf16(bytes: &mut Vec<u8>, byte_order: ByteOrder) -> Vec<u8> {
+    let to_code_unit = match byte_order {
+        ByteOrder::LittleEndian => u16::from_le_bytes,
+        ByteOrder::BigEndian => u16::from_be_bytes,
     };
-    let mut units: Vec<u16> = bytes.chunks_exact(2).map(unit).collect();
-    units.pop_if(|last| (0xd800..0xdc00).contains(last)); // the first half of a surrogate pair
-    bytes.drain(..2 * units.len());
-    let mut text = Vec::with_capacity(units.len());
-    for character in char::decode_utf16(units) {
-        match character {
-            Ok(character) => text.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes()),
-            Err(_) => text.push(BROKEN),
+    let mut code_units: Vec<u16> = bytes.chunks_exact(2).map(|pair| to_code_unit([pair[0], pair[1]])).collect();
+
+    // The first half of a surrogate pair stays in the buffer until the second half arrives.
+    code_units.pop_if(|last| HIGH_SURROGATES.contains(last));
+    bytes.drain(..2 * code_units.len());
+
+    let mut utf8 = Vec::with_capacity(code_units.len());
+    for decoded in char::decode_utf16(code_units) {
+        match decoded {
+            Ok(character) => utf8.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes()),
+            Err(_) => utf8.push(INVALID_UTF8_BYTE),
         }
     }
-    text
+    utf8
 }
 
-fn end_lines_in_lf(text: &[u8], into: &mut Vec<u8>, is_after_cr: &mut bool) {
-    for (nth, mut part) in text.split(|byte| *byte == b'\r').enumerate() {
-        if nth > 0 {
-            into.push(b'\n');
-            *is_after_cr = true;
+/// Converts CR and CRLF to LF, even if a CRLF is split across two chunks.
+#[derive(Default)]
+struct LineEndingConverter {
+    /// Whether the last byte was a CR. If so, a following LF belongs to the same line ending.
+    is_after_cr: bool,
+}
+
+impl LineEndingConverter {
+    fn convert(&mut self, input: &[u8], output: &mut Vec<u8>) {
+        for (index, mut segment) in input.split(|&byte| byte == b'\r').enumerate() {
+            if index > 0 {
+                output.push(b'\n');
+                self.is_after_cr = true;
+            }
+            if self.is_after_cr && !segment.is_empty() {
+                segment = segment.strip_prefix(b"\n").unwrap_or(segment);
+                self.is_after_cr = false;
+            }
+            output.extend_from_slice(segment);
         }
-        if *is_after_cr && !part.is_empty() {
-            part = part.strip_prefix(b"\n").unwrap_or(part);
-            *is_after_cr = false;
-        }
-        into.extend_from_slice(part);
     }
 }
 
-/// Why a line cannot be read.
+/// An error from reading a line. The numbers are one-based line numbers.
 #[derive(Debug, thiserror::Error)]
 pub enum LineError {
-    #[error("line {0} is longer than {most} MiB", most = MAX_LINE >> 20)]
+    #[error("line {0} is longer than {limit} MiB", limit = MAX_LINE >> 20)]
     TooLong(usize),
     #[error("line {0} is not UTF-8 text; save the file as UTF-8")]
     NotText(usize),
@@ -157,46 +204,53 @@ pub enum LineError {
     Io(#[from] io::Error),
 }
 
-/// The numbered lines of a text, without line endings and byte-order marks. (Joined files have marks inside.)
+/// An iterator over the lines of a text and their one-based numbers.
+///
+/// Line endings are removed, and so are byte order marks, which concatenated files can have at the start of any line.
 pub struct Lines<R> {
-    from: BufReader<CleanReader<R>>,
+    reader: BufReader<NormalizingReader<R>>,
     /// The number of the last line that was read.
-    number: usize,
-    /// Whether the rest of an overlong line must be skipped first.
-    is_within_line: bool,
+    line_number: usize,
+    /// Whether the last line was too long, so that its remainder still has to be skipped.
+    is_in_long_line: bool,
 }
 
 impl Lines<BufReader<File>> {
-    /// Opens a file.
+    /// Opens a file for reading line by line.
     ///
     /// # Errors
-    /// Returns why it cannot be opened.
+    /// Returns an error if the file cannot be opened.
     pub fn open(path: &Path) -> Result<Self, LineError> {
         Ok(Self::new(BufReader::new(File::open(path)?)))
     }
 }
 
 impl<R: BufRead> Lines<R> {
-    pub fn new(from: R) -> Self {
-        Self { from: BufReader::new(CleanReader::new(from)), number: 0, is_within_line: false }
+    pub fn new(inner: R) -> Self {
+        Self { reader: BufReader::new(NormalizingReader::new(inner)), line_number: 0, is_in_long_line: false }
     }
 
-    fn read(&mut self) -> Result<Option<(usize, String)>, LineError> {
-        if std::mem::take(&mut self.is_within_line) {
-            self.from.skip_until(b'\n')?;
+    fn read_line(&mut self) -> Result<Option<(usize, String)>, LineError> {
+        if mem::take(&mut self.is_in_long_line) {
+            self.reader.skip_until(b'\n')?;
         }
+
         let mut line = Vec::new();
-        let most = MAX_LINE as u64 + 1; // with its line ending
-        if self.from.by_ref().take(most).read_until(b'\n', &mut line)? == 0 {
+        let limit_with_newline = MAX_LINE as u64 + 1;
+        if self.reader.by_ref().take(limit_with_newline).read_until(b'\n', &mut line)? == 0 {
             return Ok(None);
         }
-        self.number += 1;
-        if line.pop_if(|last| *last == b'\n').is_none() && line.len() > MAX_LINE {
-            self.is_within_line = true;
-            return Err(LineError::TooLong(self.number));
+        self.line_number += 1;
+
+        if line.ends_with(b"\n") {
+            line.pop();
+        } else if line.len() > MAX_LINE {
+            self.is_in_long_line = true;
+            return Err(LineError::TooLong(self.line_number));
         }
-        let line = String::from_utf8(line).map_err(|_| LineError::NotText(self.number))?;
-        Ok(Some((self.number, line.trim_start_matches('\u{feff}').to_owned())))
+
+        let line = String::from_utf8(line).map_err(|_| LineError::NotText(self.line_number))?;
+        Ok(Some((self.line_number, line.trim_start_matches(BOM).to_owned())))
     }
 }
 
@@ -204,7 +258,7 @@ impl<R: BufRead> Iterator for Lines<R> {
     type Item = Result<(usize, String), LineError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.read().transpose()
+        self.read_line().transpose()
     }
 }
 
@@ -212,28 +266,31 @@ impl<R: BufRead> Iterator for Lines<R> {
 mod tests {
     use super::*;
 
-    /// Returns a few bytes at a time, like a pipe.
-    struct Drops<'a>(&'a [u8], usize);
+    /// A reader that returns only a few bytes at a time, like a pipe.
+    struct ChunkedReader<'a> {
+        bytes: &'a [u8],
+        chunk_size: usize,
+    }
 
-    impl Read for Drops<'_> {
-        fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
-            let most = self.1.min(into.len());
-            self.0.read(&mut into[..most])
+    impl Read for ChunkedReader<'_> {
+        fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
+            let len = self.chunk_size.min(buf.len());
+            self.bytes.read(&mut buf[..len])
         }
     }
 
-    fn utf16_of(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
-        text.encode_utf16().flat_map(bytes).collect()
+    fn encode_utf16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+        text.encode_utf16().flat_map(to_bytes).collect()
     }
 
-    /// Returns a text in every form in which editors save it.
-    fn saved(text: &str) -> Vec<Vec<u8>> {
+    /// Encodes a text in every combination of encoding, byte order mark and line ending.
+    fn all_encodings(text: &str) -> Vec<Vec<u8>> {
         let mut forms = Vec::new();
-        for end in ["\n", "\r\n", "\r"] {
-            for mark in ["", "\u{feff}"] {
-                let text = format!("{mark}{}", text.replace('\n', end));
-                forms.push(utf16_of(&text, u16::to_le_bytes));
-                forms.push(utf16_of(&text, u16::to_be_bytes));
+        for newline in ["\n", "\r\n", "\r"] {
+            for bom in ["", "\u{feff}"] {
+                let text = format!("{bom}{}", text.replace('\n', newline));
+                forms.push(encode_utf16(&text, u16::to_le_bytes));
+                forms.push(encode_utf16(&text, u16::to_be_bytes));
                 forms.push(text.into_bytes());
             }
         }
@@ -241,24 +298,26 @@ mod tests {
     }
 
     #[test]
-    fn saved_text_reads_like_clean_text() {
+    fn all_encodings_decode_to_same_text() {
         let text = "put grün 👋🏽\n\nget a\n";
-        for bytes in saved(text) {
+        for bytes in all_encodings(text) {
             assert_eq!(decode(&bytes).as_deref(), Some(text), "{bytes:?}");
             for size in [4, 5, 7, 4096] {
-                let from = BufReader::with_capacity(size, Drops(&bytes, size));
-                let lines: Vec<_> = Lines::new(from).map(|line| line.expect("is text")).collect();
-                let expected = [(1, "put grün 👋🏽"), (2, ""), (3, "get a")].map(|(nth, line)| (nth, line.to_owned()));
+                let reader = BufReader::with_capacity(size, ChunkedReader { bytes: &bytes, chunk_size: size });
+                let lines: Vec<_> = Lines::new(reader).map(|line| line.expect("is text")).collect();
+                let expected =
+                    [(1, "put grün 👋🏽"), (2, ""), (3, "get a")].map(|(number, line)| (number, line.to_owned()));
                 assert_eq!(lines, expected, "{bytes:?}, {size} at a time");
             }
         }
     }
 
     #[test]
-    fn broken_characters_are_refused() {
+    fn invalid_characters_are_rejected() {
         for bytes in [&b"gr\xfcn"[..], b"\xff\xfea\0\0\xd8a\0", b"\xff\xfea\0b", b"\xff\xfea\0\0\xd8"] {
             assert_eq!(decode(bytes), None, "{bytes:?}");
-            assert!(matches!(Lines::new(bytes).next(), Some(Err(LineError::NotText(1)))), "{bytes:?}");
+            let first = Lines::new(bytes).next();
+            assert!(matches!(first, Some(Err(LineError::NotText(1)))), "{bytes:?}: {first:?}");
         }
     }
 
@@ -273,23 +332,23 @@ mod tests {
     }
 
     #[test]
-    fn endless_line_is_refused_at_once() {
+    fn endless_line_is_rejected_without_reading_all_of_it() {
         let mut lines = Lines::new(BufReader::new(io::repeat(b'x')));
         assert!(matches!(lines.next(), Some(Err(LineError::TooLong(1)))));
     }
 
     #[test]
-    fn marks_of_joined_files_are_dropped() {
+    fn boms_of_concatenated_files_are_removed() {
         let lines = Lines::new("\u{feff}a\n\u{feff}b".as_bytes()).map(|line| line.expect("is text").1);
         assert_eq!(lines.collect::<Vec<_>>(), ["a", "b"]);
     }
 
     #[test]
     fn only_first_line_decides_whether_text_is_clean() {
-        for (start, expected) in
+        for (prefix, expected) in
             [("{}\n", true), ("\u{feff}{}\r\n{}\r\n", true), ("{}\r{}\r", false), ("{}\r", true), ("{\0}\0", false)]
         {
-            assert_eq!(is_clean(start.as_bytes()), expected, "{start:?}");
+            assert_eq!(is_clean(prefix.as_bytes()), expected, "{prefix:?}");
         }
     }
 }

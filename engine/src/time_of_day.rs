@@ -1,53 +1,67 @@
-//! The time of day, which may be set at any time, and its form in this machine's time zone. Durations never use it.
+//! Wall-clock time, and its representation in the local time zone.
+//!
+//! The system clock can be adjusted at any moment, so it must never be used to measure durations.
 
 use std::{
     env, fs,
     path::PathBuf,
-    sync::OnceLock,
+    sync::LazyLock,
     time::{Duration, SystemTime},
 };
 
 use jiff::{Timestamp, ToSpan as _, Zoned, civil::Date, tz::TimeZone};
 
-/// Tests cannot set this machine's clock. They name a file with the seconds by which the time of day is wrong.
-const TEST_VARIABLE: &str = "KADSCOPE_TEST_CLOCK";
+/// A file that contains an offset in seconds to add to the system clock, which tests use because they cannot set it.
+static TEST_OFFSET_FILE: LazyLock<Option<PathBuf>> =
+    LazyLock::new(|| env::var_os("KADSCOPE_TEST_CLOCK").map(PathBuf::from));
 
-/// Returns the current time of day.
+/// Returns the current wall-clock time.
 pub fn now() -> SystemTime {
-    static SET_BY: OnceLock<Option<PathBuf>> = OnceLock::new();
     let now = SystemTime::now();
-    let Some(file) = SET_BY.get_or_init(|| env::var_os(TEST_VARIABLE).map(PathBuf::from)) else { return now };
-    let seconds: i64 = fs::read_to_string(file).ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0);
-    let by = Duration::from_secs(seconds.unsigned_abs());
-    if seconds < 0 { now - by } else { now + by }
+    let Some(path) = &*TEST_OFFSET_FILE else { return now };
+
+    let offset_seconds: i64 = fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok()).unwrap_or(0);
+    let offset = Duration::from_secs(offset_seconds.unsigned_abs());
+    if offset_seconds < 0 { now - offset } else { now + offset }
 }
 
-/// Returns date, time and zone: `2026-03-01 14:05:09 +01:00`.
+/// Formats the local date, time and UTC offset, as in `2026-03-01 14:05:09 +01:00`.
 pub fn date_and_time(time: SystemTime) -> String {
-    local(time).strftime("%Y-%m-%d %H:%M:%S %:z").to_string()
+    to_local(time).strftime("%Y-%m-%d %H:%M:%S %:z").to_string()
 }
 
-/// Returns only the time: `14:05:09`.
+/// Formats the local time without its date, as in `14:05:09`.
 pub fn clock(time: SystemTime) -> String {
-    local(time).strftime("%H:%M:%S").to_string()
+    to_local(time).strftime("%H:%M:%S").to_string()
 }
 
-/// Returns the latest moment up to `end` at which the clock shows this time since midnight.
+/// Returns the last moment, no later than `end`, at which the local clock showed `since_midnight`.
 pub fn latest(since_midnight: Duration, end: SystemTime) -> Option<SystemTime> {
-    let day = local(end).date();
-    let seconds = i64::try_from(since_midnight.as_secs()).ok()?;
-    let on = |day: Date| day.at(0, 0, 0, 0).checked_add(seconds.seconds()).ok()?.to_zoned(TimeZone::system()).ok();
-    let today = SystemTime::from(on(day)?.timestamp());
-    if today <= end { Some(today) } else { on(day.yesterday().ok()?).map(|then| then.timestamp().into()) }
+    let date = to_local(end).date();
+    let on_same_day = from_local(date, since_midnight)?;
+    if on_same_day <= end {
+        return Some(on_same_day);
+    }
+    from_local(date.yesterday().ok()?, since_midnight)
 }
 
-/// Returns whether this machine's zone is unknown, so that all times are in UTC. Small containers have no zone files.
+/// Returns `true` if the local time zone is unknown, so that all times are shown in UTC.
+///
+/// This is common in minimal containers, which have no time zone database.
 pub fn is_zone_unknown() -> bool {
     TimeZone::system().is_unknown()
 }
 
-fn local(time: SystemTime) -> Zoned {
+fn to_local(time: SystemTime) -> Zoned {
     Timestamp::try_from(time).unwrap_or_default().to_zoned(TimeZone::system())
+}
+
+/// Returns the moment on `date` at which the local clock shows `since_midnight`.
+fn from_local(date: Date, since_midnight: Duration) -> Option<SystemTime> {
+    let seconds = i64::try_from(since_midnight.as_secs()).ok()?;
+    let civil_time = date.at(0, 0, 0, 0).checked_add(seconds.seconds()).ok()?;
+    let zoned = civil_time.to_zoned(TimeZone::system()).ok()?;
+    Some(zoned.timestamp().into())
 }
 
 #[cfg(test)]
@@ -62,12 +76,15 @@ mod tests {
     }
 
     #[test]
-    fn time_of_day_is_in_last_24_hours() {
+    fn latest_occurrence_is_within_last_day() {
         let end = SystemTime::UNIX_EPOCH + Duration::from_secs(1_750_000_000);
         for hour in 0..24 {
-            let then = latest(Duration::from_secs(hour * 3_600), end).expect("there is one");
-            assert_eq!(clock(then), format!("{hour:02}:00:00"));
-            assert!(end.duration_since(then).expect("before") <= Duration::from_secs(25 * 3_600));
+            let occurrence = latest(Duration::from_secs(hour * 3_600), end).expect("the time occurs every day");
+            assert_eq!(clock(occurrence), format!("{hour:02}:00:00"));
+
+            // A day has 25 hours when daylight saving time ends.
+            let age = end.duration_since(occurrence).expect("the time is not after the end");
+            assert!(age <= Duration::from_secs(25 * 3_600), "{age:?}");
         }
     }
 }

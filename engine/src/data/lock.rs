@@ -1,4 +1,4 @@
-//! The file `lock` in a data folder. It keeps other processes out, and tells them which one uses the folder.
+//! The lock file of a data directory. It keeps other processes out, and tells them which process holds it.
 
 use std::{
     fmt,
@@ -15,95 +15,125 @@ use crate::dht::visible;
 #[cfg(unix)]
 use crate::files::{self, PRIVATE, WRITE_TIMEOUT};
 
-/// How long a process may take to release the folder at its end.
+/// How long to wait for a process that is shutting down to release the lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The process that uses a folder.
+/// Locks a file without blocking. Fails if it is already locked, and returns `false` if locks are not supported.
+///
+/// Tests substitute their own function to simulate a file system without locks.
+pub(super) type LockFn = fn(&File) -> io::Result<bool>;
+
+/// Describes the process that holds the lock. It is stored in the lock file as JSON.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct User {
-    process: u32,
-    /// The command that started it, e.g. `kadscope serve`.
+    #[serde(rename = "process")]
+    pid: u32,
+    /// The command that started the process, such as `kadscope serve`.
     command: String,
-    /// Where `kadscope attach` looks into it.
+    /// The socket through which `kadscope attach` can reach the process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     socket: Option<String>,
 }
 
 impl User {
-    /// Returns this process.
+    /// Describes the current process.
     pub fn this(command: &str, socket: Option<&Path>) -> Self {
-        let socket = socket.map(|path| absolute(path).unwrap_or(path.to_owned()).display().to_string());
-        Self { process: process::id(), command: command.to_owned(), socket }
+        let socket = socket.map(|path| absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string());
+        Self { pid: process::id(), command: command.to_owned(), socket }
     }
 }
 
 impl fmt::Display for User {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "process {} (`{}`)", self.process, visible(&self.command))
+        write!(f, "process {} (`{}`)", self.pid, visible(&self.command))
     }
 }
 
-/// Says who uses a folder, and what to do.
-pub(super) fn in_use(folder: &Path, user: Option<&User>) -> String {
-    let who = user.map_or("another kadscope".to_owned(), ToString::to_string);
-    let remedy = match user.and_then(|user| user.socket.as_ref()) {
+/// Returns the error message for a directory that is in use, with advice on what to do.
+pub(super) fn in_use_message(dir: &Path, owner: Option<&User>) -> String {
+    let advice = match owner.and_then(|owner| owner.socket.as_ref()) {
         Some(socket) => {
             format!("Look into it with `kadscope attach {}`, or give this node another folder", visible(socket))
         }
         None => "Give each node a folder of its own".to_owned(),
     };
-    format!("{who} uses the data folder {}. {remedy}", folder.display())
+    let owner = owner.map_or_else(|| "another kadscope".to_owned(), ToString::to_string);
+    format!("{owner} uses the data folder {}. {advice}", dir.display())
 }
 
-/// An open file `lock`.
+/// An error from [`DirLock::acquire`].
 #[derive(Debug)]
-pub(super) struct Lock {
-    /// Locked while it is open.
-    _file: File,
-    /// Whether other processes are kept out. Some network drives have no locks.
+pub(super) enum LockError {
+    /// Another process holds the lock. It is `None` if the lock file does not identify it.
+    Held(Option<User>),
+    Io(io::Error),
+}
+
+impl From<io::Error> for LockError {
+    fn from(error: io::Error) -> Self {
+        Self::Io(error)
+    }
+}
+
+/// The lock on a data directory, which is released when this value is dropped.
+#[derive(Debug)]
+pub(super) struct DirLock {
+    file: File,
+    /// Whether other processes are really locked out. Some network drives do not support locks.
     pub(super) is_exclusive: bool,
 }
 
-/// Locks the folder with this file, and notes its user there. Waits for a process that is just ending. `lock` returns
-/// whether there are locks at all.
-///
-/// # Errors
-/// Returns the process that uses the folder, if it is known; or else why the file cannot be written.
-pub(super) fn lock(
-    path: &Path,
-    user: &User,
-    lock: fn(&File) -> io::Result<bool>,
-) -> io::Result<Result<Lock, Option<User>>> {
-    let start = Instant::now();
-    loop {
-        if let Some((mut file, is_exclusive)) = try_lock(path, lock)? {
-            // For people and later processes: the lock holds without it, e.g. on a full disk.
-            let text = serde_json::to_vec(user)?;
-            let _ = file.set_len(0).and_then(|()| file.rewind()).and_then(|()| file.write_all(&text));
-            return Ok(Ok(Lock { _file: file, is_exclusive }));
+impl DirLock {
+    /// Locks the file at `path` and writes `owner` to it, waiting up to [`LOCK_TIMEOUT`] for another process to exit.
+    pub(super) fn acquire(path: &Path, owner: &User, lock_file: LockFn) -> Result<Self, LockError> {
+        let start = Instant::now();
+        loop {
+            if let Some(mut lock) = Self::try_acquire(path, lock_file)? {
+                // The contents are only informational. The lock holds even if they cannot be written to a full disk.
+                let _ = lock.write_owner(owner);
+                return Ok(lock);
+            }
+
+            if start.elapsed() > LOCK_TIMEOUT {
+                return Err(LockError::Held(read_owner(path)));
+            }
+            thread::sleep(LOCK_RETRY_INTERVAL);
         }
-        if start.elapsed() > LOCK_TIMEOUT {
-            return Ok(Err(fs::read(path).ok().and_then(|text| serde_json::from_slice(&text).ok())));
+    }
+
+    /// Returns `None` if another process holds the lock.
+    #[cfg(unix)]
+    fn try_acquire(path: &Path, lock_file: LockFn) -> io::Result<Option<Self>> {
+        let file = files::append(path, PRIVATE, WRITE_TIMEOUT)?;
+        let Ok(is_exclusive) = lock_file(&file) else { return Ok(None) };
+        Ok(Some(Self { file, is_exclusive }))
+    }
+
+    /// Returns `None` if another process holds the lock. On Windows, the share mode keeps other writers out.
+    #[cfg(not(unix))]
+    fn try_acquire(path: &Path, _lock_file: LockFn) -> io::Result<Option<Self>> {
+        use std::os::windows::fs::OpenOptionsExt as _;
+
+        const FILE_SHARE_READ: u32 = 1;
+        const ERROR_SHARING_VIOLATION: i32 = 32;
+
+        match File::options().create(true).truncate(false).write(true).share_mode(FILE_SHARE_READ).open(path) {
+            Ok(file) => Ok(Some(Self { file, is_exclusive: true })),
+            Err(error) if error.raw_os_error() == Some(ERROR_SHARING_VIOLATION) => Ok(None),
+            Err(error) => Err(error),
         }
-        thread::sleep(LOCK_TIMEOUT / 20);
+    }
+
+    fn write_owner(&mut self, owner: &User) -> io::Result<()> {
+        let json = serde_json::to_vec(owner)?;
+        self.file.set_len(0)?;
+        self.file.rewind()?;
+        self.file.write_all(&json)
     }
 }
 
-#[cfg(unix)]
-fn try_lock(path: &Path, lock: fn(&File) -> io::Result<bool>) -> io::Result<Option<(File, bool)>> {
-    let file = files::append(path, PRIVATE, WRITE_TIMEOUT)?;
-    Ok(lock(&file).ok().map(|is_exclusive| (file, is_exclusive)))
-}
-
-/// On this system, other processes can open the file only to read it.
-#[cfg(not(unix))]
-fn try_lock(path: &Path, _: fn(&File) -> io::Result<bool>) -> io::Result<Option<(File, bool)>> {
-    use std::os::windows::fs::OpenOptionsExt as _;
-
-    const READ: u32 = 1;
-    const SHARING_VIOLATION: i32 = 32;
-    match File::options().create(true).truncate(false).write(true).share_mode(READ).open(path) {
-        Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Ok(None),
-        opened => opened.map(|file| Some((file, true))),
-    }
+fn read_owner(path: &Path) -> Option<User> {
+    let json = fs::read(path).ok()?;
+    serde_json::from_slice(&json).ok()
 }

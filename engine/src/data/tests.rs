@@ -1,149 +1,160 @@
-//! The folder after kills, damage, edits and growth.
+//! Tests that the data directory survives kills, damage, outside edits and growth.
 
 use super::*;
 
-const ME: [u8; 3] = [0, 1, 2];
-
-fn me() -> PeerId {
-    PeerId::from_bytes(&ME).expect("an identity multihash")
+fn local_peer() -> PeerId {
+    PeerId::from_bytes(&[0, 1, 2]).expect("an identity multihash")
 }
 
-fn user() -> User {
+fn owner() -> User {
     User::this("kadscope serve", Some(Path::new("/run/kadscope/socket")))
 }
 
-fn open(folder: &Path) -> Data {
-    Data::open(folder, &user()).expect("opens")
+fn open(dir: &Path) -> Data {
+    Data::open(dir, &owner()).expect("the directory can be opened")
 }
 
-/// Opens a folder on a disk without locks.
-fn open_without_locks(folder: &Path) -> Data {
-    Data::open_locked(folder, &user(), |_| Ok(false)).expect("opens")
+/// Opens a directory as if its file system did not support locks.
+fn open_without_locks(dir: &Path) -> Data {
+    Data::open_with_lock(dir, &owner(), |_| Ok(false)).expect("the directory can be opened")
 }
 
-/// Returns the records in a folder, as they are listed.
-fn listed(data: &Data) -> Vec<(CopyKind, String, Vec<u8>)> {
+/// Returns the kind, key and value of every record.
+fn all_records(data: &Data) -> Vec<(CopyKind, String, Vec<u8>)> {
     data.records().map(|(kind, key, value)| (kind, key.to_string(), value.to_owned())).collect()
 }
 
 #[test]
-fn changes_are_there_after_every_kill() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (a, b) = (Key::new("a"), Key::new([0xff, 0]));
-    let mut data = open(&folder.path().join("new/folder"));
-    data.put(&a, b"first").expect("is written");
-    data.put(&a, &[0xff, 1]).expect("is written");
-    data.put(&b, b"second").expect("is written");
-    data.provide(&a).expect("is written");
-    data.provide(&b).expect("is written");
-    data.remove(CopyKind::Value, &b).expect("is written");
-    data.remove(CopyKind::Provider, &a).expect("is written");
-    data.sent(CopyKind::Value, &a, me()).expect("is written");
-    let (value, provided) =
-        ((CopyKind::Value, "a".to_owned(), vec![0xff, 1]), (CopyKind::Provider, b.to_string(), vec![]));
-    assert_eq!(listed(&data), [value.clone(), provided.clone()]);
-    let text = fs::read(data.file()).expect("is there");
+fn changes_survive_kill_at_any_point() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let text_key = Key::new("a");
+    let binary_key = Key::new([0xff, 0]);
+    let mut data = open(&dir.path().join("new/folder"));
+    data.put(&text_key, b"first").expect("the journal is writable");
+    data.put(&text_key, &[0xff, 1]).expect("the journal is writable");
+    data.put(&binary_key, b"second").expect("the journal is writable");
+    data.provide(&text_key).expect("the journal is writable");
+    data.provide(&binary_key).expect("the journal is writable");
+    data.remove(CopyKind::Value, &binary_key).expect("the journal is writable");
+    data.remove(CopyKind::Provider, &text_key).expect("the journal is writable");
+    data.sent(CopyKind::Value, &text_key, local_peer()).expect("the journal is writable");
+
+    let expected =
+        [(CopyKind::Value, "a".to_owned(), vec![0xff, 1]), (CopyKind::Provider, binary_key.to_string(), vec![])];
+    assert_eq!(all_records(&data), expected);
+    let text = fs::read(data.file()).expect("the file exists");
+
     drop(data);
-    // Whatever was written of the last line: the records before it are there, and nothing is reported.
-    let last = text[..text.len() - 1].iter().rposition(|byte| *byte == b'\n').expect("has several lines") + 1;
-    for end in last..=text.len() {
-        fs::write(folder.path().join("records.jsonl"), &text[..end]).expect("writes");
-        let mut data = open(folder.path());
-        assert_eq!(listed(&data), [value.clone(), provided.clone()]);
+
+    // Wherever the last line is cut off, the records before it are restored without a warning.
+    let last_line_start =
+        text[..text.len() - 1].iter().rposition(|byte| *byte == b'\n').expect("has several lines") + 1;
+    for end in last_line_start..=text.len() {
+        fs::write(dir.path().join("records.jsonl"), &text[..end]).expect("the file is writable");
+        let mut data = open(dir.path());
+        assert_eq!(all_records(&data), expected);
         assert_eq!(data.take_warnings(), []);
-        assert_eq!(data.last_sent(CopyKind::Value, &a, &me()).is_some(), end + 1 >= text.len());
-        assert_eq!(data.last_sent(CopyKind::Value, &a, &PeerId::random()), None, "another peer has not sent it");
+        assert_eq!(data.last_sent(CopyKind::Value, &text_key, &local_peer()).is_some(), end + 1 >= text.len());
+        assert_eq!(data.last_sent(CopyKind::Value, &text_key, &PeerId::random()), None, "another peer has not sent it");
     }
 }
 
 #[test]
-fn file_stays_short() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut data = open(folder.path());
-    data.provide(&Key::new("a")).expect("is written");
+fn journal_is_compacted() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let mut data = open(dir.path());
+    data.provide(&Key::new("a")).expect("the journal is writable");
     for _ in 0..20_000 {
-        data.sent(CopyKind::Provider, &Key::new("a"), me()).expect("is written");
+        data.sent(CopyKind::Provider, &Key::new("a"), local_peer()).expect("the journal is writable");
     }
-    let length = fs::metadata(data.file()).expect("is there").len();
-    assert!(length < 2 * SLACK, "{length}");
+    let length = fs::metadata(data.file()).expect("the file exists").len();
+    assert!(length < 2 * COMPACTION_SLACK_BYTES, "{length}");
+
     drop(data);
-    assert_eq!(listed(&open(folder.path())).len(), 1);
-    assert!(fs::metadata(folder.path().join(RECORDS)).expect("is there").len() < 1_000);
+    assert_eq!(all_records(&open(dir.path())).len(), 1);
+    let length = fs::metadata(dir.path().join(JOURNAL_FILE)).expect("the file exists").len();
+    assert!(length < 1_000, "{length}");
 }
 
 #[test]
-fn damaged_file_is_set_aside_and_the_rest_restored() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join(RECORDS);
-    let (first, put) = (
-        "{\"event\":\"data\",\"version\":1}\n",
-        "{\"event\":\"put\",\"key\":{\"text\":\"a\"},\"value\":{\"text\":\"b\"}}\n",
-    );
-    for (nth, (text, line, left)) in (1..).zip([
-        (format!("{first}{put}half a li\n{put}"), 3, 1),
-        (format!("{first}{{\"event\":\"put\",\"key\":{put}"), 2, 0),
+fn damaged_journal_is_backed_up_and_valid_lines_are_restored() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let path = dir.path().join(JOURNAL_FILE);
+    let header = "{\"event\":\"data\",\"version\":1}\n";
+    let put = "{\"event\":\"put\",\"key\":{\"text\":\"a\"},\"value\":{\"text\":\"b\"}}\n";
+
+    for (backup_number, (text, line, record_count)) in (1..).zip([
+        (format!("{header}{put}half a li\n{put}"), 3, 1),
+        (format!("{header}{{\"event\":\"put\",\"key\":{put}"), 2, 0),
         (put.to_owned(), 1, 1),
         ("dear diary".to_owned(), 1, 0),
         ("\0".repeat(300), 1, 0),
         (String::new(), 1, 0),
     ]) {
-        fs::write(&path, &text).expect("writes");
-        let mut data = open(folder.path());
-        let aside = folder.path().join(format!("records.damaged-{nth}.jsonl"));
-        assert_eq!(fs::read_to_string(&aside).expect("is there"), text);
-        let (file, aside) = (path.display().to_string(), aside.display().to_string());
-        assert_eq!(data.take_warnings(), [Warning::Data(DataWarning::Damaged { file, line, aside })]);
-        assert_eq!(listed(&data).len(), left, "{text}");
+        fs::write(&path, &text).expect("the file is writable");
+        let mut data = open(dir.path());
+
+        let backup = dir.path().join(format!("records.damaged-{backup_number}.jsonl"));
+        assert_eq!(fs::read_to_string(&backup).expect("the file exists"), text);
+        let warning = DataWarning::Damaged { file: display_path(&path), line, aside: display_path(&backup) };
+        assert_eq!(data.take_warnings(), [Warning::Data(warning)]);
+        assert_eq!(all_records(&data).len(), record_count, "{text}");
+
         drop(data);
-        assert_eq!(open(folder.path()).take_warnings(), [], "it is whole again");
+        assert_eq!(open(dir.path()).take_warnings(), [], "the journal has been repaired");
     }
 }
 
 #[test]
 fn file_saved_by_an_editor_is_read() {
-    let folder = tempfile::tempdir().expect("a folder");
-    drop(open(folder.path()));
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    drop(open(dir.path()));
     let text = "{\"event\":\"data\",\"version\":1}\r\n{\"event\":\"provide\",\"key\":{\"text\":\"ü\"}}";
     let utf16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [text.as_bytes(), format!("\u{feff}{text}\r\n").as_bytes(), &utf16] {
-        fs::write(folder.path().join(RECORDS), bytes).expect("writes");
-        let mut data = open(folder.path());
-        assert_eq!((listed(&data).len(), data.take_warnings()), (1, vec![]));
+        fs::write(dir.path().join(JOURNAL_FILE), bytes).expect("the file is writable");
+        let mut data = open(dir.path());
+        assert_eq!(all_records(&data).len(), 1);
+        assert_eq!(data.take_warnings(), []);
     }
 }
 
 #[test]
-fn later_version_is_refused_and_unchanged() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn newer_version_is_rejected_and_left_unchanged() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let text = "{\"event\":\"data\",\"version\":2,\"more\":{}}\n{\"event\":\"unknown\"}\n";
-    fs::write(folder.path().join(RECORDS), text).expect("writes");
-    let said = Data::open(folder.path(), &user()).expect_err("is refused").to_string();
-    assert!(said.contains("later version"), "{said}");
-    assert_eq!(fs::read_to_string(folder.path().join(RECORDS)).expect("is there"), text);
+    fs::write(dir.path().join(JOURNAL_FILE), text).expect("the file is writable");
+    let message = Data::open(dir.path(), &owner()).expect_err("is refused").to_string();
+    assert!(message.contains("later version"), "{message}");
+    assert_eq!(fs::read_to_string(dir.path().join(JOURNAL_FILE)).expect("the file exists"), text);
 }
 
 #[test]
-fn folder_has_one_user_at_a_time() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let first = open(folder.path());
-    let said = Data::open(folder.path(), &user()).expect_err("is in use").to_string();
-    let [process, folder_name] = [std::process::id().to_string(), folder.path().display().to_string()];
+fn directory_is_locked_while_open() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let first = open(dir.path());
+    let message = Data::open(dir.path(), &owner()).expect_err("is in use").to_string();
+
+    let pid = std::process::id();
+    let dir_name = dir.path().display();
     let socket = std::path::absolute("/run/kadscope/socket").expect("a path").display().to_string();
     assert_eq!(
-        said,
+        message,
         format!(
-            "process {process} (`kadscope serve`) uses the data folder {folder_name}. Look into it with `kadscope \
+            "process {pid} (`kadscope serve`) uses the data folder {dir_name}. Look into it with `kadscope \
              attach {socket}`, or give this node another folder"
         )
     );
+
     drop(first);
-    open(folder.path());
+    open(dir.path());
 }
 
-/// What log rotation and people do to a file that is in use. On Windows, kadscope knows a file only by its age.
+/// Covers what log rotation and users do to a journal that is in use. It does not run on Windows, where kadscope can
+/// only identify a file by its creation time.
 #[cfg(unix)]
 #[test]
-fn moved_or_changed_file_is_written_again() {
+fn moved_or_modified_journal_is_rewritten() {
     type Change = fn(&Path) -> io::Result<()>;
     let changes: [(&str, Change, bool); 6] = [
         ("delete", |file| fs::remove_file(file), false),
@@ -163,84 +174,93 @@ fn moved_or_changed_file_is_written_again() {
             true,
         ),
     ];
-    for (name, change, is_kept) in changes {
+    for (name, change, expects_backup) in changes {
         for is_idle in [true, false] {
-            let folder = tempfile::tempdir().expect("a folder");
-            let mut data = open(folder.path());
-            data.put(&Key::new("a"), b"value").expect("is written");
+            let dir = tempfile::tempdir().expect("a temporary directory");
+            let mut data = open(dir.path());
+            data.put(&Key::new("a"), b"value").expect("the journal is writable");
             change(&data.file()).expect("changes it");
             if is_idle {
                 data.check();
             } else {
-                data.provide(&Key::new("b")).expect("is written");
+                data.provide(&Key::new("b")).expect("the journal is writable");
             }
-            let aside = is_kept.then(|| folder.path().join("records.replaced-1.jsonl").display().to_string());
+            let aside = expects_backup.then(|| dir.path().join("records.replaced-1.jsonl").display().to_string());
             assert!(aside.as_ref().is_none_or(|aside| Path::new(aside).exists()), "{name}");
             let file = data.file().display().to_string();
             assert_eq!(data.take_warnings(), [Warning::Data(DataWarning::Replaced { file, aside })], "{name}");
             data.check();
-            assert_eq!(data.take_warnings(), [], "{name}: it is whole again");
+            assert_eq!(data.take_warnings(), [], "{name}: the journal has been repaired");
+
             drop(data);
-            assert_eq!(listed(&open(folder.path())).len(), if is_idle { 1 } else { 2 }, "{name}");
+            assert_eq!(all_records(&open(dir.path())).len(), if is_idle { 1 } else { 2 }, "{name}");
         }
     }
 }
 
 #[test]
-fn file_that_cannot_be_written_again_is_reported_once() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("data");
+fn failure_to_rewrite_is_reported_once() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let path = dir.path().join("data");
     let mut data = open(&path);
-    data.provide(&Key::new("a")).expect("is written");
-    fs::rename(&path, folder.path().join("unplugged")).expect("can be renamed");
+    data.provide(&Key::new("a")).expect("the journal is writable");
+    fs::rename(&path, dir.path().join("unplugged")).expect("can be renamed");
     for _ in 0..3 {
         data.check();
     }
-    assert!(matches!(&*data.take_warnings(), [Warning::Data(DataWarning::NotWritten { .. })]));
+    let warnings = data.take_warnings();
+    assert!(matches!(&*warnings, [Warning::Data(DataWarning::NotWritten { .. })]), "{warnings:?}");
     data.put(&Key::new("b"), b"value").expect_err("the folder is gone");
-    fs::rename(folder.path().join("unplugged"), &path).expect("can be renamed");
-    data.put(&Key::new("b"), b"value").expect("is written");
+    fs::rename(dir.path().join("unplugged"), &path).expect("can be renamed");
+    data.put(&Key::new("b"), b"value").expect("the journal is writable");
+
     drop(data);
-    assert_eq!(listed(&open(&path)).len(), 2);
+    assert_eq!(all_records(&open(&path)).len(), 2);
 }
 
 #[test]
-fn file_with_another_name_is_reported() {
-    let folder = tempfile::tempdir().expect("a folder");
-    assert_eq!(open(folder.path()).take_warnings(), [], "a new folder lacks nothing");
-    let file = folder.path().join(RECORDS);
-    fs::rename(&file, folder.path().join("records.jsonl-20260301.gz")).expect("can be renamed");
-    let (file, found) = (file.display().to_string(), "records.jsonl-20260301.gz".to_owned());
-    assert_eq!(open(folder.path()).take_warnings(), [Warning::Data(DataWarning::Missing { file, found })]);
+fn rotated_journal_is_reported() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    assert_eq!(open(dir.path()).take_warnings(), [], "a new directory causes no warning");
+    let file = dir.path().join(JOURNAL_FILE);
+    fs::rename(&file, dir.path().join("records.jsonl-20260301.gz")).expect("can be renamed");
+
+    let warning = DataWarning::Missing { file: display_path(&file), found: "records.jsonl-20260301.gz".to_owned() };
+    assert_eq!(open(dir.path()).take_warnings(), [Warning::Data(warning)]);
 }
 
-/// Windows locks on every disk.
+/// This does not run on Windows, where every file system supports locking.
 #[cfg(unix)]
 #[test]
-fn nodes_that_share_folder_without_locks_lose_nothing() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn nodes_sharing_directory_without_locks_lose_nothing() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let [a, b, c, d] = ["a", "b", "c", "d"].map(Key::new);
-    let mut first = open_without_locks(folder.path());
-    assert_eq!(first.take_warnings(), [Warning::NoLocks { file: folder.path().display().to_string() }]);
-    first.put(&a, b"first").expect("is written");
-    let file = || files::identity(&fs::metadata(folder.path().join(RECORDS)).expect("is there"));
-    let before = file();
-    let mut second = open_without_locks(folder.path());
-    assert!(before == file(), "a start replaces nothing");
-    first.put(&b, b"first").expect("is written");
-    second.put(&c, b"second").expect("is written");
-    second.remove(CopyKind::Value, &a).expect("is written");
-    first.put(&d, b"first").expect("is written");
+    let mut first = open_without_locks(dir.path());
+    assert_eq!(first.take_warnings(), [Warning::NoLocks { file: dir.path().display().to_string() }]);
+    first.put(&a, b"first").expect("the journal is writable");
+
+    let journal_id = || files::identity(&fs::metadata(dir.path().join(JOURNAL_FILE)).expect("the file exists"));
+    let before = journal_id();
+    let mut second = open_without_locks(dir.path());
+    assert!(before == journal_id(), "opening must not replace the journal");
+
+    first.put(&b, b"first").expect("the journal is writable");
+    second.put(&c, b"second").expect("the journal is writable");
+    second.remove(CopyKind::Value, &a).expect("the journal is writable");
+    first.put(&d, b"first").expect("the journal is writable");
     for _ in 0..3 {
         first.check();
         second.check();
     }
-    let last = file();
+
+    let settled = journal_id();
     first.check();
     second.check();
-    assert!(last == file(), "they agree");
-    drop((first, second));
-    let data = open(folder.path());
+    assert!(settled == journal_id(), "the nodes must stop replacing each other's journal");
+
+    drop(first);
+    drop(second);
+    let data = open(dir.path());
     for key in [&b, &c, &d] {
         assert!(data.value(key).is_some(), "{key}");
     }
@@ -248,41 +268,48 @@ fn nodes_that_share_folder_without_locks_lose_nothing() {
 
 #[test]
 fn damaged_file_is_repaired_without_locks() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut data = open_without_locks(folder.path());
-    data.put(&Key::new("a"), b"b").expect("is written");
-    let mut text = fs::read(data.file()).expect("is there");
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let mut data = open_without_locks(dir.path());
+    data.put(&Key::new("a"), b"b").expect("the journal is writable");
+    let mut text = fs::read(data.file()).expect("the file exists");
+
     drop(data);
     text.extend(b"half a li\n");
-    fs::write(folder.path().join(RECORDS), text).expect("writes");
-    let damaged = |data: &mut Data| data.take_warnings().iter().any(|warning| matches!(warning, Warning::Data(_)));
-    assert!(damaged(&mut open_without_locks(folder.path())));
-    let mut data = open_without_locks(folder.path());
-    assert!(!damaged(&mut data), "it is whole again");
+    fs::write(dir.path().join(JOURNAL_FILE), text).expect("the file is writable");
+
+    let has_data_warning =
+        |data: &mut Data| data.take_warnings().iter().any(|warning| matches!(warning, Warning::Data(_)));
+    assert!(has_data_warning(&mut open_without_locks(dir.path())));
+    let mut data = open_without_locks(dir.path());
+    assert!(!has_data_warning(&mut data), "the journal has been repaired");
     assert_eq!(data.value(&Key::new("a")), Some(&b"b"[..]));
 }
 
-/// The example has every line of version 1, and never changes.
+/// The golden file has every kind of line in version 1 of the format, and must never change.
 #[test]
 fn version_1_is_read() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("a temporary directory");
     let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/golden/data-1.jsonl");
-    fs::copy(golden, folder.path().join(RECORDS)).expect("is there");
-    let mut data = open(folder.path());
+    fs::copy(golden, dir.path().join(JOURNAL_FILE)).expect("the file exists");
+    let mut data = open(dir.path());
     assert_eq!(data.take_warnings(), []);
     let greeting = Key::new("greeting");
     assert_eq!(
-        listed(&data),
+        all_records(&data),
         [
             (CopyKind::Value, Key::new([0, 0xff]).to_string(), vec![0xff, 0, 1, 0xab]),
             (CopyKind::Value, "greeting".to_owned(), b"hello\nworld".to_vec()),
             (CopyKind::Provider, "greeting".to_owned(), vec![]),
         ]
     );
-    let sent = |kind| data.records.0[&(kind, greeting.clone())].sent.map(|sent| (sent.at, sent.by));
-    assert_eq!(sent(CopyKind::Value), Some((1_767_225_600, me())));
-    assert_eq!(sent(CopyKind::Provider), Some((1_767_312_000, me())));
-    let golden = fs::read_to_string(golden).expect("is there");
-    let written = fs::read_to_string(data.file()).expect("is there");
+
+    for (kind, unix_seconds) in [(CopyKind::Value, 1_767_225_600), (CopyKind::Provider, 1_767_312_000)] {
+        let publication = data.records.get(kind, &greeting).and_then(|record| record.publication).expect("was sent");
+        assert_eq!(publication.unix_seconds, unix_seconds);
+        assert_eq!(publication.publisher, local_peer());
+    }
+
+    let golden = fs::read_to_string(golden).expect("the file exists");
+    let written = fs::read_to_string(data.file()).expect("the file exists");
     assert!(written.lines().all(|line| golden.lines().any(|old| old == line)), "{written}");
 }
