@@ -1,4 +1,5 @@
-//! The command language with random lines: no panics, valid error positions, and printed commands parse to themselves.
+//! Property tests for the command language: parsing never panics, errors point at valid positions, formatted commands
+//! round-trip, and completions are valid.
 
 use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
@@ -9,28 +10,33 @@ use kadscope_engine::{
     },
     dht::{Key, Multiaddr, PeerId, Quorum, verdict::Code},
 };
-use proptest::{collection::vec, option, prelude::*, sample::select};
+use proptest::{
+    collection::vec,
+    option,
+    prelude::*,
+    sample::{Index, select},
+};
 
 /// The CID of the text `hello`.
 const CID: &str = "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq";
-const NAME: &str = "/ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8";
+const IPNS_NAME: &str = "/ipns/k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8";
 
-/// Finds a peer for each word that could be the end of a peer ID, and two for short ones to cover ambiguity.
-fn find(word: &str) -> NameMatch {
+/// Stands in for the lookup of a peer by the end of its ID. Short words match no peer or are ambiguous.
+fn find_peer(word: &str) -> NameMatch {
     match word.len() {
         0..4 => NameMatch::None,
         4..6 => NameMatch::Many(2),
-        _ => NameMatch::One(peer(word.as_bytes()[0])),
+        _ => NameMatch::One(peer_from_seed(word.as_bytes()[0])),
     }
 }
 
-fn peer(seed: u8) -> PeerId {
+fn peer_from_seed(seed: u8) -> PeerId {
     let mut bytes = vec![0x12, 0x20];
     bytes.resize(34, seed);
-    PeerId::from_bytes(&bytes).expect("a sha2-256 multihash")
+    PeerId::from_bytes(&bytes).expect("valid sha2-256 multihash")
 }
 
-/// Returns lines that resemble commands, and arbitrary text.
+/// Generates lines that mix fragments of real commands with arbitrary text.
 fn lines() -> impl Strategy<Value = String> {
     let word = prop_oneof![
         select(vec![
@@ -63,14 +69,15 @@ fn lines() -> impl Strategy<Value = String> {
         "\\PC{0,6}",
         any::<String>(),
     ];
-    (vec(word, 0..6), select(vec!["", " ", "  "])).prop_map(|(words, between)| words.join(between))
+
+    (vec(word, 0..6), select(vec!["", " ", "  "])).prop_map(|(words, separator)| words.join(separator))
 }
 
 fn keys() -> impl Strategy<Value = Key> {
     let text = prop_oneof![
         "\\PC{1,12}",
         any::<String>(),
-        select(vec!["0x12", "hash:a", "\"", "'a", "a b", " ", "n7abcd", CID, "/ipfs/bafkqaaa", "bafybeix", NAME])
+        select(vec!["0x12", "hash:a", "\"", "'a", "a b", " ", "n7abcd", CID, "/ipfs/bafkqaaa", "bafybeix", IPNS_NAME])
             .prop_map(str::to_owned)
     ];
     prop_oneof![text.prop_map(|text| Key::new(text.into_bytes())), vec(any::<u8>(), 1..40).prop_map(Key::new)]
@@ -87,17 +94,17 @@ fn values() -> impl Strategy<Value = Vec<u8>> {
 
 fn addresses() -> impl Strategy<Value = Multiaddr> {
     select(vec!["/ip4/127.0.0.1/tcp/4001", "/ip6/::1/udp/4001/quic-v1", "/dns/example.org/tcp/443/wss", "/memory/7"])
-        .prop_map(|text| text.parse().expect("an address"))
+        .prop_map(|text| text.parse().expect("valid multiaddr"))
 }
 
 fn commands() -> impl Strategy<Value = Command> {
-    let peers = || any::<u8>().prop_map(peer);
+    let peers = || any::<u8>().prop_map(peer_from_seed);
     let quorums = prop_oneof![
         select(vec![Quorum::One, Quorum::Majority, Quorum::All]),
         any::<NonZeroUsize>().prop_map(Quorum::N)
     ];
     let modes = select(vec![ModeChoice::Server, ModeChoice::Client, ModeChoice::Auto]);
-    let node = prop_oneof![
+    let node_commands = prop_oneof![
         keys().prop_map(|key| NodeCommand::Get { key }),
         (prop_oneof![keys(), Just(Key::new("--region"))], values(), any::<bool>())
             .prop_map(|(key, value, in_region)| NodeCommand::Put { key, value, in_region }),
@@ -118,8 +125,9 @@ fn commands() -> impl Strategy<Value = Command> {
         (1..u64::MAX).prop_map(|steps| NodeCommand::Step { steps }),
         Just(NodeCommand::Resume),
     ];
+
     prop_oneof![
-        2 => node.prop_map(Command::Node),
+        2 => node_commands.prop_map(Command::Node),
         1 => demo_commands().prop_map(Command::Demo),
         1 => session_commands().prop_map(Command::Session),
     ]
@@ -129,7 +137,7 @@ fn durations() -> impl Strategy<Value = Duration> {
     (0..3_600_000_u64).prop_map(Duration::from_millis)
 }
 
-fn by_key() -> impl Strategy<Value = ByKey> {
+fn key_selectors() -> impl Strategy<Value = ByKey> {
     prop_oneof![
         (1..10_000_usize).prop_map(ByKey::Holders),
         Just(ByKey::HalfOfHolders),
@@ -139,24 +147,26 @@ fn by_key() -> impl Strategy<Value = ByKey> {
     ]
 }
 
-fn nodes() -> impl Strategy<Value = Nodes> {
+fn node_selections() -> impl Strategy<Value = Nodes> {
     prop_oneof![
-        (0..10_000_usize, 0..100_usize).prop_map(|(first, more)| Nodes::Range { first, last: first + more }),
+        (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| Nodes::Range { first, last: first + offset }),
         (1..10_000_usize).prop_map(Nodes::Random),
         Just(Nodes::RandomHalf),
-        (by_key(), option::of(keys())).prop_map(|(which, key)| Nodes::ByKey { which, key }),
-        any::<u8>().prop_map(|seed| Nodes::Peer(peer(seed))),
+        (key_selectors(), option::of(keys())).prop_map(|(which, key)| Nodes::ByKey { which, key }),
+        any::<u8>().prop_map(|seed| Nodes::Peer(peer_from_seed(seed))),
     ]
 }
 
 fn demo_commands() -> impl Strategy<Value = DemoCommand> {
-    let several = || vec(nodes(), 1..4);
+    let selections = || vec(node_selections(), 1..4);
     prop_oneof![
-        nodes().prop_filter("one node", Nodes::is_one).prop_map(|node| DemoCommand::Be { has_paths: false, node }),
+        node_selections()
+            .prop_filter("one node", Nodes::is_one)
+            .prop_map(|node| DemoCommand::Be { has_paths: false, node }),
         (1..10_000_usize).prop_map(|count| DemoCommand::Spawn { count }),
-        (any::<bool>(), several()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
-        several().prop_map(|nodes| DemoCommand::Restart { nodes }),
-        proptest::option::of(1..=6_000_u32).prop_map(|per_minute| DemoCommand::Churn { per_minute }),
+        (any::<bool>(), selections()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
+        selections().prop_map(|nodes| DemoCommand::Restart { nodes }),
+        option::of(1..=6_000_u32).prop_map(|per_minute| DemoCommand::Churn { per_minute }),
         durations().prop_map(|one_way| DemoCommand::Latency { one_way }),
         (0..=100_u8).prop_map(|percent| DemoCommand::Loss { percent }),
         (0..=100_u8).prop_map(|percent| DemoCommand::Liars { percent }),
@@ -165,7 +175,7 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
         ("\\PC{1,12}", option::of(1..100_usize)).prop_filter_map("plain text", |(text, count)| {
             Some(DemoCommand::Sybils { key: PlainKey::of(&text)?, count })
         }),
-        several().prop_map(|nodes| DemoCommand::Partition { nodes }),
+        selections().prop_map(|nodes| DemoCommand::Partition { nodes }),
         Just(DemoCommand::Heal),
     ]
 }
@@ -173,7 +183,7 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
 fn session_commands() -> impl Strategy<Value = SessionCommand> {
     let files = || "[a-z \"'/.]{1,12}".prop_map(PathBuf::from);
     let expected = prop_oneof![
-        "\\PC{1,12}".prop_filter("a text", |text| !text.trim().is_empty()).prop_map(Expected::Text),
+        "\\PC{1,12}".prop_filter("not blank", |text| !text.trim().is_empty()).prop_map(Expected::Text),
         select(Code::ALL.to_vec()).prop_map(Expected::Outcome),
         select(Code::ALL.to_vec()).prop_map(Expected::NotOutcome),
     ];
@@ -184,21 +194,21 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
         (0..86_400_u64).prop_map(|second| Moment::TimeOfDay(Duration::from_secs(second))),
         Just(Moment::Now)
     ];
+
     prop_oneof![
         durations().prop_map(|duration| SessionCommand::Wait { duration }),
         expected.prop_map(SessionCommand::Expect),
-        (files(), proptest::option::of(durations()))
-            .prop_map(|(file, last)| SessionCommand::Record { file: Some(file), last }),
+        (files(), option::of(durations())).prop_map(|(file, last)| SessionCommand::Record { file: Some(file), last }),
         Just(SessionCommand::Record { file: None, last: None }),
-        (files(), proptest::option::of(durations())).prop_map(|(file, last)| SessionCommand::Export { file, last }),
+        (files(), option::of(durations())).prop_map(|(file, last)| SessionCommand::Export { file, last }),
         files()
-            .prop_filter("no picture", |file| file.extension().is_none_or(|ending| ending != "svg"))
+            .prop_filter("not an SVG file", |file| file.extension().is_none_or(|extension| extension != "svg"))
             .prop_map(|file| SessionCommand::Screen { file, drawing: Drawing::Text { is_alone: false } }),
         ("[a-z \"'/]{0,8}[a-z]\\.svg", any::<[bool; 2]>()).prop_map(|(file, [is_light, is_alone])| {
             SessionCommand::Screen { file: file.into(), drawing: Drawing::Svg { is_light, is_alone } }
         }),
         any::<bool>().prop_map(|on| SessionCommand::Mouse { on }),
-        vec(any::<u8>().prop_map(peer), 0..4).prop_map(|peers| SessionCommand::Guess { peers }),
+        vec(any::<u8>().prop_map(peer_from_seed), 0..4).prop_map(|peers| SessionCommand::Guess { peers }),
         (select(Figure::ALL.to_vec()), "[a-z ]{0,9}[a-z]")
             .prop_map(|(figure, text)| SessionCommand::Quiz { figure, text }),
         files().prop_map(|file| SessionCommand::Script(ScriptCommand::Play(file))),
@@ -218,76 +228,90 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
     ]
 }
 
+fn is_control_or_bidi(character: char) -> bool {
+    character.is_control() || ('\u{202a}'..='\u{202e}').contains(&character)
+}
+
 #[test]
-fn every_command_example_parses_and_prints() {
+fn every_command_example_round_trips() {
     for spec in COMMANDS {
-        let command = parse(spec.example, &find).expect(spec.example);
+        let command = parse(spec.example, &find_peer).expect(spec.example);
         let line = command.to_string();
         assert!(line.starts_with(spec.name), "{line}");
-        assert_eq!(parse(&line, &find), Ok(command), "{line}");
+        assert_eq!(parse(&line, &find_peer), Ok(command), "{line}");
     }
 }
 
 proptest! {
     #[test]
     fn parse_error_has_valid_position_and_message(line in lines()) {
-        if let Err(error) = parse(&line, &find) {
+        if let Err(error) = parse(&line, &find_peer) {
             prop_assert!(line.get(error.at.clone()).is_some(), "{:?}", error.at);
-            let said = error.to_string();
-            prop_assert!(!said.is_empty());
-            prop_assert!(!said.chars().any(|c| c.is_control() || ('\u{202a}'..='\u{202e}').contains(&c)), "{said}");
+
+            let message = error.to_string();
+            prop_assert!(!message.is_empty());
+            prop_assert!(!message.chars().any(is_control_or_bidi), "{message}");
         }
     }
 
     #[test]
-    fn printed_command_parses_to_itself(command in commands()) {
+    fn formatted_command_round_trips(command in commands()) {
         let line = command.to_string();
         prop_assert!(!line.chars().any(char::is_control), "{line:?}");
-        prop_assert_eq!(parse(&line, &find), Ok(command), "{}", line);
+        prop_assert_eq!(parse(&line, &find_peer), Ok(command), "{}", line);
     }
 
     #[test]
-    fn completed_word_of_any_line_parses(
-        line in lines(), cursor in any::<prop::sample::Index>(), keys in vec(keys(), 0..8),
+    fn completion_is_valid_in_any_line(
+        line in lines(),
+        cursor in any::<Index>(),
+        keys in vec(keys(), 0..8),
     ) {
-        check_offers(&line, cursor.index(line.len() + 1), &keys)?;
+        check_completions(&line, cursor.index(line.len() + 1), &keys)?;
     }
 
     #[test]
-    fn completed_key_parses(
-        name in select(vec!["get", "PUT", "closest", "unprovide"]), key in keys(), cut in any::<prop::sample::Index>(),
+    fn completion_of_partial_key_is_valid(
+        name in select(vec!["get", "PUT", "closest", "unprovide"]),
+        key in keys(),
+        cut in any::<Index>(),
         rest in select(vec!["", " value", "x"]),
     ) {
-        let typed = key.to_string();
-        let part: String = typed.chars().take(cut.index(typed.chars().count() + 1)).collect();
+        let full_key = key.to_string();
+        let prefix: String = full_key.chars().take(cut.index(full_key.chars().count() + 1)).collect();
         for quote in ["", "\"", "'"] {
-            let line = format!("{name} {quote}{part}{rest}");
-            check_offers(&line, line.len() - rest.len(), std::slice::from_ref(&key))?;
+            let line = format!("{name} {quote}{prefix}{rest}");
+            check_completions(&line, line.len() - rest.len(), std::slice::from_ref(&key))?;
         }
     }
 }
 
-/// Inserts each candidate into the line. No parse error may begin before the end of the inserted word.
-fn check_offers(line: &str, cursor: usize, keys: &[Key]) -> Result<(), TestCaseError> {
+/// Applies each completion to the line, and checks that no parse error starts before the end of the inserted word.
+fn check_completions(line: &str, cursor: usize, keys: &[Key]) -> Result<(), TestCaseError> {
     let known = Known { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
-    let offered = complete(line, cursor, known);
-    prop_assert!(line.get(offered.at.clone()).is_some());
-    prop_assert!(offered.candidates.len() <= 100);
-    for candidate in offered.candidates {
-        let (before, after) = (&line[..offered.at.start], &line[offered.at.end..]);
-        let completed = format!("{before}{}{after}", candidate.word);
-        let at = before.len()..before.len() + candidate.word.len();
+    let completions = complete(line, cursor, known);
+    prop_assert!(line.get(completions.at.clone()).is_some(), "invalid range {:?}", completions.at);
+    prop_assert!(completions.candidates.len() <= 100, "{} candidates", completions.candidates.len());
+
+    let before = &line[..completions.at.start];
+    let after = &line[completions.at.end..];
+    for candidate in completions.candidates {
         prop_assert!(!candidate.what.about().is_empty(), "{} has no description", candidate.word);
-        if let Err(error) = parse(&completed, &find) {
-            prop_assert!(error.at.start >= at.end, "{completed}: {error:?}");
+
+        let completed = format!("{before}{}{after}", candidate.word);
+        let word_end = before.len() + candidate.word.len();
+        if let Err(error) = parse(&completed, &find_peer) {
+            prop_assert!(error.at.start >= word_end, "{completed}: {error:?}");
         }
     }
     Ok(())
 }
 
 #[test]
-fn completed_word_beside_a_mark_parses() {
+fn completion_is_valid_in_lines_pasted_with_markup() {
     for line in ["* get", "1. get ", "$ get a", "`get`"] {
-        (0..=line.len()).for_each(|cursor| check_offers(line, cursor, &[]).expect(line));
+        for cursor in 0..=line.len() {
+            check_completions(line, cursor, &[]).expect(line);
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! Nodes connected by slow, partitioned and muted links.
+//! Tests of nodes whose links are slow, partitioned or muted, and of connections that close during a request.
 
 use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
@@ -15,121 +15,145 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 
-/// First memory port of these tests, far above those of demo networks and other tests.
+/// The next free memory port. It starts far above the ports of demo networks and other tests.
 static NEXT_PORT: AtomicU64 = AtomicU64::new(1 << 41);
 
-/// Starts two nodes that have each other in their routing tables.
-async fn two_nodes(lines: &Paths, listen: impl Fn() -> Multiaddr) -> [(Watched, Multiaddr); 2] {
-    let identities = [(); 2].map(|()| (Keypair::generate_ed25519(), listen()));
-    let config = |me: usize| {
-        let mut config = node::Config::new(identities[me].0.clone());
-        let (other, address) = &identities[1 - me];
-        config.listen = vec![identities[me].1.clone()];
-        config.link = Some(lines.end(&identities[me].1));
-        config.table = Some(vec![(other.public().to_peer_id(), address.clone())]);
+/// A running node and its listen address.
+struct LinkedNode {
+    node: Watched,
+    address: Multiaddr,
+}
+
+/// Starts two nodes that are connected by `paths` and have each other in their routing tables.
+async fn start_pair(paths: &Paths, new_address: impl Fn() -> Multiaddr) -> (LinkedNode, LinkedNode) {
+    let identities = [Keypair::generate_ed25519(), Keypair::generate_ed25519()];
+    let addresses = [new_address(), new_address()];
+
+    let config_for = |local: usize, remote: usize| {
+        let mut config = node::Config::new(identities[local].clone());
+        config.listen = vec![addresses[local].clone()];
+        config.link = Some(paths.end(&addresses[local]));
+        config.table = Some(vec![(identities[remote].public().to_peer_id(), addresses[remote].clone())]);
         config.nodes = 2;
         config
     };
-    let (one, two) = (config(0), config(1));
-    [(Watched::node(one).await, identities[0].1.clone()), (Watched::node(two).await, identities[1].1.clone())]
+    let first_config = config_for(0, 1);
+    let second_config = config_for(1, 0);
+
+    let first = LinkedNode { node: Watched::node(first_config).await, address: addresses[0].clone() };
+    let second = LinkedNode { node: Watched::node(second_config).await, address: addresses[1].clone() };
+    (first, second)
 }
 
 fn memory_address() -> Multiaddr {
-    format!("/memory/{}", NEXT_PORT.fetch_add(1, Ordering::Relaxed)).parse().expect("a multiaddr")
+    format!("/memory/{}", NEXT_PORT.fetch_add(1, Ordering::Relaxed)).parse().expect("valid multiaddr")
 }
 
 fn tcp_address() -> Multiaddr {
-    format!("/ip4/127.0.0.1/tcp/{}", free_port()).parse().expect("a multiaddr")
+    format!("/ip4/127.0.0.1/tcp/{}", free_port()).parse().expect("valid multiaddr")
 }
 
 fn is_disconnect(event: &Event) -> bool {
     matches!(event, Event::Node(NodeEvent::Disconnected { .. }))
 }
 
-async fn check_recovery_after_partition(listen: impl Fn() -> Multiaddr) {
-    let (lines, others) = (Paths::new(1), Paths::new(1));
-    lines.set_latency(Duration::from_millis(20));
-    others.set_loss(100);
-    let [(mut one, _), (mut two, address)] = two_nodes(&lines, listen).await;
-    let before = one.now();
-    assert_eq!(one.line("put a b c").await, (true, "put a: acknowledged by 1 of 1 peer".to_owned()));
-    let took = one.now().since(before);
-    assert!(took > Duration::from_millis(80), "a dial and a request take two round trips: {took:?}");
-    assert_eq!(two.line("get a").await.1, "get a: b c (found here and at 1 peer)");
+async fn assert_recovery_after_partition(new_address: impl Fn() -> Multiaddr) {
+    let paths = Paths::new(1);
+    paths.set_latency(Duration::from_millis(20));
+    // The settings of another network must not affect this one.
+    let unrelated_paths = Paths::new(1);
+    unrelated_paths.set_loss(100);
+    let (mut alice, mut bob) = start_pair(&paths, new_address).await;
 
-    lines.partition([&address]);
-    let (ok, said) = one.line("put a d").await;
-    assert!(!ok && said.contains("No response from 1 peer"), "{said}");
+    let start = alice.node.now();
+    assert_eq!(alice.node.run_ok("put a b c").await, "put a: acknowledged by 1 of 1 peer");
+    let elapsed = alice.node.now().since(start);
+    assert!(elapsed > Duration::from_millis(80), "a dial and a request take two round trips: {elapsed:?}");
+    assert_eq!(bob.node.line("get a").await.1, "get a: b c (found here and at 1 peer)");
 
-    lines.heal();
-    assert_eq!(one.line("put a e").await, (true, "put a: acknowledged by 1 of 1 peer".to_owned()));
-    assert_eq!(two.line("get a").await.1, "get a: e (found here and at 1 peer)");
+    paths.partition([&bob.address]);
+    let output = alice.node.run_err("put a d").await;
+    assert!(output.contains("No response from 1 peer"), "{output}");
+
+    paths.heal();
+    assert_eq!(alice.node.run_ok("put a e").await, "put a: acknowledged by 1 of 1 peer");
+    assert_eq!(bob.node.line("get a").await.1, "get a: e (found here and at 1 peer)");
 }
 
 #[tokio::test]
 async fn queries_recover_after_partition() {
-    check_recovery_after_partition(memory_address).await;
+    assert_recovery_after_partition(memory_address).await;
 }
 
 #[tokio::test]
 async fn queries_over_tcp_recover_after_partition() {
-    check_recovery_after_partition(tcp_address).await;
+    assert_recovery_after_partition(tcp_address).await;
 }
 
 #[tokio::test]
 async fn killed_node_disconnects_but_muted_node_stays_connected() {
-    let lines = Paths::new(1);
-    let [(mut one, _), (two, _)] = two_nodes(&lines, memory_address).await;
-    assert!(one.line("put a b").await.0);
-    drop(two);
-    one.until(is_disconnect).await;
+    let paths = Paths::new(1);
 
-    let [(mut one, _), (mut two, mute)] = two_nodes(&lines, memory_address).await;
-    assert!(one.line("put a b").await.0);
-    assert!(two.line("put c d").await.0);
-    lines.mute(&mute);
-    drop(two);
-    one.wait(Duration::from_secs(2)).await;
-    assert!(!one.events.iter().any(is_disconnect), "the connection stays open");
-    let (ok, said) = one.line("put a e").await;
-    assert!(!ok && said.contains("No response from 1 peer"), "{said}");
+    let (mut observer, killed) = start_pair(&paths, memory_address).await;
+    observer.node.run_ok("put a b").await;
+    drop(killed);
+    observer.node.until(is_disconnect).await;
+
+    let (mut observer, mut muted) = start_pair(&paths, memory_address).await;
+    observer.node.run_ok("put a b").await;
+    muted.node.run_ok("put c d").await;
+    paths.mute(&muted.address);
+    drop(muted);
+    observer.node.wait(Duration::from_secs(2)).await;
+    assert!(!observer.node.events.iter().any(is_disconnect), "the connection should stay open");
+
+    let output = observer.node.run_err("put a e").await;
+    assert!(output.contains("No response from 1 peer"), "{output}");
 }
 
-/// Starts a node and a peer that closes the connection of the first `PUT_VALUE`, and answers the next with `answer`.
-/// Returns the result of a `put`.
-async fn put_on_closing_connection(close: fn(Multiaddr) -> Answer, answer: fn() -> Vec<u8>) -> (bool, String) {
-    let (has_closed, listen) = (AtomicBool::new(false), memory_address());
-    let node = listen.clone();
+/// Runs a `put` against a peer that reacts to the first `PUT_VALUE` with `close` and to later ones with `response`.
+///
+/// Returns whether the command succeeded, and its output.
+async fn put_on_closing_connection(close: fn(Multiaddr) -> Answer, response: fn() -> Vec<u8>) -> (bool, String) {
+    let address = memory_address();
+
+    let has_closed = AtomicBool::new(false);
+    let node_address = address.clone();
     let peer = ScriptedPeer::start(move |kind, _| match kind {
-        PUT_VALUE if !has_closed.swap(true, Ordering::Relaxed) => close(node.clone()),
-        PUT_VALUE => Answer::Bytes(answer()),
+        PUT_VALUE if !has_closed.swap(true, Ordering::Relaxed) => close(node_address.clone()),
+        PUT_VALUE => Answer::Bytes(response()),
         _ => Answer::Bytes(message(kind, &[])),
     })
     .await;
+
     let mut config = node::Config::new(Keypair::generate_ed25519());
-    (config.listen, config.table) = (vec![listen], Some(vec![(peer.peer, peer.address)]));
+    config.listen = vec![address];
+    config.table = Some(vec![(peer.peer, peer.address)]);
     Watched::node(config).await.line("put a value").await
 }
 
-fn stored() -> Vec<u8> {
+fn acknowledgment() -> Vec<u8> {
     message(PUT_VALUE, &[field(KEY, b"a".to_vec()), field(RECORD, record(b"a", b"value"))])
 }
 
-/// Either side closes an idle connection without asking whether the other is about to send a request.
+/// Either side may close an idle connection just as the other is about to send a request.
 #[tokio::test(flavor = "multi_thread")]
-async fn request_on_closing_connection_is_sent_again() {
-    let said = put_on_closing_connection(|_| Answer::Disconnect, stored).await;
-    assert_eq!(said, (true, "put a: acknowledged by 1 of 1 peer".to_owned()));
+async fn request_is_retried_when_connection_closes() {
+    let (ok, output) = put_on_closing_connection(|_| Answer::Disconnect, acknowledgment).await;
+    assert!(ok, "{output}");
+    assert_eq!(output, "put a: acknowledged by 1 of 1 peer");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn request_on_closing_connection_is_sent_over_another() {
-    let said = put_on_closing_connection(Answer::Replace, stored).await;
-    assert_eq!(said, (true, "put a: acknowledged by 1 of 1 peer".to_owned()));
+async fn request_is_retried_on_replacement_connection() {
+    let (ok, output) = put_on_closing_connection(Answer::Replace, acknowledgment).await;
+    assert!(ok, "{output}");
+    assert_eq!(output, "put a: acknowledged by 1 of 1 peer");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn repeated_request_can_fail() {
-    let (is_ok, said) = put_on_closing_connection(Answer::Replace, || vec![1, 0xff]).await;
-    assert!(!is_ok && !said.contains("timed out"), "{said}");
+async fn failed_retry_is_reported_without_waiting_for_timeout() {
+    let (ok, output) = put_on_closing_connection(Answer::Replace, || vec![1, 0xff]).await;
+    assert!(!ok, "{output}");
+    assert!(!output.contains("timed out"), "{output}");
 }

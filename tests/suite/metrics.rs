@@ -1,4 +1,5 @@
-//! `--metrics`: Prometheus gets the counts that the panes show, and nothing else can be had or blocked there.
+//! Tests of `--metrics`: the endpoint reports the same counts as the panes, serves nothing else, and cannot be blocked
+//! by slow clients.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashSet},
@@ -22,228 +23,285 @@ use tokio::{sync::watch, task::spawn_blocking};
 
 use crate::common::{self, TIME_LIMIT, free_port};
 
-/// Sends a request, and returns all of the response.
-fn send(address: SocketAddr, request: &str) -> String {
-    let mut stream = TcpStream::connect(address).expect("it listens");
-    stream.set_read_timeout(Some(TIME_LIMIT)).expect("a limit can be set");
-    stream.write_all(request.as_bytes()).expect("it reads");
+/// Metric values by series, that is, by metric name and labels.
+type Samples = BTreeMap<String, f64>;
+
+/// Options for a node that has no peers and listens only on loopback.
+const ISOLATED_NODE_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
+
+/// Sends a raw HTTP request and returns the whole response.
+fn send_request(address: SocketAddr, request: &str) -> String {
+    let mut stream = TcpStream::connect(address).expect("the server should be listening");
+    stream.set_read_timeout(Some(TIME_LIMIT)).expect("failed to set the timeout");
+    stream.write_all(request.as_bytes()).expect("failed to write");
     let mut response = String::new();
-    stream.read_to_string(&mut response).expect("it responds with text");
+    stream.read_to_string(&mut response).expect("failed to read the response");
     response
 }
 
-/// Returns the metrics, each with its labels and value, after a check of every line.
-fn scrape(address: SocketAddr) -> BTreeMap<String, f64> {
-    let response = send(address, "GET /metrics HTTP/1.1\r\nHost: localhost\r\nAccept: */*\r\n\r\n");
-    let (head, text) = response.split_once("\r\n\r\n").expect("a head and a body");
+/// Fetches and validates the metrics.
+fn scrape(address: SocketAddr) -> Samples {
+    let response = send_request(address, "GET /metrics HTTP/1.1\r\nHost: localhost\r\nAccept: */*\r\n\r\n");
+    let (head, body) = response.split_once("\r\n\r\n").expect("the response should have a body");
     assert!(head.starts_with("HTTP/1.1 200 OK\r\n"), "{head}");
-    assert!(head.contains(&format!("Content-Length: {}\r\n", text.len())), "{head}");
-    read_metrics(text)
+    assert!(head.contains(&format!("Content-Length: {}\r\n", body.len())), "{head}");
+    parse_metrics(body)
 }
 
-/// Reads Prometheus' text format as strictly as `promtool check metrics`: each metric has a help and a type first.
-fn read_metrics(text: &str) -> BTreeMap<String, f64> {
-    assert!(text.ends_with('\n'));
-    let is_name = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    let (mut family, mut seen, mut metrics) = ((String::new(), String::new()), HashSet::new(), BTreeMap::new());
-    let mut helped = String::new();
+/// Parses the Prometheus text format.
+///
+/// This is as strict as `promtool check metrics`: every metric must be preceded by its `HELP` and `TYPE` lines.
+fn parse_metrics(text: &str) -> Samples {
+    assert!(text.ends_with('\n'), "the final newline is missing");
+
+    let mut samples = Samples::new();
+    let mut seen_families = HashSet::new();
+    let mut last_help_name = "";
+    let mut family = MetricFamily::default();
     for line in text.lines() {
-        if let Some(help) = line.strip_prefix("# HELP ") {
-            let (name, words) = help.split_once(' ').expect("a name and its help");
-            assert!(is_name(name) && !words.is_empty() && seen.insert(name.to_owned()), "{line}");
-            name.clone_into(&mut helped);
-        } else if let Some(kind) = line.strip_prefix("# TYPE ") {
-            let (name, kind) = kind.split_once(' ').expect("a name and its type");
-            assert!(name == helped && ["counter", "gauge", "histogram"].contains(&kind), "{line}");
+        if let Some(rest) = line.strip_prefix("# HELP ") {
+            let (name, help) = rest.split_once(' ').expect("HELP should have a name and a text");
+            assert!(is_valid_name(name), "invalid name: {line}");
+            assert!(!help.is_empty(), "empty help: {line}");
+            assert!(seen_families.insert(name), "duplicate metric: {line}");
+            last_help_name = name;
+        } else if let Some(rest) = line.strip_prefix("# TYPE ") {
+            let (name, kind) = rest.split_once(' ').expect("TYPE should have a name and a type");
+            assert_eq!(name, last_help_name, "TYPE should follow HELP");
+            assert!(["counter", "gauge", "histogram"].contains(&kind), "unknown type: {line}");
             assert_eq!(kind == "counter", name.ends_with("_total"), "{line}");
-            family = (name.to_owned(), kind.to_owned());
+            family = MetricFamily { name, kind };
         } else {
-            let (series, value) = line.rsplit_once(' ').unwrap_or_else(|| panic!("no value: {line}"));
-            let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
-            let suffix = name.strip_prefix(&family.0).unwrap_or_else(|| panic!("without its type: {line}"));
-            let suffixes: &[&str] = if family.1 == "histogram" { &["_bucket", "_count", "_sum"] } else { &[""] };
-            assert!(is_name(name) && suffixes.contains(&suffix), "{line}");
-            let labels = labels.strip_suffix('}').expect("labels end");
-            for label in labels.split(',').filter(|label| !label.is_empty()) {
-                let (name, value) = label.split_once("=\"").expect("a label has a value");
-                assert!(is_name(name) && value.ends_with('"') && value.len() < 30, "{line}");
-            }
-            let value = value.parse().unwrap_or_else(|_| panic!("no number: {line}"));
-            assert!(metrics.insert(series.to_owned(), value).is_none(), "twice: {line}");
+            let (series, value) = line.rsplit_once(' ').unwrap_or_else(|| panic!("missing value: {line}"));
+            assert_valid_series(series, &family);
+            let value = value.parse().unwrap_or_else(|_| panic!("invalid number: {line}"));
+            assert!(samples.insert(series.to_owned(), value).is_none(), "duplicate series: {line}");
         }
     }
-    metrics
+    samples
 }
 
-/// Returns what the panes show, under the names of the metrics.
+/// The metric declared by a `TYPE` line.
+#[derive(Default)]
+struct MetricFamily<'a> {
+    name: &'a str,
+    kind: &'a str,
+}
+
+/// Asserts that a series belongs to `family` and has short, well-formed labels.
+fn assert_valid_series(series: &str, family: &MetricFamily) {
+    let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
+    assert!(is_valid_name(name), "invalid name: {series}");
+
+    let suffix = name.strip_prefix(family.name).unwrap_or_else(|| panic!("missing TYPE: {series}"));
+    let allowed_suffixes: &[&str] = if family.kind == "histogram" { &["_bucket", "_count", "_sum"] } else { &[""] };
+    assert!(allowed_suffixes.contains(&suffix), "unexpected suffix: {series}");
+
+    let labels = labels.strip_suffix('}').expect("labels should end with a brace");
+    for label in labels.split(',').filter(|label| !label.is_empty()) {
+        let (name, value) = label.split_once("=\"").expect("a label should have a value");
+        assert!(is_valid_name(name), "invalid label name: {series}");
+        assert!(value.ends_with('"'), "unterminated label value: {series}");
+        assert!(value.len() < 30, "label value is too long: {series}");
+    }
+}
+
+fn is_valid_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// Returns the counts that the panes show for `state`, keyed by the corresponding series.
 #[expect(clippy::cast_precision_loss, reason = "small counts")]
-fn shown(state: &State) -> BTreeMap<String, f64> {
-    let log = &state.requests;
-    let mut shown = BTreeMap::new();
+fn expected_samples(state: &State) -> Samples {
+    let requests = &state.requests;
+    let mut samples = BTreeMap::new();
     for kind in RpcKind::ALL {
-        for (word, way) in [("in", Direction::In), ("out", Direction::Out)] {
-            let name = format!("kadscope_requests_total{{direction=\"{word}\",kind=\"{}\"}}", kind.word());
-            shown.insert(name, log.total(way, kind) as f64);
+        for (label, direction) in [("in", Direction::In), ("out", Direction::Out)] {
+            let name = format!("kadscope_requests_total{{direction=\"{label}\",kind=\"{}\"}}", kind.word());
+            samples.insert(name, requests.total(direction, kind) as f64);
         }
         let name = format!("kadscope_request_attempts_total{{kind=\"{}\"}}", kind.word());
-        shown.insert(name, log.attempts(kind) as f64);
+        samples.insert(name, requests.attempts(kind) as f64);
         if kind != RpcKind::AddProvider {
             let name = format!("kadscope_request_duration_seconds_count{{kind=\"{}\"}}", kind.word());
-            shown.insert(name, log.took(kind).len() as f64); // all are kept in a short session
+            // The session is short, so the log still holds every duration.
+            samples.insert(name, requests.took(kind).len() as f64);
         }
     }
+
     for cpl in 0..state.buckets.depth() {
         let entries = state.buckets.get(cpl).map_or(0, |bucket| bucket.entries.len());
-        shown.insert(format!("kadscope_routing_table_peers{{cpl=\"{cpl}\"}}"), entries as f64);
+        samples.insert(format!("kadscope_routing_table_peers{{cpl=\"{cpl}\"}}"), entries as f64);
     }
+
     let [values, providers] = state.records.counts();
-    shown.insert("kadscope_records".to_owned(), values as f64);
-    shown.insert("kadscope_provider_records".to_owned(), providers as f64);
-    shown.insert("kadscope_connected_peers".to_owned(), state.peers.connected_count() as f64);
-    shown
+    samples.insert("kadscope_records".to_owned(), values as f64);
+    samples.insert("kadscope_provider_records".to_owned(), providers as f64);
+    samples.insert("kadscope_connected_peers".to_owned(), state.peers.connected_count() as f64);
+    samples
 }
 
-/// Compares the metrics with a state, which may change at any time.
-async fn check_against(state: &watch::Receiver<Arc<State>>, address: SocketAddr) -> BTreeMap<String, f64> {
+/// Scrapes the metrics, asserts that they match the node's state, and returns them.
+///
+/// The state can change at any time, so this retries until it stays the same during a scrape.
+async fn assert_metrics_match(state: &watch::Receiver<Arc<State>>, address: SocketAddr) -> Samples {
     loop {
-        let before = shown(&state.borrow());
-        let metrics = spawn_blocking(move || scrape(address)).await.expect("valid metrics");
-        if before == shown(&state.borrow()) {
-            let compared = metrics.iter().filter(|(name, _)| before.contains_key(*name));
-            assert_eq!(compared.map(|(name, value)| (name.clone(), *value)).collect::<BTreeMap<_, _>>(), before);
+        let expected = expected_samples(&state.borrow());
+        let metrics = spawn_blocking(move || scrape(address)).await.expect("the metrics should be valid");
+        if expected == expected_samples(&state.borrow()) {
+            let mut actual = metrics.clone();
+            actual.retain(|series, _| expected.contains_key(series));
+            assert_eq!(actual, expected);
             return metrics;
         }
     }
 }
 
-fn give(commands: &mut Commands, line: &str) {
-    let command = parse(line, &|_| NameMatch::None).expect("a command");
+fn submit(commands: &mut Commands, line: &str) {
+    let command = parse(line, &|_| NameMatch::None).expect("valid command");
     commands.give(line.to_owned(), command).expect("the inbox has room");
 }
 
-/// Serves the metrics of what is observed, at a free port.
-fn serve(observed: &Observed) -> SocketAddr {
-    let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
+/// Starts a metrics server on a free port and returns its address.
+fn serve_metrics(observed: &Observed) -> SocketAddr {
+    let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("failed to bind a port");
     let address = listener.address();
-    listener.serve(observed.clone()).expect("it can be waited for");
+    listener.serve(observed.clone()).expect("failed to start the metrics server");
     address
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn metrics_equal_what_is_shown_of_first_node() {
+async fn metrics_match_state_of_first_node() {
     let config = demo::Config::new(100, 7, node::Config::new(Keypair::generate_ed25519()));
     let Session { task: _task, mut observed, demo: _demo, mut commands } = common::start(session::Config::Demo(config));
-    let address = serve(&observed);
-    let mut first = observed.borrow_and_update().clone();
-    first.wait_for(|state| state.buckets.entries() > 0).await.expect("it starts");
-    give(&mut commands, "put greeting hello");
-    let is_done = |state: &State| state.queries.iter().any(|query| query.finished.is_some());
-    first.wait_for(|state| is_done(state)).await.expect("it runs");
-    let metrics = check_against(&first, address).await;
-    let stored = metrics["kadscope_requests_total{direction=\"out\",kind=\"PUT_VALUE\"}"];
-    assert!(stored >= 20.0 && metrics["kadscope_records"] >= 1.0, "{metrics:?}");
-    let all = metrics["kadscope_request_duration_seconds_bucket{le=\"+Inf\",kind=\"PUT_VALUE\"}"];
-    assert!(all >= 1.0 && all <= stored, "{metrics:?}");
+    let address = serve_metrics(&observed);
+    let mut first_state = observed.borrow_and_update().clone();
+    first_state.wait_for(|state| state.buckets.entries() > 0).await.expect("the node should be running");
 
-    give(&mut commands, "be n7");
+    submit(&mut commands, "put greeting hello");
+    let has_finished_query = |state: &State| state.queries.iter().any(|query| query.finished.is_some());
+    first_state.wait_for(|state| has_finished_query(state)).await.expect("the node should be running");
+
+    let metrics = assert_metrics_match(&first_state, address).await;
+    let puts_sent = metrics["kadscope_requests_total{direction=\"out\",kind=\"PUT_VALUE\"}"];
+    assert!(puts_sent >= 20.0, "{metrics:?}");
+    assert!(metrics["kadscope_records"] >= 1.0, "{metrics:?}");
+    let puts_timed = metrics["kadscope_request_duration_seconds_bucket{le=\"+Inf\",kind=\"PUT_VALUE\"}"];
+    assert!(puts_timed >= 1.0, "{metrics:?}");
+    assert!(puts_timed <= puts_sent, "{metrics:?}");
+
+    // The metrics keep describing the first node after another one is selected.
+    submit(&mut commands, "be n7");
     observed.changed().await.expect("another node is shown");
-    let mut other = observed.borrow_and_update().clone();
-    other.wait_for(|state| state.buckets.entries() > 0).await.expect("a snapshot comes");
-    check_against(&first, address).await;
+    let mut other_state = observed.borrow_and_update().clone();
+    other_state.wait_for(|state| state.buckets.entries() > 0).await.expect("the node should be running");
+    assert_metrics_match(&first_state, address).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_metrics_are_served_and_slow_clients_block_nothing() {
     let config = demo::Config::new(2, 7, node::Config::new(Keypair::generate_ed25519()));
     let session = common::start(session::Config::Demo(config));
-    let address = serve(&session.observed);
-    let check = move || {
-        let long = format!("GET /metrics HTTP/1.1\r\nX: {}\r\n\r\n", "x".repeat(9_000));
+    let address = serve_metrics(&session.observed);
+    let run_clients = move || {
+        let oversized = format!("GET /metrics HTTP/1.1\r\nX: {}\r\n\r\n", "x".repeat(9_000));
         for (request, status) in [
             ("GET / HTTP/1.1\r\n\r\n", "404"),
             ("GET /metrics/../etc/passwd HTTP/1.1\r\n\r\n", "404"),
             ("POST /metrics HTTP/1.1\r\nContent-Length: 5\r\n\r\nhello", "405"),
             ("DELETE /metrics HTTP/1.1\r\n\r\n", "405"),
             ("\r\n\r\n", "404"),
-            (&long, "400"),
+            (&oversized, "400"),
             ("GET /metrics?a=b HTTP/1.0\n\n", "200"),
         ] {
-            let response = send(address, request);
+            let response = send_request(address, request);
             assert!(response.starts_with(&format!("HTTP/1.1 {status} ")), "{request}: {response}");
         }
-        // More than are served at a time. Each sends a part of a request, and then nothing.
-        let slow: Vec<_> = (0..9)
+
+        // Open more connections than the server handles at once. Each sends a partial request and then stalls.
+        let slow_clients: Vec<_> = (0..9)
             .map(|_| {
-                let mut stream = TcpStream::connect(address).expect("it listens");
-                stream.write_all(b"GET /metrics HTTP/1.1\r\n").expect("it reads");
+                let mut stream = TcpStream::connect(address).expect("the server should be listening");
+                stream.write_all(b"GET /metrics HTTP/1.1\r\n").expect("failed to write");
                 stream
             })
             .collect();
         assert!(!scrape(address).is_empty());
-        drop(slow);
+        drop(slow_clients);
     };
-    spawn_blocking(check).await.expect("all are as expected");
+    spawn_blocking(run_clients).await.expect("a client panicked");
 }
 
-/// Starts the program with metrics at a port.
-fn start(port: u16, arguments: &[&str]) -> Child {
+/// Starts kadscope with its metrics endpoint on `port`.
+fn spawn_with_metrics(port: u16, arguments: &[&str]) -> Child {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
     command.env("KADSCOPE_CONFIG", "").args(arguments).args(["--metrics", &port.to_string()]);
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("starts")
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("failed to start the process")
 }
 
-const ALONE: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
-
 #[test]
-fn scripts_and_services_serve_metrics() {
+fn run_and_serve_expose_metrics() {
     let port = free_port();
-    let mut run = start(port, &["run", "--demo", "20", "-"]);
-    let input = run.stdin.as_mut().expect("is piped");
-    input.write_all(b"put greeting hello\n").expect("it reads");
-    let mut results = BufReader::new(run.stdout.take().expect("is piped")).lines().map_while(Result::ok);
-    assert!(results.any(|line| line.starts_with("ok: put greeting")));
-    let names: BTreeSet<_> = scrape(([127, 0, 0, 1], port).into()).into_keys().collect();
-    run.kill().expect("it runs");
-    run.wait().expect("ends");
+    let mut run = spawn_with_metrics(port, &["run", "--demo", "20", "-"]);
+    let stdin = run.stdin.as_mut().expect("stdin is piped");
+    stdin.write_all(b"put greeting hello\n").expect("failed to write");
+    let mut stdout = BufReader::new(run.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
+    assert!(stdout.any(|line| line.starts_with("ok: put greeting")), "the put should succeed");
+
+    let run_series: BTreeSet<_> = scrape(([127, 0, 0, 1], port).into()).into_keys().collect();
+    run.kill().expect("failed to kill kadscope");
+    run.wait().expect("failed to wait for the process");
 
     let port = free_port();
-    let mut serve = start(port, &[&["serve"], &ALONE[..]].concat());
-    let mut log = BufReader::new(serve.stderr.take().expect("is piped")).lines().map_while(Result::ok);
-    let mut said = log.by_ref().scan(String::new(), |said, line| Some((*said += &line, said.clone()).1));
-    let is_complete = |said: &String| said.contains("listening on") && said.contains("metrics are at");
-    let said = said.find(is_complete).expect("both are said");
-    assert!(said.contains(&format!("✓ metrics are at http://127.0.0.1:{port}/metrics")), "{said}");
-    let alone = scrape(([127, 0, 0, 1], port).into());
-    assert_eq!(alone["kadscope_routing_table_peers{cpl=\"0\"}"].to_string(), "0", "an empty table is no missing one");
-    assert!(alone.keys().all(|name| names.contains(name)), "{alone:?}");
-    assert_eq!(alone["kadscope_request_failures_total{code=\"refused\"}"].to_string(), "0", "it can increase from 0");
-    serve.kill().expect("it runs");
-    serve.wait().expect("ends");
+    let mut serve = spawn_with_metrics(port, &[&["serve"], &ISOLATED_NODE_ARGS[..]].concat());
+    let mut stderr = BufReader::new(serve.stderr.take().expect("stderr is piped")).lines().map_while(Result::ok);
+    let mut log = String::new();
+    while !(log.contains("listening on") && log.contains("metrics are at")) {
+        log += &stderr.next().expect("both addresses should be logged");
+    }
+    assert!(log.contains(&format!("✓ metrics are at http://127.0.0.1:{port}/metrics")), "{log}");
+
+    // Series must be present with a value of 0, so that Prometheus can tell "empty" from "missing" and sees the first
+    // increase of a counter.
+    let metrics = scrape(([127, 0, 0, 1], port).into());
+    assert_eq!(metrics["kadscope_routing_table_peers{cpl=\"0\"}"].to_string(), "0");
+    assert_eq!(metrics["kadscope_request_failures_total{code=\"refused\"}"].to_string(), "0");
+    assert!(metrics.keys().all(|series| run_series.contains(series)), "{metrics:?}");
+    serve.kill().expect("failed to kill kadscope");
+    serve.wait().expect("failed to wait for the process");
 }
 
 #[cfg(unix)]
 #[test]
-fn explorer_serves_metrics() {
+fn explorer_exposes_metrics() {
     let port = free_port();
     let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
     command.args(["demo", "20", "--expert", "--metrics", &format!("localhost:{port}")]);
     for (name, value) in [("KADSCOPE_CONFIG", ""), ("KADSCOPE_HISTORY", ""), ("TERM", "xterm-256color")] {
         command.env(name, value);
     }
-    let mut terminal = crate::common::terminal::Terminal::start(command, 120, 40);
+
+    let mut terminal = common::terminal::Terminal::start(command, 120, 40);
     terminal.wait_for("Peers");
     assert!(!scrape(([127, 0, 0, 1], port).into()).is_empty());
     terminal.line("quit");
 }
 
 #[test]
-fn taken_address_is_named() {
-    let other = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let port = other.local_addr().expect("it is known").port();
+fn metrics_address_in_use_is_reported() {
+    let occupied = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
+    let port = occupied.local_addr().expect("the socket is bound").port();
     for arguments in [&["run", "-c", "help"][..], &["serve"]] {
-        let output = start(port, &[arguments, &ALONE].concat()).wait_with_output().expect("ends");
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(2), "{said}");
-        assert!(said.contains(&format!("--metrics: cannot listen at 127.0.0.1:{port}: ")), "{said}");
+        let output = spawn_with_metrics(port, &[arguments, &ISOLATED_NODE_ARGS].concat())
+            .wait_with_output()
+            .expect("failed to wait for the process");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(2), "{stderr}");
+        assert!(stderr.contains(&format!("--metrics: cannot listen at 127.0.0.1:{port}: ")), "{stderr}");
     }
 }

@@ -1,4 +1,4 @@
-//! Networks whose peers come and go for good: the routing table follows them.
+//! Tests that the routing table keeps up with peers that leave permanently or change their address.
 
 use std::collections::BTreeSet;
 
@@ -7,90 +7,97 @@ use libp2p::identity::Keypair;
 
 use crate::common::Watched;
 
-/// Nodes of a cluster: in a table of buckets with 20 places, the dead ones of four deployments fill the first bucket.
-const CLUSTER: usize = 12;
+/// The number of nodes per deployment. With 20 slots per bucket, the dead nodes of four deployments would fill the
+/// first bucket.
+const CLUSTER_SIZE: usize = 12;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lookups_find_all_peers_after_seven_redeployments() {
     let mut node = Watched::lonely(|_| {}).await;
     for deployment in 1..=7 {
         let mut cluster = Vec::new();
-        for _ in 0..CLUSTER {
+        for _ in 0..CLUSTER_SIZE {
             let address = node.address();
             cluster.push(Watched::lonely(|config| config.peers = vec![address]).await);
         }
+
         let peers: BTreeSet<PeerId> = cluster.iter().map(|member| member.state.session.peer).collect();
         while node.table() != peers {
             node.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
         }
-        let (ok, said) = node.line(&format!("closest deployment{deployment}")).await;
-        assert!(ok, "deployment {deployment}: {said}");
-        let query = node.state.queries.iter().find(|query| query.is_commanded()).expect("it ran");
-        assert_eq!(query.outcome.closest.iter().copied().collect::<BTreeSet<_>>(), peers, "{deployment}: {said}");
+
+        let output = node.run_ok(&format!("closest deployment{deployment}")).await;
+        let query = node.state.queries.iter().find(|query| query.is_commanded()).expect("the query has run");
+        let found: BTreeSet<_> = query.outcome.closest.iter().copied().collect();
+        assert_eq!(found, peers, "deployment {deployment}: {output}");
     }
-    let removed = |event: &&Event| match event {
-        Event::Node(NodeEvent::RoutingChanged(what)) => {
-            (what.change, what.cause) == (Change::Removed, Some(ChangeCause::Stopped))
-        }
-        _ => false,
-    };
-    assert!(node.events.iter().filter(removed).count() >= 5 * CLUSTER, "`changes` says why they left");
+
+    let removals = node.events.iter().filter(|event| is_removal_of_stopped_peer(event)).count();
+    assert!(removals >= 5 * CLUSTER_SIZE, "only {removals} peers were reported as stopped");
 }
 
-/// Starts a node with this identity on a new port. It has a value that no other peer has, and is known to a neighbor.
+fn is_removal_of_stopped_peer(event: &Event) -> bool {
+    let Event::Node(NodeEvent::RoutingChanged(routing)) = event else { return false };
+    routing.change == Change::Removed && routing.cause == Some(ChangeCause::Stopped)
+}
+
+/// Starts a node on a new port, stores a value that only this node holds, and introduces the node to `neighbor`.
 async fn start_with_value(identity: &Keypair, neighbor: &mut Watched) -> Watched {
-    let mut node = Watched::lonely(|config| {
-        config.identity = identity.clone();
-        config.policy.retries_unsent = false;
-    })
-    .await;
-    let (_, said) = node.line("put film found").await;
-    assert!(said.contains("kept here only"), "{said}");
-    let (ok, said) = node.line(&format!("dial {}", neighbor.address())).await;
-    assert!(ok, "{said}");
-    let me = node.state.session.peer;
-    neighbor.until(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == me)).await;
+    let mut node = Watched::lonely(|config| config.identity = identity.clone()).await;
+    let (_, output) = node.line("put film found").await;
+    assert!(output.contains("kept here only"), "{output}");
+
+    node.run_ok(&format!("dial {}", neighbor.address())).await;
+    let peer_id = node.state.session.peer;
+    neighbor.until(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == peer_id)).await;
     node
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn peer_that_moved_is_found_by_every_command() {
+async fn commands_reach_peer_after_its_address_changes() {
     for command in ["crawl", "get film", "ping"] {
-        let (identity, mut neighbor) = (Keypair::generate_ed25519(), Watched::lonely(|_| {}).await);
+        let identity = Keypair::generate_ed25519();
+        let mut neighbor = Watched::lonely(|_| {}).await;
         let node = start_with_value(&identity, &mut neighbor).await;
-        let (moving, old) = (node.state.session.peer, node.address());
+        let moved_peer = node.state.session.peer;
+        let old_address = node.address();
+
         let mut client = Watched::lonely(|config| config.peers = vec![neighbor.address()]).await;
-        let (ok, said) = client.line(&format!("dial {old}")).await;
-        assert!(ok, "{said}");
+        client.run_ok(&format!("dial {old_address}")).await;
         client.until_table(2).await;
+
         drop(node);
-        client.until(|event| matches!(event, Event::Node(NodeEvent::DialFailed { peer, .. }) if *peer == moving)).await;
+        client
+            .until(|event| matches!(event, Event::Node(NodeEvent::DialFailed { peer, .. }) if *peer == moved_peer))
+            .await;
 
         let node = start_with_value(&identity, &mut neighbor).await;
-        assert_ne!(node.address(), old);
+        assert_ne!(node.address(), old_address);
+
         if command == "ping" {
-            let (ok, said) = client.line("closest film").await; // ping itself asks no other peer
-            assert!(ok, "{said}");
-            let (ok, said) = client.line(&format!("ping {moving}")).await;
-            assert!(ok, "{said}");
-            continue;
+            // A ping does not query other peers, so a lookup has to find the new address first.
+            client.run_ok("closest film").await;
+            client.run_ok(&format!("ping {moved_peer}")).await;
+        } else {
+            let output = client.run_ok(command).await;
+            let was_found = output.contains("2 reached") || output.starts_with("get film: found (found at 1 peer");
+            assert!(was_found, "{command}: {output}");
         }
-        let (ok, said) = client.line(command).await;
-        assert!(ok, "{command}: {said}");
-        assert!(
-            said.contains("2 reached") || said.starts_with("get film: found (found at 1 peer"),
-            "{command}: {said}"
-        );
     }
 }
 
-#[cfg(target_os = "linux")] // other systems have only one loopback address
+#[cfg(target_os = "linux")] // Other systems have only one loopback address.
 #[tokio::test]
-async fn port_that_another_program_shares_does_not_prevent_dials() {
-    let (peer, mut node) = (Watched::lonely(|_| {}).await, Watched::lonely(|_| {}).await);
-    let address = node.address().to_string(); // /ip4/127.0.0.1/tcp/PORT/p2p/ID
-    let port: u16 = address.split('/').nth(4).and_then(|port| port.parse().ok()).expect("it listens on TCP");
-    let _other = std::net::TcpListener::bind(("127.0.0.2", port)).expect("is free");
-    let (ok, said) = node.line(&format!("dial {}", peer.address())).await;
-    assert!(ok, "{said}");
+async fn dial_succeeds_when_another_program_shares_listen_port() {
+    let peer = Watched::lonely(|_| {}).await;
+    let mut node = Watched::lonely(|_| {}).await;
+
+    // The address has the form /ip4/127.0.0.1/tcp/PORT/p2p/ID.
+    let address = node.address().to_string();
+    let port: u16 =
+        address.split('/').nth(4).and_then(|port| port.parse().ok()).expect("the node should listen on TCP");
+    let _other_program =
+        std::net::TcpListener::bind(("127.0.0.2", port)).expect("the port should be free on 127.0.0.2");
+
+    node.run_ok(&format!("dial {}", peer.address())).await;
 }

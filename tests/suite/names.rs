@@ -1,4 +1,5 @@
-//! CIDs and peer IDs in every base give the same bytes. Ordinary keys are not mistaken for them.
+//! Tests of how commands interpret CIDs, peer IDs and IPNS names. Every encoding of a name yields the same key, and
+//! ordinary text is never mistaken for a name.
 
 use cid::{CidGeneric, multibase::Base, multihash::Multihash};
 use kadscope_engine::{
@@ -9,18 +10,25 @@ use kadscope_engine::{
         tail,
     },
     glossary,
-    state::State,
+    state::{Query, State},
 };
 use libp2p::identity::Keypair;
 use proptest::{collection::vec, prelude::*, sample::select};
 
 type Cid = CidGeneric<128>;
 
+/// Multicodec code of a libp2p public key.
+const LIBP2P_KEY_CODEC: u64 = 0x72;
+/// Multicodec code of raw binary content.
+const RAW_CODEC: u64 = 0x55;
+
+/// The CIDs of the text `hello`, in versions 0 and 1.
 const HELLO_V0: &str = "QmRN6wdp1S2A5EtjW9A3M1vKSBuQQGcgvuhoMUoEz4iiT5";
 const HELLO_V1: &str = "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq";
+
 const PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 
-/// All bases whose strings are valid as one word of a command.
+/// Every multibase encoding whose output is a single word on the command line.
 const BASES: [Base; 23] = [
     Base::Base2,
     Base::Base8,
@@ -51,7 +59,8 @@ fn find_no_peer(_: &str) -> NameMatch {
     NameMatch::None
 }
 
-fn key(line: &str) -> Key {
+/// Parses a command and returns its key argument.
+fn parse_key(line: &str) -> Key {
     match parse(line, &find_no_peer) {
         Ok(Command::Node(
             NodeCommand::Get { key }
@@ -73,7 +82,8 @@ fn parse_peer(word: &str) -> PeerId {
     }
 }
 
-fn said(line: &str) -> Option<String> {
+/// Returns the hint that the prompt shows for a line.
+fn hint(line: &str) -> Option<String> {
     meaning(line, &find_no_peer).map(|meaning| meaning.to_string())
 }
 
@@ -88,12 +98,14 @@ fn cid_becomes_multihash_for_provider_commands() {
             format!("ipfs://{cid}/docs?a=b#c"),
         ] {
             for command in ["provide", "providers", "unprovide", "closest"] {
-                assert_eq!(key(&format!("{command} {word}")), Key::hash_of("hello"), "{command} {word}");
-                let quoted = key(&format!("{command} \"{word}\""));
+                assert_eq!(parse_key(&format!("{command} {word}")), Key::hash_of("hello"), "{command} {word}");
+
+                let quoted = parse_key(&format!("{command} \"{word}\""));
                 assert_eq!(quoted, Key::new(word.as_str()), "a quoted word is text");
             }
+
             for line in [format!("get {word}"), format!("put {word} x"), format!("remove {word}")] {
-                assert_eq!(key(&line), Key::new(word.as_str()), "{line}");
+                assert_eq!(parse_key(&line), Key::new(word.as_str()), "{line}");
                 assert_eq!(meaning(&line, &find_no_peer), Some(Meaning::TextOfCid), "{line}");
             }
         }
@@ -102,24 +114,27 @@ fn cid_becomes_multihash_for_provider_commands() {
 
 #[test]
 fn ipns_key_is_prefix_and_peer_id_bytes() {
-    let peer: PeerId = PEER.parse().expect("a peer id");
+    let peer: PeerId = PEER.parse().expect("valid peer ID");
     for (prefix, words) in [
-        ("/ipns/", vec![format!("/ipns/{PEER}"), format!("ipns://{PEER}"), format!("/ipns/{}/a/b", base36(&peer))]),
-        ("/pk/", vec![format!("/pk/{PEER}"), format!("/pk/{}", base36(&peer))]),
+        (
+            "/ipns/",
+            vec![format!("/ipns/{PEER}"), format!("ipns://{PEER}"), format!("/ipns/{}/a/b", encode_base36(&peer))],
+        ),
+        ("/pk/", vec![format!("/pk/{PEER}"), format!("/pk/{}", encode_base36(&peer))]),
     ] {
         let expected = Key::new([prefix.as_bytes(), &peer.to_bytes()].concat());
         for word in words {
             for command in ["get", "remove", "providers", "closest"] {
-                assert_eq!(key(&format!("{command} {word}")), expected, "{command} {word}");
+                assert_eq!(parse_key(&format!("{command} {word}")), expected, "{command} {word}");
             }
-            assert_eq!(key(&format!("put {word} x")), expected);
+            assert_eq!(parse_key(&format!("put {word} x")), expected);
         }
-        assert_eq!(key(&format!("get {}", spoken(&expected))), expected, "the displayed form can be typed");
+        assert_eq!(parse_key(&format!("get {}", spoken(&expected))), expected, "the displayed form can be typed");
     }
 }
 
 #[test]
-fn hint_explains_how_word_is_understood() {
+fn hint_explains_how_argument_is_interpreted() {
     let digest = "sha2-256 2cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824";
     for (line, expected) in [
         (format!("providers {HELLO_V1}"), Some(format!("CID → {digest}"))),
@@ -138,12 +153,12 @@ fn hint_explains_how_word_is_understood() {
         ("providers".to_owned(), None),
         ("frobnicate".to_owned(), None),
     ] {
-        assert_eq!(said(&line), expected, "{line}");
+        assert_eq!(hint(&line), expected, "{line}");
     }
 }
 
 #[test]
-fn malformed_name_is_reported_as_text() {
+fn hint_warns_that_malformed_name_is_used_as_text() {
     for word in ["/ipfs/foo", "https://example.org/film", "/ip4/1.2.3.4/tcp/4001", "n99"] {
         for command in ["provide", "providers", "closest"] {
             let line = format!("{command} {word}");
@@ -151,13 +166,14 @@ fn malformed_name_is_reported_as_text() {
             assert_eq!(meaning(&format!("{command} \"{word}\""), &find_no_peer), None, "a quoted word is text");
         }
     }
+
     for word in ["greeting", "/x/a", "Qm", "n", "bafy", "httpd", "k51"] {
         assert!(meaning(&format!("provide {word}"), &find_no_peer).is_none(), "{word}");
     }
 }
 
 #[test]
-fn damaged_cid_is_refused_where_text_finds_nothing() {
+fn damaged_cid_is_rejected_by_commands_that_expect_cids() {
     for word in [
         "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yez0",
         "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4",
@@ -170,14 +186,14 @@ fn damaged_cid_is_refused_where_text_finds_nothing() {
         for command in ["provide", "providers", "closest"] {
             let error = parse(&format!("{command} {word}"), &find_no_peer).expect_err(word).to_string();
             assert!(error.contains("is not a valid CID or peer ID: it was cut, or mistyped"), "{error}");
-            assert_eq!(key(&format!("{command} \"{word}\"")), Key::new(word), "in quotes it is text");
+            assert_eq!(parse_key(&format!("{command} \"{word}\"")), Key::new(word), "a quoted word is text");
         }
-        assert_eq!(key(&format!("get {word}")), Key::new(word), "values are stored under any text");
+        assert_eq!(parse_key(&format!("get {word}")), Key::new(word), "values are stored under any text");
     }
 }
 
 #[test]
-fn ipns_name_without_record_is_refused() {
+fn dnslink_and_truncated_ipns_names_are_rejected() {
     for (word, reason) in [
         ("/ipns/docs.ipfs.tech", "is at a name server"),
         ("https://ipfs.io/ipns/docs.ipfs.tech/a", "is at a name server"),
@@ -186,13 +202,13 @@ fn ipns_name_without_record_is_refused() {
         for command in ["get", "providers"] {
             let error = parse(&format!("{command} {word}"), &find_no_peer).expect_err(word).to_string();
             assert!(error.contains(reason), "{error}");
-            assert_eq!(key(&format!("{command} \"{word}\"")), Key::new(word), "in quotes it is text");
+            assert_eq!(parse_key(&format!("{command} \"{word}\"")), Key::new(word), "a quoted word is text");
         }
     }
 }
 
 #[test]
-fn link_of_gateway_means_its_path() {
+fn gateway_url_is_equivalent_to_its_path() {
     for (link, path) in [
         (format!("https://ipfs.io/ipfs/{HELLO_V0}"), format!("/ipfs/{HELLO_V0}")),
         (format!("http://127.0.0.1:8080/ipfs/{HELLO_V1}/a/b?filename=c.txt"), format!("/ipfs/{HELLO_V1}")),
@@ -202,46 +218,54 @@ fn link_of_gateway_means_its_path() {
         (format!("https://ipfs.io/ipns/{PEER}/a"), format!("/ipns/{PEER}")),
     ] {
         for command in ["provide", "providers", "closest"] {
-            assert_eq!(key(&format!("{command} {link}")), key(&format!("{command} {path}")), "{link}");
+            assert_eq!(parse_key(&format!("{command} {link}")), parse_key(&format!("{command} {path}")), "{link}");
         }
     }
-    assert_eq!(key(&format!("get https://ipfs.io/ipns/{PEER}")), key(&format!("get /ipns/{PEER}")));
+    assert_eq!(parse_key(&format!("get https://ipfs.io/ipns/{PEER}")), parse_key(&format!("get /ipns/{PEER}")));
 }
 
-/// Students who hash the text of an ID get another order of nodes.
+/// Students who hash the base58 text of a peer ID get a different node order, so the glossary must mention decoding.
 #[test]
 fn position_is_hash_of_decoded_peer_id() {
     let position = Position::of_peer(&parse_peer(PEER));
-    let expected = "566b086a16b7d002b1b1f465d5f837985b1fbde5d760234fc435819fea030b39"; // by Python's hashlib
+    // This digest was computed independently with Python's hashlib.
+    let expected = "566b086a16b7d002b1b1f465d5f837985b1fbde5d760234fc435819fea030b39";
     assert_eq!(Base::Base16Lower.encode(position.bytes()), expected);
-    let explained =
+
+    let is_explained =
         glossary::entries("position").into_iter().any(|(_, (_, text))| text.contains("decoded from base58"));
-    assert!(explained);
+    assert!(is_explained, "the glossary should say that the peer ID is decoded first");
 }
 
 #[test]
-fn uppercase_scheme_and_cid_in_address_are_read() {
-    assert_eq!(key(&format!("provide IPFS://{HELLO_V0}/a/b")), key(&format!("provide {HELLO_V0}")));
-    let peer: PeerId = PEER.parse().expect("an id");
-    for id in [base36(&peer), in_base(&peer, Base::Base32Lower)] {
+fn uppercase_scheme_and_cid_encoded_peer_id_are_accepted() {
+    assert_eq!(parse_key(&format!("provide IPFS://{HELLO_V0}/a/b")), parse_key(&format!("provide {HELLO_V0}")));
+
+    let peer: PeerId = PEER.parse().expect("valid peer ID");
+    for id in [encode_base36(&peer), encode_as_cid(&peer, Base::Base32Lower)] {
         let line = format!("forget /ip4/127.0.0.1/tcp/4001/p2p/{id}");
         assert_eq!(parse(&line, &find_no_peer), Ok(Command::Node(NodeCommand::Forget { peer })), "{line}");
     }
 }
 
 #[test]
-fn address_without_peer_id_is_not_peer() {
+fn addresses_and_peer_ids_are_distinguished() {
     assert!(parse("forget /ip4/1.2.3.4/tcp/1", &find_no_peer).is_err());
+
     let address = "/ip4/1.2.3.4/tcp/1";
     let dial = |line: &str| match parse(line, &find_no_peer) {
         Ok(Command::Node(NodeCommand::Dial(target))) => target,
         other => panic!("{line}: {other:?}"),
     };
-    for end in ["", "/"] {
-        assert_eq!(dial(&format!("dial {address}{end}")), DialTarget::Address(address.parse().expect("an address")));
+    for suffix in ["", "/"] {
+        assert_eq!(
+            dial(&format!("dial {address}{suffix}")),
+            DialTarget::Address(address.parse().expect("valid multiaddr"))
+        );
     }
-    let peer: PeerId = PEER.parse().expect("a peer id");
-    for word in [PEER.to_owned(), format!("/p2p/{PEER}"), base36(&peer)] {
+
+    let peer: PeerId = PEER.parse().expect("valid peer ID");
+    for word in [PEER.to_owned(), format!("/p2p/{PEER}"), encode_base36(&peer)] {
         assert_eq!(dial(&format!("dial {word}")), DialTarget::Peer(peer), "{word}");
     }
 }
@@ -297,32 +321,39 @@ fn ordinary_words_stay_text() {
     }
 }
 
-/// Returns the displayed target of a query for this key, if these peers are known.
+/// Returns how the target of a query for `key` is displayed by a node that knows the given peers.
 fn displayed_target(key: Key, known: &[PeerId]) -> String {
     let mut state = State::new(SessionInfo::of(PeerId::random()));
     for peer in known {
         let event = Event::Node(NodeEvent::PeerDiscovered { peer: *peer, via: Via::Dial, addresses: Vec::new() });
         state.apply(&event, Timestamp(1));
     }
+
     let query = QueryId(1);
-    let (kind, cause) = (Kind::Closest, Cause::Command(1));
-    state.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: Vec::new() }), Timestamp(2));
-    state.queries.get(query).expect("it has just started").target()
+    state.apply(&query_started(query, Kind::Closest, key), Timestamp(2));
+    state.queries.get(query).expect("the query should exist").target()
+}
+
+fn query_started(query: QueryId, kind: Kind, key: Key) -> Event {
+    Event::Node(NodeEvent::QueryStarted { query, kind, key, cause: Cause::Command(1), known: Vec::new() })
 }
 
 #[test]
-fn query_target_is_shown_by_known_name() {
+fn query_target_is_displayed_in_most_specific_form() {
     let hello = Key::hash_of("hello");
-    let same_hash: PeerId = HELLO_V0.parse().expect("a peer id");
+    let peer_with_same_hash: PeerId = HELLO_V0.parse().expect("valid peer ID");
     assert!(displayed_target(hello.clone(), &[]).starts_with("sha2-256 2cf24d"));
-    assert_eq!(displayed_target(hello, &[same_hash]), format!("peer {}", tail(&same_hash)));
-    let peer: PeerId = PEER.parse().expect("a peer id");
+    assert_eq!(displayed_target(hello, &[peer_with_same_hash]), format!("peer {}", tail(&peer_with_same_hash)));
+    let peer: PeerId = PEER.parse().expect("valid peer ID");
     assert_eq!(displayed_target(Key::new(peer.to_bytes()), &[]), format!("peer {}", tail(&peer)));
-    assert_eq!(displayed_target(key(&format!("get /ipns/{PEER}")), &[]), format!("/ipns/{}", base36(&peer)));
+    assert_eq!(
+        displayed_target(parse_key(&format!("get /ipns/{PEER}")), &[]),
+        format!("/ipns/{}", encode_base36(&peer))
+    );
 }
 
 #[test]
-fn get_of_cid_explains_missing_value() {
+fn get_and_put_explain_that_cids_have_no_values() {
     for (kind, cid, is_explained) in [
         (Kind::Get, HELLO_V1, true),
         (Kind::Put, HELLO_V0, true),
@@ -330,72 +361,80 @@ fn get_of_cid_explains_missing_value() {
         (Kind::Providers, HELLO_V1, false),
     ] {
         let mut state = State::new(SessionInfo::of(PeerId::random()));
-        let (query, key, cause) = (QueryId(1), Key::new(cid), Cause::Command(1));
-        state.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: Vec::new() }), Timestamp(1));
-        let [asked, answered, failed] = [0; 3];
-        let end = Event::Node(NodeEvent::QueryFinished { query, asked, answered, failed, outcome: Outcome::default() });
-        state.apply(&end, Timestamp(2));
-        let said = state.queries.get(query).and_then(kadscope_engine::state::Query::said).expect("it has ended");
-        assert_eq!(said.contains("No value is stored under a CID"), is_explained, "{kind:?} {cid}: {said}");
+        let query = QueryId(1);
+        state.apply(&query_started(query, kind, Key::new(cid)), Timestamp(1));
+        let finished =
+            NodeEvent::QueryFinished { query, asked: 0, answered: 0, failed: 0, outcome: Outcome::default() };
+        state.apply(&Event::Node(finished), Timestamp(2));
+
+        let output = state.queries.get(query).and_then(Query::said).expect("the query has ended");
+        assert_eq!(output.contains("No value is stored under a CID"), is_explained, "{kind:?} {cid}: {output}");
     }
 }
 
-fn base36(peer: &PeerId) -> String {
-    in_base(peer, Base::Base36Lower)
+fn encode_base36(peer: &PeerId) -> String {
+    encode_as_cid(peer, Base::Base36Lower)
 }
 
-fn in_base(peer: &PeerId, base: Base) -> String {
-    let hash = Multihash::<128>::from_bytes(&peer.to_bytes()).expect("a multihash");
-    Cid::new_v1(0x72, hash).to_string_of_base(base).expect("any base")
+fn encode_as_cid(peer: &PeerId, base: Base) -> String {
+    let hash = Multihash::<128>::from_bytes(&peer.to_bytes()).expect("a peer ID is a multihash");
+    Cid::new_v1(LIBP2P_KEY_CODEC, hash).to_string_of_base(base).expect("CIDv1 supports every base")
 }
 
+/// Generates both kinds of peer ID: those that embed the public key, and those that contain its hash.
 fn peers() -> impl Strategy<Value = PeerId> {
     let inline = any::<[u8; 32]>().prop_map(|secret| {
         let key = Keypair::ed25519_from_bytes(secret).expect("any 32 bytes are a key");
         key.public().to_peer_id()
     });
     let hashed = any::<[u8; 32]>().prop_map(|digest| {
-        PeerId::from_bytes(&[&[0x12, 0x20], digest.as_slice()].concat()).expect("a sha2-256 multihash")
+        PeerId::from_bytes(&[&[0x12, 0x20], digest.as_slice()].concat()).expect("valid sha2-256 multihash")
     });
     prop_oneof![inline, hashed]
 }
 
 proptest! {
     #[test]
-    fn cid_in_every_base_gives_same_bytes(
-        digest in vec(any::<u8>(), 20..=64), code in select(vec![0x00_u64, 0x11, 0x12, 0x13, 0x1e, 0xb220]),
-        codec in select(vec![0x55_u64, 0x70, 0x71, 0x0129]), base in select(BASES.to_vec()),
-        around in select(vec![("", ""), ("/ipfs/", ""), ("/ipfs/", "/a/b"), ("ipfs://", "/x y".trim_end_matches(" y"))]),
+    fn cid_yields_same_key_in_every_base(
+        digest in vec(any::<u8>(), 20..=64),
+        code in select(vec![0x00_u64, 0x11, 0x12, 0x13, 0x1e, 0xb220]),
+        codec in select(vec![0x55_u64, 0x70, 0x71, 0x0129]),
+        base in select(BASES.to_vec()),
+        (prefix, suffix) in select(vec![("", ""), ("/ipfs/", ""), ("/ipfs/", "/a/b"), ("ipfs://", "/x")]),
     ) {
-        let hash = Multihash::<128>::wrap(code, &digest).expect("at most 128 bytes");
-        let cid = Cid::new_v1(codec, hash).to_string_of_base(base).expect("any base");
-        let word = format!("{}{cid}{}", around.0, around.1);
-        prop_assert_eq!(key(&format!("providers {word}")), Key::new(hash.to_bytes()), "{}", word);
-        prop_assert_eq!(key(&format!("get {word}")), Key::new(word.as_str()), "{}", word);
+        let hash = Multihash::<128>::wrap(code, &digest).expect("the digest fits into 128 bytes");
+        let cid = Cid::new_v1(codec, hash).to_string_of_base(base).expect("CIDv1 supports every base");
+        let word = format!("{prefix}{cid}{suffix}");
+
+        prop_assert_eq!(parse_key(&format!("providers {word}")), Key::new(hash.to_bytes()), "{}", word);
+        prop_assert_eq!(parse_key(&format!("get {word}")), Key::new(word.as_str()), "{}", word);
     }
 
     #[test]
-    fn short_cid_with_ipfs_prefix_is_read(content in vec(any::<u8>(), 0..20)) {
-        let hash = Multihash::<128>::wrap(0, &content).expect("at most 128 bytes");
-        let cid = Cid::new_v1(0x55, hash);
+    fn short_cid_is_accepted_with_ipfs_prefix(content in vec(any::<u8>(), 0..20)) {
+        let hash = Multihash::<128>::wrap(0, &content).expect("the digest fits into 128 bytes");
+        let cid = Cid::new_v1(RAW_CODEC, hash);
         for base in BASES {
-            let word = cid.to_string_of_base(base).expect("any base");
-            prop_assert_eq!(key(&format!("providers /ipfs/{word}")), Key::new(hash.to_bytes()), "{}", word);
+            let word = cid.to_string_of_base(base).expect("CIDv1 supports every base");
+            prop_assert_eq!(parse_key(&format!("providers /ipfs/{word}")), Key::new(hash.to_bytes()), "{}", word);
         }
-        prop_assert_eq!(key(&format!("providers {cid}")), Key::new(hash.to_bytes()), "the usual form needs no prefix");
+
+        let key = parse_key(&format!("providers {cid}"));
+        prop_assert_eq!(key, Key::new(hash.to_bytes()), "the default encoding needs no prefix");
     }
 
     #[test]
-    fn peer_id_in_every_form_is_same_peer(peer in peers(), base in select(BASES.to_vec())) {
-        let cid = in_base(&peer, base);
+    fn peer_id_is_accepted_in_every_encoding(peer in peers(), base in select(BASES.to_vec())) {
+        let cid = encode_as_cid(&peer, base);
         for word in [
             peer.to_string(), cid.clone(), format!("/p2p/{peer}"), format!("/ip4/1.2.3.4/udp/4001/quic-v1/p2p/{peer}"),
         ] {
             prop_assert_eq!(parse_peer(&word), peer, "{}", word);
-            prop_assert_eq!(key(&format!("closest {word}")), Key::new(peer.to_bytes()), "{}", word);
+            prop_assert_eq!(parse_key(&format!("closest {word}")), Key::new(peer.to_bytes()), "{}", word);
         }
-        let record = Key::new([b"/ipns/".as_slice(), &peer.to_bytes()].concat());
-        prop_assert_eq!(key(&format!("get /ipns/{cid}")), record, "{}", cid);
+
+        let ipns_key = Key::new([b"/ipns/".as_slice(), &peer.to_bytes()].concat());
+        prop_assert_eq!(parse_key(&format!("get /ipns/{cid}")), ipns_key, "{}", cid);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Real nodes over memory and loopback: commands and the events they cause.
+//! Tests of commands and the events they cause, on real nodes connected in memory or over loopback.
 
 mod slow;
 
@@ -7,9 +7,6 @@ use std::{
     time::Duration,
 };
 
-use crate::common::settled::{Fate, Network};
-use crate::common::skip;
-use crate::common::{Watched, key};
 use kadscope::{
     app,
     cli::{self, Task},
@@ -22,77 +19,100 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 
+use crate::common::{
+    Watched, key,
+    settled::{Fate, Network},
+    skip,
+};
+
+/// Parses a kadscope command line and returns the configuration of the node that it would start.
+fn node_config_from_args(args: &[&str]) -> node::Config {
+    let task = cli::parse(args.iter().copied(), None).expect("the arguments should be valid").task();
+    let Ok(Task::Explore(app::Config { session: session::Config::Node(config), .. })) = task else {
+        panic!("{args:?} does not start a single node");
+    };
+    config
+}
+
+fn is_query_finished(event: &Event) -> bool {
+    matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))
+}
+
 #[tokio::test]
 async fn value_in_demo_network_is_stored_and_found() {
     let mut network = Watched::demo(60, |_| {}).await;
-    let (ok, said) = network.line("put greeting hello world").await;
+
+    let output = network.run_ok("put greeting hello world").await;
     let expected = "put greeting: acknowledged by 20 of 20 peers. Stored at 20 of the true 20 closest";
-    assert!(ok && said.starts_with(expected), "{said}");
-    let (ok, said) = network.line("get greeting").await;
-    assert!(ok && said.starts_with("get greeting: hello world (found here and at "), "{said}");
-    assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "an idle network starts no queries");
+    assert!(output.starts_with(expected), "{output}");
+
+    let output = network.run_ok("get greeting").await;
+    assert!(output.starts_with("get greeting: hello world (found here and at "), "{output}");
+
+    assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "an idle network should start no queries");
 }
 
 #[tokio::test]
 async fn classic_commands_on_isolated_node_report_missing_peers() {
     let mut node = Watched::lonely(|_| {}).await;
     let no_peers = "No peers to query. `dial` one, or start with --peer";
-    let later = "will be sent as soon as a server is reachable";
-    let session = [
+    let cases = [
         ("GET 123", false, format!("get 123: not found. {no_peers}")),
         ("PUT 123 123456789", false, format!("put 123: kept here only. {no_peers}. The value {later}")),
         ("GET 123", true, "get 123: 123456789 (found here)".to_owned()),
         ("PUT_PROVIDER 234", false, format!("provide 234: noted here only. {no_peers}. The announcement {later}")),
         ("GET 234", false, format!("get 234: not found. {no_peers}")),
     ];
-    for (line, ok, said) in session {
-        assert_eq!(node.line(line).await, (ok, said), "{line}");
+    for (line, should_succeed, expected) in cases {
+        assert_eq!(node.line(line).await, (should_succeed, expected), "{line}");
     }
-    let (ok, said) = node.line("GET_PROVIDERS 234").await;
-    assert!(ok && said.starts_with("providers 234: this peer ("), "{said}");
+
+    let output = node.run_ok("GET_PROVIDERS 234").await;
+    assert!(output.starts_with("providers 234: this peer ("), "{output}");
 }
 
 #[tokio::test]
 async fn connected_nodes_exchange_values_and_providers() {
-    let (mut one, mut two) = (Watched::lonely(|_| {}).await, Watched::lonely(|_| {}).await);
-    let (ok, said) = two.line(&format!("dial {}", one.address())).await;
-    assert!(ok, "{said}");
-    two.until_table(1).await;
-    one.until_table(1).await;
-    assert_eq!(two.line("put a b c").await, (true, "put a: acknowledged by 1 of 1 peer".to_owned()));
-    assert_eq!(one.line("get a").await.1, "get a: b c (found here and at 1 peer)");
-    let (ok, said) = one.line("provide film").await;
-    assert!(ok && said.starts_with("provide film: told 1 peer that this node has it"), "{said}");
-    let (ok, said) = two.line("providers film").await;
-    assert!(ok && said.starts_with("providers film: 1 peer ("), "{said}");
+    let mut alice = Watched::lonely(|_| {}).await;
+    let mut bob = Watched::lonely(|_| {}).await;
+    bob.run_ok(&format!("dial {}", alice.address())).await;
+    bob.until_table(1).await;
+    alice.until_table(1).await;
+
+    assert_eq!(bob.run_ok("put a b c").await, "put a: acknowledged by 1 of 1 peer");
+    assert_eq!(alice.line("get a").await.1, "get a: b c (found here and at 1 peer)");
+
+    let output = alice.run_ok("provide film").await;
+    assert!(output.starts_with("provide film: told 1 peer that this node has it"), "{output}");
+    let output = bob.run_ok("providers film").await;
+    assert!(output.starts_with("providers film: 1 peer ("), "{output}");
 }
 
 #[tokio::test]
-async fn inspecting_node_enters_no_routing_table() {
-    let (mut one, mut two) = (Watched::lonely(|_| {}).await, Watched::lonely(|_| {}).await);
-    let (ok, said) = two.line(&format!("dial {}", one.address())).await;
-    assert!(ok, "{said}");
-    one.until_table(1).await;
+async fn inspector_stays_out_of_routing_tables() {
+    let mut alice = Watched::lonely(|_| {}).await;
+    let mut bob = Watched::lonely(|_| {}).await;
+    bob.run_ok(&format!("dial {}", alice.address())).await;
+    alice.until_table(1).await;
 
-    let line = ["kadscope".to_owned(), "inspect".to_owned(), one.address().to_string()];
-    let task = cli::parse(line, None).expect("is understood").task();
-    let Ok(Task::Explore(app::Config { session: session::Config::Node(config), .. })) = task else { panic!("no node") };
+    let config = node_config_from_args(&["kadscope", "inspect", &alice.address().to_string()]);
     let mut inspector = Watched::node(config).await;
-    let me = inspector.state.session.peer;
+    let inspector_id = inspector.state.session.peer;
     inspector.until_table(2).await;
-    assert!(!inspector.state.is_tapped(), "it gets no advice for authors of programs");
+    assert!(!inspector.state.is_tapped(), "an inspector should not get the advice meant for users of the tap");
 
-    one.until(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == me)).await;
-    two.until(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == me)).await;
-    for node in [&mut one, &mut two] {
-        let (ok, said) = node.line("bootstrap").await;
-        assert!(ok, "{said}");
+    let identifies_inspector =
+        |event: &Event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == inspector_id);
+    alice.until(identifies_inspector).await;
+    bob.until(identifies_inspector).await;
+    for node in [&mut alice, &mut bob] {
+        node.run_ok("bootstrap").await;
         assert_eq!(node.state.buckets.entries(), 1, "each routing table contains only the other node");
-        assert!(node.state.buckets.bucket_of(&me).is_none());
+        assert!(node.state.buckets.bucket_of(&inspector_id).is_none());
     }
 }
 
-/// The bootstrap peers are replaced by two nodes with the network's protocol, on loopback.
+/// Two nodes on loopback that speak the network's protocol stand in for its real bootstrap peers.
 #[tokio::test]
 async fn named_networks_are_joined_and_crawled() {
     for (name, protocol) in [
@@ -104,26 +124,27 @@ async fn named_networks_are_joined_and_crawled() {
         ("polkadot", "/91b171bb158e2d3848fa23a9f1c25182fb8e20313b2c1eb49219da7a70ce90c3/kad"),
         ("kusama", "/b0a8d493285c2df73290dfb7e61f870f17b41801197a149ca93654499ea3dafe/kad"),
     ] {
-        let standing_in = |config: &mut node::Config| protocol.clone_into(&mut config.protocol);
-        let (one, mut two) = (Watched::lonely(standing_in).await, Watched::lonely(standing_in).await);
-        let (ok, said) = two.line(&format!("dial {}", one.address())).await;
-        assert!(ok, "{name}: {said}");
-        two.until_table(1).await;
+        let use_protocol = |config: &mut node::Config| protocol.clone_into(&mut config.protocol);
+        let alice = Watched::lonely(use_protocol).await;
+        let mut bob = Watched::lonely(use_protocol).await;
+        let (ok, output) = bob.line(&format!("dial {}", alice.address())).await;
+        assert!(ok, "{name}: {output}");
+        bob.until_table(1).await;
 
-        let line = format!("kadscope inspect --network {name} --bootstrap {}", two.address());
-        let task = cli::parse(line.split(' '), None).expect("is understood").task();
-        let Ok(Task::Explore(app::Config { session: session::Config::Node(config), .. })) = task else {
-            panic!("no node")
-        };
-        assert_eq!(config.peers, [two.address()], "no other peer is dialed");
+        let bootstrap = bob.address().to_string();
+        let config = node_config_from_args(&["kadscope", "inspect", "--network", name, "--bootstrap", &bootstrap]);
+        assert_eq!(config.peers, [bob.address()], "no other peer should be dialed");
+
         let mut inspector = Watched::node(config).await;
         inspector.until_table(2).await;
-        let (ok, said) = inspector.line("crawl").await;
-        assert!(ok && said.contains("2 peers found, 2 reached"), "{name}: {said}");
+        let (ok, output) = inspector.line("crawl").await;
+        assert!(ok, "{name}: {output}");
+        assert!(output.contains("2 peers found, 2 reached"), "{name}: {output}");
     }
 }
 
-/// A key pair of each type that libp2p supports. RSA comes from a file, because libp2p cannot generate it.
+/// Returns a key pair of each type that libp2p supports. The RSA key comes from a file, because libp2p cannot generate
+/// one.
 fn key_pairs() -> [(&'static str, Keypair); 4] {
     let rsa = include_bytes!("../keys/rsa.pk8");
     [
@@ -137,31 +158,89 @@ fn key_pairs() -> [(&'static str, Keypair); 4] {
 #[tokio::test]
 async fn every_key_type_connects_over_tcp_and_quic() {
     for transport in ["tcp/0", "udp/0/quic-v1"] {
-        for (kind, key) in key_pairs() {
-            let listen = format!("/ip4/127.0.0.1/{transport}").parse().expect("a multiaddr");
-            let mut other = Watched::lonely(|config| (config.identity, config.listen) = (key, vec![listen])).await;
+        for (key_type, identity) in key_pairs() {
+            let case = format!("{key_type} over {transport}");
+            let mut remote = Watched::lonely(|config| {
+                config.identity = identity;
+                config.listen = vec![format!("/ip4/127.0.0.1/{transport}").parse().expect("valid multiaddr")];
+            })
+            .await;
             let mut node = Watched::lonely(|_| {}).await;
-            let (ok, said) = node.line(&format!("dial {}", other.address())).await;
-            assert!(ok, "{kind} by {transport}: {said}");
+
+            let (ok, output) = node.line(&format!("dial {}", remote.address())).await;
+            assert!(ok, "{case}: {output}");
             node.until_table(1).await;
-            other.until_table(1).await;
-            assert_eq!(node.line("put a b").await, (true, "put a: acknowledged by 1 of 1 peer".to_owned()), "{kind}");
-            assert!(other.line("get a").await.1.contains("found here and at 1 peer"), "{kind}");
-            let (ok, said) = other.line("provide film").await;
-            assert!(ok, "{kind}: {said}");
-            assert!(node.line("providers film").await.1.starts_with("providers film: 1 peer ("), "{kind}");
+            remote.until_table(1).await;
+
+            let (ok, output) = node.line("put a b").await;
+            assert!(ok, "{case}: {output}");
+            assert_eq!(output, "put a: acknowledged by 1 of 1 peer", "{case}");
+            let (_, output) = remote.line("get a").await;
+            assert!(output.contains("found here and at 1 peer"), "{case}: {output}");
+
+            let (ok, output) = remote.line("provide film").await;
+            assert!(ok, "{case}: {output}");
+            let (_, output) = node.line("providers film").await;
+            assert!(output.starts_with("providers film: 1 peer ("), "{case}: {output}");
         }
     }
 }
 
+#[derive(Debug, Default, PartialEq)]
+struct RequestCounts {
+    started: u32,
+    succeeded: u32,
+    failed: u32,
+}
+
+/// Counts the requests of each query from its RPC events, and asserts that every response matches a pending request.
+fn count_requests(events: &[Event]) -> HashMap<QueryId, RequestCounts> {
+    let mut counts_by_query: HashMap<QueryId, RequestCounts> = HashMap::new();
+    let mut pending: HashSet<(QueryId, PeerId)> = HashSet::new();
+
+    for event in events {
+        let Event::Node(NodeEvent::Rpc(rpc)) = event else { continue };
+        let Some(query) = rpc.query else { continue };
+        let counts = counts_by_query.entry(query).or_default();
+        match rpc.phase {
+            Phase::Dialing | Phase::Asked { after_dial: false } => {
+                counts.started += 1;
+                if rpc.kind == RpcKind::AddProvider {
+                    // This request has no response, so kad counts it as successful once it is sent.
+                    counts.succeeded += 1;
+                } else {
+                    assert!(pending.insert((query, rpc.peer)), "{query} sent two requests to {}", rpc.peer);
+                }
+            }
+            Phase::NotSent if !rpc.late => {
+                counts.started += 1;
+                counts.succeeded += 1;
+            }
+            Phase::Answered { .. } if !rpc.late => {
+                assert!(pending.remove(&(query, rpc.peer)), "{query}: response from {} without a request", rpc.peer);
+                counts.succeeded += 1;
+            }
+            Phase::Failed { .. } if !rpc.late => {
+                pending.remove(&(query, rpc.peer));
+                counts.failed += 1;
+            }
+            Phase::Answered { .. } | Phase::Failed { .. } | Phase::NotSent | Phase::Asked { after_dial: true } => {}
+        }
+    }
+    counts_by_query
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn rpc_events_add_up_to_query_counts() {
-    let fate = |number| if number % 10 < 3 { Fate::Dead } else { Fate::Alive };
+    const QUERY_COUNT: usize = 100;
+
+    let fate = |node_index| if node_index % 10 < 3 { Fate::Dead } else { Fate::Alive };
     let mut network = Network::start(200, fate, |_| {}).await;
     let node = &mut network.node;
-    for number in 0..100 {
-        let key = key(&format!("key {number}"));
-        let command = match number % 5 {
+
+    for index in 0..QUERY_COUNT {
+        let key = key(&format!("key {index}"));
+        let command = match index % 5 {
             0 => NodeCommand::Put { key, value: b"value".to_vec(), in_region: false },
             1 => NodeCommand::Provide { key },
             2 => NodeCommand::Get { key },
@@ -170,182 +249,195 @@ async fn rpc_events_add_up_to_query_counts() {
         };
         node.send_command(command).await;
     }
-    let ended = |event: &Event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }));
-    for _ in 0..100 {
-        node.until(ended).await;
+    for _ in 0..QUERY_COUNT {
+        node.until(is_query_finished).await;
     }
-    let mut reported: HashMap<QueryId, [u32; 3]> = HashMap::new();
-    let mut open: HashSet<(QueryId, PeerId)> = HashSet::new();
-    for event in &node.events {
-        let Event::Node(NodeEvent::Rpc(rpc)) = event else { continue };
-        let Some(query) = rpc.query else { continue };
-        let is_store = rpc.kind == RpcKind::AddProvider;
-        let [started, succeeded, failed_count] = reported.entry(query).or_default();
-        match rpc.phase {
-            Phase::Dialing | Phase::Asked { after_dial: false } => {
-                *started += 1;
-                *succeeded += u32::from(is_store); // kad counts it as successful once sent, because it has no response
-                assert!(is_store || open.insert((query, rpc.peer)), "{query} asked {} twice", rpc.peer);
-            }
-            Phase::NotSent if !rpc.late => (*started, *succeeded) = (*started + 1, *succeeded + 1),
-            Phase::Answered { .. } if !rpc.late => {
-                assert!(open.remove(&(query, rpc.peer)), "{query}: response from {} without a request", rpc.peer);
-                *succeeded += 1;
-            }
-            Phase::Failed { .. } if !rpc.late => {
-                open.remove(&(query, rpc.peer));
-                *failed_count += 1;
-            }
-            Phase::Answered { .. } | Phase::Failed { .. } | Phase::NotSent | Phase::Asked { after_dial: true } => {}
-        }
-    }
-    let mut failures = 0;
+
+    let counts = count_requests(&node.events);
+    let mut total_failures = 0;
     for event in &node.events {
         let Event::Node(NodeEvent::QueryFinished { query, asked, answered, failed, .. }) = event else { continue };
-        assert_eq!(reported[query], [*asked, *answered, *failed], "query {query}");
-        failures += failed;
+        let expected = RequestCounts { started: *asked, succeeded: *answered, failed: *failed };
+        assert_eq!(counts[query], expected, "query {query}");
+        total_failures += failed;
     }
-    assert!(failures > 100, "stopped nodes were queried: {failures} failures");
+    assert!(total_failures > 100, "too few dead nodes were queried: {total_failures} failures");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn half_of_demo_lookups_discover_closer_peers() {
+async fn at_least_half_of_demo_lookups_discover_closer_peers() {
     let mut network = Watched::demo(200, |_| {}).await;
-    let mut learned = 0;
-    for number in 0..40 {
-        network.line(&format!("closest \"random {number}\"")).await;
+    let mut discoveries = 0;
+    for index in 0..40 {
+        network.line(&format!("closest \"random {index}\"")).await;
         let query = network.state.queries.iter().next().expect("the query has just ended");
         let lookup = query.lookup().expect("a query has a lookup");
-        learned += usize::from(lookup.closest().any(|hop| hop.source.is_some()));
+        if lookup.closest().any(|hop| hop.source.is_some()) {
+            discoveries += 1;
+        }
     }
-    assert!(learned >= 20, "{learned} of 40 discovered one of the closest peers");
+    assert!(discoveries >= 20, "{discoveries} of 40 discovered one of the closest peers");
 }
 
 #[tokio::test]
 async fn largest_value_is_stored_and_larger_one_refused() {
     let mut network = Watched::demo(30, |_| {}).await;
-    let (mut fits, mut too_large) = (1, kadscope_engine::node::MAX_MESSAGE);
-    while too_large - fits > 1 {
-        let size = fits.midpoint(too_large);
-        let (_, said) = network.line(&format!("put k {}", "x".repeat(size))).await;
-        if said.contains("too large") { too_large = size } else { fits = size }
+
+    // Find the largest accepted size by bisection.
+    let mut largest_accepted = 1;
+    let mut smallest_refused = node::MAX_MESSAGE;
+    while smallest_refused - largest_accepted > 1 {
+        let size = largest_accepted.midpoint(smallest_refused);
+        let (_, output) = network.line(&format!("put k {}", "x".repeat(size))).await;
+        if output.contains("too large") {
+            smallest_refused = size;
+        } else {
+            largest_accepted = size;
+        }
     }
-    let (ok, said) = network.line(&format!("put k {}", "x".repeat(fits))).await;
-    assert!(ok && said.contains("acknowledged by 20 of 20"), "{fits} bytes: {said}");
-    let (ok, said) = network.line(&format!("put other {}", "x".repeat(fits + 100))).await;
-    assert!(!ok && said.contains("peers accept at most 16384"), "{said}");
-    let (ok, said) = network.line("get other").await;
-    assert!(!ok && said.contains("not found"), "{said}");
+
+    let (ok, output) = network.line(&format!("put k {}", "x".repeat(largest_accepted))).await;
+    assert!(ok, "{largest_accepted} bytes: {output}");
+    assert!(output.contains("acknowledged by 20 of 20"), "{largest_accepted} bytes: {output}");
+
+    let output = network.run_err(&format!("put other {}", "x".repeat(largest_accepted + 100))).await;
+    assert!(output.contains("peers accept at most 16384"), "{output}");
+    let output = network.run_err("get other").await;
+    assert!(output.contains("not found"), "{output}");
 }
 
 #[tokio::test]
 async fn every_bootstrap_peer_is_dialed() {
-    const PEERS: usize = 1_000;
-    let unused_address = |port| format!("/memory/{port}").parse().expect("a multiaddr");
-    let mut node =
-        Watched::lonely(|config| config.peers = (1_u64 << 50..).take(PEERS).map(unused_address).collect()).await;
-    let failure = |event: &Event| match event {
+    const PEER_COUNT: usize = 1_000;
+
+    let unused_ports = (1_u64 << 50..).take(PEER_COUNT);
+    let addresses = unused_ports.map(|port| format!("/memory/{port}").parse().expect("valid multiaddr")).collect();
+    let mut node = Watched::lonely(|config| config.peers = addresses).await;
+
+    let dial_failure = |event: &Event| match event {
         Event::Notice { warning: Warning::PeerNotReached { failure, .. } } => Some(failure.clone()),
         _ => None,
     };
-    let mut failures: Vec<Failure> = node.events.iter().filter_map(failure).collect();
-    while failures.len() < PEERS {
-        failures.extend(failure(&node.until(|event| failure(event).is_some()).await));
+    let mut failures: Vec<Failure> = node.events.iter().filter_map(dial_failure).collect();
+    while failures.len() < PEER_COUNT {
+        let event = node.until(|event| dial_failure(event).is_some()).await;
+        failures.extend(dial_failure(&event));
     }
-    assert_eq!(failures.iter().find(|failure| **failure != Failure::NoListener), None);
+
+    for failure in failures {
+        assert_eq!(failure, Failure::NoListener);
+    }
 }
 
 #[tokio::test]
 async fn one_port_serves_ipv4_and_ipv6() {
-    let both = ["/ip4/0.0.0.0", "/ip6/::"];
-    for (transport, [first, second]) in
-        [("tcp", both), ("tcp", [both[1], both[0]]), ("udp", both), ("udp", [both[1], both[0]])]
-    {
-        let Ok(free) = std::net::TcpListener::bind("[::]:0") else {
-            return skip("this machine does not support IPv6");
-        };
-        let port = free.local_addr().expect("is bound").port();
-        drop(free);
-        let quic = if transport == "udp" { "/quic-v1" } else { "" };
-        let at = |ip| format!("{ip}/{transport}/{port}{quic}").parse().expect("a multiaddr");
-        let mut node = Watched::lonely(|config| config.listen = vec![at(first), at(second)]).await;
-        let listens = |node: &Watched, ip: &str| node.state.listening.iter().any(|at| at.to_string().starts_with(ip));
-        while !(listens(&node, "/ip4/127.0.0.1") && listens(&node, "/ip6/::1")) {
-            node.until(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
+    const IPV4: &str = "/ip4/0.0.0.0";
+    const IPV6: &str = "/ip6/::";
+
+    for (transport, suffix) in [("tcp", ""), ("udp", "/quic-v1")] {
+        for hosts in [[IPV4, IPV6], [IPV6, IPV4]] {
+            let Ok(listener) = std::net::TcpListener::bind("[::]:0") else {
+                return skip("this machine does not support IPv6");
+            };
+            let port = listener.local_addr().expect("the socket is bound").port();
+            drop(listener);
+
+            let addresses =
+                hosts.map(|host| format!("{host}/{transport}/{port}{suffix}").parse().expect("valid multiaddr"));
+            let mut node = Watched::lonely(|config| config.listen = addresses.to_vec()).await;
+            while !(listens_on(&node, "/ip4/127.0.0.1") && listens_on(&node, "/ip6/::1")) {
+                node.until(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
+            }
         }
     }
 }
 
+fn listens_on(node: &Watched, host: &str) -> bool {
+    node.state.listening.iter().any(|address| address.to_string().starts_with(host))
+}
+
 #[tokio::test]
-async fn peer_is_gone_only_after_failed_dial() {
+async fn peer_is_marked_gone_only_after_failed_dial() {
     let mut node = Watched::lonely(|_| {}).await;
-    let (ok, said) = node.line("dial /ip4/127.0.0.1/tcp/1").await;
-    assert!(!ok && said.starts_with("could not connect: "), "{said}");
-    let (ok, said) = node.line("dial /memory/1125899906842624").await;
-    assert!(!ok, "{said}");
-    let peer = libp2p::PeerId::random();
-    let (ok, _) = node.line(&format!("add {peer} /ip4/127.0.0.1/tcp/1")).await;
-    assert!(ok);
+    let output = node.run_err("dial /ip4/127.0.0.1/tcp/1").await;
+    assert!(output.starts_with("could not connect: "), "{output}");
+    node.run_err("dial /memory/1125899906842624").await;
+
+    let peer = PeerId::random();
+    node.run_ok(&format!("add {peer} /ip4/127.0.0.1/tcp/1")).await;
     assert_eq!(node.state.peers.get(&peer).map(|peer| peer.status.word()), Some("known"));
-    let (ok, said) = node.line("get nothing").await;
-    assert!(!ok && said.contains("No response from 1 peer: 1 failed"), "{said}");
+
+    let output = node.run_err("get nothing").await;
+    assert!(output.contains("No response from 1 peer: 1 failed"), "{output}");
     assert_eq!(node.state.peers.get(&peer).map(|peer| peer.status.word()), Some("gone"));
 }
 
 #[tokio::test]
 async fn peer_that_becomes_client_leaves_routing_table() {
-    let (mut one, mut two) = (Watched::lonely(|_| {}).await, Watched::lonely(|_| {}).await);
-    two.line(&format!("dial {}", one.address())).await;
-    two.until_table(1).await;
-    one.line("mode client").await;
-    let leaver = one.state.session.peer;
-    two.until(|event| {
-        matches!(
-            event,
-            Event::Node(NodeEvent::RoutingChanged(what))
-                if what.peer == leaver && what.change == Change::Removed
-        )
+    let mut alice = Watched::lonely(|_| {}).await;
+    let mut bob = Watched::lonely(|_| {}).await;
+    bob.line(&format!("dial {}", alice.address())).await;
+    bob.until_table(1).await;
+
+    alice.line("mode client").await;
+
+    let client = alice.state.session.peer;
+    bob.until(|event| {
+        let Event::Node(NodeEvent::RoutingChanged(routing)) = event else { return false };
+        routing.peer == client && routing.change == Change::Removed
     })
     .await;
 }
 
 #[tokio::test]
 async fn inbound_requests_are_reported_with_peer_and_key() {
-    let (mut one, mut two) = (Watched::lonely(|_| {}).await, Watched::lonely(|_| {}).await);
-    two.line(&format!("dial {}", one.address())).await;
-    two.until_table(1).await;
-    two.line("put a b").await;
-    let asker = two.state.session.peer;
-    one.until(|event| {
-        let Event::Node(NodeEvent::Rpc(rpc)) = event else { return false };
-        (rpc.direction, rpc.kind, rpc.peer) == (Direction::In, RpcKind::PutValue, asker) && rpc.key == Some(key("a"))
-    })
-    .await;
+    let mut alice = Watched::lonely(|_| {}).await;
+    let mut bob = Watched::lonely(|_| {}).await;
+    bob.line(&format!("dial {}", alice.address())).await;
+    bob.until_table(1).await;
+
+    bob.line("put a b").await;
+
+    let sender = bob.state.session.peer;
+    alice
+        .until(|event| {
+            let Event::Node(NodeEvent::Rpc(rpc)) = event else { return false };
+            rpc.direction == Direction::In
+                && rpc.kind == RpcKind::PutValue
+                && rpc.peer == sender
+                && rpc.key == Some(key("a"))
+        })
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn value_too_large_to_fetch_is_reported() {
     let mut network = Watched::demo(60, |_| {}).await;
-    for (size, fetched) in [(9_000, true), (16_000, false)] {
-        let (ok, said) = network.line(&format!("put size{size} {}", "x".repeat(size))).await;
-        assert!(ok && said.contains("acknowledged by 20 of 20"), "{said}");
-        let reported = network.until(|event| matches!(event, Event::ReadBack { .. })).await;
-        let Event::ReadBack { holders, .. } = reported else { panic!("only ReadBack events match: {reported:?}") };
-        assert_eq!(holders > 0, fetched, "{size} bytes: {holders} returned it");
-        let said = network.state.notices.last().expect("the check adds a notice").what.said();
-        assert_eq!(said.contains("up to 16 KiB"), !fetched, "{said}");
+    for (size, is_fetchable) in [(9_000, true), (16_000, false)] {
+        let output = network.run_ok(&format!("put size{size} {}", "x".repeat(size))).await;
+        assert!(output.contains("acknowledged by 20 of 20"), "{output}");
+
+        let event = network.until(|event| matches!(event, Event::ReadBack { .. })).await;
+        let Event::ReadBack { holders, .. } = event else { panic!("only ReadBack events match: {event:?}") };
+        assert_eq!(holders > 0, is_fetchable, "{size} bytes: {holders} returned it");
+
+        let output = network.state.notices.last().expect("the check adds a notice").what.said();
+        assert_eq!(output.contains("up to 16 KiB"), !is_fetchable, "{output}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bootstrap_reports_final_routing_table_size() {
     let mut network = Network::start(50, |_| Fate::Alive, |_| {}).await;
-    let said = network.node.line("bootstrap").await.1;
-    let counted = network.node.state.buckets.entries();
-    let table = |event: &Event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }));
-    let _ = tokio::time::timeout(Duration::from_secs(2), network.node.until(table)).await; // for late changes
-    assert_eq!(network.node.state.buckets.entries(), counted, "{said}");
-    assert!(said.contains(&format!("{counted} peers in the routing table")), "{said}");
+    let (_, output) = network.node.line("bootstrap").await;
+    let table_size = network.node.state.buckets.entries();
+
+    // Give a late routing table update the chance to arrive.
+    let is_table_update = |event: &Event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }));
+    let _ = tokio::time::timeout(Duration::from_secs(2), network.node.until(is_table_update)).await;
+
+    assert_eq!(network.node.state.buckets.entries(), table_size, "{output}");
+    assert!(output.contains(&format!("{table_size} peers in the routing table")), "{output}");
 }
 
 #[tokio::test]
@@ -356,8 +448,9 @@ async fn queued_bootstraps_run_once_each() {
     network.type_line("bootstrap").await;
     network.type_line("resume").await;
     for _ in 0..2 {
-        network.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
+        network.until(is_query_finished).await;
     }
-    assert!(network.starts_no_query_for(Duration::from_secs(2)).await);
+
+    assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "a bootstrap was repeated");
     assert_eq!(network.state.queries.iter().count(), 2);
 }

@@ -1,58 +1,92 @@
-//! Pause, step and resume: each step queries the announced peers and no others, while requests are still answered.
+//! Tests of `pause`, `step` and `resume`. Each step queries exactly the announced peers, and a paused node still
+//! responds to requests.
 
 mod slow;
 
 use std::{collections::BTreeSet, iter, sync::Arc, time::Duration};
 
-use crate::common::hand::{
-    ADD_PROVIDER, Answer, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY, PROVIDERS, PUT_VALUE, RECORD, ScriptedClient,
-    ScriptedPeer, field, message, named, record,
-};
-use crate::common::settled::{Fate, Network, new_peer};
-use crate::common::{TIME_LIMIT, Watched, key};
 use kadscope_engine::{
     command::NodeCommand,
+    demo,
     dht::{Cause, Direction, Event, NodeEvent, PeerId, Position, QueryId, RpcKind},
-    state::lookup::Stage,
+    node,
+    state::{
+        Lookup,
+        lookup::{Stage, Storing},
+    },
 };
+use libp2p::identity::Keypair;
 use tokio::{sync::mpsc, time::timeout};
 
-fn a_tenth_dead(number: usize) -> Fate {
-    if number % 10 == 3 { Fate::Dead } else { Fate::Alive }
+use crate::common::{
+    TIME_LIMIT, Watched,
+    hand::{
+        ADD_PROVIDER, Answer, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY, PROVIDERS, PUT_VALUE, RECORD, ScriptedClient,
+        ScriptedPeer, field, message, named, record,
+    },
+    key,
+    settled::{Fate, Network, new_peer},
+};
+
+/// An idle timeout that leaves enough time for a response, but closes connections soon afterwards.
+const SHORT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
+
+fn one_tenth_dead(node_index: usize) -> Fate {
+    if node_index % 10 == 3 { Fate::Dead } else { Fate::Alive }
 }
 
-async fn pause(node: &mut Watched) {
-    assert!(node.line("pause").await.0);
+fn two_fifths_silent(node_index: usize) -> Fate {
+    if node_index % 5 < 2 { Fate::Silent } else { Fate::Alive }
+}
+
+fn is_query_finished(event: &Event) -> bool {
+    matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))
+}
+
+fn is_rpc(event: &Event, direction: Direction) -> bool {
+    matches!(event, Event::Node(NodeEvent::Rpc(rpc)) if rpc.direction == direction)
+}
+
+fn is_in_flight(stage: Stage) -> bool {
+    matches!(stage, Stage::Dialing | Stage::Asked)
+}
+
+fn current_lookup(node: &Watched, query: QueryId) -> Option<&Lookup> {
+    node.state.queries.get(query)?.lookup()
 }
 
 /// Starts a query and returns its ID.
 async fn start_query(node: &mut Watched, command: NodeCommand) -> QueryId {
     node.send_command(command).await;
-    match node
-        .until(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. })))
-        .await
-    {
-        Event::Node(NodeEvent::QueryStarted { query, .. }) => query,
-        event => panic!("only QueryStarted events match: {event:?}"),
-    }
+    let is_started =
+        |event: &Event| matches!(event, Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. }));
+    let Event::Node(NodeEvent::QueryStarted { query, .. }) = node.until(is_started).await else { unreachable!() };
+    query
 }
 
-/// Makes one step. Returns the peers announced for it and the peers queried.
-async fn step(node: &mut Watched, query: QueryId) -> (BTreeSet<PeerId>, BTreeSet<PeerId>) {
-    let announced = node.state.next_asks(node.now()).into_iter().find(|(id, _)| *id == query);
-    node.send_command(NodeCommand::Step { steps: 1 }).await;
-    let stepped = node.until(|event| matches!(event, Event::Stepped { .. })).await;
-    let Event::Stepped { asks, .. } = stepped else { panic!("only Stepped events match: {stepped:?}") };
-    (announced.map(|(_, peers)| peers.into_iter().collect()).unwrap_or_default(), asks.into_iter().collect())
+/// The peers involved in one step of a query.
+struct StepPeers {
+    /// The peers that the state announced before the step.
+    announced: BTreeSet<PeerId>,
+    /// The peers that the step actually queried.
+    queried: BTreeSet<PeerId>,
 }
 
-/// Steps through a query until only its stores remain, then waits until all idle connections have closed.
-async fn step_until_it_stores(node: &mut Watched, query: QueryId) {
-    let ends = |node: &Watched| {
-        let lookup = node.state.queries.get(query).and_then(|query| query.lookup());
-        lookup.and_then(|lookup| lookup.ends(node.now()))
+async fn step(node: &mut Watched, query: QueryId) -> StepPeers {
+    let announced = match node.state.next_asks(node.now()).into_iter().find(|(id, _)| *id == query) {
+        Some((_, peers)) => peers.into_iter().collect(),
+        None => BTreeSet::new(),
     };
-    while ends(node).is_none() {
+
+    node.send_command(NodeCommand::Step { steps: 1 }).await;
+    let event = node.until(|event| matches!(event, Event::Stepped { .. })).await;
+    let Event::Stepped { asks, .. } = event else { unreachable!() };
+    StepPeers { announced, queried: asks.into_iter().collect() }
+}
+
+/// Steps through a query until only its store requests remain, then waits until all idle connections have closed.
+async fn step_until_store_phase(node: &mut Watched, query: QueryId) {
+    while current_lookup(node, query).and_then(|lookup| lookup.ends(node.now())).is_none() {
         step(node, query).await;
         wait_for_responses(node, query).await;
     }
@@ -63,149 +97,170 @@ async fn step_until_it_stores(node: &mut Watched, query: QueryId) {
 
 /// Waits until all queried peers have responded or failed.
 async fn wait_for_responses(node: &mut Watched, query: QueryId) {
-    while node.state.queries.get(query).is_some_and(|query| {
-        let lookup = query.lookup().expect("a query has a lookup");
-        let open = |stage| matches!(stage, Stage::Dialing | Stage::Asked);
-        query.finished.is_none()
-            && (lookup.hops.values().any(|hop| open(hop.stage))
-                || lookup.hops.values().any(|hop| hop.store == Some(kadscope_engine::state::lookup::Storing::Asked)))
-    }) {
+    while has_requests_in_flight(node, query) {
         node.until(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
     }
 }
 
-fn ended(node: &Watched, query: QueryId) -> bool {
+fn has_requests_in_flight(node: &Watched, query: QueryId) -> bool {
+    let Some(query) = node.state.queries.get(query) else { return false };
+    let lookup = query.lookup().expect("a query has a lookup");
+    query.finished.is_none()
+        && lookup.hops.values().any(|hop| is_in_flight(hop.stage) || hop.store == Some(Storing::Asked))
+}
+
+fn is_finished(node: &Watched, query: QueryId) -> bool {
     node.state.queries.get(query).is_some_and(|query| query.finished.is_some())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_step_queries_exactly_announced_peers() {
+async fn each_step_queries_exactly_the_announced_peers() {
     for (k, alpha) in [(20, 1), (20, 3), (20, 10), (4, 1), (4, 3), (4, 10)] {
-        let set = |config: &mut kadscope_engine::node::Config| (config.k, config.alpha) = (k, alpha);
-        let mut network = Network::start(120, a_tenth_dead, set).await;
+        let configure = |config: &mut node::Config| {
+            config.k = k;
+            config.alpha = alpha;
+        };
+        let mut network = Network::start(120, one_tenth_dead, configure).await;
         let node = &mut network.node;
-        pause(node).await;
-        for number in 0..17 {
-            let query = start_query(node, NodeCommand::Closest { key: key(&format!("key {number}")) }).await;
+        node.run_ok("pause").await;
+
+        for index in 0..17 {
+            let query = start_query(node, NodeCommand::Closest { key: key(&format!("key {index}")) }).await;
             let mut steps = 0;
-            while !ended(node, query) {
-                let lookup = node.state.queries.get(query).and_then(|query| query.lookup());
-                let most =
-                    if lookup.is_some_and(kadscope_engine::state::Lookup::is_stalled) { k.max(alpha) } else { alpha };
-                let (announced, asked) = step(node, query).await;
-                assert_eq!(announced, asked, "k {k}, α {alpha}, {query}, step {steps}");
-                assert!(asked.len() <= most, "k {k}, α {alpha}: {} asked at once", asked.len());
+            while !is_finished(node, query) {
+                // kad raises the parallelism of a stalled lookup to k.
+                let is_stalled = current_lookup(node, query).is_some_and(Lookup::is_stalled);
+                let max_parallelism = if is_stalled { k.max(alpha) } else { alpha };
+
+                let StepPeers { announced, queried } = step(node, query).await;
+                assert_eq!(announced, queried, "k {k}, α {alpha}, {query}, step {steps}");
+                assert!(queried.len() <= max_parallelism, "k {k}, α {alpha}: {} peers queried at once", queried.len());
+
                 wait_for_responses(node, query).await;
                 steps += 1;
-                assert!(steps < 500, "the lookup does not end");
+                assert!(steps < 500, "the lookup does not terminate");
             }
         }
     }
 }
 
-fn two_fifths_silent(number: usize) -> Fate {
-    if number % 5 < 2 { Fate::Silent } else { Fate::Alive }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn verdict_counts_only_stores_that_arrived() {
-    // keeps idle connections open, so that none closes while kad times out silent peers
+    // Keep idle connections open, so that none closes while kad waits for silent peers.
     let mut network = Network::start(60, two_fifths_silent, |config| config.policy.idle = TIME_LIMIT).await;
     for (line, kind) in [("put live value", RpcKind::PutValue), ("provide live", RpcKind::AddProvider)] {
-        let (ok, said) = network.node.line(line).await;
-        assert!(ok, "{said}");
+        let output = network.node.run_ok(line).await;
         let query = network.node.state.queries.iter().next().expect("the query has just ended").clone();
+
         network.arrived(kind, &query.key, query.stored.len()).await;
-        assert_eq!(query.stored.len(), network.received(kind, &query.key), "{said}");
-        assert!(query.stored.len() > 10, "{said}");
+        assert_eq!(query.stored.len(), network.received(kind, &query.key), "{output}");
+        assert!(query.stored.len() > 10, "{output}");
     }
 }
 
-/// Sends a thousand requests of all types from ten parallel clients. Of 200 `PUT_VALUE`, 100 do not fit into the
-/// store; `ADD_PROVIDER` has no response.
-async fn send_thousand_requests(node: &mut Watched) {
-    let from = node.events.len();
-    let mut askers = Vec::new();
-    for _ in 0..10 {
-        askers.push(ScriptedClient::connect(node.address()).await);
-    }
-    let (answered, mut answers) = mpsc::unbounded_channel();
-    for (at, asker) in askers.into_iter().enumerate() {
-        let (asker, answered) = (Arc::new(asker), answered.clone());
+/// Sends 20 requests of each of the five kinds, and reports for each request whether it got a response.
+async fn send_requests(client: Arc<ScriptedClient>, client_index: usize, results: mpsc::UnboundedSender<bool>) {
+    for round in 0..20 {
+        let key_field = move |prefix: &str| field(KEY, format!("{prefix}{client_index}.{round}").into_bytes());
+        let provider = field(PROVIDERS, named(&client.me.to_bytes(), &[]));
+        for request in [
+            message(GET_VALUE, &[field(KEY, b"mine1".to_vec())]),
+            message(ADD_PROVIDER, &[key_field("film"), provider]),
+            message(GET_PROVIDERS, &[key_field("film")]),
+            message(FIND_NODE, &[key_field("place")]),
+        ] {
+            let response = client.ask(request).await;
+            let _ = results.send(!response.is_empty());
+        }
+
+        // When kad refuses a record, it resets the stream without waking it. Awaiting that response here would block
+        // the loop, so it gets its own task.
+        let record = field(RECORD, record(format!("theirs{client_index}.{round}").as_bytes(), b"value"));
+        let request = message(PUT_VALUE, &[key_field("x"), record]);
+        let client = Arc::clone(&client);
+        let results = results.clone();
         tokio::spawn(async move {
-            for number in 0..20 {
-                let key = move |word: &str| field(KEY, format!("{word}{at}.{number}").into_bytes());
-                let me = field(PROVIDERS, named(&asker.me.to_bytes(), &[]));
-                let put = field(RECORD, record(format!("theirs{at}.{number}").as_bytes(), b"value"));
-                for request in [
-                    message(GET_VALUE, &[field(KEY, b"mine1".to_vec())]),
-                    message(ADD_PROVIDER, &[key("film"), me]),
-                    message(GET_PROVIDERS, &[key("film")]),
-                    message(FIND_NODE, &[key("place")]),
-                ] {
-                    let _ = answered.send(!asker.ask(request).await.is_empty());
-                }
-                // kad resets the stream of a refused store without waking it, so its response must not be awaited here.
-                let (asker, answered) = (Arc::clone(&asker), answered.clone());
-                tokio::spawn(async move {
-                    answered.send(!asker.ask(message(PUT_VALUE, &[key("x"), put])).await.is_empty())
-                });
-            }
+            let response = client.ask(request).await;
+            let _ = results.send(!response.is_empty());
         });
     }
-    let mut answered_count = 0;
-    while answered_count < 700 {
-        let answer = timeout(TIME_LIMIT, answers.recv()).await.expect("in time");
-        answered_count += usize::from(answer.expect("requests are running"));
+}
+
+/// Sends 1,000 requests from ten concurrent clients, and asserts that the node handles all of them.
+///
+/// Only 700 get a response: the 200 `ADD_PROVIDER` requests never have one, and 100 of the 200 `PUT_VALUE` requests do
+/// not fit into the store.
+async fn assert_serves_requests(node: &mut Watched) {
+    const EXPECTED_REQUESTS: usize = 1_000;
+    const EXPECTED_RESPONSES: usize = 700;
+
+    let first_event = node.events.len();
+    let mut clients = Vec::new();
+    for _ in 0..10 {
+        clients.push(ScriptedClient::connect(node.address()).await);
     }
-    let asked = |node: &Watched| {
-        let since = node.events[from..].iter();
-        since
-            .filter(|event| matches!(event, Event::Node(NodeEvent::Rpc(rpc)) if rpc.direction == Direction::In))
-            .count()
-    };
-    while asked(node) < 1_000 {
-        node.until(|event| matches!(event, Event::Node(NodeEvent::Rpc(rpc)) if rpc.direction == Direction::In)).await;
+    let (results_tx, mut results_rx) = mpsc::unbounded_channel();
+    for (client_index, client) in clients.into_iter().enumerate() {
+        tokio::spawn(send_requests(Arc::new(client), client_index, results_tx.clone()));
     }
+
+    let mut responses = 0;
+    while responses < EXPECTED_RESPONSES {
+        let got_response = timeout(TIME_LIMIT, results_rx.recv()).await.expect("timed out").expect("a sender is alive");
+        responses += usize::from(got_response);
+    }
+
+    let count_inbound =
+        |node: &Watched| node.events[first_event..].iter().filter(|event| is_rpc(event, Direction::In)).count();
+    while count_inbound(node) < EXPECTED_REQUESTS {
+        node.until(|event| is_rpc(event, Direction::In)).await;
+    }
+
+    // Give surplus events and responses the chance to arrive.
     node.wait(Duration::from_millis(200)).await;
-    while let Ok(answer) = answers.try_recv() {
-        answered_count += usize::from(answer);
+    while let Ok(got_response) = results_rx.try_recv() {
+        responses += usize::from(got_response);
     }
-    assert_eq!((asked(node), answered_count), (1_000, 700), "200 have no response and 100 are refused");
+    assert_eq!(count_inbound(node), EXPECTED_REQUESTS);
+    assert_eq!(responses, EXPECTED_RESPONSES);
 }
 
 /// Starts a node that knows no peers and has room for 100 more records.
-async fn nearly_full() -> Watched {
+async fn start_half_full_node() -> Watched {
     let (.., address) = new_peer();
-    let mut node = Watched::lonely(|config| (config.listen, config.max_records) = (vec![address], 200)).await;
-    for number in 0..100 {
-        node.line(&format!("put mine{number} value")).await;
+    let mut node = Watched::lonely(|config| {
+        config.listen = vec![address];
+        config.max_records = 200;
+    })
+    .await;
+    for index in 0..100 {
+        node.line(&format!("put mine{index} value")).await;
     }
     node
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn paused_node_answers_requests_but_sends_none() {
-    let mut node = nearly_full().await;
+async fn paused_node_serves_requests_but_sends_none() {
+    let mut node = start_half_full_node().await;
+    // Without a peer in its routing table, the node would have nobody to query anyway.
     let (_, peer, address) = new_peer();
-    assert!(node.line(&format!("add {peer} {address}")).await.0); // a peer to query
-    pause(&mut node).await;
+    node.run_ok(&format!("add {peer} {address}")).await;
+    node.run_ok("pause").await;
     start_query(&mut node, NodeCommand::Get { key: key("not asked for while paused") }).await;
-    let from = node.events.len();
-    send_thousand_requests(&mut node).await;
-    let has_outbound = node.events[from..]
-        .iter()
-        .any(|event| matches!(event, Event::Node(NodeEvent::Rpc(rpc)) if rpc.direction == Direction::Out));
-    assert!(!has_outbound, "a paused node sends no requests");
-    let (ok, said) = node.line("resume").await;
-    assert!(ok, "{said}");
-    node.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
+
+    let first_event = node.events.len();
+    assert_serves_requests(&mut node).await;
+    let outbound = node.events[first_event..].iter().find(|event| is_rpc(event, Direction::Out));
+    assert_eq!(outbound, None, "a paused node should send no requests");
+
+    node.run_ok("resume").await;
+    node.until(is_query_finished).await;
 }
 
 #[tokio::test]
 async fn invalid_pause_step_and_resume_are_explained() {
     let mut node = Watched::lonely(|_| {}).await;
-    for (line, ok, words) in [
+    for (line, should_succeed, expected) in [
         ("step", false, "not paused"),
         ("resume", false, "not paused"),
         ("pause", true, "queries wait"),
@@ -213,14 +268,11 @@ async fn invalid_pause_step_and_resume_are_explained() {
         ("step", false, "no query is running"),
         ("resume", true, "resumed"),
     ] {
-        let (has_succeeded, said) = node.line(line).await;
-        assert_eq!(has_succeeded, ok, "{line}: {said}");
-        assert!(said.contains(words), "{line}: {said}");
+        let (ok, output) = node.line(line).await;
+        assert_eq!(ok, should_succeed, "{line}: {output}");
+        assert!(output.contains(expected), "{line}: {output}");
     }
 }
-
-/// Long enough for a response, but soon over.
-const SOON_IDLE: Duration = Duration::from_millis(500);
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stores_arrive_after_lookup_connections_closed() {
@@ -228,14 +280,16 @@ async fn stores_arrive_after_lookup_connections_closed() {
         (NodeCommand::Provide { key: key("talk") }, RpcKind::AddProvider),
         (NodeCommand::Put { key: key("greeting"), value: b"hello".to_vec(), in_region: false }, RpcKind::PutValue),
     ] {
-        let mut network = Network::start(100, |_| Fate::Alive, |config| config.policy.idle = SOON_IDLE).await;
+        let mut network = Network::start(100, |_| Fate::Alive, |config| config.policy.idle = SHORT_IDLE_TIMEOUT).await;
         let node = &mut network.node;
-        pause(node).await;
+        node.run_ok("pause").await;
         let query = start_query(node, command).await;
-        step_until_it_stores(node, query).await;
+        step_until_store_phase(node, query).await;
+
         step(node, query).await;
         node.send_command(NodeCommand::Resume).await;
-        node.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
+        node.until(is_query_finished).await;
+
         let query = node.state.queries.get(query).expect("the query has just ended").clone();
         assert_eq!(query.stored.len(), 20, "{:?}", query.verdict);
         network.arrived(kind, &query.key, 20).await;
@@ -243,22 +297,23 @@ async fn stores_arrive_after_lookup_connections_closed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn peers_lost_before_storing_are_counted() {
-    let node = kadscope_engine::node::Config::new(libp2p::identity::Keypair::generate_ed25519());
-    let mut settings = kadscope_engine::demo::Config::new(60, 7, node);
-    settings.node.policy.idle = SOON_IDLE;
-    let mut node = Watched::demo_with(settings).await;
-    pause(&mut node).await;
+async fn peers_lost_between_lookup_and_store_are_reported() {
+    let mut config = demo::Config::new(60, 7, node::Config::new(Keypair::generate_ed25519()));
+    config.node.policy.idle = SHORT_IDLE_TIMEOUT;
+    let mut node = Watched::demo_with(config).await;
+    node.run_ok("pause").await;
     let query = start_query(&mut node, NodeCommand::Provide { key: key("talk") }).await;
-    step_until_it_stores(&mut node, query).await;
-    let lookup = node.state.queries.get(query).and_then(|query| query.lookup()).expect("the query has a lookup");
-    let gone: Vec<String> = lookup.closest().take(3).map(|hop| hop.peer.to_base58()).collect();
-    assert!(node.line(&format!("kill {}", gone.join(" "))).await.0);
+    step_until_store_phase(&mut node, query).await;
+
+    let lookup = current_lookup(&node, query).expect("a query has a lookup");
+    let victims: Vec<String> = lookup.closest().take(3).map(|hop| hop.peer.to_base58()).collect();
+    node.run_ok(&format!("kill {}", victims.join(" "))).await;
     step(&mut node, query).await;
-    node.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
-    let query = node.state.queries.get(query).expect("the query is kept");
-    let said = query.said().expect("it has ended");
-    assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{said}");
-    let parts = ["told 17 peers that this node has it (", "), 3 could not be reached again ("];
-    assert!(parts.iter().all(|part| said.contains(part)), "{said}");
+    node.until(is_query_finished).await;
+
+    let query = node.state.queries.get(query).expect("the query has just ended");
+    let output = query.said().expect("the query has ended");
+    assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{output}");
+    assert!(output.contains("told 17 peers that this node has it ("), "{output}");
+    assert!(output.contains("), 3 could not be reached again ("), "{output}");
 }

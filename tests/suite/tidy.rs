@@ -1,277 +1,332 @@
-//! Checks of the source tree: allowed module dependencies, and file headers.
+//! Checks of the source tree: module dependencies, file headers, and references between code and documentation.
 
 use std::{
     collections::BTreeSet,
-    fs,
+    fs, mem,
     path::{Path, PathBuf},
 };
 
-/// Identifiers of other crates, and the modules that may contain them.
-const ALLOWED_WORDS: &[(&str, &[&str])] = &[
+/// Identifiers from other crates, each with the modules that may use it.
+const RESTRICTED_IDENTIFIERS: &[(&str, &[&str])] = &[
     ("ratatui", &["view", "terminal"]),
     ("Swarm", &["node"]),
     ("watch", &["app", "headless", "metrics", "demo", "session"]),
 ];
 
-/// Folders of the packages whose `lib.rs` has a table of modules.
-const WITH_TABLE: [&str; 2] = ["engine/src", "src"];
+/// Source directories whose `lib.rs` has a module table.
+const DIRS_WITH_MODULE_TABLE: [&str; 2] = ["engine/src", "src"];
 
-struct Source {
-    /// Path from the top of the repository, with slashes.
+/// Files that may match on English text, because it comes from the operating system or from old recordings.
+const MESSAGE_PARSERS: &[&str] =
+    &["tap/src/text.rs", "tap/src/failure/fields.rs", "engine/src/recording/line/fault.rs"];
+
+/// Methods of `str` that search for a pattern.
+const SEARCH_METHODS: [&str; 12] = [
+    "contains",
+    "starts_with",
+    "ends_with",
+    "find",
+    "rfind",
+    "split",
+    "split_once",
+    "rsplit_once",
+    "strip_prefix",
+    "strip_suffix",
+    "trim_start_matches",
+    "trim_end_matches",
+];
+
+struct SourceFile {
+    /// The path relative to the repository root, with forward slashes.
     path: String,
     text: String,
 }
 
-impl Source {
+impl SourceFile {
+    fn read(path: &Path) -> Self {
+        let text = fs::read_to_string(path).expect("source files should be UTF-8");
+        let relative = path.strip_prefix(repo_root()).expect("the file should be in the repository");
+        Self { path: relative.to_string_lossy().replace('\\', "/"), text }
+    }
+
+    /// Returns the name of the top-level module that this file belongs to.
     fn module(&self) -> &str {
-        let inside = self.path.split_once("src/").map_or(&*self.path, |(_, inside)| inside);
-        inside.split(['/', '.']).next().expect("split gives at least one part")
+        let path_in_crate = self.path.split_once("src/").map_or(&*self.path, |(_, rest)| rest);
+        path_in_crate.split(['/', '.']).next().expect("split yields at least one part")
     }
 
     /// Returns the code without comments and string literals.
     fn code(&self) -> String {
         let mut code = String::new();
         for line in self.text.lines() {
-            code.push_str(&without_texts(line));
+            code.push_str(&strip_comments_and_strings(line));
             code.push('\n');
         }
         code
     }
 }
 
-fn without_texts(line: &str) -> String {
+/// A row of the module table in a `lib.rs`.
+struct ModuleRule {
+    name: String,
+    allowed_imports: Vec<String>,
+}
+
+fn strip_comments_and_strings(line: &str) -> String {
     let code = line.split("//").next().unwrap_or_default();
     code.split('"').step_by(2).collect::<Vec<_>>().join("\"\"")
 }
 
-fn top() -> &'static Path {
+fn repo_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn sources(folders: &[&str]) -> Vec<Source> {
+/// Reads all Rust files below the given directories, sorted by path.
+fn read_sources(dirs: &[&str]) -> Vec<SourceFile> {
     let mut paths = Vec::new();
-    for folder in folders {
-        walk(&top().join(folder), &mut paths);
+    for dir in dirs {
+        collect_rust_files(&repo_root().join(dir), &mut paths);
     }
     paths.sort();
-    paths
-        .into_iter()
-        .map(|path| Source {
-            text: fs::read_to_string(&path).expect("sources are text"),
-            path: path.strip_prefix(top()).expect("is in there").to_string_lossy().replace('\\', "/"),
-        })
-        .collect()
+    paths.iter().map(|path| SourceFile::read(path)).collect()
 }
 
-fn walk(folder: &Path, found: &mut Vec<PathBuf>) {
-    let Ok(entries) = fs::read_dir(folder) else { return };
+fn collect_rust_files(dir: &Path, paths: &mut Vec<PathBuf>) {
+    let Ok(entries) = fs::read_dir(dir) else { return };
     for entry in entries {
-        let path = entry.expect("a folder can be listed").path();
+        let path = entry.expect("failed to read directory entry").path();
         if path.is_dir() {
-            walk(&path, found);
+            collect_rust_files(&path, paths);
         } else if path.extension().is_some_and(|extension| extension == "rs") {
-            found.push(path);
+            paths.push(path);
         }
     }
 }
 
-/// Returns the first path segment after `crate::` or `kadscope::`; for a group in braces, that of each member.
-fn used_modules(code: &str) -> BTreeSet<String> {
+/// Returns every path segment that directly follows `crate::` or `kadscope::`, including those in a `{…}` group.
+fn imported_modules(code: &str) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for prefix in ["crate::", "kadscope::"] {
-        for (at, _) in code.match_indices(prefix) {
-            let rest = &code[at + prefix.len()..];
+        for (offset, _) in code.match_indices(prefix) {
+            let rest = &code[offset + prefix.len()..];
             match rest.strip_prefix('{') {
-                Some(group) => names.extend(heads(group)),
-                None => names.extend(word(rest)),
+                Some(group) => names.extend(first_segments(group)),
+                None => names.extend(leading_identifier(rest)),
             }
         }
     }
     names
 }
 
-/// Returns the first word of each member of a group, given without its opening brace.
-fn heads(group: &str) -> Vec<String> {
-    let (mut depth, mut member, mut found) = (0, String::new(), Vec::new());
+/// Returns the first path segment of each member of an import group. `group` starts after the opening brace.
+fn first_segments(group: &str) -> Vec<String> {
+    let mut segments = Vec::new();
+    let mut member = String::new();
+    let mut depth = 0;
     for character in group.chars() {
         match character {
             '}' if depth == 0 => break,
-            ',' if depth == 0 => found.extend(word(&std::mem::take(&mut member))),
+            ',' if depth == 0 => segments.extend(leading_identifier(&mem::take(&mut member))),
             '{' => depth += 1,
             '}' => depth -= 1,
             other if depth == 0 => member.push(other),
             _ => {}
         }
     }
-    found.extend(word(&member));
-    found
+    segments.extend(leading_identifier(&member));
+    segments
 }
 
-fn word(text: &str) -> Option<String> {
+fn leading_identifier(text: &str) -> Option<String> {
     let text = text.trim_start();
-    let end = text.find(|character: char| !is_of_word(character)).unwrap_or(text.len());
+    let end = text.find(|character| !is_identifier_char(character)).unwrap_or(text.len());
     (end > 0).then(|| text[..end].to_owned())
 }
 
-fn is_of_word(character: char) -> bool {
+fn is_identifier_char(character: char) -> bool {
     character.is_alphanumeric() || character == '_'
 }
 
-fn contains_word(code: &str, wanted: &str) -> bool {
-    code.split(|character| !is_of_word(character)).any(|word| word == wanted)
+fn contains_identifier(code: &str, identifier: &str) -> bool {
+    code.split(|character| !is_identifier_char(character)).any(|word| word == identifier)
 }
 
-fn check_no_faults(faults: &[String]) {
-    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+/// Reads the module table from the `lib.rs` in `dir`, keeping the order of its rows.
+fn read_module_table(dir: &str) -> Vec<ModuleRule> {
+    let text = fs::read_to_string(repo_root().join(dir).join("lib.rs")).expect("failed to read lib.rs");
+    let strip_markup = |cell: &str| cell.trim_matches(|character| !is_identifier_char(character)).to_owned();
+
+    text.lines()
+        .filter_map(|line| line.strip_prefix("//! | "))
+        .skip(1) // The first row is the header.
+        .map(|row| {
+            let cells: Vec<_> = row.split('|').map(str::trim).collect();
+            ModuleRule {
+                name: strip_markup(cells[0]),
+                allowed_imports: cells[1].split_whitespace().map(strip_markup).collect(),
+            }
+        })
+        .collect()
+}
+
+/// Checks the sources in `dir` against their module table, and returns the violations.
+fn import_violations(dir: &str) -> Vec<String> {
+    let rules = read_module_table(dir);
+    let mut violations = Vec::new();
+
+    // A module may depend only on modules listed above it, which rules out cycles.
+    for (index, rule) in rules.iter().enumerate() {
+        for import in &rule.allowed_imports {
+            if !rules[..index].iter().any(|earlier| earlier.name == *import) {
+                violations.push(format!("{dir}/lib.rs: `{import}` is not listed above `{}`", rule.name));
+            }
+        }
+    }
+
+    for source in read_sources(&[dir]).iter().filter(|source| source.module() != "lib") {
+        let module = source.module();
+        let Some(rule) = rules.iter().find(|rule| rule.name == module) else {
+            violations.push(format!("{}: `{module}` is missing from the table in lib.rs", source.path));
+            continue;
+        };
+        for import in imported_modules(&source.code()) {
+            let is_module = rules.iter().any(|rule| rule.name == import);
+            if is_module && import != module && !rule.allowed_imports.contains(&import) {
+                violations.push(format!("{}: `{module}` may not use `{import}`", source.path));
+            }
+        }
+    }
+    violations
+}
+
+/// Returns the string literals that directly follow `prefix`, which must end with the opening quote.
+fn literals_after<'a>(line: &'a str, prefix: &'a str) -> impl Iterator<Item = &'a str> {
+    line.match_indices(prefix).filter_map(|(offset, _)| line[offset + prefix.len()..].split('"').next())
+}
+
+#[track_caller]
+fn assert_no_violations(violations: &[String]) {
+    assert!(violations.is_empty(), "\n{}", violations.join("\n"));
 }
 
 #[test]
 fn import_parser_reads_groups_and_paths() {
     let code = "use crate::{\n    app,\n    dht::{MAX_K, Key},\n    state::Ui,\n};\nlet x = crate::demo::run();";
-    assert_eq!(used_modules(code), ["app", "demo", "dht", "state"].map(str::to_owned).into());
-    assert!(!contains_word(&without_texts("let a = 1; // a Swarm \"watch\""), "Swarm"));
-    assert!(!contains_word(&without_texts("say(\"watch it\")"), "watch"));
-    assert!(contains_word("sync::{mpsc, watch}", "watch"));
-}
+    assert_eq!(imported_modules(code), ["app", "demo", "dht", "state"].map(str::to_owned).into());
 
-/// Returns the module table of a package: each module in reading order, and the modules it may use.
-fn map(folder: &str) -> Vec<(String, Vec<String>)> {
-    let text = fs::read_to_string(top().join(folder).join("lib.rs")).expect("there is a map");
-    let rows = text.lines().filter_map(|line| line.strip_prefix("//! | "));
-    let cells = rows.skip(1).map(|row| row.split('|').map(str::trim).collect::<Vec<_>>());
-    let plain = |cell: &str| cell.trim_matches(|c: char| !is_of_word(c)).to_owned();
-    cells.map(|cells| (plain(cells[0]), cells[1].split_whitespace().map(plain).collect())).collect()
+    assert!(!contains_identifier(&strip_comments_and_strings("let a = 1; // a Swarm \"watch\""), "Swarm"));
+    assert!(!contains_identifier(&strip_comments_and_strings("say(\"watch it\")"), "watch"));
+    assert!(contains_identifier("sync::{mpsc, watch}", "watch"));
 }
 
 #[test]
 fn modules_import_only_allowed_modules() {
-    let mut faults = Vec::new();
-    for folder in WITH_TABLE {
-        check_imports(folder, &mut faults);
-    }
-    check_no_faults(&faults);
-}
-
-fn check_imports(folder: &str, faults: &mut Vec<String>) {
-    let map = map(folder);
-    let modules: BTreeSet<&str> = map.iter().map(|(module, _)| module.as_str()).collect();
-    for (at, (module, allowed)) in map.iter().enumerate() {
-        let above: Vec<_> = map[..at].iter().map(|(module, _)| module).collect();
-        faults.extend(
-            allowed
-                .iter()
-                .filter(|name| !above.contains(name))
-                .map(|name| format!("{folder}/lib.rs: `{name}` is not listed above `{module}`")),
-        );
-    }
-    for source in sources(&[folder]).iter().filter(|source| source.module() != "lib") {
-        let module = source.module();
-        let Some((_, allowed)) = map.iter().find(|(name, _)| *name == module) else {
-            faults.push(format!("{}: `{module}` is missing in the table of lib.rs", source.path));
-            continue;
-        };
-        for name in used_modules(&source.code()) {
-            if modules.contains(name.as_str()) && name != module && !allowed.contains(&name) {
-                faults.push(format!("{}: `{module}` may not use `{name}`", source.path));
-            }
-        }
-    }
+    let violations: Vec<_> = DIRS_WITH_MODULE_TABLE.into_iter().flat_map(import_violations).collect();
+    assert_no_violations(&violations);
 }
 
 #[test]
 fn external_types_stay_in_their_modules() {
-    let mut faults = Vec::new();
-    for source in sources(&["src", "engine/src"]) {
+    let mut violations = Vec::new();
+    for source in read_sources(&["src", "engine/src"]) {
         let code = source.code();
-        for (word, allowed) in ALLOWED_WORDS {
-            if contains_word(&code, word) && !allowed.contains(&source.module()) {
-                faults.push(format!("{}: `{word}` belongs to {}", source.path, allowed.join(", ")));
+        for (identifier, modules) in RESTRICTED_IDENTIFIERS {
+            if contains_identifier(&code, identifier) && !modules.contains(&source.module()) {
+                violations.push(format!("{}: `{identifier}` is allowed only in {}", source.path, modules.join(", ")));
             }
         }
     }
-    check_no_faults(&faults);
+    assert_no_violations(&violations);
 }
 
 #[test]
 fn every_file_starts_with_module_comment() {
-    let silent = sources(&["src", "engine", "tap", "tests", "benches", "examples"])
-        .into_iter()
-        .filter(|source| !source.text.starts_with("//!"));
-    check_no_faults(&silent.map(|source| format!("{} does not start with //!", source.path)).collect::<Vec<_>>());
+    let violations: Vec<_> = read_sources(&["src", "engine", "tap", "tests", "benches", "examples"])
+        .iter()
+        .filter(|source| !source.text.starts_with("//!"))
+        .map(|source| format!("{} does not start with //!", source.path))
+        .collect();
+    assert_no_violations(&violations);
 }
 
-/// Files that may parse sentences: those of the system and of old recordings.
-const MAY_PARSE: &[&str] = &["tap/src/text.rs", "tap/src/failure/fields.rs", "engine/src/recording/line/fault.rs"];
-
+/// Code that matches on the wording of a message breaks silently when the message is reworded.
 #[test]
-fn sentences_are_not_used_as_data() {
-    let compares = ["contains", "starts_with", "ends_with", "find", "rfind", "split", "split_once", "rsplit_once"];
-    let compares =
-        compares.into_iter().chain(["strip_prefix", "strip_suffix", "trim_start_matches", "trim_end_matches"]);
-    let calls: Vec<String> =
-        compares.map(|name| format!(".{name}(\"")).chain(["== \"", "!= \""].map(str::to_owned)).collect();
-    let mut faults = Vec::new();
-    for source in sources(&["src", "engine/src", "tap/src"]) {
-        if MAY_PARSE.iter().any(|place| source.path.starts_with(place)) || source.path.contains("tests") {
+fn code_does_not_match_on_message_text() {
+    let method_calls = SEARCH_METHODS.map(|method| format!(".{method}(\""));
+    let operators = ["== \"", "!= \""].map(str::to_owned);
+    let comparisons: Vec<String> = method_calls.into_iter().chain(operators).collect();
+
+    let mut violations = Vec::new();
+    for source in read_sources(&["src", "engine/src", "tap/src"]) {
+        if MESSAGE_PARSERS.iter().any(|path| source.path.starts_with(path)) || source.path.contains("tests") {
             continue;
         }
+
         let code = source.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-        for (number, line) in code.lines().enumerate() {
-            for call in &calls {
-                let operands = line.match_indices(call.as_str()).map(|(at, _)| &line[at + call.len()..]);
-                let literals = operands.filter_map(|rest| rest.split('"').next());
-                faults.extend(
-                    literals
-                        .filter(|text| text.trim().contains(' ') || text.trim() != *text)
-                        .map(|text| format!("{}:{}: compares a text with {text:?}", source.path, number + 1)),
-                );
+        for (index, line) in code.lines().enumerate() {
+            for literal in comparisons.iter().flat_map(|comparison| literals_after(line, comparison)) {
+                let looks_like_prose = literal.trim().contains(' ') || literal.trim() != literal;
+                if looks_like_prose {
+                    violations.push(format!("{}:{}: matches on the text {literal:?}", source.path, index + 1));
+                }
             }
         }
     }
-    check_no_faults(&faults);
+    assert_no_violations(&violations);
 }
 
 #[test]
-fn pages_named_in_sources_exist() {
+fn docs_referenced_in_code_exist() {
+    let is_path_char = |character: &char| character.is_alphanumeric() || "/-_.".contains(*character);
+
     let mut missing = Vec::new();
-    for source in sources(&["src", "engine", "tap", "tests", "examples", "benches"]) {
-        for (at, _) in source.text.match_indices("docs/") {
-            let page: String =
-                source.text[at..].chars().take_while(|c| c.is_alphanumeric() || "/-_.".contains(*c)).collect();
+    for source in read_sources(&["src", "engine", "tap", "tests", "examples", "benches"]) {
+        for (offset, _) in source.text.match_indices("docs/") {
+            let page: String = source.text[offset..].chars().take_while(is_path_char).collect();
             let page = page.trim_end_matches('.');
-            if page.contains(".md") && !top().join(page).exists() {
+            if page.contains(".md") && !repo_root().join(page).exists() {
                 missing.push(format!("{}: {page}", source.path));
             }
         }
     }
-    check_no_faults(&missing);
+    assert_no_violations(&missing);
 }
 
 #[test]
-fn files_named_in_pages_exist() {
-    let folders = ["src", "engine", "tap", "tests", "examples"];
-    let sources: Vec<_> = sources(&folders).into_iter().map(|source| format!("/{}", source.path)).collect();
+fn files_referenced_in_docs_exist() {
+    let dirs = ["src", "engine", "tap", "tests", "examples"];
+    let source_paths: Vec<_> = read_sources(&dirs).iter().map(|source| format!("/{}", source.path)).collect();
+
     let mut missing = Vec::new();
     for page in ["docs/architecture.md", "CONTRIBUTING.md"] {
-        let text = fs::read_to_string(top().join(page)).expect("the page exists");
-        for code in text.lines().flat_map(|line| line.split('`').skip(1).step_by(2)) {
-            let is_source = code.rsplit_once('.').is_some_and(|(_, kind)| kind == "rs")
-                && !sources.iter().any(|path| path.ends_with(&format!("/{code}")));
-            let is_folder = folders.iter().any(|folder| code.starts_with(&format!("{folder}/"))) && !code.contains('*');
-            if is_source || is_folder && !top().join(code).exists() {
-                missing.push(format!("{page}: {code}"));
+        let text = fs::read_to_string(repo_root().join(page)).expect("failed to read page");
+        let code_spans = text.lines().flat_map(|line| line.split('`').skip(1).step_by(2));
+        for span in code_spans {
+            // A Rust file may be named by any suffix of its path. Other paths must start at the repository root.
+            let is_rust_file = span.rsplit_once('.').is_some_and(|(_, extension)| extension == "rs");
+            let is_missing_source =
+                is_rust_file && !source_paths.iter().any(|path| path.ends_with(&format!("/{span}")));
+
+            let is_full_path = dirs.iter().any(|dir| span.starts_with(&format!("{dir}/"))) && !span.contains('*');
+            let is_missing_path = is_full_path && !repo_root().join(span).exists();
+
+            if is_missing_source || is_missing_path {
+                missing.push(format!("{page}: {span}"));
             }
         }
     }
-    check_no_faults(&missing);
+    assert_no_violations(&missing);
 }
 
-/// Programs that use the packages must not be able to make a node lie.
+/// Programs that depend on these crates must not be able to make a node lie.
 #[test]
 fn lying_nodes_are_private_to_the_engine() {
-    let lies = fs::read_to_string(top().join("engine/src/node/lies.rs")).expect("it exists");
-    assert!(!lies.lines().any(|line| line.trim_start().starts_with("pub ")), "only pub(crate) and pub(super)");
-    let has_attack = |source: &Source| ["sybil", "liar"].iter().any(|word| source.text.to_lowercase().contains(word));
-    let named: Vec<String> = sources(&["tap"]).into_iter().filter(has_attack).map(|source| source.path).collect();
-    assert_eq!(named, Vec::<String>::new(), "the tap is for real nodes");
+    let lies = fs::read_to_string(repo_root().join("engine/src/node/lies.rs")).expect("failed to read lies.rs");
+    let public_item = lies.lines().find(|line| line.trim_start().starts_with("pub "));
+    assert_eq!(public_item, None, "only pub(crate) and pub(super) are allowed");
+
+    let mentions_attack =
+        |source: &SourceFile| ["sybil", "liar"].iter().any(|word| source.text.to_lowercase().contains(word));
+    let paths: Vec<_> = read_sources(&["tap"]).into_iter().filter(mentions_attack).map(|source| source.path).collect();
+    assert!(paths.is_empty(), "the tap runs in real nodes, so it must not contain attack code: {paths:?}");
 }

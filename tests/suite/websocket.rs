@@ -1,4 +1,5 @@
-//! Peers that can be reached only over WebSocket: browsers can dial them, and many nodes of Polkadot listen nowhere else.
+//! Tests with peers that are reachable only over WebSocket. Browsers can dial such peers, and many Polkadot nodes
+//! listen on no other transport.
 
 use std::{
     io::{BufRead as _, BufReader},
@@ -9,114 +10,155 @@ use std::{
 use crate::common::{Watched, key, skip};
 
 /// Starts a node that listens only on WebSocket.
-async fn listener() -> Watched {
-    Watched::lonely(|config| config.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().expect("a multiaddr")]).await
+async fn start_websocket_node() -> Watched {
+    Watched::lonely(|config| config.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().expect("valid multiaddr")]).await
 }
 
-async fn succeeds(node: &mut Watched, line: &str) -> String {
-    let (ok, said) = node.line(line).await;
-    assert!(ok, "{line}: {said}");
-    said
+/// Builds a `kadscope run` command with the given options that executes `commands`.
+fn kadscope_run(options: &[&str], commands: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
+    command
+        .args(["run", "--no-mdns"])
+        .args(options)
+        .args(commands.iter().flat_map(|line| ["-c", line]))
+        .env("KADSCOPE_CONFIG", "");
+    command
+}
+
+/// Runs `kadscope run` to completion. Returns whether it succeeded, and its stdout followed by its stderr.
+fn run_to_completion(options: &[&str], commands: &[&str]) -> (bool, String) {
+    let output = kadscope_run(options, commands).output().expect("failed to start the process");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    (output.status.success(), text)
+}
+
+/// Starts kadscope in the background. Returns the process and its listen address.
+fn spawn_server(options: &[&str]) -> (ChildGuard, String) {
+    let child = kadscope_run(options, &[])
+        .args(["--json", "-"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("failed to start the process");
+    let mut server = ChildGuard(child);
+
+    let mut lines = BufReader::new(server.0.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
+    let line = lines.find(|line| line.contains(r#""event":"listening""#)).expect("the server should be listening");
+    // Keep draining stdout, so that the server never blocks on a full pipe.
+    std::thread::spawn(move || lines.count());
+
+    let event: serde_json::Value = serde_json::from_str(&line).expect("valid JSON");
+    let address = event["address"].as_str().expect("the event should have an address");
+    (server, address.to_owned())
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn values_are_exchanged_over_websocket() {
-    let (mut one, mut other) = (listener().await, listener().await);
-    assert!(other.address().to_string().contains("/ws/p2p/"), "{}", other.address());
-    succeeds(&mut one, &format!("dial {}", other.address())).await;
-    one.until_table(1).await;
-    succeeds(&mut one, "put greeting hello").await;
-    other.until_state(|state| state.records.value_of(&key("greeting")).is_some()).await;
-    let mut third = Watched::lonely(|_| {}).await;
+    let mut publisher = start_websocket_node().await;
+    let mut holder = start_websocket_node().await;
+    assert!(holder.address().to_string().contains("/ws/p2p/"), "{}", holder.address());
+
+    publisher.run_ok(&format!("dial {}", holder.address())).await;
+    publisher.until_table(1).await;
+    publisher.run_ok("put greeting hello").await;
+    holder.until_state(|state| state.records.value_of(&key("greeting")).is_some()).await;
+
+    let mut reader = Watched::lonely(|_| {}).await;
     for command in ["dial", "ping", "table"] {
-        succeeds(&mut third, &format!("{command} {}", other.address())).await;
+        reader.run_ok(&format!("{command} {}", holder.address())).await;
     }
-    third.until_table(1).await;
-    let said = succeeds(&mut third, "get greeting").await;
-    assert!(said.contains("hello"), "{said}");
+    reader.until_table(1).await;
+    let output = reader.run_ok("get greeting").await;
+    assert!(output.contains("hello"), "{output}");
 }
 
 #[test]
 fn secure_websocket_needs_a_trusted_certificate() {
-    const CERTIFICATE: [&str; 2] = ["--certificate", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/localhost.pem")];
-    let run = |options: &[&str], lines: &[&str]| {
-        let mut run = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-        run.args(["run", "--no-mdns"]).args(options).args(lines.iter().flat_map(|line| ["-c", line]));
-        run.env("KADSCOPE_CONFIG", "");
-        run
-    };
-    let said = |mut run: Command| {
-        let output = run.output().expect("it starts");
-        (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
-    };
-    for form in ["wss", "tls/ws"] {
-        let listen = ["--listen", &format!("/ip4/127.0.0.1/tcp/0/{form}")];
-        let (is_ok, text) = said(run(&listen, &["peers"]));
-        assert!(!is_ok && text.contains("/wss needs --certificate"), "{text}");
-        let mut server = run(&[&listen[..], &CERTIFICATE, &["--json", "-"]].concat(), &[]);
-        let mut server = Running(server.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts"));
-        let mut lines = BufReader::new(server.0.stdout.take().expect("piped")).lines().map_while(Result::ok);
-        let listening = lines.find(|line| line.contains(r#""event":"listening""#)).expect("it listens");
-        std::thread::spawn(move || lines.count());
-        let listening: serde_json::Value = serde_json::from_str(&listening).expect("is JSON");
-        let address = listening["address"].as_str().expect("an address");
-        let plain = ["--listen", "/ip4/127.0.0.1/tcp/0"];
-        let (is_ok, text) = said(run(&plain, &[&format!("dial {address}")]));
-        assert!(!is_ok && text.contains("the TLS handshake failed: unknown certificate; trust it"), "{text}");
-        let options = [&plain[..], &CERTIFICATE, &["--peer", address]].concat();
-        let (is_ok, text) = said(run(&options, &["put a b", "crawl", &format!("ask {address} a")]));
-        assert!(is_ok && text.contains("1 reached") && text.contains("value b"), "{text}");
+    let certificate = ["--certificate", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/keys/localhost.pem")];
+    let listen_tcp = ["--listen", "/ip4/127.0.0.1/tcp/0"];
+
+    for protocol in ["wss", "tls/ws"] {
+        let listen_wss = ["--listen", &format!("/ip4/127.0.0.1/tcp/0/{protocol}")];
+
+        // A server cannot listen without a certificate.
+        let (ok, output) = run_to_completion(&listen_wss, &["peers"]);
+        assert!(!ok, "{output}");
+        assert!(output.contains("/wss needs --certificate"), "{output}");
+
+        // A client rejects a certificate that it does not trust.
+        let (_server, address) = spawn_server(&[listen_wss, certificate].concat());
+        let (ok, output) = run_to_completion(&listen_tcp, &[&format!("dial {address}")]);
+        assert!(!ok, "{output}");
+        assert!(output.contains("the TLS handshake failed: unknown certificate; trust it"), "{output}");
+
+        // A client that trusts the certificate can query the server.
+        let options = [listen_tcp, certificate, ["--peer", &address]].concat();
+        let (ok, output) = run_to_completion(&options, &["put a b", "crawl", &format!("ask {address} a")]);
+        assert!(ok, "{output}");
+        assert!(output.contains("1 reached"), "{output}");
+        assert!(output.contains("value b"), "{output}");
     }
 }
 
-/// A program that ends with the test.
-struct Running(Child);
+/// Stops a child process on drop, by closing its stdin and waiting for it to exit.
+struct ChildGuard(Child);
 
-impl Drop for Running {
+impl Drop for ChildGuard {
     fn drop(&mut self) {
         drop(self.0.stdin.take());
         let _ = self.0.wait();
     }
 }
 
-/// Returns Node.js in the folder of its programs; none if it or their packages are missing.
+/// Returns a command that runs Node.js in `tests/js`, or `None` if Node.js or the npm packages are not installed.
 pub(crate) fn node_js() -> Option<Command> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
-    if !folder.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
+    if !dir.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
         skip("js-libp2p is missing: install Node.js, and run `npm install` in tests/js");
         return None;
     }
+
     let mut command = Command::new("node");
-    command.current_dir(folder);
+    command.current_dir(dir);
     Some(command)
 }
 
-/// Starts a js-libp2p node, and returns its address.
-fn js_node() -> Option<(Running, String)> {
-    let mut started =
-        node_js()?.arg("node.mjs").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("it starts");
+/// Starts a js-libp2p node. Returns the process and its listen address.
+fn spawn_js_node() -> Option<(ChildGuard, String)> {
+    let mut child = node_js()?
+        .arg("node.mjs")
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .expect("failed to start the process");
+
     let mut address = String::new();
-    let output = started.stdout.take().expect("piped");
-    BufReader::new(output).read_line(&mut address).expect("it prints its address");
-    Some((Running(started), address.trim().to_owned()))
+    let stdout = child.stdout.take().expect("stdout is piped");
+    BufReader::new(stdout).read_line(&mut address).expect("failed to read the address");
+    Some((ChildGuard(child), address.trim().to_owned()))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn js_node_on_websocket_is_found_crawled_and_asked() {
-    let Some((_running, address)) = js_node() else { return };
+async fn js_node_on_websocket_can_be_found_crawled_and_queried() {
+    let Some((_js_node, address)) = spawn_js_node() else { return };
+    let peer = address.rsplit('/').next().expect("the address should end with a peer ID");
+
+    // The node under test learns about the js-libp2p node only through the bridge.
     let mut bridge = Watched::lonely(|_| {}).await;
-    succeeds(&mut bridge, &format!("dial {address}")).await;
+    bridge.run_ok(&format!("dial {address}")).await;
     bridge.until_table(1).await;
     let mut node = Watched::lonely(|_| {}).await;
-    succeeds(&mut node, &format!("dial {}", bridge.address())).await;
+    node.run_ok(&format!("dial {}", bridge.address())).await;
     node.until_table(1).await;
-    let peer = address.rsplit('/').next().expect("it ends in a peer ID");
-    let said = succeeds(&mut node, &format!("closest {peer}")).await;
-    assert!(said.contains("The peer itself was found at /ip4/127.0.0.1/tcp/"), "{said}");
-    let said = succeeds(&mut node, "crawl").await;
-    assert!(said.contains("2 reached"), "{said}: {:?}", node.events.iter().rev().take(9).collect::<Vec<_>>());
-    for command in ["ping", "table", "ask"] {
-        let key = if command == "ask" { " greeting" } else { "" };
-        succeeds(&mut node, &format!("{command} {peer}{key}")).await;
-    }
+
+    let output = node.run_ok(&format!("closest {peer}")).await;
+    assert!(output.contains("The peer itself was found at /ip4/127.0.0.1/tcp/"), "{output}");
+
+    let output = node.run_ok("crawl").await;
+    let recent_events: Vec<_> = node.events.iter().rev().take(9).collect();
+    assert!(output.contains("2 reached"), "{output}: {recent_events:?}");
+
+    node.run_ok(&format!("ping {peer}")).await;
+    node.run_ok(&format!("table {peer}")).await;
+    node.run_ok(&format!("ask {peer} greeting")).await;
 }

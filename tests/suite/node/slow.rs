@@ -1,41 +1,42 @@
-//! Tests that take as long as kad's own timeouts.
+//! Node tests that wait for kad's real timeouts.
 
 use super::*;
 
-/// Returns the peers with pending requests, and the number of requests that were never sent.
-fn pending_requests(events: &[Event]) -> (HashSet<PeerId>, usize) {
-    let (mut pending_requests, mut never_sent) = (HashSet::new(), 0);
-    for event in events {
-        match event {
-            Event::Node(NodeEvent::Rpc(Rpc {
-                query: Some(_),
-                phase: Phase::Dialing | Phase::Asked { .. },
-                peer,
-                ..
-            })) => {
-                pending_requests.insert(*peer);
-            }
-            Event::Node(NodeEvent::Rpc(Rpc { query: Some(_), phase, peer, .. })) => {
-                never_sent += usize::from(*phase == Phase::NotSent);
-                pending_requests.remove(peer);
-            }
-            _ => {}
+/// Returns the peers that have not yet responded to a request of a query.
+fn peers_with_pending_requests(events: &[Event]) -> HashSet<PeerId> {
+    let mut peers = HashSet::new();
+    for rpc in query_rpcs(events) {
+        if matches!(rpc.phase, Phase::Dialing | Phase::Asked { .. }) {
+            peers.insert(rpc.peer);
+        } else {
+            peers.remove(&rpc.peer);
         }
     }
-    (pending_requests, never_sent)
+    peers
+}
+
+/// Returns the RPC events that belong to a query.
+fn query_rpcs(events: &[Event]) -> impl Iterator<Item = &Rpc> {
+    events.iter().filter_map(|event| match event {
+        Event::Node(NodeEvent::Rpc(rpc)) if rpc.query.is_some() => Some(rpc),
+        _ => None,
+    })
 }
 
 #[tokio::test]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
-async fn request_dialed_past_lookup_end_is_never_sent() {
-    let node = kadscope_engine::node::Config::new(Keypair::generate_ed25519());
-    let config = demo::Config { latency: Duration::from_millis(20), ..demo::Config::new(200, 7, node) };
+async fn request_is_not_sent_if_dial_outlasts_lookup() {
+    let node_config = node::Config::new(Keypair::generate_ed25519());
+    let config = demo::Config { latency: Duration::from_millis(20), ..demo::Config::new(200, 7, node_config) };
     let mut network = Watched::demo_with(config).await;
     network.line("loss 10").await;
     network.line("bootstrap").await;
-    while !pending_requests(&network.events).0.is_empty() {
-        network.until(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await; // kad waits 10 s for a response
+
+    // This is slow because kad waits 10 s for each response.
+    while !peers_with_pending_requests(&network.events).is_empty() {
+        network.until(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
     }
-    let (_, never_sent) = pending_requests(&network.events);
-    assert!(never_sent > 0, "no dial outlasted its lookup, so nothing was tested");
+
+    let has_unsent_request = query_rpcs(&network.events).any(|rpc| rpc.phase == Phase::NotSent);
+    assert!(has_unsent_request, "no dial outlasted its lookup, so nothing was tested");
 }

@@ -1,20 +1,25 @@
-//! Steps and silent peers, for as long as kad itself waits.
+//! Tests of stepping and of silent peers that wait for kad's real timeouts.
 
 use super::*;
 
-/// Steps through a command, with pauses longer than kad waits for a peer.
-async fn check_slow_steps(command: NodeCommand, kind: RpcKind, fate: fn(usize) -> Fate, pause_between: Duration) {
+/// Steps through a `put` or `provide`, waiting `delay` after each step, and asserts that the reported stores arrived.
+///
+/// `delay` should be longer than kad's timeout for a single peer.
+async fn assert_survives_slow_stepping(command: NodeCommand, kind: RpcKind, fate: fn(usize) -> Fate, delay: Duration) {
     let mut network = Network::start(100, fate, |_| {}).await;
-    pause(&mut network.node).await;
+    network.node.run_ok("pause").await;
     let query = start_query(&mut network.node, command).await;
-    while !ended(&network.node, query) {
-        let (announced, asked) = step(&mut network.node, query).await;
-        assert_eq!(announced, asked);
-        assert!(asked.len() <= 20);
-        network.node.wait(pause_between).await;
+
+    while !is_finished(&network.node, query) {
+        let StepPeers { announced, queried } = step(&mut network.node, query).await;
+        assert_eq!(announced, queried);
+        assert!(queried.len() <= 20, "{} peers queried at once", queried.len());
+        network.node.wait(delay).await;
     }
+
+    // Provider records are not acknowledged, so they may still be in flight.
     let query = network.node.state.queries.get(query).expect("the query has just ended").clone();
-    network.arrived(kind, &query.key, query.stored.len()).await; // nobody waits for provider records
+    network.arrived(kind, &query.key, query.stored.len()).await;
     assert_eq!(query.stored.len(), network.received(kind, &query.key), "{:?}", query.verdict);
     assert!(!query.stored.is_empty(), "{:?}", query.verdict);
 }
@@ -23,14 +28,14 @@ async fn check_slow_steps(command: NodeCommand, kind: RpcKind, fate: fn(usize) -
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn put_survives_twelve_seconds_between_steps() {
     let command = NodeCommand::Put { key: key("slow"), value: b"value".to_vec(), in_region: false };
-    check_slow_steps(command, RpcKind::PutValue, a_tenth_dead, Duration::from_secs(12)).await;
+    assert_survives_slow_stepping(command, RpcKind::PutValue, one_tenth_dead, Duration::from_secs(12)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn provide_survives_twelve_seconds_between_steps() {
     let command = NodeCommand::Provide { key: key("slow") };
-    check_slow_steps(command, RpcKind::AddProvider, a_tenth_dead, Duration::from_secs(12)).await;
+    assert_survives_slow_stepping(command, RpcKind::AddProvider, one_tenth_dead, Duration::from_secs(12)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -38,10 +43,10 @@ async fn provide_survives_twelve_seconds_between_steps() {
 async fn slowly_stepped_stores_survive_many_silent_peers() {
     let put = NodeCommand::Put { key: key("slow"), value: b"value".to_vec(), in_region: false };
     let provide = NodeCommand::Provide { key: key("slow") };
-    let pause = Duration::from_secs(15);
+    let delay = Duration::from_secs(15);
     tokio::join!(
-        check_slow_steps(put, RpcKind::PutValue, two_fifths_silent, pause),
-        check_slow_steps(provide, RpcKind::AddProvider, two_fifths_silent, pause),
+        assert_survives_slow_stepping(put, RpcKind::PutValue, two_fifths_silent, delay),
+        assert_survives_slow_stepping(provide, RpcKind::AddProvider, two_fifths_silent, delay),
     );
 }
 
@@ -49,59 +54,67 @@ async fn slowly_stepped_stores_survive_many_silent_peers() {
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn query_of_silent_peers_ends_within_ninety_seconds() {
     let mut network = Network::start(30, |_| Fate::Silent, |_| {}).await;
-    let (ok, said) = network.node.line("put lost value").await;
-    assert!(!ok && said.contains("No response "), "{said}");
+    let output = network.node.run_err("put lost value").await;
+    assert!(output.contains("No response "), "{output}");
+
     let query = network.node.state.queries.iter().next().expect("the query has just ended");
-    assert!(query.lasted(network.node.now()) < Duration::from_secs(90), "{said}");
+    assert!(query.lasted(network.node.now()) < Duration::from_secs(90), "{output}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 #[expect(clippy::print_stdout, reason = "prints the duration with --nocapture")]
 async fn query_with_several_phases_ends_within_ninety_seconds() {
-    let mut silent = Vec::new();
+    let mut silent_peers = Vec::new();
     for _ in 0..9 {
-        silent.push(ScriptedPeer::start(|_, _| Answer::Unfinished(Vec::new())).await);
+        silent_peers.push(ScriptedPeer::start(|_, _| Answer::Unfinished(Vec::new())).await);
     }
-    // One lookup for this node's own ID, and one for each bucket farther than the closest filled one: at least five.
-    let near = |me: PeerId| {
-        let cpl = |peer: &PeerId| Position::of_peer(peer).common_prefix(&Position::of_peer(&me));
-        silent.iter().any(|peer| cpl(&peer.peer) >= 4)
+
+    // A bootstrap runs one lookup for the node's own ID, and one for each bucket farther away than the closest
+    // non-empty one. An identity that shares four bits with one of the peers therefore causes at least five lookups.
+    let has_close_peer = |local_id: &PeerId| {
+        let position = Position::of_peer(local_id);
+        silent_peers.iter().any(|silent| Position::of_peer(&silent.peer).common_prefix(&position) >= 4)
     };
     let (identity, _, address) =
-        iter::repeat_with(new_peer).find(|(_, me, _)| near(*me)).expect("the iterator is endless");
-    let mut config = kadscope_engine::node::Config::new(identity);
+        iter::repeat_with(new_peer).find(|(_, local_id, _)| has_close_peer(local_id)).expect("the iterator is endless");
+    let mut config = node::Config::new(identity);
     config.listen = vec![address];
-    config.table = Some(silent.into_iter().map(|peer| (peer.peer, peer.address)).collect());
+    config.table = Some(silent_peers.into_iter().map(|silent| (silent.peer, silent.address)).collect());
     let mut node = Watched::node(config).await;
-    node.send_command(NodeCommand::Bootstrap).await; // three peers at a time, ten seconds each: 30 s per lookup
+
+    // Each lookup takes 30 s, because kad queries three peers at a time and waits 10 s for them.
+    node.send_command(NodeCommand::Bootstrap).await;
     node.wait(Duration::from_secs(55)).await;
-    let ended = |event: &Event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }));
-    node.until(ended).await;
+    node.until(is_query_finished).await;
+
     let query = node.state.queries.iter().next().expect("the query has just ended").clone();
-    let (took, lookups) = (query.lasted(node.now()), query.lookups.len());
-    let said = query.said().expect("it has ended");
-    println!("{lookups} lookups in {took:?}: {said}");
-    assert!(
-        lookups > 2 && took > Duration::from_secs(61),
-        "more than one phase is needed: {lookups} lookups in {took:?}"
-    );
-    assert!(took < Duration::from_secs(90), "{took:?}");
-    assert!(query.outcome.timed_out && said.contains("80 s in total"), "{said}");
+    let elapsed = query.lasted(node.now());
+    let lookups = query.lookups.len();
+    let output = query.said().expect("the query has ended");
+    println!("{lookups} lookups in {elapsed:?}: {output}");
+
+    assert!(lookups > 2, "the test needs several phases, but there were {lookups} lookups");
+    assert!(elapsed > Duration::from_secs(61), "the test needs several phases, but took only {elapsed:?}");
+    assert!(elapsed < Duration::from_secs(90), "{elapsed:?}");
+    assert!(query.outcome.timed_out, "{output}");
+    assert!(output.contains("80 s in total"), "{output}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
-async fn step_continues_without_silent_peers() {
+async fn step_does_not_wait_for_silent_peers() {
     let mut network = Network::start(60, two_fifths_silent, |config| config.alpha = 10).await;
     let node = &mut network.node;
-    pause(node).await;
+    node.run_ok("pause").await;
     let query = start_query(node, NodeCommand::Closest { key: key("slow") }).await;
-    let (_, first) = step(node, query).await;
-    let (_, second) = step(node, query).await;
-    let lookup = node.state.queries.get(query).and_then(|query| query.lookup()).expect("it has just been stepped");
-    let is_open =
-        |peer: &PeerId| lookup.hop(peer).is_some_and(|hop| matches!(hop.stage, Stage::Dialing | Stage::Asked));
-    assert!(first.iter().any(is_open), "all have answered: {first:?}");
-    assert!(first.iter().any(|peer| !is_open(peer)) && !second.is_empty(), "it did not wait: {first:?}, {second:?}");
+
+    let first = step(node, query).await.queried;
+    let second = step(node, query).await.queried;
+
+    let lookup = current_lookup(node, query).expect("a query has a lookup");
+    let is_pending = |peer: &PeerId| lookup.hop(peer).is_some_and(|hop| is_in_flight(hop.stage));
+    assert!(first.iter().any(is_pending), "no silent peer was queried: {first:?}");
+    assert!(!first.iter().all(is_pending), "the second step did not wait for any response: {first:?}");
+    assert!(!second.is_empty(), "the second step queried no peers");
 }
