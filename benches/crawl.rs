@@ -1,10 +1,9 @@
-//! Measures how long a crawl of a whole demo network takes, with and without routing tables, and with many stopped
-//! nodes; how much memory it needs; and how long this node's lookups take meanwhile.
+//! Measures the time and memory needed to crawl a whole demo network, and the effect of a crawl on concurrent lookups.
+//! Crawls run with and without `--tables`, first on a healthy network and then with 30% of the nodes stopped.
 //!
-//! `cargo bench --bench crawl` measures 1,000 nodes, `cargo bench --bench crawl -- 10000` another number. The first
-//! crawl is not counted, so that opening the first connections is not measured.
+//! `cargo bench --bench crawl` uses 1,000 nodes. Pass other sizes as arguments: `cargo bench --bench crawl -- 10000`.
 
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 #[path = "../tests/suite/common/mod.rs"]
 mod common;
@@ -31,60 +30,91 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 use ratatui::{Terminal, backend::TestBackend};
 
-/// Frames that the average is taken of.
-const FRAMES: u32 = 20;
-/// Lookups that the median is taken of.
-const LOOKUPS: usize = 40;
+/// The number of frames over which the drawing time is averaged.
+const FRAME_COUNT: u32 = 20;
+/// The number of lookups from which the median time is taken.
+const LOOKUP_COUNT: usize = 40;
 
 #[tokio::main]
 async fn main() {
-    let asked: Vec<usize> = env::args().skip(1).filter_map(|argument| argument.parse().ok()).collect();
-    for nodes in if asked.is_empty() { vec![1_000] } else { asked } {
-        measure(nodes).await;
+    let mut sizes: Vec<usize> = env::args().skip(1).filter_map(|argument| argument.parse().ok()).collect();
+    if sizes.is_empty() {
+        sizes = vec![1_000];
+    }
+
+    for node_count in sizes {
+        measure(node_count).await;
     }
 }
 
-async fn measure(nodes: usize) {
-    let node = node::Config::new(Keypair::generate_ed25519());
-    let mut network = Watched::demo_with(demo::Config::new(nodes, 7, node)).await;
-    println!("{nodes} nodes");
-    crawl(&mut network, "crawl").await;
-    let (before, table) = (resident(), table_of(&network));
-    print_summary("crawl", &crawl(&mut network, "crawl").await);
-    print_summary("crawl --tables", &crawl(&mut network, "crawl --tables").await);
-    println!("  {:<34} {} MB more", "two crawls are kept", resident().saturating_sub(before) / 1024);
-    println!("  {:<34} {}", "our table is as it was", table == table_of(&network));
-    let list = Ui { pane: Pane::Nodes, focus: Focus::Pane, ..Ui::default() };
-    let list = Ui { nodes: NodeListState { view: NodesView::Crawl, ..NodeListState::default() }, ..list };
-    frames("a frame of the list", &network, &list);
-    frames("the same, filtered", &network, &Ui { filter: "nobody".to_owned(), ..list.clone() });
-    frames("a frame of the census", &network, &Ui { pages: vec![Page::Census.into()], ..list });
+async fn measure(node_count: usize) {
+    let node_config = node::Config::new(Keypair::generate_ed25519());
+    let mut network = Watched::demo_with(demo::Config::new(node_count, 7, node_config)).await;
+    println!("{node_count} nodes");
 
-    let at_rest = lookups(&mut network).await;
+    // This crawl is not measured, because it opens the first connections.
+    run_crawl(&mut network, "crawl").await;
+
+    measure_healthy_crawls(&mut network).await;
+    measure_views(&network);
+    measure_lookups_during_crawl(&mut network).await;
+    measure_crawls_with_dead_nodes(&mut network, node_count * 3 / 10).await;
+}
+
+async fn measure_healthy_crawls(network: &mut Watched) {
+    let memory_before = resident();
+    let table_before = routing_table(network);
+
+    print_summary("crawl", &run_crawl(network, "crawl").await);
+    print_summary("crawl --tables", &run_crawl(network, "crawl --tables").await);
+
+    println!("  {:<34} {} MB more", "two crawls are kept", resident().saturating_sub(memory_before) / 1024);
+    println!("  {:<34} {}", "our table is as it was", table_before == routing_table(network));
+}
+
+fn measure_views(network: &Watched) {
+    let list = Ui {
+        pane: Pane::Nodes,
+        focus: Focus::Pane,
+        nodes: NodeListState { view: NodesView::Crawl, ..NodeListState::default() },
+        ..Ui::default()
+    };
+    measure_frames("a frame of the list", network, &list);
+    measure_frames("the same, filtered", network, &Ui { filter: "nobody".to_owned(), ..list.clone() });
+    measure_frames("a frame of the census", network, &Ui { pages: vec![Page::Census.into()], ..list });
+}
+
+async fn measure_lookups_during_crawl(network: &mut Watched) {
+    let idle_time = median_lookup_time(network).await;
+
     network.type_line("crawl --tables").await;
     network.until(|event| matches!(event, Event::CrawlStarted(_))).await;
-    let (meanwhile, is_running) = (lookups(&mut network).await, network.state.crawls.is_running());
-    if is_running {
+    let busy_time = median_lookup_time(network).await;
+    let is_still_crawling = network.state.crawls.is_running();
+    if is_still_crawling {
         network.until(|event| matches!(event, Event::CommandFinished { .. })).await;
     }
-    let beside = if is_running { "to its end" } else { "which ended before them" };
-    println!("  {:<34} {at_rest:?}", "a lookup of ours, at rest");
-    println!("  {:<34} {meanwhile:?}", format!("during a crawl, {beside}"));
 
-    let dead = nodes * 3 / 10;
-    network.line(&format!("kill random:{dead}")).await;
-    print_summary(&format!("crawl, {dead} dead"), &crawl(&mut network, "crawl").await);
-    print_summary(&format!("crawl --tables, {dead} dead"), &crawl(&mut network, "crawl --tables").await);
-    let crawl = network.state.crawls.last.as_ref().expect("it ran");
+    let overlap = if is_still_crawling { "to its end" } else { "which ended before them" };
+    println!("  {:<34} {idle_time:?}", "a lookup of ours, at rest");
+    println!("  {:<34} {busy_time:?}", format!("during a crawl, {overlap}"));
+}
+
+async fn measure_crawls_with_dead_nodes(network: &mut Watched, dead_count: usize) {
+    network.line(&format!("kill random:{dead_count}")).await;
+    print_summary(&format!("crawl, {dead_count} dead"), &run_crawl(network, "crawl").await);
+    print_summary(&format!("crawl --tables, {dead_count} dead"), &run_crawl(network, "crawl --tables").await);
+
+    let crawl = network.state.crawls.last.as_ref().expect("a crawl has run");
     for (failure, count) in Census::of(crawl, &network.state.position).failures {
         println!("  {failure:<34} {count}");
     }
 }
 
-fn print_summary(what: &str, summary: &CrawlSummary) {
+fn print_summary(label: &str, summary: &CrawlSummary) {
     let counts = summary.counts;
     println!(
-        "  {what:<34} {:>6.2} s: {} known, {} reached, {} answered, {} requests",
+        "  {label:<34} {:>6.2} s: {} known, {} reached, {} answered, {} requests",
         summary.took.as_secs_f64(),
         counts.known,
         counts.reachable,
@@ -93,36 +123,38 @@ fn print_summary(what: &str, summary: &CrawlSummary) {
     );
 }
 
-/// Draws some frames, and prints how long one takes.
-fn frames(what: &str, network: &Watched, ui: &Ui) {
-    let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend does not fail");
-    let (demo, start) = (network.demo.borrow().clone(), Instant::now());
-    for _ in 0..FRAMES {
+/// Prints the average time it takes to draw a frame.
+fn measure_frames(label: &str, network: &Watched, ui: &Ui) {
+    let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend cannot fail");
+    let demo = network.demo.borrow().clone();
+
+    let start = Instant::now();
+    for _ in 0..FRAME_COUNT {
         let scene = Scene { state: &network.state, demo: &demo, ui, theme: &Theme::color(), now: network.now() };
-        terminal.draw(|frame| _ = draw(frame, &scene)).expect("a test backend does not fail");
+        terminal.draw(|frame| _ = draw(frame, &scene)).expect("a test backend cannot fail");
     }
-    println!("  {what:<34} {:?}", start.elapsed() / FRAMES);
+    println!("  {label:<34} {:?}", start.elapsed() / FRAME_COUNT);
 }
 
-/// Runs a crawl to its end.
-async fn crawl(network: &mut Watched, line: &str) -> CrawlSummary {
+async fn run_crawl(network: &mut Watched, line: &str) -> CrawlSummary {
     network.line(line).await;
     network.events.clear();
-    network.state.crawls.ended().and_then(|crawl| crawl.finished).expect("it came to its end").1
+    let (_, summary) = network.state.crawls.ended().and_then(|crawl| crawl.finished).expect("the crawl has finished");
+    summary
 }
 
-/// Looks up keys that no node has, one after another. Returns the median time.
-async fn lookups(network: &mut Watched) -> Duration {
+/// Looks up unused keys one after another, and returns the median time.
+async fn median_lookup_time(network: &mut Watched) -> Duration {
     let mut times = Vec::new();
-    for n in 0..LOOKUPS {
+    for index in 0..LOOKUP_COUNT {
         let start = Instant::now();
-        network.line(&format!("closest key{n}")).await;
+        network.line(&format!("closest key{index}")).await;
         times.push(start.elapsed());
     }
     times.sort_unstable();
-    times[LOOKUPS / 2]
+    times[LOOKUP_COUNT / 2]
 }
 
-fn table_of(network: &Watched) -> Vec<PeerId> {
+fn routing_table(network: &Watched) -> Vec<PeerId> {
     network.state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect()
 }

@@ -1,11 +1,12 @@
-//! Measures how long a demo network takes to be ready, how much memory it needs, how long a PUT takes, and how many of
-//! the true closest peers its lookups find. Networks either start settled, or form by bootstrapping node after node.
+//! Measures the startup time and memory use of a demo network, the duration of a PUT, and how many of the true closest
+//! peers a lookup finds.
 //!
-//! `cargo bench --bench demo` measures 200 and 1,000 nodes, `cargo bench --bench demo -- 10000` another size. Each
-//! network has its own process, so that its memory can be measured. Forming by bootstrap is abandoned after three
-//! minutes.
+//! Each network runs in its own process, so that its memory use can be measured in isolation.
+//!
+//! `cargo bench --bench demo` uses 200 and 1,000 nodes. Pass other sizes as arguments:
+//! `cargo bench --bench demo -- 10000`.
 
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 #[path = "../tests/suite/common/memory.rs"]
 mod memory;
@@ -13,7 +14,7 @@ mod memory;
 use std::{
     collections::HashMap,
     env,
-    process::Command as Process,
+    process::Command,
     time::{Duration, Instant},
 };
 
@@ -31,55 +32,85 @@ use tokio::{
     time::timeout,
 };
 
-/// Set in the process that measures one network: its size, and how it forms.
-const MEASURED: &str = "KADSCOPE_BENCH_NODES";
-/// PUTs that the median is taken of.
-const PUTS: usize = 15;
-/// Lookups of random keys.
-const LOOKUPS: usize = 1_000;
-/// Lookups in flight at once.
-const AT_ONCE: usize = 8;
-/// How long a network may take to form by bootstrap.
+/// The environment variable that tells a child process which network to measure, for example `200 joined`.
+const CHILD_SPEC_VAR: &str = "KADSCOPE_BENCH_NODES";
+/// The number of PUTs from which the median time is taken.
+const PUT_COUNT: usize = 15;
+/// The number of lookups over which the accuracy is measured.
+const LOOKUP_COUNT: usize = 1_000;
+const MAX_CONCURRENT_LOOKUPS: usize = 8;
+/// How long to wait for a network to form by bootstrapping before measuring it anyway.
 const FORMING_TIMEOUT: Duration = Duration::from_secs(180);
-/// Larger networks are not formed by bootstrap: it would take hours.
-const MAX_JOINED: usize = 1_000;
+/// The largest network that is formed by bootstrapping. A larger one would take hours.
+const MAX_JOINED_NODES: usize = 1_000;
 
-fn main() {
-    if let Some((nodes, how)) = env::var(MEASURED).ok().as_deref().and_then(|text| text.split_once(' ')) {
-        let nodes = nodes.parse().expect("this program wrote it");
-        return tokio::runtime::Runtime::new().expect("a runtime starts").block_on(measure(nodes, how == "joined"));
-    }
-    let asked: Vec<usize> = env::args().skip(1).filter_map(|argument| argument.parse().ok()).collect();
-    println!(
-        "{:>7}  {:>8}  {:>9}  {:>9}  {:>9}  {:>12}  {:>12}",
-        "nodes", "formed", "ready", "memory", "a node", "PUT (median)", "true closest"
-    );
-    for nodes in if asked.is_empty() { vec![200, 1_000] } else { asked } {
-        for how in ["settled", "joined"] {
-            if how == "joined" && nodes > MAX_JOINED {
-                continue;
-            }
-            let here = env::current_exe().expect("this program has a path");
-            let ended = Process::new(here).env(MEASURED, format!("{nodes} {how}")).status().expect("it starts again");
-            assert!(ended.success(), "the measurement of {nodes} nodes failed");
+/// How the nodes of a network get their routing tables.
+#[derive(Clone, Copy, PartialEq)]
+enum Formation {
+    /// Every node starts with a precomputed routing table.
+    Settled,
+    /// The nodes bootstrap one after another.
+    Joined,
+}
+
+impl Formation {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Settled => "settled",
+            Self::Joined => "joined",
         }
     }
 }
 
-/// The network, as its observed node reports it.
+fn main() {
+    let child_spec = env::var(CHILD_SPEC_VAR).unwrap_or_default();
+    if let Some((node_count, name)) = child_spec.split_once(' ') {
+        let node_count = node_count.parse().expect("the parent process passes a number");
+        let formation = if name == Formation::Joined.name() { Formation::Joined } else { Formation::Settled };
+        let runtime = tokio::runtime::Runtime::new().expect("failed to start the runtime");
+        runtime.block_on(measure(node_count, formation));
+        return;
+    }
+
+    let mut sizes: Vec<usize> = env::args().skip(1).filter_map(|argument| argument.parse().ok()).collect();
+    if sizes.is_empty() {
+        sizes = vec![200, 1_000];
+    }
+
+    println!(
+        "{:>7}  {:>8}  {:>9}  {:>9}  {:>9}  {:>12}  {:>12}",
+        "nodes", "formed", "ready", "memory", "a node", "PUT (median)", "true closest"
+    );
+    for node_count in sizes {
+        measure_in_child_process(node_count, Formation::Settled);
+        if node_count <= MAX_JOINED_NODES {
+            measure_in_child_process(node_count, Formation::Joined);
+        }
+    }
+}
+
+fn measure_in_child_process(node_count: usize, formation: Formation) {
+    let status = Command::new(env::current_exe().expect("failed to locate the benchmark"))
+        .env(CHILD_SPEC_VAR, format!("{node_count} {}", formation.name()))
+        .status()
+        .expect("failed to start the child process");
+    assert!(status.success(), "the measurement of {node_count} nodes failed");
+}
+
+/// A handle to a running demo network.
 struct Network {
     orders: mpsc::Sender<demo::DemoOrder>,
-    news: mpsc::UnboundedReceiver<Event>,
+    events: mpsc::UnboundedReceiver<Event>,
     demo: watch::Receiver<DemoNetwork>,
 }
 
 /// Forwards the events of the observed node.
-struct Reporters(mpsc::UnboundedSender<Event>);
+struct EventForwarder(mpsc::UnboundedSender<Event>);
 
-impl demo::Observers for Reporters {
+impl demo::Observers for EventForwarder {
     fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
-        let report = self.0.clone();
-        Box::new(move |event| _ = report.send(event))
+        let sender = self.0.clone();
+        Box::new(move |event| _ = sender.send(event))
     }
 
     fn now(&self) -> Timestamp {
@@ -87,99 +118,103 @@ impl demo::Observers for Reporters {
     }
 }
 
-async fn measure(nodes: usize, join: bool) {
+async fn measure(node_count: usize, formation: Formation) {
     let start = Instant::now();
-    let node = node::Config::new(Keypair::generate_ed25519());
-    let config = demo::Config { join, ..demo::Config::new(nodes, 7, node) };
-    let (orders, inbox) = mpsc::channel(AT_ONCE);
-    let (report, news) = mpsc::unbounded_channel();
-    let (sender, demo) = watch::channel(DemoNetwork::of(nodes));
-    let running = tokio::spawn(demo::run(config, sender, inbox, Box::new(Reporters(report))));
-    let mut network = Network { orders, news, demo };
-    network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-    let formed = !join || timeout(FORMING_TIMEOUT, network.formed()).await.is_ok();
-    let (ready, memory) = (start.elapsed(), resident());
+    let join = formation == Formation::Joined;
+    let node_config = node::Config::new(Keypair::generate_ed25519());
+    let config = demo::Config { join, ..demo::Config::new(node_count, 7, node_config) };
+    let (orders_tx, orders_rx) = mpsc::channel(MAX_CONCURRENT_LOOKUPS);
+    let (events_tx, events_rx) = mpsc::unbounded_channel();
+    let (demo_tx, demo_rx) = watch::channel(DemoNetwork::of(node_count));
+    let task = tokio::spawn(demo::run(config, demo_tx, orders_rx, Box::new(EventForwarder(events_tx))));
+    let mut network = Network { orders: orders_tx, events: events_rx, demo: demo_rx };
 
-    let put = network.puts().await;
-    let found = network.lookups().await;
-    let how = if join { "joined" } else { "settled" };
-    let ready = format!("{}{:.2} s", if formed { "" } else { ">" }, ready.as_secs_f64());
-    let (memory, each) = (memory / 1024, memory / nodes);
-    println!("{nodes:>7}  {how:>8}  {ready:>9}  {memory:>6} MB  {each:>6} kB  {:>9.1} ms  {found:>10.2} %", ms(put));
+    network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
+    let timed_out = join && timeout(FORMING_TIMEOUT, network.wait_until_formed()).await.is_err();
+    let startup_time = start.elapsed();
+    let memory_kb = resident();
+
+    let put_ms = network.median_put_time().await.as_secs_f64() * 1e3;
+    let accuracy = network.lookup_accuracy().await;
+
+    let startup = format!("{}{:.2} s", if timed_out { ">" } else { "" }, startup_time.as_secs_f64());
+    println!(
+        "{node_count:>7}  {:>8}  {startup:>9}  {:>6} MB  {:>6} kB  {put_ms:>9.1} ms  {accuracy:>10.2} %",
+        formation.name(),
+        memory_kb / 1024,
+        memory_kb / node_count,
+    );
+
     drop(network.orders);
-    running.await.expect("it ends in order").expect("it ran");
+    task.await.expect("the network panicked").expect("the network failed");
 }
 
 impl Network {
-    async fn until(&mut self, awaited: impl Fn(&Event) -> bool) -> Event {
+    async fn until(&mut self, predicate: impl Fn(&Event) -> bool) -> Event {
         loop {
-            let event = self.news.recv().await.expect("the network runs");
-            if awaited(&event) {
+            let event = self.events.recv().await.expect("the network should be running");
+            if predicate(&event) {
                 return event;
             }
         }
     }
 
-    /// Waits until every node runs and knows as many peers as a lookup starts from.
-    async fn formed(&mut self) {
-        let knows_enough = |demo: &DemoNetwork| {
-            let enough = 20.min(demo.wanted - 1);
-            !demo.is_building() && demo.nodes.iter().all(|node| node.table >= enough)
+    /// Waits until every node is running and knows enough peers to start a full lookup.
+    async fn wait_until_formed(&mut self) {
+        let is_formed = |demo: &DemoNetwork| {
+            let min_peers = 20.min(demo.wanted - 1);
+            !demo.is_building() && demo.nodes.iter().all(|node| node.table >= min_peers)
         };
-        self.demo.wait_for(knows_enough).await.expect("the network runs");
+        self.demo.wait_for(is_formed).await.expect("the network should be running");
     }
 
-    async fn ask(&self, command: NodeCommand) {
+    async fn send(&self, command: NodeCommand) {
         let order = demo::DemoOrder::Node(GivenCommand { n: 1, line: String::new(), command });
-        self.orders.send(order).await.expect("the network runs");
+        self.orders.send(order).await.expect("the network should be running");
     }
 
-    /// Returns the median time of a PUT.
-    async fn puts(&mut self) -> Duration {
+    async fn median_put_time(&mut self) -> Duration {
         let mut times = Vec::new();
-        for number in 0..PUTS {
+        for index in 0..PUT_COUNT {
             let start = Instant::now();
-            self.ask(NodeCommand::Put {
-                key: Key::new(format!("key {number}")),
-                value: b"value".to_vec(),
-                in_region: false,
-            })
-            .await;
+            let key = Key::new(format!("key {index}"));
+            self.send(NodeCommand::Put { key, value: b"value".to_vec(), in_region: false }).await;
             self.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
             times.push(start.elapsed());
         }
         times.sort();
-        times[PUTS / 2]
+        times[PUT_COUNT / 2]
     }
 
     /// Returns the percentage of the true closest peers that lookups find.
-    async fn lookups(&mut self) -> f64 {
-        let (mut asked, mut wanted, mut found) = (0, 0, 0);
+    #[expect(clippy::cast_precision_loss, reason = "the counts are far below 2^52")]
+    async fn lookup_accuracy(&mut self) -> f64 {
+        let mut started = 0;
+        let mut expected = 0;
+        let mut found = 0;
         let mut truths = HashMap::new();
-        while truths.len() < LOOKUPS || asked < LOOKUPS {
-            while asked < LOOKUPS && asked < truths.len() + AT_ONCE {
-                self.ask(NodeCommand::Closest { key: Key::new(format!("random {asked}")) }).await;
-                asked += 1;
+
+        while truths.len() < LOOKUP_COUNT || started < LOOKUP_COUNT {
+            while started < LOOKUP_COUNT && started < truths.len() + MAX_CONCURRENT_LOOKUPS {
+                self.send(NodeCommand::Closest { key: Key::new(format!("random {started}")) }).await;
+                started += 1;
             }
-            match self
-                .until(|event| matches!(event, Event::Truth { .. } | Event::Node(NodeEvent::QueryFinished { .. })))
-                .await
-            {
-                Event::Truth { query, truth } => _ = truths.insert(query, truth),
+
+            let is_result =
+                |event: &Event| matches!(event, Event::Truth { .. } | Event::Node(NodeEvent::QueryFinished { .. }));
+            match self.until(is_result).await {
+                Event::Truth { query, truth } => {
+                    truths.insert(query, truth);
+                }
                 Event::Node(NodeEvent::QueryFinished { query, outcome, .. }) => {
                     let Some(truth) = truths.get(&query) else { continue };
-                    wanted += truth.closest.len();
+                    expected += truth.closest.len();
                     found += truth.closest.iter().filter(|peer| outcome.closest.contains(peer)).count();
                 }
-                _ => {} // `until` returns no other event
+                _ => unreachable!(),
             }
         }
-        #[expect(clippy::cast_precision_loss, reason = "a part of a hundred")]
-        let part = found as f64 * 100.0 / wanted.max(1) as f64;
-        part
-    }
-}
 
-fn ms(time: Duration) -> f64 {
-    time.as_secs_f64() * 1e3
+        found as f64 * 100.0 / expected.max(1) as f64
+    }
 }

@@ -1,10 +1,11 @@
-//! Measures how many events per second a node's state takes in, and whether its memory stays flat.
+//! Measures how many events per second `State::apply` handles, and whether its memory use stays flat.
 //!
-//! `cargo bench --bench ingest`. The events are those of a server in a busy network of 1,000 peers, prepared beforehand
-//! in a ring; each lap has new queries and new keys. They are cloned from the ring in slices while the clock is
-//! stopped: only applying and freeing them is timed.
+//! The events simulate a server in a busy network of 1,000 peers. They are generated in advance and applied in a cycle,
+//! with new query IDs and keys in each pass. Only applying and dropping the events is timed, not cloning them.
+//!
+//! Run it with `cargo bench --bench ingest`.
 
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 #![expect(clippy::cast_precision_loss, reason = "no count here comes near 2^52")]
 
 #[path = "../tests/suite/common/memory.rs"]
@@ -25,91 +26,105 @@ use kadscope_engine::{
 };
 use memory::resident;
 
-/// Peers in the network.
-const PEERS: usize = 1_000;
-/// Events in the ring, not counting those that end its last queries.
-const RING: usize = 100_000;
-/// Events cloned at a time.
-const SLICE: usize = 1_000;
-/// Queries in flight at any time.
-const IN_FLIGHT: usize = 8;
-/// Events between two looks at the clock.
-const MILLION: usize = 1_000_000;
-/// Time from one event to the next, in microseconds.
-const STEP: u64 = 100;
+/// The number of peers in the simulated network.
+const PEER_COUNT: usize = 1_000;
+/// The number of events in the cycle, not counting those that finish its last queries.
+const CYCLE_LENGTH: usize = 100_000;
+/// The number of events that are cloned between two timed sections.
+const BATCH_SIZE: usize = 1_000;
+const CONCURRENT_QUERIES: usize = 8;
+/// The number of events from which one throughput sample is taken.
+const EVENTS_PER_SAMPLE: usize = 1_000_000;
+/// The simulated time between two events.
+const EVENT_INTERVAL_MICROS: u64 = 100;
 
 fn main() {
-    let peers: Vec<PeerId> = (0..PEERS).map(|_| PeerId::random()).collect();
-    let me = PeerId::random();
-    let (ring, queries) = Maker::new(me, peers).ring();
-    print_mix(&ring);
+    let peers: Vec<PeerId> = (0..PEER_COUNT).map(|_| PeerId::random()).collect();
+    let local_id = PeerId::random();
+    let mut workload = EventGenerator::new(local_id, peers).into_workload();
+    print_event_mix(&workload.cycle);
 
-    let mut state = State::new(SessionInfo::of(me));
-    let before = resident() as f64 / 1024.0;
-    let mut run = Run { ring, queries, applied: 0 };
+    let mut state = State::new(SessionInfo::of(local_id));
+    let baseline_mb = resident_mb();
+    let mut total_time = Duration::ZERO;
+    let mut best_time = Duration::MAX;
+
     println!("{:>10}  {:>12}  {:>12}  {:>8}  {:>9}", "events", "events/s", "at best", "memory", "the state");
-    let (mut taken, mut best) = (Duration::ZERO, Duration::MAX);
-    for millions in 1..=10 {
-        let time = run.until(millions * MILLION, &mut state);
-        (taken, best) = (taken + time, best.min(time));
-        if [1, 10].contains(&millions) {
-            let (rate, at_best) =
-                ((millions * MILLION) as f64 / taken.as_secs_f64(), MILLION as f64 / best.as_secs_f64());
-            let (events, memory) = (run.applied, resident() as f64 / 1024.0);
-            println!("{events:>10}  {rate:>12.0}  {at_best:>12.0}  {memory:>5.1} MB  {:>6.1} MB", memory - before);
+    for sample in 1..=10 {
+        let event_count = sample * EVENTS_PER_SAMPLE;
+        let time = workload.apply_until(event_count, &mut state);
+        total_time += time;
+        best_time = best_time.min(time);
+
+        if sample == 1 || sample == 10 {
+            let average_rate = event_count as f64 / total_time.as_secs_f64();
+            let best_rate = EVENTS_PER_SAMPLE as f64 / best_time.as_secs_f64();
+            let memory_mb = resident_mb();
+            let state_mb = memory_mb - baseline_mb;
+            println!(
+                "{event_count:>10}  {average_rate:>12.0}  {best_rate:>12.0}  {memory_mb:>5.1} MB  {state_mb:>6.1} MB"
+            );
         }
     }
+
     println!(
-        "kept: {} peers, {} queries, {} keys. At best: the quickest million. Target: 1000000 events/s, the same memory twice",
+        "kept: {} peers, {} queries, {} keys. At best: the quickest million. \
+         Target: 1000000 events/s, the same memory twice",
         state.peers.len(),
         state.queries.len(),
         state.keys.len(),
     );
 }
 
-/// The ring while its events are applied.
-struct Run {
-    ring: Vec<Event>,
-    /// Queries in one lap.
-    queries: u64,
+fn resident_mb() -> f64 {
+    resident() as f64 / 1024.0
+}
+
+/// An endless sequence of events, made by repeating a cycle.
+struct Workload {
+    cycle: Vec<Event>,
+    queries_per_cycle: u64,
+    /// The number of events applied so far.
     applied: usize,
 }
 
-impl Run {
-    /// Applies events until `events` were applied in total. Returns how long that took.
-    fn until(&mut self, events: usize, state: &mut State) -> Duration {
-        let mut taken = Duration::ZERO;
-        let mut slice = Vec::with_capacity(SLICE);
-        while self.applied < events {
-            let wanted = SLICE.min(events - self.applied);
-            slice.extend((self.applied..self.applied + wanted).map(|at| self.event(at)));
-            let mut now = Timestamp(self.applied as u64 * STEP);
+impl Workload {
+    /// Applies events until `total` have been applied since the start. Returns the time that this call spent on them.
+    fn apply_until(&mut self, total: usize, state: &mut State) -> Duration {
+        let mut elapsed = Duration::ZERO;
+        let mut batch = Vec::with_capacity(BATCH_SIZE);
+        while self.applied < total {
+            let batch_end = total.min(self.applied + BATCH_SIZE);
+            batch.extend((self.applied..batch_end).map(|index| self.event_at(index)));
+            let mut now = Timestamp(self.applied as u64 * EVENT_INTERVAL_MICROS);
+
             let start = Instant::now();
-            for event in slice.drain(..) {
-                now = Timestamp(now.0 + STEP);
+            for event in batch.drain(..) {
+                now = Timestamp(now.0 + EVENT_INTERVAL_MICROS);
                 state.apply(&event, now);
             }
-            taken += start.elapsed();
-            self.applied += wanted;
+            elapsed += start.elapsed();
+
+            self.applied = batch_end;
         }
-        taken
+        elapsed
     }
 
-    /// Returns an event. In later laps, its query and key are new.
-    fn event(&self, at: usize) -> Event {
-        let mut event = self.ring[at % self.ring.len()].clone();
-        let earlier = (at / self.ring.len()) as u64 * self.queries;
+    /// Returns the event at `index`, with a query ID and key that no earlier pass through the cycle has used.
+    fn event_at(&self, index: usize) -> Event {
+        let mut event = self.cycle[index % self.cycle.len()].clone();
+        let id_offset = (index / self.cycle.len()) as u64 * self.queries_per_cycle;
         match &mut event {
             Event::Node(NodeEvent::QueryStarted { query, key, .. }) => {
-                query.0 += earlier;
-                *key = key_of(query.0);
+                query.0 += id_offset;
+                *key = query_key(*query);
             }
             Event::Node(NodeEvent::Rpc(Rpc { query: Some(query), key, .. })) => {
-                query.0 += earlier;
-                *key = Some(key_of(query.0));
+                query.0 += id_offset;
+                *key = Some(query_key(*query));
             }
             Event::Node(NodeEvent::RecordFound { query, .. } | NodeEvent::QueryFinished { query, .. }) => {
-                query.0 += earlier;
+                query.0 += id_offset;
             }
             _ => {}
         }
@@ -117,157 +132,176 @@ impl Run {
     }
 }
 
-fn key_of(query: u64) -> Key {
-    Key::new(format!("the key of query {query}"))
+fn query_key(query: QueryId) -> Key {
+    Key::new(format!("the key of query {}", query.0))
 }
 
-/// Makes the events of the ring.
-struct Maker {
-    me: PeerId,
+/// Generates a realistic random mix of events.
+struct EventGenerator {
+    local_id: PeerId,
     peers: Vec<PeerId>,
-    /// Whether each peer is connected.
+    /// Whether the peer at the same index is connected.
     connected: Vec<bool>,
-    random: Rng,
-    /// The remaining events of each query in flight.
-    scripts: Vec<VecDeque<Event>>,
-    queries: u64,
+    rng: Rng,
+    /// The remaining events of each running query.
+    running_queries: Vec<VecDeque<NodeEvent>>,
+    query_count: u64,
 }
 
-impl Maker {
-    fn new(me: PeerId, peers: Vec<PeerId>) -> Self {
+impl EventGenerator {
+    fn new(local_id: PeerId, peers: Vec<PeerId>) -> Self {
         let connected = vec![false; peers.len()];
-        Self { me, peers, connected, random: Rng::with_seed(7), scripts: Vec::new(), queries: 0 }
+        Self { local_id, peers, connected, rng: Rng::with_seed(7), running_queries: Vec::new(), query_count: 0 }
     }
 
-    /// Returns the ring, and the number of queries in it.
-    fn ring(mut self) -> (Vec<Event>, u64) {
-        let mut ring: Vec<Event> = (0..RING).map(|_| self.event()).collect();
-        ring.extend(self.scripts.into_iter().flatten());
-        (ring, self.queries)
+    fn into_workload(mut self) -> Workload {
+        let mut cycle = Vec::new();
+        for _ in 0..CYCLE_LENGTH {
+            cycle.push(Event::Node(self.next_event()));
+        }
+        // Finish all running queries, so that none is left open when the cycle repeats.
+        cycle.extend(self.running_queries.into_iter().flatten().map(Event::Node));
+        Workload { cycle, queries_per_cycle: self.query_count, applied: 0 }
     }
 
-    fn event(&mut self) -> Event {
+    fn next_event(&mut self) -> NodeEvent {
         let peer = self.random_peer();
-        match self.random.u32(0..100) {
-            0..45 => Event::Node(NodeEvent::Rpc(Rpc {
+        match self.rng.u32(0..100) {
+            0..45 => NodeEvent::Rpc(Rpc {
                 direction: Direction::In,
-                kind: [RpcKind::FindNode, RpcKind::GetValue, RpcKind::PutValue][self.random.usize(0..3)],
+                kind: [RpcKind::FindNode, RpcKind::GetValue, RpcKind::PutValue][self.rng.usize(0..3)],
                 phase: Phase::Asked { after_dial: false },
                 peer,
                 key: Some(Key::new(self.random_peer().to_bytes())),
                 query: None,
                 late: false,
                 reply: None,
-            })),
-            45..69 => self.of_a_query(),
-            69..79 => Event::Node(NodeEvent::Rtt { peer, rtt: Duration::from_micros(self.random.u64(200..200_000)) }),
-            79..89 => self.connection(),
-            89..92 => Event::Node(NodeEvent::Identified {
+            }),
+            45..69 => self.next_query_event(),
+            69..79 => NodeEvent::Rtt { peer, rtt: Duration::from_micros(self.rng.u64(200..200_000)) },
+            79..89 => self.toggle_random_connection(),
+            89..92 => NodeEvent::Identified {
                 peer,
                 agent: "kubo/0.40.1/39f8a23".to_owned(),
                 protocols: ["/ipfs/kad/1.0.0", "/ipfs/id/1.0.0", "/ipfs/ping/1.0.0", "/ipfs/bitswap/1.2.0", "/x/"]
                     .map(str::to_owned)
                     .to_vec(),
-                addresses: (0..4).map(|_| self.address()).collect(),
-            }),
+                addresses: (0..4).map(|_| self.random_address()).collect(),
+            },
             92..97 => {
-                let cpl = Position::of_peer(&self.me).common_prefix(&Position::of_peer(&peer));
-                Event::Node(NodeEvent::RoutingChanged(Box::new(RoutingChange {
-                    peer,
-                    cpl,
-                    change: Change::Updated,
-                    cause: None,
-                })))
+                let cpl = Position::of_peer(&self.local_id).common_prefix(&Position::of_peer(&peer));
+                NodeEvent::RoutingChanged(Box::new(RoutingChange { peer, cpl, change: Change::Updated, cause: None }))
             }
-            _ => Event::Node(NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: vec![self.address()] }),
+            _ => NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: vec![self.random_address()] },
         }
     }
 
-    /// Returns the next event of one of the queries in flight.
-    fn of_a_query(&mut self) -> Event {
-        while self.scripts.len() < IN_FLIGHT {
-            let script = self.query();
-            self.scripts.push(script);
+    /// Returns the next event of a randomly chosen running query.
+    fn next_query_event(&mut self) -> NodeEvent {
+        while self.running_queries.len() < CONCURRENT_QUERIES {
+            let events = self.generate_query();
+            self.running_queries.push(events);
         }
-        let at = self.random.usize(0..self.scripts.len());
-        let event = self.scripts[at].pop_front().expect("no script is empty");
-        if self.scripts[at].is_empty() {
-            self.scripts.swap_remove(at);
+
+        let index = self.rng.usize(0..self.running_queries.len());
+        let event = self.running_queries[index].pop_front().expect("finished queries are removed");
+        if self.running_queries[index].is_empty() {
+            self.running_queries.swap_remove(index);
         }
         event
     }
 
-    /// Returns the events of a GET: five peers are asked at once, three are dialed first, and four answer.
-    fn query(&mut self) -> VecDeque<Event> {
-        let query = QueryId(self.queries);
-        self.queries += 1;
-        let asked = self.several(8);
-        let (kind, key, cause) = (Kind::Get, key_of(query.0), Cause::Command(query.0));
-        let mut script =
-            VecDeque::from([Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: self.several(20) })]);
-        for (number, peer) in asked.iter().enumerate() {
-            let dialed = number >= 5;
-            if dialed {
-                script.push_back(ours(*peer, query, Phase::Dialing));
+    /// Returns the events of a GET that sends eight requests. The first five start at once, the other three need a
+    /// dial, and four get a response.
+    fn generate_query(&mut self) -> VecDeque<NodeEvent> {
+        let query = QueryId(self.query_count);
+        self.query_count += 1;
+        let queried = self.random_peers(8);
+
+        let mut events = VecDeque::from([NodeEvent::QueryStarted {
+            query,
+            kind: Kind::Get,
+            key: query_key(query),
+            cause: Cause::Command(query.0),
+            known: self.random_peers(20),
+        }]);
+        for (index, peer) in queried.iter().enumerate() {
+            let needs_dial = index >= 5;
+            if needs_dial {
+                events.push_back(outbound_rpc(*peer, query, Phase::Dialing));
             }
-            script.push_back(ours(*peer, query, Phase::Asked { after_dial: dialed }));
-            if number >= 4 {
-                let phase = Phase::Answered { closer: self.several(20), unroutable: 0 };
-                script.push_back(ours(asked[number - 4], query, phase));
+            events.push_back(outbound_rpc(*peer, query, Phase::Asked { after_dial: needs_dial }));
+            if index >= 4 {
+                let phase = Phase::Answered { closer: self.random_peers(20), unroutable: 0 };
+                events.push_back(outbound_rpc(queried[index - 4], query, phase));
             }
         }
-        script.push_back(Event::Node(NodeEvent::RecordFound {
+
+        events.push_back(NodeEvent::RecordFound { query, peer: Some(queried[3]), value: b"the value".to_vec() });
+        events.push_back(NodeEvent::QueryFinished {
             query,
-            peer: Some(asked[3]),
-            value: b"the value".to_vec(),
-        }));
-        let outcome = Outcome::default();
-        script.push_back(Event::Node(NodeEvent::QueryFinished { query, asked: 8, answered: 4, failed: 0, outcome }));
-        script
+            asked: 8,
+            answered: 4,
+            failed: 0,
+            outcome: Outcome::default(),
+        });
+        events
     }
 
-    fn connection(&mut self) -> Event {
-        let at = self.random.usize(0..self.peers.len());
-        self.connected[at] = !self.connected[at];
-        let peer = self.peers[at];
-        if !self.connected[at] {
-            return Event::Node(NodeEvent::Disconnected { peer, failure: Failure::Idle(Duration::from_secs(120)) });
+    fn toggle_random_connection(&mut self) -> NodeEvent {
+        let index = self.rng.usize(0..self.peers.len());
+        let peer = self.peers[index];
+        self.connected[index] = !self.connected[index];
+
+        if self.connected[index] {
+            let direction = if self.rng.bool() { Direction::In } else { Direction::Out };
+            NodeEvent::Connected { peer, direction, address: self.random_address() }
+        } else {
+            NodeEvent::Disconnected { peer, failure: Failure::Idle(Duration::from_secs(120)) }
         }
-        let direction = if self.random.bool() { Direction::In } else { Direction::Out };
-        Event::Node(NodeEvent::Connected { peer, direction, address: self.address() })
     }
 
     fn random_peer(&mut self) -> PeerId {
-        self.peers[self.random.usize(0..self.peers.len())]
+        self.peers[self.rng.usize(0..self.peers.len())]
     }
 
-    fn several(&mut self, how_many: usize) -> Vec<PeerId> {
-        self.random.choose_multiple(self.peers.iter().copied(), how_many)
+    fn random_peers(&mut self, count: usize) -> Vec<PeerId> {
+        self.rng.choose_multiple(self.peers.iter().copied(), count)
     }
 
-    fn address(&mut self) -> Multiaddr {
-        let (host, port) = (self.random.u8(1..=254), self.random.u16(4_001..4_021));
-        format!("/ip4/10.1.2.{host}/tcp/{port}").parse().expect("a multiaddr")
-    }
-}
-
-fn ours(peer: PeerId, query: QueryId, phase: Phase) -> Event {
-    let (direction, kind, key) = (Direction::Out, RpcKind::GetValue, Some(key_of(query.0)));
-    Event::Node(NodeEvent::Rpc(Rpc { direction, kind, phase, peer, key, query: Some(query), late: false, reply: None }))
-}
-
-fn print_mix(ring: &[Event]) {
-    let mut mix: BTreeMap<&str, usize> = BTreeMap::new();
-    for event in ring {
-        *mix.entry(name(event)).or_default() += 1;
-    }
-    println!("the mix of {} events:", ring.len());
-    for (name, count) in mix {
-        println!("{:>9.1} %  {name}", count as f64 * 100.0 / ring.len() as f64);
+    fn random_address(&mut self) -> Multiaddr {
+        let host = self.rng.u8(1..=254);
+        let port = self.rng.u16(4_001..4_021);
+        format!("/ip4/10.1.2.{host}/tcp/{port}").parse().expect("valid multiaddr")
     }
 }
 
-fn name(event: &Event) -> &'static str {
+fn outbound_rpc(peer: PeerId, query: QueryId, phase: Phase) -> NodeEvent {
+    NodeEvent::Rpc(Rpc {
+        direction: Direction::Out,
+        kind: RpcKind::GetValue,
+        phase,
+        peer,
+        key: Some(query_key(query)),
+        query: Some(query),
+        late: false,
+        reply: None,
+    })
+}
+
+fn print_event_mix(events: &[Event]) {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for event in events {
+        *counts.entry(category(event)).or_default() += 1;
+    }
+
+    println!("the mix of {} events:", events.len());
+    for (category, count) in counts {
+        println!("{:>9.1} %  {category}", count as f64 * 100.0 / events.len() as f64);
+    }
+}
+
+fn category(event: &Event) -> &'static str {
     match event {
         Event::Node(NodeEvent::Rpc(Rpc { direction: Direction::In, .. })) => "requests received",
         Event::Node(NodeEvent::Rpc(Rpc { phase: Phase::Answered { .. }, .. })) => "responses with 20 closer peers",

@@ -1,10 +1,11 @@
-//! Measures how long it takes to play a recording of a million events to its end, and to jump within it; and how much
-//! memory that needs. Also how long `kadscope check` takes.
+//! Measures the time and memory needed to play, seek in, and check a recording of a million events.
 //!
-//! `cargo bench --bench replay`. The events come from a real session in a demo network, repeated with other query
-//! numbers. The keys stay the same: otherwise each lookup would break rules, and their list would take memory.
+//! The recording repeats a real session in a demo network with new query IDs. The keys stay the same. Otherwise every
+//! lookup would violate the rules of `kadscope check`, and the list of violations would distort the memory use.
+//!
+//! Run it with `cargo bench --bench replay`.
 
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 #[path = "../tests/suite/common/memory.rs"]
 mod memory;
@@ -14,12 +15,12 @@ use std::{
     io::{self, BufWriter, Write as _},
     path::Path,
     process::Command,
-    time::{Duration, Instant},
+    time::Instant,
 };
 
 use kadscope::check::{self, Config};
 use kadscope_engine::{
-    dht::{Cause, Event, NodeEvent, QueryId, Rpc, Timestamp},
+    dht::{Cause, Event, NodeEvent, Rpc, Timestamp},
     recording::{
         Player,
         line::{Derived, Encoder, Read, read},
@@ -29,106 +30,140 @@ use kadscope_engine::{
 };
 use memory::resident;
 
-/// Events in the recording.
-const MILLION: u64 = 1_000_000;
+/// The number of events in the recording.
+const EVENT_COUNT: u64 = 1_000_000;
+/// The number of random seeks that are timed.
+const SEEK_COUNT: usize = 200;
+/// How much query and command IDs grow with each repetition. This must exceed every ID of the original session.
+const IDS_PER_REPETITION: u64 = 1_000;
 
 fn main() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (session, path) = (folder.path().join("session.jsonl"), folder.path().join("million.jsonl"));
-    record(&session);
-    let size = multiply(&session, &path);
-    println!("{MILLION} events, {} MB", size / 1_000_000);
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    let session_path = dir.path().join("session.jsonl");
+    let recording_path = dir.path().join("million.jsonl");
+    record_session(&session_path);
+    let size = write_repeated(&read_events(&session_path), &recording_path);
+    println!("{EVENT_COUNT} events, {} MB", size / 1_000_000);
 
-    check(&path);
-    let before = resident();
+    measure_check(&recording_path);
+    measure_player(&recording_path);
+}
+
+fn measure_player(path: &Path) {
+    let memory_before = resident();
     let start = Instant::now();
-    let mut player = Player::open(&path, Past::default()).expect("is a recording");
-    let opened = start.elapsed();
+    let mut player = Player::open(path, Past::default()).expect("failed to open recording");
+    let open_time = start.elapsed();
     player.to_end();
-    let to_end = start.elapsed();
-    assert_eq!(player.place().0, MILLION, "all are played");
-    println!("opened after {opened:.1?}, played to the end after {to_end:.2?}; target: 2 s");
-    println!("memory: {} MB more", resident().saturating_sub(before) / 1024);
+    let play_time = start.elapsed();
+    assert_eq!(player.place().0, EVENT_COUNT, "not all events were played");
+    println!("opened after {open_time:.1?}, played to the end after {play_time:.2?}; target: 2 s");
+    println!("memory: {} MB more", resident().saturating_sub(memory_before) / 1024);
 
     let mut rng = fastrand::Rng::with_seed(7);
-    let mut jumps: Vec<Duration> = (0..200)
-        .map(|_| {
-            let to = rng.u64(..MILLION);
-            let start = Instant::now();
-            player.to_event(to);
-            start.elapsed()
-        })
-        .collect();
-    jumps.sort_unstable();
-    println!("jumps: half within {:.1?}, all within {:.1?}; target: 300 ms", jumps[100], jumps[199]);
-    println!("memory: {} MB more", resident().saturating_sub(before) / 1024);
+    let mut seek_times = Vec::with_capacity(SEEK_COUNT);
+    for _ in 0..SEEK_COUNT {
+        let target = rng.u64(..EVENT_COUNT);
+        let start = Instant::now();
+        player.to_event(target);
+        seek_times.push(start.elapsed());
+    }
+
+    seek_times.sort_unstable();
+    let median = seek_times[SEEK_COUNT / 2];
+    let max = seek_times[SEEK_COUNT - 1];
+    println!("jumps: half within {median:.1?}, all within {max:.1?}; target: 300 ms");
+    println!("memory: {} MB more", resident().saturating_sub(memory_before) / 1024);
 }
 
-/// Measures `kadscope check`, beside the time that reading alone takes.
-fn check(path: &Path) {
+/// Compares the time of `kadscope check` with the time it takes just to read the file.
+fn measure_check(path: &Path) {
     let start = Instant::now();
-    let lines = stream(File::open(path).expect("is there")).expect("is a recording").count();
-    let read = start.elapsed();
-    let (before, start) = (resident(), Instant::now());
-    let files = vec![path.to_owned()];
-    let config = Config { files, rules: None, k: None, alpha: None, is_json: false, is_quiet: true };
-    let outcome = check::run(&config, io::stdout()).expect("can be printed");
-    let (checked, more) = (start.elapsed(), resident().saturating_sub(before) / 1024);
-    println!("{lines} lines read in {read:.2?}, checked in {checked:.2?} ({outcome:?}), with {more} MB more");
+    let lines = stream(File::open(path).expect("failed to open file")).expect("failed to open recording").count();
+    let read_time = start.elapsed();
+
+    let memory_before = resident();
+    let start = Instant::now();
+    let config =
+        Config { files: vec![path.to_owned()], rules: None, k: None, alpha: None, is_json: false, is_quiet: true };
+    let outcome = check::run(&config, io::stdout()).expect("failed to write to stdout");
+    let check_time = start.elapsed();
+    let added_mb = resident().saturating_sub(memory_before) / 1024;
+
+    println!(
+        "{lines} lines read in {read_time:.2?}, checked in {check_time:.2?} ({outcome:?}), with {added_mb} MB more"
+    );
 }
 
-/// Records a session of the real program.
-fn record(to: &Path) {
+/// Runs kadscope with a mix of queries, and records its events to `path`.
+fn record_session(path: &Path) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
     command.args(["run", "--demo", "1000", "--json", "--seed", "7"]);
-    for n in 0..30 {
-        command.args(["-c", &format!("put k{n} value {n}"), "-c", &format!("get k{n}"), "-c", &format!("get none{n}")]);
+    for index in 0..30 {
+        command.args(["-c", &format!("put k{index} value {index}")]);
+        command.args(["-c", &format!("get k{index}")]);
+        command.args(["-c", &format!("get none{index}")]);
     }
-    let file = File::create(to).expect("can be written");
-    command.stdout(file).status().expect("runs");
+
+    let file = File::create(path).expect("failed to create file");
+    command.stdout(file).status().expect("failed to start the process");
 }
 
-/// Writes a million events by repeating those of a session. Returns the number of bytes.
-fn multiply(from: &Path, to: &Path) -> u64 {
-    let text = std::fs::read(from).expect("is there");
-    let mut events = Vec::new();
-    for line in text.split_inclusive(|byte| *byte == b'\n') {
-        if let Ok(Read::Event(at, event)) = read(line) {
-            events.push((at, event));
-        }
-    }
-    let first = events.iter().position(|(_, event)| matches!(event, Event::Command { .. })).expect("a command");
-    let (length, queries) = (events[events.len() - 1].0.0, 1_000);
-    let mut out = BufWriter::new(File::create(to).expect("can be written"));
-    let mut encoder = Encoder::default();
-    let mut bytes = 0;
-    for n in 0..MILLION {
-        let n = usize::try_from(n).expect("small");
-        let (lap, at) = match n.checked_sub(first) {
-            None => (0, n),
-            Some(n) => ((n / (events.len() - first)) as u64, first + n % (events.len() - first)),
-        };
-        let (time, mut event) = events[at].clone();
-        match &mut event {
-            Event::Command { n, .. } => *n += lap * queries,
-            Event::Node(NodeEvent::QueryStarted { query, cause, .. }) => {
-                query.0 += lap * queries;
-                if let Cause::Command(n) = cause {
-                    *n += lap * queries;
-                }
-            }
-            Event::Truth { query, .. }
-            | Event::Node(
-                NodeEvent::Rpc(Rpc { query: Some(query), .. })
-                | NodeEvent::RecordFound { query, .. }
-                | NodeEvent::QueryFinished { query, .. },
-            ) => *query = QueryId(query.0 + lap * queries),
-            _ => {}
-        }
-        let line = encoder.lines(Timestamp(time.0 + lap * length), &event, &Derived::Nothing);
-        bytes += line.len() as u64;
-        out.write_all(line).expect("can be written");
-    }
-    out.flush().expect("can be written");
+fn read_events(path: &Path) -> Vec<(Timestamp, Event)> {
+    let bytes = std::fs::read(path).expect("failed to read file");
     bytes
+        .split_inclusive(|byte| *byte == b'\n')
+        .filter_map(|line| match read(line) {
+            Ok(Read::Event(time, event)) => Some((time, event)),
+            _ => None,
+        })
+        .collect()
+}
+
+/// Writes a recording of `EVENT_COUNT` events, and returns its size in bytes.
+///
+/// The events before the first command are written once, and the rest are repeated.
+fn write_repeated(events: &[(Timestamp, Event)], path: &Path) -> u64 {
+    let first_command =
+        events.iter().position(|(_, event)| matches!(event, Event::Command { .. })).expect("the session has commands");
+    let (preamble, body) = events.split_at(first_command);
+    let (end_time, _) = events.last().expect("the session is not empty");
+
+    let preamble = preamble.iter().map(|entry| (0, entry));
+    let repetitions = (0..).flat_map(|repetition| body.iter().map(move |entry| (repetition, entry)));
+    let event_count = usize::try_from(EVENT_COUNT).expect("the count fits into usize");
+
+    let mut writer = BufWriter::new(File::create(path).expect("failed to create file"));
+    let mut encoder = Encoder::default();
+    let mut size = 0;
+    for (repetition, (time, event)) in preamble.chain(repetitions).take(event_count) {
+        let mut event = event.clone();
+        offset_ids(&mut event, repetition * IDS_PER_REPETITION);
+
+        let line = encoder.lines(Timestamp(time.0 + repetition * end_time.0), &event, &Derived::Nothing);
+        size += line.len() as u64;
+        writer.write_all(line).expect("failed to write file");
+    }
+    writer.flush().expect("failed to write file");
+    size
+}
+
+/// Adds `offset` to the query and command IDs in an event.
+fn offset_ids(event: &mut Event, offset: u64) {
+    match event {
+        Event::Command { n: command_id, .. } => *command_id += offset,
+        Event::Node(NodeEvent::QueryStarted { query, cause, .. }) => {
+            query.0 += offset;
+            if let Cause::Command(command_id) = cause {
+                *command_id += offset;
+            }
+        }
+        Event::Truth { query, .. }
+        | Event::Node(
+            NodeEvent::Rpc(Rpc { query: Some(query), .. })
+            | NodeEvent::RecordFound { query, .. }
+            | NodeEvent::QueryFinished { query, .. },
+        ) => query.0 += offset,
+        _ => {}
+    }
 }

@@ -1,9 +1,10 @@
-//! Memory of `kadscope serve` while others send it a million requests, and how far a window lags behind.
+//! Measures the memory use of `kadscope serve` while it handles a million requests, and how far an attached viewer lags
+//! behind.
 //!
-//! `cargo bench --bench serve`, or `cargo bench --bench serve -- 10000` for fewer requests.
+//! Run it with `cargo bench --bench serve`, or with `cargo bench --bench serve -- 10000` for fewer requests.
 
 #![cfg(unix)]
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 #[path = "../tests/suite/common/mod.rs"]
 mod common;
@@ -11,6 +12,7 @@ mod common;
 use std::{
     env, fs,
     io::{BufRead as _, BufReader},
+    net::TcpStream,
     os::unix::net::UnixStream,
     process::{Command, Stdio},
     sync::{
@@ -22,62 +24,89 @@ use std::{
 };
 
 use common::{
-    hand::{ScriptedClient, field, message},
+    hand::{FIND_NODE, KEY, ScriptedClient, field, message},
     memory::resident_of,
 };
 use futures::{StreamExt as _, stream};
 
-/// Default number of requests.
-const REQUESTS: u64 = 1_000_000;
-/// Requests in flight: kad answers at most 32 at once over one connection.
-const AT_ONCE: usize = 24;
-const FIND_NODE: u8 = 4;
+/// The number of requests that are sent if no argument is given.
+const DEFAULT_REQUEST_COUNT: u64 = 1_000_000;
+/// The number of requests in flight. kad handles at most 32 at once on one connection.
+const MAX_CONCURRENT_REQUESTS: usize = 24;
+/// The requests are sent in this many batches, with a line of results after each.
+const BATCH_COUNT: u64 = 10;
+
+/// Statistics that the viewer thread shares with the main task.
+#[derive(Default)]
+struct ViewerStats {
+    lines: AtomicU64,
+    /// The longest lag since the main task last reset this value.
+    max_lag_micros: AtomicU64,
+}
 
 #[tokio::main]
 async fn main() {
-    let requests = env::args().skip(1).find_map(|argument| argument.parse().ok()).unwrap_or(REQUESTS);
-    let folder = tempfile::tempdir().expect("a folder");
-    let (socket, port) = (folder.path().join("socket"), common::free_port());
+    let request_count = env::args().skip(1).find_map(|argument| argument.parse().ok()).unwrap_or(DEFAULT_REQUEST_COUNT);
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    let socket_path = dir.path().join("socket");
+    let port = common::free_port();
     let address = format!("/ip4/127.0.0.1/tcp/{port}");
-    let mut node = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    node.env("KADSCOPE_CONFIG", "").args(["serve", "--no-mdns", "--listen", &address, "--socket"]).arg(&socket);
-    let mut node = node.stderr(Stdio::null()).spawn().expect("it starts");
-    while fs::metadata(&socket).is_err() || std::net::TcpStream::connect(("127.0.0.1", port)).is_err() {
+
+    let mut server = Command::new(env!("CARGO_BIN_EXE_kadscope"))
+        .env("KADSCOPE_CONFIG", "")
+        .args(["serve", "--no-mdns", "--listen", &address, "--socket"])
+        .arg(&socket_path)
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("failed to start the process");
+    while fs::metadata(&socket_path).is_err() || TcpStream::connect(("127.0.0.1", port)).is_err() {
         thread::sleep(Duration::from_millis(10));
     }
-    let (lines, longest) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
-    let window = UnixStream::connect(&socket).expect("it listens");
-    let (seen, lag) = (Arc::clone(&lines), Arc::clone(&longest));
-    thread::spawn(move || watch(&window, &seen, &lag));
 
-    let client = ScriptedClient::connect(address.parse().expect("an address")).await;
-    let begun = Instant::now();
-    for part in 1..=10 {
-        let key = |number: u64| message(FIND_NODE, &[field(2, format!("key {part} {number}").into_bytes())]);
-        let asked = stream::iter(0..requests / 10).map(|number| client.ask(key(number)));
-        asked.buffer_unordered(AT_ONCE).for_each(|_| async {}).await;
+    let stats = Arc::new(ViewerStats::default());
+    let viewer = UnixStream::connect(&socket_path).expect("failed to attach to the server");
+    thread::spawn({
+        let stats = Arc::clone(&stats);
+        move || run_viewer(&viewer, &stats)
+    });
+
+    let client = ScriptedClient::connect(address.parse().expect("valid multiaddr")).await;
+    let start = Instant::now();
+    for batch in 1..=BATCH_COUNT {
+        let request = |index: u64| message(FIND_NODE, &[field(KEY, format!("key {batch} {index}").into_bytes())]);
+        stream::iter(0..request_count / BATCH_COUNT)
+            .map(|index| client.ask(request(index)))
+            .buffer_unordered(MAX_CONCURRENT_REQUESTS)
+            .for_each(|_| async {})
+            .await;
+
         println!(
             "{:>9} requests after {:>4} s: {} MB, {} lines seen, longest lag {} ms",
-            part * requests / 10,
-            begun.elapsed().as_secs(),
-            resident_of(&node.id().to_string()) / 1024,
-            lines.load(Relaxed),
-            longest.swap(0, Relaxed) / 1000,
+            batch * request_count / BATCH_COUNT,
+            start.elapsed().as_secs(),
+            resident_of(&server.id().to_string()) / 1024,
+            stats.lines.load(Relaxed),
+            stats.max_lag_micros.swap(0, Relaxed) / 1000,
         );
     }
-    node.kill().expect("it runs");
-    node.wait().expect("it runs");
+
+    server.kill().expect("failed to kill kadscope");
+    server.wait().expect("failed to wait for the process");
 }
 
-/// Counts the lines, and notes how much later than their events they arrive: the longest time since the last look.
-fn watch(window: &UnixStream, lines: &AtomicU64, longest: &AtomicU64) {
-    let mut began = None;
-    for line in BufReader::new(window).lines().map_while(Result::ok) {
-        let line: serde_json::Value = serde_json::from_str(&line).expect("JSON");
-        let at = Duration::from_secs_f64(line["t"].as_f64().expect("a time"));
-        let (first, since): (Duration, Instant) = *began.get_or_insert_with(|| (at, Instant::now()));
-        let lag = since.elapsed().saturating_sub(at.saturating_sub(first));
-        longest.fetch_max(u64::try_from(lag.as_micros()).unwrap_or(u64::MAX), Relaxed);
-        lines.fetch_add(1, Relaxed);
+/// Reads the event stream, counts its lines, and tracks how late they arrive.
+///
+/// The server has its own clock, so the lag is measured relative to the first line.
+fn run_viewer(socket: &UnixStream, stats: &ViewerStats) {
+    let mut first_line = None;
+    for line in BufReader::new(socket).lines().map_while(Result::ok) {
+        let event: serde_json::Value = serde_json::from_str(&line).expect("valid JSON");
+        let event_time = Duration::from_secs_f64(event["t"].as_f64().expect("`t` is a number"));
+
+        let (first_event_time, first_arrival) = *first_line.get_or_insert_with(|| (event_time, Instant::now()));
+        let lag = first_arrival.elapsed().saturating_sub(event_time.saturating_sub(first_event_time));
+
+        stats.max_lag_micros.fetch_max(u64::try_from(lag.as_micros()).unwrap_or(u64::MAX), Relaxed);
+        stats.lines.fetch_add(1, Relaxed);
     }
 }

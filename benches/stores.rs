@@ -1,10 +1,12 @@
-//! Measures how many of the peers that count as sent or acknowledged hold the record: 50 values and 50 provider records
-//! in settled networks with 150 ms latency, also if the connections have closed between the lookup and the store
-//! requests.
+//! Measures how many of the peers that a `put` or `provide` reports as successful really hold the record.
 //!
-//! `cargo bench --bench stores` measures 200 and 1,000 nodes, `cargo bench --bench stores -- 500` another size.
+//! Each run stores 50 values and 50 provider records in a settled network with 150 ms of latency. In some runs, the
+//! connections close between the lookup and the store requests.
+//!
+//! `cargo bench --bench stores` uses 200 and 1,000 nodes. Pass other sizes as arguments:
+//! `cargo bench --bench stores -- 500`.
 
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 #[path = "../tests/suite/common/mod.rs"]
 mod common;
@@ -20,81 +22,94 @@ use kadscope_engine::{
 };
 use libp2p::identity::Keypair;
 
-/// Number of values, and also of provider records.
-const ROUNDS: usize = 50;
-/// One-way latency between nodes.
-const LATENCY: Duration = Duration::from_millis(150);
-/// The pause before each step, longer than the default idle timeout.
-const PAUSE: Duration = Duration::from_secs(15);
-/// An idle timeout with which a connection often closes before it is used again.
-const SHORT: Duration = Duration::from_secs(1);
-/// How long the last requests may take to arrive.
-const ARRIVAL: Duration = Duration::from_secs(3);
+/// The number of values, and of provider records, that each run stores.
+const RECORD_COUNT: usize = 50;
+const ONE_WAY_LATENCY: Duration = Duration::from_millis(150);
+/// The delay before each step. It is longer than the default idle timeout.
+const STEP_DELAY: Duration = Duration::from_secs(15);
+/// An idle timeout so short that a connection often closes before it is used again.
+const SHORT_IDLE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long to wait for the last requests to arrive.
+const SETTLE_TIME: Duration = Duration::from_secs(3);
 
 #[tokio::main]
 async fn main() {
-    let asked: Vec<usize> = env::args().skip(1).filter_map(|argument| argument.parse().ok()).collect();
+    let mut sizes: Vec<usize> = env::args().skip(1).filter_map(|argument| argument.parse().ok()).collect();
+    if sizes.is_empty() {
+        sizes = vec![200, 1_000];
+    }
+
     println!(
         "{:>6}  {:>6}  {:>12}  {:>8}  {:>16}  {:>16}",
         "nodes", "idle", "before steps", "", "of those asked", "are held"
     );
-    for nodes in if asked.is_empty() { vec![200, 1_000] } else { asked } {
-        for (idle, pause) in [(Policy::DEMO.idle, None), (Policy::DEMO.idle, Some(PAUSE)), (SHORT, None)] {
-            measure(nodes, idle, pause).await;
+    for node_count in sizes {
+        for (idle, step_delay) in
+            [(Policy::DEMO.idle, None), (Policy::DEMO.idle, Some(STEP_DELAY)), (SHORT_IDLE_TIMEOUT, None)]
+        {
+            measure(node_count, idle, step_delay).await;
         }
     }
 }
 
-async fn measure(nodes: usize, idle: Duration, pause: Option<Duration>) {
-    let mut config = demo::Config::new(nodes, 7, Config::new(Keypair::generate_ed25519()));
-    config.latency = LATENCY;
+async fn measure(node_count: usize, idle: Duration, step_delay: Option<Duration>) {
+    let mut config = demo::Config::new(node_count, 7, Config::new(Keypair::generate_ed25519()));
+    config.latency = ONE_WAY_LATENCY;
     config.node.policy.idle = idle;
     let mut network = Watched::demo_with(config).await;
-    match pause {
-        None => one_by_one(&mut network).await,
-        Some(pause) => step_by_step(&mut network, pause).await,
+
+    match step_delay {
+        None => store_sequentially(&mut network).await,
+        Some(step_delay) => store_with_stepping(&mut network, step_delay).await,
     }
-    network.wait(ARRIVAL).await;
+    network.wait(SETTLE_TIME).await;
+
     for (kind, holding) in [(Kind::Put, Holding::Value), (Kind::Provide, Holding::Provider)] {
-        let (mut asked, mut counted, mut held) = (0, 0, 0);
+        let mut attempted = 0;
+        let mut reported = 0;
+        let mut held = 0;
         for query in network.state.queries.iter().filter(|query| query.kind == kind) {
-            asked += query.stores as usize;
-            counted += query.stored.len();
-            held += held_of(&network, query, holding);
+            attempted += query.stores as usize;
+            reported += query.stored.len();
+            held += count_actual_holders(&network, query, holding);
         }
-        let pause = pause.map_or_else(|| "-".to_owned(), |pause| format!("{} s", pause.as_secs()));
-        let (word, idle) = (kind.word(), idle.as_secs());
+
+        let step_delay = step_delay.map_or_else(|| "-".to_owned(), |step_delay| format!("{} s", step_delay.as_secs()));
+        let command = kind.word();
+        let idle_secs = idle.as_secs();
         println!(
-            "{nodes:>6}  {idle:>4} s  {pause:>12}  {word:>8}  {counted:>7} of {asked:>5}  {held:>7} of {counted:>5}"
+            "{node_count:>6}  {idle_secs:>4} s  {step_delay:>12}  {command:>8}  \
+             {reported:>7} of {attempted:>5}  {held:>7} of {reported:>5}"
         );
     }
 }
 
-/// Returns how many of the peers that count as sent or acknowledged hold the record.
-fn held_of(network: &Watched, query: &Query, holding: Holding) -> usize {
+/// Returns how many of the peers that the query reports as successful really hold the record.
+fn count_actual_holders(network: &Watched, query: &Query, holding: Holding) -> usize {
     let demo = network.demo.borrow();
-    let holders: Vec<_> = demo.holders(holding, &query.key).map(|number| demo.nodes[number].peer).collect();
+    let holders: Vec<_> = demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect();
     query.stored.iter().filter(|peer| holders.contains(peer)).count()
 }
 
-async fn one_by_one(network: &mut Watched) {
-    for round in 0..ROUNDS {
-        network.line(&format!("put value{round} x")).await;
-        network.line(&format!("provide talk{round}")).await;
+async fn store_sequentially(network: &mut Watched) {
+    for index in 0..RECORD_COUNT {
+        network.line(&format!("put value{index} x")).await;
+        network.line(&format!("provide talk{index}")).await;
     }
 }
 
-/// Keeps all queries paused before each step, for longer than their connections stay open.
-async fn step_by_step(network: &mut Watched, pause: Duration) {
+/// Starts all queries on a paused node, and steps through them with a delay that lets their connections close.
+async fn store_with_stepping(network: &mut Watched, step_delay: Duration) {
     network.line("pause").await;
-    for round in 0..ROUNDS {
-        for line in [format!("put value{round} x"), format!("provide talk{round}")] {
+    for index in 0..RECORD_COUNT {
+        for line in [format!("put value{index} x"), format!("provide talk{index}")] {
             network.type_line(&line).await;
             network.until(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. }))).await;
         }
     }
+
     loop {
-        network.wait(pause).await;
+        network.wait(step_delay).await;
         if network.state.queries.iter().all(|query| query.finished.is_some()) {
             return;
         }

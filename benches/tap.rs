@@ -1,13 +1,15 @@
-//! Measures the cost of the tap: a PUT and a GET through `kadscope_tap::Tap`, compared with those of a bare
-//! `kad::Behaviour`. Also that of a kadscope node, its state and its recording.
+//! Measures the overhead that `kadscope_tap::Tap` adds to a PUT and a GET, compared with a bare `kad::Behaviour`. It
+//! also measures the overhead of a full kadscope node, of its state, and of recording.
 //!
-//! `cargo bench --bench tap`. One settled network of 200 running nodes is built once. Ten measured nodes have the
-//! same routing table, settings, behaviors and transport. They are clients, so no node sends them requests. They take
-//! turns, with a new key each round, the same for all: a PUT to its end, then a GET to its end.
+//! Run it with `cargo bench --bench tap`.
+//!
+//! Ten measured nodes share one settled network of 200 nodes, and have the same routing table, settings, behaviors and
+//! transport. They are DHT clients, so they receive no requests. In each round, they take turns running a PUT and then
+//! a GET for the same new key.
 //!
 //! ```text
-//!   recording    a session, as in the program, with all its events recorded to a file
-//!   session      the same without the file: the hub, which keeps the last minutes in memory
+//!   recording    a session as in the application, with all events recorded to a file
+//!   session      the same without a file; the hub keeps the last few minutes in memory
 //!   scraped      the same with `--metrics`, read once per second
 //!   kadscope     node::run, with a State that applies all events
 //!   asking       the same, while it keeps reading other peers' routing tables
@@ -18,16 +20,18 @@
 //!   tap + file   the same with `Tap::new(kad).record(file)`
 //! ```
 //!
-//! The first node in a round finds the others cold, so each round is followed by one in the opposite order; the two
-//! make a pair. The figure to look at is the median, over all pairs, of the ratio of the times within a pair: other
-//! load on the machine affects both of them.
+//! The first node in a round runs against cold peers, so each round is paired with one in the opposite order. The most
+//! reliable result is the median, over all pairs, of a node's time divided by that of bare kad in the same pair. Other
+//! load on the machine affects both of these times alike.
 
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "benchmarks print their results")]
 
 use std::{
+    collections::BTreeSet,
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
     num::NonZeroUsize,
+    ops::AddAssign,
     sync::Arc,
     thread,
     time::{Duration, Instant},
@@ -62,322 +66,445 @@ use tokio::{
     time::timeout,
 };
 
-/// Nodes in the network.
-const NODES: usize = 200;
-/// Pairs of rounds that are not counted, in which connections are opened.
-const WARM_UP: u32 = 10;
-/// Pairs of rounds that are counted.
-const PAIRS: u32 = 500;
-/// Leading bits that the measured nodes share: more than any of them shares with another node.
-const NEAR: u16 = 14;
+/// The number of nodes in the network, not counting the measured ones.
+const NETWORK_SIZE: usize = 200;
+/// The names of the measured nodes, in the order in which they run.
+const NODE_NAMES: [&str; 10] =
+    ["recording", "session", "kadscope", "no state", "plain", "asking", "bare kad", "tap", "tap + file", "scraped"];
+/// The index of the node that all others are compared with.
+const BASELINE_INDEX: usize = 6;
+/// The number of initial pairs of rounds that are discarded, because they open the connections.
+const WARM_UP_PAIRS: u32 = 10;
+const MEASURED_PAIRS: u32 = 500;
+/// The common prefix length of the measured nodes. It is longer than the prefix they share with any other node.
+const MEASURED_NODES_CPL: u16 = 14;
 
 #[tokio::main]
 async fn main() {
     let network = Network::start().await;
-    let mut recording = InSession::start(&network, 3, true).await;
-    let mut session = InSession::start(&network, 5, false).await;
-    let mut tapped = Tapped::start(&network, 0, true, Policy::DEMO).await;
-    let mut unkept = Tapped::start(&network, 1, false, Policy::DEMO).await;
-    let mut plain = Tapped::start(&network, 4, true, Policy::PLAIN).await;
-    let mut asking = Asking::start(&network, 6).await;
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut bare = Bare::start(&network, 2, Either::Left).await;
-    let mut tap = Bare::start(&network, 7, |kad| Either::Right(Tap::new(kad))).await;
-    let recorded = |kad| Either::Right(Tap::new(kad).record(folder.path().join("lines")).expect("a file"));
-    let mut listening = Bare::start(&network, 8, recorded).await;
-    let mut scraped = InSession::start(&network, 9, false).await;
-    let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
-    let metrics = listener.address();
-    listener.serve(scraped.observed.clone()).expect("it can be waited for");
-    thread::spawn(move || scrape(metrics));
-    let mut times: [Vec<Times>; 10] = Default::default();
-    for pair in 0..WARM_UP + PAIRS {
-        let (round, back) = (2 * pair, 2 * pair + 1);
-        let mut both = [
-            recording.round(round).await,
-            session.round(round).await,
-            tapped.round(round).await,
-            unkept.round(round).await,
-            plain.round(round).await,
-            asking.round(round).await,
-            bare.round(round).await,
-            tap.round(round).await,
-            listening.round(round).await,
-            scraped.round(round).await,
+    let mut recording = SessionNode::start(&network, 3, Recording::ToFile).await;
+    let mut session = SessionNode::start(&network, 5, Recording::Off).await;
+    let mut kadscope = EngineNode::start(&network, 0, EventHandling::ApplyToState, Policy::DEMO).await;
+    let mut stateless = EngineNode::start(&network, 1, EventHandling::Discard, Policy::DEMO).await;
+    let mut plain = EngineNode::start(&network, 4, EventHandling::ApplyToState, Policy::PLAIN).await;
+    let mut probing = ProbingNode::start(&network, 6).await;
+
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    let mut bare = SwarmNode::start(&network, 2, Either::Left).await;
+    let mut tap = SwarmNode::start(&network, 7, |kad| Either::Right(Tap::new(kad))).await;
+    let tap_with_file =
+        |kad| Either::Right(Tap::new(kad).record(dir.path().join("lines")).expect("failed to create file"));
+    let mut recording_tap = SwarmNode::start(&network, 8, tap_with_file).await;
+
+    let mut scraped = SessionNode::start(&network, 9, Recording::Off).await;
+    let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("failed to bind a port");
+    let metrics_address = listener.address();
+    listener.serve(scraped.observed.clone()).expect("failed to start the metrics server");
+    thread::spawn(move || scrape_forever(metrics_address));
+
+    let mut samples: [Vec<Sample>; NODE_NAMES.len()] = Default::default();
+    for pair in 0..WARM_UP_PAIRS + MEASURED_PAIRS {
+        let forward = 2 * pair;
+        let mut totals = [
+            recording.run_round(forward).await,
+            session.run_round(forward).await,
+            kadscope.run_round(forward).await,
+            stateless.run_round(forward).await,
+            plain.run_round(forward).await,
+            probing.run_round(forward).await,
+            bare.run_round(forward).await,
+            tap.run_round(forward).await,
+            recording_tap.run_round(forward).await,
+            scraped.run_round(forward).await,
         ];
-        both[9] += scraped.round(back).await;
-        both[8] += listening.round(back).await;
-        both[7] += tap.round(back).await;
-        both[6] += bare.round(back).await;
-        both[5] += asking.round(back).await;
-        both[4] += plain.round(back).await;
-        both[3] += unkept.round(back).await;
-        both[2] += tapped.round(back).await;
-        both[1] += session.round(back).await;
-        both[0] += recording.round(back).await;
-        if pair >= WARM_UP {
-            times.iter_mut().zip(both).for_each(|(all, time)| all.push(time));
+
+        let reverse = forward + 1;
+        totals[9] += scraped.run_round(reverse).await;
+        totals[8] += recording_tap.run_round(reverse).await;
+        totals[7] += tap.run_round(reverse).await;
+        totals[6] += bare.run_round(reverse).await;
+        totals[5] += probing.run_round(reverse).await;
+        totals[4] += plain.run_round(reverse).await;
+        totals[3] += stateless.run_round(reverse).await;
+        totals[2] += kadscope.run_round(reverse).await;
+        totals[1] += session.run_round(reverse).await;
+        totals[0] += recording.run_round(reverse).await;
+
+        if pair >= WARM_UP_PAIRS {
+            for (node_samples, total) in samples.iter_mut().zip(totals) {
+                node_samples.push(total);
+            }
         }
     }
-    println!("{NODES} nodes, {PAIRS} pairs of rounds after {WARM_UP}; medians, for one round");
+
+    println!("{NETWORK_SIZE} nodes, {MEASURED_PAIRS} pairs of rounds after {WARM_UP_PAIRS}; medians, for one round");
     println!("{:>10}  {:>9}  {:>9}  {:>9}  {:>8}  to bare kad", "", "PUT", "GET", "PUT+GET", "requests");
-    for (name, all) in
-        ["recording", "session", "kadscope", "no state", "plain", "asking", "bare kad", "tap", "tap + file", "scraped"]
-            .into_iter()
-            .zip(&times)
-    {
-        let [put, get, both] = [|of: &Times| of.put, |of: &Times| of.get, Times::both]
-            .map(|what: fn(&Times) -> Duration| quantile(all.iter().map(|of| what(of).as_secs_f64() * 1e3 / 2.0), 2));
-        let requests = all.iter().map(|of| f64::from(of.requests)).sum::<f64>() / f64::from(2 * PAIRS);
-        let ratios = || all.iter().zip(&times[6]).map(|(of, bare)| of.both().div_duration_f64(bare.both()));
-        let [low, middle, high] = [1, 2, 3].map(|quarter| quantile(ratios(), quarter));
-        println!(
-            "{name:>10}  {put:>6.2} ms  {get:>6.2} ms  {both:>6.2} ms  {requests:>8.1}  {middle:.3} (half of the pairs: {low:.3} to {high:.3})"
-        );
+    for (name, node_samples) in NODE_NAMES.into_iter().zip(&samples) {
+        print_row(name, node_samples, &samples[BASELINE_INDEX]);
     }
     println!(
         "targets, in the median of the pairs: kadscope and tap + file at most 1.05 times bare kad, tap at most 1.02"
     );
 }
 
+/// Prints the results of one node. Each sample covers a pair of rounds.
+fn print_row(name: &str, samples: &[Sample], baseline: &[Sample]) {
+    let median_ms_per_round = |duration: fn(&Sample) -> Duration| {
+        quartile(samples.iter().map(|sample| duration(sample).as_secs_f64() * 1e3 / 2.0), 2)
+    };
+    let put = median_ms_per_round(|sample| sample.put);
+    let get = median_ms_per_round(|sample| sample.get);
+    let total = median_ms_per_round(Sample::total);
+    let requests = samples.iter().map(|sample| f64::from(sample.requests)).sum::<f64>() / f64::from(2 * MEASURED_PAIRS);
+
+    let ratios =
+        samples.iter().zip(baseline).map(|(sample, baseline)| sample.total().div_duration_f64(baseline.total()));
+    let [low, median, high] = [1, 2, 3].map(|nth| quartile(ratios.clone(), nth));
+
+    println!(
+        "{name:>10}  {put:>6.2} ms  {get:>6.2} ms  {total:>6.2} ms  {requests:>8.1}  \
+         {median:.3} (half of the pairs: {low:.3} to {high:.3})"
+    );
+}
+
 /// Reads the metrics once per second, as Prometheus would.
-fn scrape(metrics: SocketAddr) {
+fn scrape_forever(address: SocketAddr) {
     loop {
-        let mut stream = TcpStream::connect(metrics).expect("it listens");
-        stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").expect("it reads");
-        stream.read_to_end(&mut Vec::new()).expect("it responds");
+        let mut stream = TcpStream::connect(address).expect("the server should be listening");
+        stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").expect("failed to write");
+        stream.read_to_end(&mut Vec::new()).expect("failed to read the response");
         thread::sleep(Duration::from_secs(1));
     }
 }
 
-/// The duration of a round or of a pair, and the number of requests in it.
-struct Times {
+/// The duration and the request count of a single query.
+struct QueryCost {
+    duration: Duration,
+    requests: u32,
+}
+
+/// The durations and the request count of a round, or of a pair of rounds.
+struct Sample {
     put: Duration,
     get: Duration,
     requests: u32,
 }
 
-impl Times {
-    fn both(&self) -> Duration {
+impl Sample {
+    fn new(put: &QueryCost, get: &QueryCost) -> Self {
+        Self { put: put.duration, get: get.duration, requests: put.requests + get.requests }
+    }
+
+    fn total(&self) -> Duration {
         self.put + self.get
     }
 }
 
-impl std::ops::AddAssign for Times {
-    fn add_assign(&mut self, more: Self) {
-        self.put += more.put;
-        self.get += more.get;
-        self.requests += more.requests;
+impl AddAssign for Sample {
+    fn add_assign(&mut self, other: Self) {
+        self.put += other.put;
+        self.get += other.get;
+        self.requests += other.requests;
     }
 }
 
-/// Returns the number that this many quarters of the numbers are below.
-fn quantile(numbers: impl Iterator<Item = f64>, quarters: usize) -> f64 {
-    let mut numbers: Vec<f64> = numbers.collect();
-    numbers.sort_by(f64::total_cmp);
-    numbers[numbers.len() * quarters / 4]
+/// Returns the `nth` quartile of `values`. The second quartile is the median.
+fn quartile(values: impl Iterator<Item = f64>, nth: usize) -> f64 {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[values.len() * nth / 4]
 }
 
-/// The network, and what the measured nodes start with.
+/// The keys and the listen address of a node.
+struct Identity {
+    keypair: Keypair,
+    peer: PeerId,
+    address: Multiaddr,
+}
+
+impl Identity {
+    fn generate(node_index: usize) -> Self {
+        let keypair = Keypair::generate_ed25519();
+        let peer = keypair.public().to_peer_id();
+        let address = format!("/memory/{}", node_index + 1).parse().expect("valid multiaddr");
+        Self { keypair, peer, address }
+    }
+
+    /// Generates an identity so close to `other` that the same routing table fits both.
+    fn generate_near(other: &Self, node_index: usize) -> Self {
+        let position = other.position();
+        std::iter::repeat_with(|| Self::generate(node_index))
+            .find(|candidate| position.common_prefix(&candidate.position()) >= MEASURED_NODES_CPL)
+            .expect("the iterator is endless")
+    }
+
+    fn position(&self) -> Position {
+        Position::of_peer(&self.peer)
+    }
+
+    fn node_config(&self, table: Vec<(PeerId, Multiaddr)>) -> node::Config {
+        let mut config = node::Config::new(self.keypair.clone());
+        config.listen = vec![self.address.clone()];
+        config.nodes = NETWORK_SIZE;
+        config.policy = Policy::DEMO;
+        config.table = Some(table);
+        config
+    }
+}
+
+/// The running network, and the identities and routing table that the measured nodes start with.
 struct Network {
-    /// The last ten are the measured nodes.
-    nodes: Vec<(Keypair, PeerId, Multiaddr)>,
+    measured: Vec<Identity>,
     table: Vec<(PeerId, Multiaddr)>,
+    /// Each node stops when its sender is dropped.
     _inboxes: Vec<mpsc::Sender<NodeOrder>>,
 }
 
 impl Network {
     async fn start() -> Self {
-        let mut nodes: Vec<(Keypair, PeerId, Multiaddr)> = (0..=NODES).map(new_identity).collect();
-        nodes.extend([1, 2, 3, 4, 5, 6, 7, 8, 9].map(|nth| close_identity(&nodes[NODES].1, NODES + nth)));
-        let living = nodes.iter().take(NODES);
-        let mut positions: Vec<Position> = living.map(|(_, peer, _)| Position::of_peer(peer)).collect();
+        let members: Vec<_> = (0..NETWORK_SIZE).map(Identity::generate).collect();
+        let mut measured = vec![Identity::generate(NETWORK_SIZE)];
+        for index in 1..NODE_NAMES.len() {
+            measured.push(Identity::generate_near(&measured[0], NETWORK_SIZE + index));
+        }
+
+        let mut positions: Vec<_> = members.iter().map(Identity::position).collect();
         let tables = Tables::new(positions.clone(), 7);
-        let table_of = |tables: &Tables, number: usize| -> Vec<(PeerId, Multiaddr)> {
-            tables.of(number, 20).map(|at| (nodes[at].1, nodes[at].2.clone())).collect()
+        let routing_table = |tables: &Tables, node_index: usize| -> Vec<(PeerId, Multiaddr)> {
+            tables.of(node_index, 20).map(|index| (members[index].peer, members[index].address.clone())).collect()
         };
-        let (started, mut starts) = mpsc::unbounded_channel();
+
+        let (ready_tx, mut ready_rx) = mpsc::unbounded_channel();
         let mut inboxes = Vec::new();
-        for (number, asked) in nodes.iter().enumerate().take(NODES) {
-            let (inbox, commands) = mpsc::channel(1);
-            inboxes.push(inbox);
-            let started = started.clone();
-            let config = settled(asked, table_of(&tables, number));
-            let report = move |event| {
+        for (node_index, member) in members.iter().enumerate() {
+            let (orders_tx, orders_rx) = mpsc::channel(1);
+            inboxes.push(orders_tx);
+
+            let config = member.node_config(routing_table(&tables, node_index));
+            let ready_tx = ready_tx.clone();
+            let on_event = move |event| {
                 if matches!(event, Event::Node(NodeEvent::RoutingTable { .. })) {
-                    let _ = started.send(number);
+                    let _ = ready_tx.send(node_index);
                 }
             };
-            tokio::spawn(node::run(config, commands, Some(Box::new(report))));
+            tokio::spawn(node::run(config, orders_rx, Some(Box::new(on_event))));
         }
-        let mut ready = std::collections::BTreeSet::new();
-        while ready.len() < NODES {
-            ready.insert(starts.recv().await.expect("the nodes start"));
+
+        let mut ready = BTreeSet::new();
+        while ready.len() < NETWORK_SIZE {
+            ready.insert(ready_rx.recv().await.expect("a sender is alive"));
         }
-        positions.push(Position::of_peer(&nodes[NODES].1));
-        let table = table_of(&Tables::new(positions, 7), NODES);
-        Self { table, nodes, _inboxes: inboxes }
+
+        // The measured nodes all use the routing table that the first of them would have as a member.
+        positions.push(measured[0].position());
+        let table = routing_table(&Tables::new(positions, 7), NETWORK_SIZE);
+        Self { measured, table, _inboxes: inboxes }
+    }
+
+    /// Returns the configuration of the measured node at `index`.
+    fn client_config(&self, index: usize) -> node::Config {
+        let mut config = self.measured[index].node_config(self.table.clone());
+        config.mode = ModeChoice::Client;
+        config
     }
 }
 
-fn new_identity(number: usize) -> (Keypair, PeerId, Multiaddr) {
-    let identity = Keypair::generate_ed25519();
-    let peer = identity.public().to_peer_id();
-    (identity, peer, format!("/memory/{}", number + 1).parse().expect("a multiaddr"))
-}
+/// A measured node that is built on the kadscope engine.
+trait MeasuredNode {
+    /// Runs a query to completion.
+    async fn run_query(&mut self, command: NodeCommand) -> QueryCost;
 
-/// Returns a node so close to `of` that the same peers belong in the same buckets of both.
-fn close_identity(of: &PeerId, number: usize) -> (Keypair, PeerId, Multiaddr) {
-    let place = Position::of_peer(of);
-    let near = |(_, peer, _): &(Keypair, PeerId, Multiaddr)| place.common_prefix(&Position::of_peer(peer)) >= NEAR;
-    std::iter::repeat_with(|| new_identity(number)).find(near).expect("there is no end of them")
-}
-
-fn settled(identity: &(Keypair, PeerId, Multiaddr), table: Vec<(PeerId, Multiaddr)>) -> node::Config {
-    let mut config = node::Config::new(identity.0.clone());
-    config.listen = vec![identity.2.clone()];
-    (config.nodes, config.policy) = (NODES, Policy::DEMO);
-    config.table = Some(table);
-    config
-}
-
-/// A measured kadscope node.
-trait Node {
-    /// Runs a query to its end. Returns how long it took, and the number of its requests.
-    async fn query(&mut self, command: NodeCommand) -> (Duration, u32);
-
-    async fn round(&mut self, round: u32) -> Times {
+    async fn run_round(&mut self, round: u32) -> Sample {
         let key = Key::new(format!("key {round}"));
-        let (put, stores) =
-            self.query(NodeCommand::Put { key: key.clone(), value: b"value".to_vec(), in_region: false }).await;
-        let (get, asks) = self.query(NodeCommand::Get { key }).await;
-        Times { put, get, requests: stores + asks }
+        let put =
+            self.run_query(NodeCommand::Put { key: key.clone(), value: b"value".to_vec(), in_region: false }).await;
+        let get = self.run_query(NodeCommand::Get { key }).await;
+        Sample::new(&put, &get)
     }
 }
 
-/// A kadscope node whose events are applied to a state, or dropped.
-struct Tapped {
-    commands: mpsc::Sender<NodeOrder>,
-    ends: mpsc::UnboundedReceiver<u32>,
+#[derive(PartialEq)]
+enum EventHandling {
+    ApplyToState,
+    Discard,
 }
 
-impl Tapped {
-    async fn start(network: &Network, nth: usize, has_state: bool, policy: Policy) -> Self {
-        let mut config = settled(&network.nodes[NODES + nth], network.table.clone());
-        (config.mode, config.policy) = (ModeChoice::Client, policy);
-        let (commands, inbox) = mpsc::channel(16);
-        let (said, mut ends) = mpsc::unbounded_channel();
-        let (mut state, start, mut settled) = (State::new(config.session()), Instant::now(), false);
-        let report = move |event: Event| {
-            let end = match &event {
-                Event::Node(NodeEvent::QueryFinished { asked, .. }) => Some(*asked),
-                Event::Node(NodeEvent::RoutingTable { .. }) if !std::mem::replace(&mut settled, true) => Some(0),
-                _ => None,
-            };
-            if has_state {
+/// A kadscope node that runs without a session.
+struct EngineNode {
+    orders: mpsc::Sender<NodeOrder>,
+    /// Receives the request count of each finished query.
+    finished: mpsc::UnboundedReceiver<u32>,
+}
+
+impl EngineNode {
+    async fn start(network: &Network, index: usize, event_handling: EventHandling, policy: Policy) -> Self {
+        let mut config = network.client_config(index);
+        config.policy = policy;
+        let (orders_tx, orders_rx) = mpsc::channel(16);
+        let (finished_tx, finished_rx) = mpsc::unbounded_channel();
+        let (ready_tx, ready_rx) = oneshot::channel();
+
+        let mut state = State::new(config.session());
+        let mut ready_tx = Some(ready_tx);
+        let start = Instant::now();
+        let on_event = move |event: Event| {
+            if event_handling == EventHandling::ApplyToState {
                 state.apply(&event, Timestamp::from(start.elapsed()));
             }
-            if let Some(asked) = end {
-                let _ = said.send(asked);
+            match &event {
+                Event::Node(NodeEvent::QueryFinished { asked, .. }) => {
+                    let _ = finished_tx.send(*asked);
+                }
+                Event::Node(NodeEvent::RoutingTable { .. }) => {
+                    if let Some(ready_tx) = ready_tx.take() {
+                        let _ = ready_tx.send(());
+                    }
+                }
+                _ => {}
             }
         };
-        tokio::spawn(node::run(config, inbox, Some(Box::new(report))));
-        ends.recv().await.expect("it settles");
-        Self { commands, ends }
+        tokio::spawn(node::run(config, orders_rx, Some(Box::new(on_event))));
+
+        ready_rx.await.expect("the node should be running");
+        Self { orders: orders_tx, finished: finished_rx }
+    }
+
+    async fn send(&self, command_id: u64, command: NodeCommand) {
+        let order = NodeOrder::Perform(GivenCommand { n: command_id, line: String::new(), command });
+        assert!(self.orders.send(order).await.is_ok(), "the node has stopped");
     }
 }
 
-impl Node for Tapped {
-    async fn query(&mut self, command: NodeCommand) -> (Duration, u32) {
+impl MeasuredNode for EngineNode {
+    async fn run_query(&mut self, command: NodeCommand) -> QueryCost {
         let start = Instant::now();
-        let order = NodeOrder::Perform(GivenCommand { n: 1, line: String::new(), command });
-        self.commands.send(order).await.map_err(|_| "gone").expect("the node runs");
-        let asked = self.ends.recv().await.expect("the node runs");
-        (start.elapsed(), asked)
+        self.send(1, command).await;
+        let requests = self.finished.recv().await.expect("the node should be running");
+        QueryCost { duration: start.elapsed(), requests }
     }
 }
 
-/// A kadscope node that also reads other peers' routing tables.
-struct Asking {
-    node: Tapped,
-    others: Vec<(PeerId, Multiaddr)>,
-    asked: usize,
+/// A kadscope node that starts reading another peer's routing table before each query.
+struct ProbingNode {
+    node: EngineNode,
+    targets: Vec<(PeerId, Multiaddr)>,
+    probe_count: usize,
 }
 
-impl Asking {
-    async fn start(network: &Network, nth: usize) -> Self {
-        let node = Tapped::start(network, nth, true, Policy::DEMO).await;
-        Self { node, others: network.table.clone(), asked: 0 }
+impl ProbingNode {
+    async fn start(network: &Network, index: usize) -> Self {
+        let node = EngineNode::start(network, index, EventHandling::ApplyToState, Policy::DEMO).await;
+        Self { node, targets: network.table.clone(), probe_count: 0 }
     }
 }
 
-impl Node for Asking {
-    async fn query(&mut self, command: NodeCommand) -> (Duration, u32) {
-        self.asked += 1;
-        let (peer, address) = self.others[self.asked % self.others.len()].clone();
-        let target = DialTarget::Address(address.with_p2p(peer).expect("an address that names nobody"));
-        let command_of_it = NodeCommand::Ask { target, query: DirectQuery::Table };
-        let order = NodeOrder::Perform(GivenCommand {
-            n: u64::MAX - u64::try_from(self.asked).expect("few"),
-            line: String::new(),
-            command: command_of_it,
-        });
-        self.node.commands.send(order).await.map_err(|_| "gone").expect("the node runs");
-        self.node.query(command).await
+impl MeasuredNode for ProbingNode {
+    async fn run_query(&mut self, command: NodeCommand) -> QueryCost {
+        self.probe_count += 1;
+        let (peer, address) = self.targets[self.probe_count % self.targets.len()].clone();
+        let target = DialTarget::Address(address.with_p2p(peer).expect("the address has no peer ID yet"));
+
+        // Probes count their IDs down from the top, so that they never collide with the ID of the measured query.
+        let command_id = u64::MAX - self.probe_count as u64;
+        self.node.send(command_id, NodeCommand::Ask { target, query: DirectQuery::Table }).await;
+
+        self.node.run_query(command).await
     }
 }
 
-/// A kadscope node in a session, recorded to a file or not.
-struct InSession {
+enum Recording {
+    ToFile,
+    Off,
+}
+
+/// A kadscope node that runs in a session.
+struct SessionNode {
     commands: Commands,
     progress: mpsc::UnboundedReceiver<Progress>,
     observed: Observed,
-    _folder: tempfile::TempDir,
+    _dir: tempfile::TempDir,
 }
 
-impl InSession {
-    async fn start(network: &Network, nth: usize, is_recorded: bool) -> Self {
-        let mut config = settled(&network.nodes[NODES + nth], network.table.clone());
-        config.mode = ModeChoice::Client;
-        let folder = tempfile::tempdir().expect("a folder");
-        let (file, start) = (folder.path().join("session.jsonl"), Instant::now());
+impl SessionNode {
+    async fn start(network: &Network, index: usize, recording: Recording) -> Self {
+        let config = session::Config::Node(network.client_config(index));
+        let dir = tempfile::tempdir().expect("failed to create temp dir");
+        let path = dir.path().join("session.jsonl");
+        let start = Instant::now();
         let clock = Arc::new(move || Timestamp::from(start.elapsed()));
-        let begun = session::start_with(session::Config::Node(config), clock, |hub| {
-            let recorded = if is_recorded { hub.record(&file, None, None) } else { Ok(()) };
-            recorded.map(|()| hub.progress())
-        });
-        let (Session { mut observed, commands, .. }, progress) = begun.expect("can be written");
+
+        let (Session { mut observed, commands, .. }, progress) = session::start_with(config, clock, |hub| {
+            let result = match recording {
+                Recording::ToFile => hub.record(&path, None, None),
+                Recording::Off => Ok(()),
+            };
+            result.map(|()| hub.progress())
+        })
+        .expect("failed to start recording");
+
         let mut state = observed.borrow_and_update().clone();
-        state.wait_for(|state| state.buckets.entries() == network.table.len()).await.expect("it settles");
-        Self { commands, progress, observed, _folder: folder }
+        state
+            .wait_for(|state| state.buckets.entries() == network.table.len())
+            .await
+            .expect("the node should be running");
+        Self { commands, progress, observed, _dir: dir }
     }
 }
 
-impl Node for InSession {
-    async fn query(&mut self, command: NodeCommand) -> (Duration, u32) {
+impl MeasuredNode for SessionNode {
+    async fn run_query(&mut self, command: NodeCommand) -> QueryCost {
         let start = Instant::now();
-        self.commands.give(String::new(), Command::Node(command)).expect("the node runs");
-        while let Progress::Started(_) = self.progress.recv().await.expect("the node runs") {}
-        let took = start.elapsed();
+        self.commands.give(String::new(), Command::Node(command)).expect("the node should be running");
+        while let Progress::Started(_) = self.progress.recv().await.expect("the node should be running") {}
+        let duration = start.elapsed();
+
         let state = self.observed.borrow();
-        let asked = state.borrow().queries.iter().next().map_or(0, |query| query.asked);
-        (took, asked)
+        let requests = state.borrow().queries.iter().next().map_or(0, |query| query.asked);
+        QueryCost { duration, requests }
     }
 }
 
 type Kad = kad::Behaviour<MemoryStore>;
 
-/// The behaviors of a kadscope node, with bare kad or the tap.
+type MaybeTappedKad = Either<Kad, Tap<MemoryStore>>;
+
+/// The same behaviors as in a kadscope node, with either bare kad or the tap.
 #[derive(NetworkBehaviour)]
-struct Plain {
+struct NodeBehaviour {
     limits: Toggle<connection_limits::Behaviour>,
-    kad: Either<Kad, Tap<MemoryStore>>,
+    kad: MaybeTappedKad,
     identify: identify::Behaviour,
     ping: ping::Behaviour,
     mdns: Toggle<mdns::tokio::Behaviour>,
 }
 
-impl Plain {
+impl NodeBehaviour {
+    /// Creates the behaviors, with those settings of a kadscope node that affect a PUT or a GET.
+    fn new(identity: &Identity, wrap: impl FnOnce(Kad) -> MaybeTappedKad) -> Self {
+        let mut kad_config = kad::Config::new(StreamProtocol::new(PROTOCOL));
+        kad_config
+            .set_kbucket_size(kad::K_VALUE)
+            .set_replication_factor(NonZeroUsize::new(20).unwrap_or(kad::K_VALUE))
+            .set_parallelism(kad::ALPHA_VALUE)
+            .set_periodic_bootstrap_interval(None);
+        let mut kad = kad::Behaviour::with_config(identity.peer, MemoryStore::new(identity.peer), kad_config);
+        kad.set_mode(Some(kad::Mode::Client));
+
+        let identify_config = identify::Config::new("/kadscope/1.0.0".to_owned(), identity.keypair.public())
+            .with_agent_version(concat!("kadscope/", env!("CARGO_PKG_VERSION")).to_owned())
+            .with_push_listen_addr_updates(true)
+            .with_cache_size(0);
+
+        // Connection limits and mDNS are disabled, as in a demo network.
+        Self {
+            limits: None.into(),
+            kad: wrap(kad),
+            identify: identify::Behaviour::new(identify_config),
+            ping: ping::Behaviour::new(ping::Config::new()),
+            mdns: None.into(),
+        }
+    }
+
     fn kad(&mut self) -> &mut Kad {
         match &mut self.kad {
             Either::Left(kad) => kad,
@@ -386,114 +513,100 @@ impl Plain {
     }
 }
 
-/// A query for the bare node.
-enum Ask {
+/// A query for a [`SwarmNode`], with its key.
+enum SwarmQuery {
     Put(Vec<u8>),
     Get(Vec<u8>),
 }
 
-/// A bare swarm, driven by its own task like the other nodes.
-struct Bare {
-    commands: mpsc::Sender<(Ask, oneshot::Sender<u32>)>,
+struct SwarmOrder {
+    query: SwarmQuery,
+    /// Receives the number of requests when the query has finished.
+    done: oneshot::Sender<u32>,
 }
 
-impl Bare {
-    async fn start(network: &Network, nth: usize, wrap: impl FnOnce(Kad) -> Either<Kad, Tap<MemoryStore>>) -> Self {
-        let (identity, me, address) = &network.nodes[NODES + nth];
-        let mut swarm = Swarm::new(
-            TransportTimeout::new(
-                MemoryTransport::new()
-                    .upgrade(Version::V1Lazy)
-                    .authenticate(noise::Config::new(identity).expect("an identity"))
-                    .multiplex(yamux::Config::default())
-                    .boxed(),
-                Duration::from_secs(15),
-            )
-            .boxed(),
-            plain(identity, *me, wrap),
-            *me,
-            swarm::Config::with_tokio_executor().with_idle_connection_timeout(Policy::DEMO.idle),
-        );
-        swarm.listen_on(address.clone()).expect("a free memory port");
-        swarm.add_external_address(address.clone());
+/// A plain libp2p swarm. Like the other nodes, it is driven by its own task.
+struct SwarmNode {
+    orders: mpsc::Sender<SwarmOrder>,
+}
+
+impl SwarmNode {
+    async fn start(network: &Network, index: usize, wrap: impl FnOnce(Kad) -> MaybeTappedKad) -> Self {
+        let identity = &network.measured[index];
+        let transport = MemoryTransport::new()
+            .upgrade(Version::V1Lazy)
+            .authenticate(noise::Config::new(&identity.keypair).expect("failed to configure Noise"))
+            .multiplex(yamux::Config::default())
+            .boxed();
+        let transport = TransportTimeout::new(transport, Duration::from_secs(15)).boxed();
+        let config = swarm::Config::with_tokio_executor().with_idle_connection_timeout(Policy::DEMO.idle);
+        let mut swarm = Swarm::new(transport, NodeBehaviour::new(identity, wrap), identity.peer, config);
+
+        swarm.listen_on(identity.address.clone()).expect("the memory port should be free");
+        swarm.add_external_address(identity.address.clone());
         for (peer, address) in &network.table {
             swarm.behaviour_mut().kad().add_address(peer, address.clone());
         }
+
+        // The first listen address would trigger a bootstrap. Starting and finishing one by hand prevents that.
         if let Ok(id) = swarm.behaviour_mut().kad().bootstrap()
             && let Some(mut query) = swarm.behaviour_mut().kad().query_mut(&id)
         {
-            query.finish(); // the bootstrap that the first listening address triggers
+            query.finish();
         }
         while let Ok(Some(_)) = timeout(Duration::from_millis(200), swarm.next()).await {}
+
         let entries: usize = swarm.behaviour_mut().kad().kbuckets().map(|bucket| bucket.num_entries()).sum();
-        assert_eq!(entries, network.table.len(), "both have the same table");
-        let (commands, inbox) = mpsc::channel(16);
-        tokio::spawn(drive(swarm, inbox));
-        Self { commands }
+        assert_eq!(entries, network.table.len(), "all measured nodes should have the same routing table");
+
+        let (orders_tx, orders_rx) = mpsc::channel(16);
+        tokio::spawn(drive_swarm(swarm, orders_rx));
+        Self { orders: orders_tx }
     }
 
-    async fn round(&mut self, round: u32) -> Times {
+    async fn run_round(&mut self, round: u32) -> Sample {
         let key = format!("key {round}").into_bytes();
-        let (put, stores) = self.query(Ask::Put(key.clone())).await;
-        let (get, asks) = self.query(Ask::Get(key)).await;
-        Times { put, get, requests: stores + asks }
+        let put = self.run_query(SwarmQuery::Put(key.clone())).await;
+        let get = self.run_query(SwarmQuery::Get(key)).await;
+        Sample::new(&put, &get)
     }
 
-    async fn query(&mut self, ask: Ask) -> (Duration, u32) {
-        let (said, end) = oneshot::channel();
+    async fn run_query(&mut self, query: SwarmQuery) -> QueryCost {
+        let (done_tx, done_rx) = oneshot::channel();
         let start = Instant::now();
-        self.commands.send((ask, said)).await.expect("the node runs");
-        let asked = end.await.expect("the node runs");
-        (start.elapsed(), asked)
+        self.orders.send(SwarmOrder { query, done: done_tx }).await.expect("the node should be running");
+        let requests = done_rx.await.expect("the node should be running");
+        QueryCost { duration: start.elapsed(), requests }
     }
 }
 
-/// Returns the behaviors of a kadscope node, with the settings that matter for a PUT or a GET.
-fn plain(identity: &Keypair, me: PeerId, wrap: impl FnOnce(Kad) -> Either<Kad, Tap<MemoryStore>>) -> Plain {
-    let mut settings = kad::Config::new(StreamProtocol::new(PROTOCOL));
-    settings
-        .set_kbucket_size(kad::K_VALUE)
-        .set_replication_factor(NonZeroUsize::new(20).unwrap_or(kad::K_VALUE))
-        .set_parallelism(kad::ALPHA_VALUE)
-        .set_periodic_bootstrap_interval(None);
-    let mut kad = kad::Behaviour::with_config(me, MemoryStore::new(me), settings);
-    kad.set_mode(Some(kad::Mode::Client));
-    let agent = identify::Config::new("/kadscope/1.0.0".to_owned(), identity.public())
-        .with_agent_version(concat!("kadscope/", env!("CARGO_PKG_VERSION")).to_owned())
-        .with_push_listen_addr_updates(true)
-        .with_cache_size(0);
-    Plain {
-        limits: None.into(), // as in a demo network
-        kad: wrap(kad),
-        identify: identify::Behaviour::new(agent),
-        ping: ping::Behaviour::new(ping::Config::new()),
-        mdns: None.into(),
+fn start_query(kad: &mut Kad, query: SwarmQuery) -> kad::QueryId {
+    match query {
+        SwarmQuery::Put(key) => {
+            let record = Record { key: key.into(), value: b"value".to_vec(), publisher: None, expires: None };
+            kad.put_record(record, Quorum::All).expect("the local store should accept the record")
+        }
+        SwarmQuery::Get(key) => kad.get_record(RecordKey::from(key)),
     }
 }
 
-async fn drive(mut swarm: Swarm<Plain>, mut inbox: mpsc::Receiver<(Ask, oneshot::Sender<u32>)>) {
-    let mut waiting: Option<(kad::QueryId, oneshot::Sender<u32>)> = None;
+/// Polls the swarm and runs one query at a time, until the channel closes.
+async fn drive_swarm(mut swarm: Swarm<NodeBehaviour>, mut orders: mpsc::Receiver<SwarmOrder>) {
+    let mut running: Option<(kad::QueryId, oneshot::Sender<u32>)> = None;
     loop {
         tokio::select! {
-            asked = inbox.recv() => {
-                let Some((ask, said)) = asked else { return };
-                let kad = swarm.behaviour_mut().kad();
-                let id = match ask {
-                    Ask::Put(key) => {
-                        let record = Record { key: key.into(), value: b"value".to_vec(), publisher: None, expires: None };
-                        kad.put_record(record, Quorum::All).expect("it is kept")
-                    }
-                    Ask::Get(key) => kad.get_record(RecordKey::from(key)),
-                };
-                waiting = Some((id, said));
+            order = orders.recv() => {
+                let Some(SwarmOrder { query, done }) = order else { return };
+                let id = start_query(swarm.behaviour_mut().kad(), query);
+                running = Some((id, done));
             }
             event = swarm.select_next_some() => {
-                if let SwarmEvent::Behaviour(PlainEvent::Kad(event)) = event
+                if let SwarmEvent::Behaviour(NodeBehaviourEvent::Kad(event)) = event
                     && let kad::Event::OutboundQueryProgressed { id, stats, step, .. } = event.into_inner()
                     && step.last
-                    && let Some((_, said)) = waiting.take_if(|(awaited, _)| *awaited == id)
+                    && let Some((_, done)) = running.take_if(|(running_id, _)| *running_id == id)
                 {
-                    let _ = said.send(stats.num_requests());
+                    let _ = done.send(stats.num_requests());
                 }
             }
         }
