@@ -1,5 +1,7 @@
-//! A demo network under churn, loss and latency, with a PUT or GET every second while the selected node changes.
-//! Every acknowledged value must be found, or there must be a known reason why not.
+//! A soak test of a demo network under churn, packet loss and latency.
+//!
+//! The test runs a `put` or a `get` every second, and regularly selects another node. Every acknowledged value must be
+//! found again, unless the true state of the network explains why it was not.
 
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -9,210 +11,262 @@ use std::{
 use kadscope_engine::{
     demo,
     dht::{Event, Key, Kind, NodeEvent, PeerId, QueryId, Truth},
-    node::Config,
+    state::Query,
 };
-use libp2p::identity::Keypair;
 
-use super::memory::resident;
-use super::{TIME_LIMIT, Watched};
+use super::{TIME_LIMIT, Watched, default_node_config, memory::resident};
 
-/// No query may run longer than this.
-const LIMIT: Duration = Duration::from_secs(90);
-/// Time between two commands.
-const PACE: Duration = Duration::from_secs(1);
-/// Queries at a time. On a busy machine more would pile up, until all last longer than the holders of a value.
-const MAX_OPEN: usize = 5;
-/// Commands before another node is selected.
-const STAY: u64 = 10;
-/// Number of intervals for which the cost is reported.
-const PARTS: u32 = 20;
+const MAX_QUERY_DURATION: Duration = Duration::from_secs(90);
+const COMMAND_INTERVAL: Duration = Duration::from_secs(1);
+/// Without this limit, queries would pile up on a busy machine until each one outlived the holders of its value.
+const MAX_CONCURRENT_QUERIES: usize = 5;
+/// The number of commands after which another node is selected.
+const COMMANDS_PER_NODE: u64 = 10;
+/// The number of intervals for which resource usage is reported.
+const REPORT_INTERVALS: u32 = 20;
 
-/// Network conditions, and how long they last.
+/// The network conditions and the duration of a test.
 pub(crate) struct Weather {
     pub(crate) nodes: usize,
+    /// The number of nodes replaced per minute.
     pub(crate) churn: u32,
+    /// Packet loss in percent.
     pub(crate) loss: u8,
     pub(crate) latency: Duration,
     pub(crate) length: Duration,
 }
 
+/// The results of a test.
 #[derive(Default, Debug)]
 pub(crate) struct Account {
-    /// Values that at least one peer acknowledged.
+    /// The number of values that at least one peer acknowledged.
     pub(crate) stored: usize,
-    /// Successful lookups of such values.
+    /// The number of successful lookups of acknowledged values.
     pub(crate) found: usize,
-    /// Failed lookups that the network explains, by cause.
+    /// The number of failed lookups that the state of the network explains, by cause.
     pub(crate) causes: BTreeMap<&'static str, usize>,
-    /// Failed lookups without such a cause.
+    /// A description of each failed lookup that has no such explanation.
     pub(crate) unexplained: Vec<String>,
-    /// Queries that ended while another node was selected.
+    /// The number of queries that finished while another node was selected.
     pub(crate) unseen: usize,
-    /// Duration of the longest query.
+    /// The duration of the longest query.
     pub(crate) longest: Duration,
-    /// Average cost per interval. Averages are needed because the number of joining nodes and open connections varies.
+    /// The average resource usage in each interval. Single samples would be too noisy, because the number of joining
+    /// nodes and open connections varies.
     pub(crate) cost: Vec<Cost>,
 }
 
+/// The resources that the demo network uses.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Cost {
-    /// Resident memory in MB; 0 if the system does not report it.
+    /// Resident memory in MB, or 0 if the system does not report it.
     pub(crate) memory: usize,
-    /// Connections, counted at both ends.
+    /// The number of connections, counted once at each end.
     pub(crate) ends: usize,
 }
 
 impl Account {
-    /// Panics if a value was lost without a cause, a query took too long, or nothing was tested.
+    /// Panics if a value was lost without a known cause, a query took too long, or nothing was tested.
     pub(crate) fn must_be_clean(&self) {
-        assert!(self.unexplained.is_empty(), "values not found without a known cause: {:#?}", self.unexplained);
-        assert!(self.longest < LIMIT, "a query was open for {:?}", self.longest);
-        assert!(self.stored > 0 && self.found > 0, "no value was stored and found: {self:?}");
+        assert!(self.unexplained.is_empty(), "values were lost without a known cause: {:#?}", self.unexplained);
+        assert!(self.longest < MAX_QUERY_DURATION, "a query ran for {:?}", self.longest);
+        assert!(self.stored > 0, "no value was stored: {self:?}");
+        assert!(self.found > 0, "no value was found: {self:?}");
     }
 }
 
-/// Runs commands in a demo network under these conditions.
-pub(crate) async fn rain(weather: Weather) -> Account {
-    let node = Config::new(Keypair::generate_ed25519());
-    let config = demo::Config { latency: weather.latency, ..demo::Config::new(weather.nodes, 7, node) };
-    let mut run = Run {
-        network: Watched::demo_with(config).await,
-        chance: fastrand::Rng::with_seed(7),
-        open: HashMap::new(),
-        truths: HashMap::new(),
-        found: HashSet::new(),
-        stored: Vec::new(),
-        account: Account::default(),
-        start: Instant::now(),
-        samples: Vec::new(),
-    };
-    run.type_command(&format!("churn {}", weather.churn)).await;
-    run.type_command(&format!("loss {}", weather.loss)).await;
-    run.start = Instant::now();
-    let mut commands = 0;
-    // on a busy machine the first successful lookup takes longer
-    let length = |run: &Run| if run.account.found > 0 { weather.length } else { weather.length + TIME_LIMIT };
-    while run.start.elapsed() < length(&run) {
-        if run.open.len() < MAX_OPEN {
-            commands += 1;
-            run.command(commands).await;
+/// Starts a demo network and runs commands in it under the given conditions.
+pub(crate) async fn rain(config: Weather) -> Account {
+    let demo_config =
+        demo::Config { latency: config.latency, ..demo::Config::new(config.nodes, 7, default_node_config()) };
+    let mut network = Watched::demo_with(demo_config).await;
+    network.type_line(&format!("churn {}", config.churn)).await;
+    network.type_line(&format!("loss {}", config.loss)).await;
+
+    let mut test = ChurnTest::new(network);
+    let mut command_count = 0;
+    while !test.is_finished(config.length) {
+        if test.running_queries.len() < MAX_CONCURRENT_QUERIES {
+            command_count += 1;
+            test.submit_command(command_count).await;
         }
-        run.listen().await;
+        test.process_events().await;
     }
-    run.account.cost =
-        (1..=PARTS).map(|part| run.cost(weather.length / PARTS * part, weather.length / PARTS)).collect();
-    run.account.stored = run.stored.len();
-    run.account
+
+    test.into_report(config.length)
 }
 
-struct Run {
+struct ChurnTest {
     network: Watched,
-    chance: fastrand::Rng,
-    /// Running queries of the selected node.
-    open: HashMap<QueryId, (Kind, Key, Instant)>,
+    rng: fastrand::Rng,
+    /// The running queries of the selected node.
+    running_queries: HashMap<QueryId, RunningQuery>,
     truths: HashMap<QueryId, Truth>,
-    found: HashSet<QueryId>,
-    /// Keys of acknowledged values.
-    stored: Vec<Key>,
-    account: Account,
-    start: Instant,
-    samples: Vec<(Duration, Cost)>,
+    /// The running queries that have found a value.
+    successful_queries: HashSet<QueryId>,
+    /// The keys of acknowledged values.
+    stored_keys: Vec<Key>,
+    report: Account,
+    started_at: Instant,
+    samples: Vec<UsageSample>,
 }
 
-impl Run {
-    fn sample(&mut self) {
-        let ends = self.network.demo.borrow().living().map(|(_, node)| node.connections).sum();
-        self.samples.push((self.start.elapsed(), Cost { memory: resident() / 1024, ends }));
-    }
+struct RunningQuery {
+    kind: Kind,
+    key: Key,
+    started_at: Instant,
+}
 
-    /// Returns the mean of the samples in an interval. Intervals shorter than five samples are extended backwards.
-    fn cost(&self, end: Duration, length: Duration) -> Cost {
-        let least = 5 * PACE;
-        let part = end.saturating_sub(length.max(least))..end;
-        let seen = self.samples.iter().filter(|(at, _)| part.contains(at)).map(|(_, cost)| cost);
-        let count = seen.clone().count();
-        assert!(count > 0 || end < least, "no cost was sampled before {end:?}");
-        let count = count.max(1);
-        Cost {
-            memory: seen.clone().map(|cost| cost.memory).sum::<usize>() / count,
-            ends: seen.map(|cost| cost.ends).sum::<usize>() / count,
+struct UsageSample {
+    /// The time since the start of the test.
+    time: Duration,
+    usage: Cost,
+}
+
+impl ChurnTest {
+    fn new(network: Watched) -> Self {
+        Self {
+            network,
+            rng: fastrand::Rng::with_seed(7),
+            running_queries: HashMap::new(),
+            truths: HashMap::new(),
+            successful_queries: HashSet::new(),
+            stored_keys: Vec::new(),
+            report: Account::default(),
+            started_at: Instant::now(),
+            samples: Vec::new(),
         }
     }
 
-    async fn type_command(&mut self, line: &str) {
-        self.network.type_line(line).await;
+    fn is_finished(&self, duration: Duration) -> bool {
+        // A busy machine may need extra time for the first successful lookup.
+        let limit = if self.report.found > 0 { duration } else { duration + TIME_LIMIT };
+        self.started_at.elapsed() >= limit
     }
 
-    async fn command(&mut self, nth: u64) {
-        if nth.is_multiple_of(STAY) {
-            // wait for running queries before switching nodes, except every third time
-            while !nth.is_multiple_of(3 * STAY) && !self.open.is_empty() && self.account.longest < LIMIT {
-                self.listen().await;
+    async fn submit_command(&mut self, command_number: u64) {
+        if command_number.is_multiple_of(COMMANDS_PER_NODE) {
+            // Every third switch happens while queries may still be running.
+            if !command_number.is_multiple_of(3 * COMMANDS_PER_NODE) {
+                self.wait_for_running_queries().await;
             }
-            self.account.unseen += self.open.len();
-            self.open.clear();
-            self.truths.clear();
-            self.found.clear();
-            return self.type_command("be random:1").await;
+            self.select_random_node().await;
+            return;
         }
-        match self.chance.choice(&self.stored) {
-            Some(key) if nth.is_multiple_of(2) => {
-                let line = format!("get {key}");
-                self.type_command(&line).await;
-            }
-            _ => self.type_command(&format!("put key{nth} value")).await,
+
+        let line = match self.rng.choice(&self.stored_keys) {
+            Some(key) if command_number.is_multiple_of(2) => format!("get {key}"),
+            _ => format!("put key{command_number} value"),
+        };
+        self.network.type_line(&line).await;
+    }
+
+    async fn wait_for_running_queries(&mut self) {
+        while !self.running_queries.is_empty() && self.report.longest < MAX_QUERY_DURATION {
+            self.process_events().await;
         }
+    }
+
+    async fn select_random_node(&mut self) {
+        self.report.unseen += self.running_queries.len();
+        self.running_queries.clear();
+        self.truths.clear();
+        self.successful_queries.clear();
+        self.network.type_line("be random:1").await;
     }
 
     /// Processes events until the next command is due.
-    async fn listen(&mut self) {
-        let until = Instant::now() + PACE;
-        while let Some(event) = self.network.next_event_before(until).await {
-            match event {
-                Event::Node(NodeEvent::QueryStarted { query, kind, key, .. }) => {
-                    _ = self.open.insert(query, (kind, key, Instant::now()));
-                }
-                Event::Truth { query, truth } => _ = self.truths.insert(query, truth),
-                Event::Node(NodeEvent::RecordFound { query, .. }) => _ = self.found.insert(query),
-                Event::Node(NodeEvent::QueryFinished { query, .. }) => self.ended(query),
-                _ => {}
-            }
+    async fn process_events(&mut self) {
+        let deadline = Instant::now() + COMMAND_INTERVAL;
+        while let Some(event) = self.network.next_event_before(deadline).await {
+            self.on_event(event);
         }
-        self.sample();
-        let open = self.open.values().map(|(_, _, since)| since.elapsed()).max().unwrap_or_default();
-        self.account.longest = self.account.longest.max(open);
+
+        self.sample_usage();
+        let longest_running = self.running_queries.values().map(|query| query.started_at.elapsed()).max();
+        self.report.longest = self.report.longest.max(longest_running.unwrap_or_default());
     }
 
-    fn ended(&mut self, query: QueryId) {
-        let Some((kind, key, since)) = self.open.remove(&query) else { return };
-        self.account.longest = self.account.longest.max(since.elapsed());
-        let (truth, found) = (self.truths.remove(&query).unwrap_or_default(), self.found.remove(&query));
-        match kind {
-            Kind::Put if self.network.state.queries.get(query).is_some_and(|put| !put.stored.is_empty()) => {
-                self.stored.push(key);
+    fn on_event(&mut self, event: Event) {
+        match event {
+            Event::Node(NodeEvent::QueryStarted { query, kind, key, .. }) => {
+                self.running_queries.insert(query, RunningQuery { kind, key, started_at: Instant::now() });
             }
-            Kind::Get if found => self.account.found += 1,
-            Kind::Get => self.not_found(&key, &truth),
-            _ => {} // a put without acknowledgment, or an automatic query
+            Event::Truth { query, truth } => {
+                self.truths.insert(query, truth);
+            }
+            Event::Node(NodeEvent::RecordFound { query, .. }) => {
+                self.successful_queries.insert(query);
+            }
+            Event::Node(NodeEvent::QueryFinished { query, .. }) => self.on_query_finished(query),
+            _ => {}
         }
     }
 
-    /// Records why a stored value was not found: a cause known from the true state of the network, or none.
-    fn not_found(&mut self, key: &Key, truth: &Truth) {
-        let me = self.network.state.session.peer;
-        let holders: Vec<PeerId> = truth.holders.iter().copied().filter(|peer| *peer != me).collect();
-        let near: Vec<usize> =
-            holders.iter().filter_map(|peer| truth.closest.iter().position(|near| near == peer)).collect();
-        let cause = match (holders.len(), near.len()) {
-            (0, _) => "no holder runs",
-            (_, 0) => "holders run, but none among the 20 closest that run now",
-            _ => {
-                let lookup = self.network.state.queries.iter().find(|query| query.key == *key);
-                let verdict = lookup.and_then(kadscope_engine::state::Query::said);
-                let said = verdict.unwrap_or_default();
-                return self.account.unexplained.push(format!("{key}: holders at ranks {near:?}; {said}"));
-            }
+    fn on_query_finished(&mut self, query_id: QueryId) {
+        let Some(query) = self.running_queries.remove(&query_id) else { return };
+        self.report.longest = self.report.longest.max(query.started_at.elapsed());
+
+        let truth = self.truths.remove(&query_id).unwrap_or_default();
+        let found_value = self.successful_queries.remove(&query_id);
+        let was_acknowledged = self.network.state.queries.get(query_id).is_some_and(|put| !put.stored.is_empty());
+        match query.kind {
+            Kind::Put if was_acknowledged => self.stored_keys.push(query.key),
+            Kind::Get if found_value => self.report.found += 1,
+            Kind::Get => self.record_miss(&query.key, &truth),
+            // Unacknowledged puts and automatic queries do not count.
+            _ => {}
+        }
+    }
+
+    /// Records that a stored value was not found, with the cause if the true state of the network reveals one.
+    fn record_miss(&mut self, key: &Key, truth: &Truth) {
+        let local_peer = self.network.state.session.peer;
+        let holders: Vec<PeerId> = truth.holders.iter().copied().filter(|peer| *peer != local_peer).collect();
+        let holder_ranks: Vec<usize> =
+            holders.iter().filter_map(|holder| truth.closest.iter().position(|peer| peer == holder)).collect();
+
+        let cause = if holders.is_empty() {
+            "no holder runs"
+        } else if holder_ranks.is_empty() {
+            "holders run, but none among the 20 closest that run now"
+        } else {
+            let query = self.network.state.queries.iter().find(|query| query.key == *key);
+            let result = query.and_then(Query::said).unwrap_or_default();
+            self.report.unexplained.push(format!("{key}: holders at ranks {holder_ranks:?}; {result}"));
+            return;
         };
-        *self.account.causes.entry(cause).or_default() += 1;
+        *self.report.causes.entry(cause).or_default() += 1;
+    }
+
+    fn sample_usage(&mut self) {
+        let connection_ends = self.network.demo.borrow().living().map(|(_, node)| node.connections).sum();
+        self.samples.push(UsageSample {
+            time: self.started_at.elapsed(),
+            usage: Cost { memory: resident() / 1024, ends: connection_ends },
+        });
+    }
+
+    /// Returns the average usage in the interval before `end`. An interval too short for five samples is extended
+    /// backwards.
+    fn average_usage(&self, end: Duration, interval: Duration) -> Cost {
+        let min_interval = 5 * COMMAND_INTERVAL;
+        let window = end.saturating_sub(interval.max(min_interval))..end;
+        let samples: Vec<Cost> =
+            self.samples.iter().filter(|sample| window.contains(&sample.time)).map(|sample| sample.usage).collect();
+        assert!(!samples.is_empty() || end < min_interval, "resource usage was not sampled before {end:?}");
+
+        let count = samples.len().max(1);
+        Cost {
+            memory: samples.iter().map(|usage| usage.memory).sum::<usize>() / count,
+            ends: samples.iter().map(|usage| usage.ends).sum::<usize>() / count,
+        }
+    }
+
+    fn into_report(mut self, duration: Duration) -> Account {
+        let interval = duration / REPORT_INTERVALS;
+        self.report.cost = (1..=REPORT_INTERVALS).map(|index| self.average_usage(interval * index, interval)).collect();
+        self.report.stored = self.stored_keys.len();
+        self.report
     }
 }

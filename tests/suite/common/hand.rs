@@ -25,7 +25,7 @@ use tokio::{
 
 use super::settled::new_peer;
 
-/// Message types on the wire.
+// The message types of the Kademlia protobuf schema.
 pub(crate) const PUT_VALUE: u8 = 0;
 pub(crate) const GET_VALUE: u8 = 1;
 pub(crate) const ADD_PROVIDER: u8 = 2;
@@ -33,17 +33,23 @@ pub(crate) const GET_PROVIDERS: u8 = 3;
 pub(crate) const FIND_NODE: u8 = 4;
 pub(crate) const PING: u8 = 5;
 
-/// Message field numbers on the wire.
+// The field numbers of `Message` in the Kademlia protobuf schema.
 pub(crate) const KEY: u8 = 2;
 pub(crate) const RECORD: u8 = 3;
 pub(crate) const CLOSER: u8 = 8;
 pub(crate) const PROVIDERS: u8 = 9;
 
-/// Longer than any test: scripted peers never time out.
-const AGES: Duration = Duration::from_secs(3_600);
+/// The protobuf tag of a message's type: field 1, encoded as a varint.
+const MESSAGE_TYPE_TAG: u8 = 0x08;
+
+/// The bit that is set in every byte of a varint except the last.
+const VARINT_CONTINUATION_BIT: u8 = 0x80;
+
+/// The request and idle timeout. It is longer than any test, so that scripted peers never time out.
+const SCRIPTED_TIMEOUT: Duration = Duration::from_secs(3_600);
 
 /// How long a node may take to notice a new connection.
-const NOTICED: Duration = Duration::from_millis(100);
+const NEW_CONNECTION_DELAY: Duration = Duration::from_millis(100);
 
 /// How a scripted peer responds to a request.
 #[derive(Debug)]
@@ -56,145 +62,169 @@ pub(crate) enum Answer {
     Endless(u8),
     /// Closes the connection.
     Disconnect,
-    /// Opens a second connection to this address of the node, then closes the first.
+    /// Opens a second connection to the node at this address, and then closes the first.
     Replace(Multiaddr),
 }
 
+/// A peer whose responses are chosen by the test.
 pub(crate) struct ScriptedPeer {
     pub(crate) peer: PeerId,
     pub(crate) address: Multiaddr,
 }
 
 impl ScriptedPeer {
-    /// Starts a peer that responds with `answer(message type, own peer ID)`.
-    pub(crate) async fn start(answer: impl Fn(u8, PeerId) -> Answer + Send + Sync + 'static) -> Self {
-        Self::start_with_agent(None, answer).await
+    /// Starts a peer that calls `respond` for each request, with the message type and its own peer ID.
+    pub(crate) async fn start(respond: impl Fn(u8, PeerId) -> Answer + Send + Sync + 'static) -> Self {
+        Self::spawn(None, respond).await
     }
 
-    /// Starts a peer that also reports this agent version by identify.
-    pub(crate) async fn start_as(agent: &str, answer: impl Fn(u8, PeerId) -> Answer + Send + Sync + 'static) -> Self {
-        Self::start_with_agent(Some(agent), answer).await
+    /// Starts a peer that also reports an agent version through the identify protocol.
+    pub(crate) async fn start_as(agent: &str, respond: impl Fn(u8, PeerId) -> Answer + Send + Sync + 'static) -> Self {
+        Self::spawn(Some(agent), respond).await
     }
 
-    async fn start_with_agent(
-        agent: Option<&str>,
-        answer: impl Fn(u8, PeerId) -> Answer + Send + Sync + 'static,
-    ) -> Self {
-        let (identity, peer, address) = new_peer();
-        let mut swarm = swarm(identity, agent);
-        swarm.listen_on(address.clone()).expect("a free memory port");
-        let listens = |event: &SwarmEvent<_>| matches!(event, SwarmEvent::NewListenAddr { .. });
-        while !listens(&swarm.select_next_some().await) {}
-        tokio::spawn(async move {
-            let mut unanswered = Vec::new(); // dropping a channel closes its stream
-            loop {
-                let event = swarm.select_next_some().await;
-                let SwarmEvent::Behaviour(BehaviourEvent::Dht(event)) = event else { continue };
-                let Event::Message { peer: asker, connection_id, message } = event else { continue };
-                let Message::Request { request, channel, .. } = message else { continue };
-                match answer(kind(&request), peer) {
-                    Answer::Disconnect => {
-                        unanswered.push(channel);
-                        swarm.close_connection(connection_id);
-                    }
-                    Answer::Replace(address) => {
-                        unanswered.push(channel);
-                        let opts = DialOpts::peer_id(asker).condition(PeerCondition::Always).addresses(vec![address]);
-                        swarm.dial(opts.build()).expect("an address that can be dialed");
-                        let is_open = |event: &SwarmEvent<_>| matches!(event, SwarmEvent::ConnectionEstablished { .. });
-                        while !is_open(&swarm.select_next_some().await) {}
-                        let _ = timeout(NOTICED, swarm.select_next_some()).await;
-                        swarm.close_connection(connection_id);
-                    }
-                    answer => {
-                        let _ = swarm.behaviour_mut().dht.send_response(channel, answer); // fails if disconnected
-                    }
-                }
+    async fn spawn(agent: Option<&str>, respond: impl Fn(u8, PeerId) -> Answer + Send + Sync + 'static) -> Self {
+        let (keypair, peer_id, address) = new_peer();
+        let mut swarm = build_swarm(keypair, agent);
+        swarm.listen_on(address.clone()).expect("the memory port should be free");
+        while !matches!(swarm.select_next_some().await, SwarmEvent::NewListenAddr { .. }) {}
+
+        tokio::spawn(serve_requests(swarm, move |message_type| respond(message_type, peer_id)));
+        Self { peer: peer_id, address }
+    }
+}
+
+async fn serve_requests(mut swarm: Swarm<Behaviour>, respond: impl Fn(u8) -> Answer) {
+    // Dropping a response channel would close its stream.
+    let mut open_channels = Vec::new();
+
+    loop {
+        let SwarmEvent::Behaviour(BehaviourEvent::Dht(event)) = swarm.select_next_some().await else { continue };
+        let Event::Message { peer: requester, connection_id, message } = event else { continue };
+        let Message::Request { request, channel, .. } = message else { continue };
+
+        match respond(message_type(&request)) {
+            Answer::Disconnect => {
+                open_channels.push(channel);
+                swarm.close_connection(connection_id);
             }
-        });
-        Self { peer, address }
+            Answer::Replace(address) => {
+                open_channels.push(channel);
+                open_second_connection(&mut swarm, requester, address).await;
+                swarm.close_connection(connection_id);
+            }
+            response => {
+                // This fails only if the requester has disconnected.
+                let _ = swarm.behaviour_mut().dht.send_response(channel, response);
+            }
+        }
     }
 }
 
-/// Returns the message type of a request.
-fn kind(request: &[u8]) -> u8 {
-    let body = &request[request.iter().take_while(|byte| **byte >= 0x80).count() + 1..];
-    if body.first() == Some(&0x08) { body[1] } else { PUT_VALUE } // protobuf omits zeros
+async fn open_second_connection(swarm: &mut Swarm<Behaviour>, peer: PeerId, address: Multiaddr) {
+    let opts = DialOpts::peer_id(peer).condition(PeerCondition::Always).addresses(vec![address]).build();
+    swarm.dial(opts).expect("the address should be dialable");
+    while !matches!(swarm.select_next_some().await, SwarmEvent::ConnectionEstablished { .. }) {}
+    let _ = timeout(NEW_CONNECTION_DELAY, swarm.select_next_some()).await;
 }
 
-/// A client that sends arbitrary bytes.
+/// Returns the message type of a length-prefixed request.
+fn message_type(request: &[u8]) -> u8 {
+    let prefix_len = request.iter().take_while(|byte| **byte >= VARINT_CONTINUATION_BIT).count() + 1;
+    let body = &request[prefix_len..];
+    // Protobuf omits a field whose value is zero, which is the type of `PUT_VALUE`.
+    if body.first() == Some(&MESSAGE_TYPE_TAG) { body[1] } else { PUT_VALUE }
+}
+
+/// A client that sends arbitrary bytes to a node.
 pub(crate) struct ScriptedClient {
     pub(crate) me: PeerId,
-    requests: mpsc::UnboundedSender<(Vec<u8>, oneshot::Sender<Vec<u8>>)>,
+    request_tx: mpsc::UnboundedSender<ClientRequest>,
+}
+
+struct ClientRequest {
+    bytes: Vec<u8>,
+    response_tx: oneshot::Sender<Vec<u8>>,
 }
 
 impl ScriptedClient {
-    /// Connects to a node.
-    pub(crate) async fn connect(node: Multiaddr) -> Self {
-        Self::connect_with_agent(None, node).await
+    /// Connects to the node at `address`.
+    pub(crate) async fn connect(address: Multiaddr) -> Self {
+        Self::spawn(None, address).await
     }
 
-    /// Connects to a node and reports this agent version by identify.
-    pub(crate) async fn connect_as(agent: &str, node: Multiaddr) -> Self {
-        Self::connect_with_agent(Some(agent), node).await
+    /// Connects to the node at `address`, and reports an agent version through the identify protocol.
+    pub(crate) async fn connect_as(agent: &str, address: Multiaddr) -> Self {
+        Self::spawn(Some(agent), address).await
     }
 
-    async fn connect_with_agent(agent: Option<&str>, address: Multiaddr) -> Self {
-        let (identity, me, _) = new_peer();
-        let mut swarm = swarm(identity, agent);
-        swarm.dial(address.clone()).expect("an address that can be dialled");
-        let node = loop {
+    async fn spawn(agent: Option<&str>, address: Multiaddr) -> Self {
+        let (keypair, local_peer, _) = new_peer();
+        let mut swarm = build_swarm(keypair, agent);
+        swarm.dial(address.clone()).expect("the address should be dialable");
+        let server = loop {
             if let SwarmEvent::ConnectionEstablished { peer_id, .. } = swarm.select_next_some().await {
                 break peer_id;
             }
         };
-        swarm.add_peer_address(node, address); // needed to reconnect, because the node closes idle connections
-        let (requests, mut asked) = mpsc::unbounded_channel::<(Vec<u8>, oneshot::Sender<Vec<u8>>)>();
-        tokio::spawn(async move {
-            let mut waiting = HashMap::new();
-            loop {
-                tokio::select! {
-                    Some((request, answer)) = asked.recv() => {
-                        waiting.insert(swarm.behaviour_mut().dht.send_request(&node, request), answer);
-                    }
-                    event = swarm.select_next_some() => match event {
-                        SwarmEvent::Behaviour(BehaviourEvent::Dht(Event::Message { message, .. })) => {
-                            if let Message::Response { request_id, response: Answer::Bytes(bytes) } = message
-                                && let Some(answer) = waiting.remove(&request_id)
-                            {
-                                let _ = answer.send(bytes); // the caller may have stopped waiting
-                            }
-                        }
-                        SwarmEvent::Behaviour(BehaviourEvent::Dht(Event::OutboundFailure { request_id, .. })) => {
-                            waiting.remove(&request_id);
-                        }
-                        _ => {}
-                    }
-                }
-            }
-        });
-        Self { me, requests }
+        // The node closes idle connections, so the swarm needs the address to reconnect.
+        swarm.add_peer_address(server, address);
+
+        let (request_tx, request_rx) = mpsc::unbounded_channel();
+        tokio::spawn(send_requests(swarm, server, request_rx));
+        Self { me: local_peer, request_tx }
     }
 
-    /// Sends these bytes on a new stream. Returns everything received until the stream closes.
-    pub(crate) async fn ask(&self, request: Vec<u8>) -> Vec<u8> {
-        let (answer, answered) = oneshot::channel();
-        self.requests.send((request, answer)).expect("its task runs");
-        answered.await.unwrap_or_default()
+    /// Sends bytes on a new stream, and returns everything received until the stream closes.
+    pub(crate) async fn ask(&self, bytes: Vec<u8>) -> Vec<u8> {
+        let (response_tx, response_rx) = oneshot::channel();
+        self.request_tx.send(ClientRequest { bytes, response_tx }).expect("the client task has stopped");
+        response_rx.await.unwrap_or_default()
+    }
+}
+
+async fn send_requests(
+    mut swarm: Swarm<Behaviour>,
+    server: PeerId,
+    mut request_rx: mpsc::UnboundedReceiver<ClientRequest>,
+) {
+    let mut pending = HashMap::new();
+
+    loop {
+        tokio::select! {
+            Some(request) = request_rx.recv() => {
+                let request_id = swarm.behaviour_mut().dht.send_request(&server, request.bytes);
+                pending.insert(request_id, request.response_tx);
+            }
+            event = swarm.select_next_some() => match event {
+                SwarmEvent::Behaviour(BehaviourEvent::Dht(Event::Message { message, .. })) => {
+                    if let Message::Response { request_id, response: Answer::Bytes(bytes) } = message
+                        && let Some(response_tx) = pending.remove(&request_id)
+                    {
+                        // The caller may have stopped waiting.
+                        let _ = response_tx.send(bytes);
+                    }
+                }
+                SwarmEvent::Behaviour(BehaviourEvent::Dht(Event::OutboundFailure { request_id, .. })) => {
+                    pending.remove(&request_id);
+                }
+                _ => {}
+            }
+        }
     }
 }
 
 #[derive(NetworkBehaviour)]
 struct Behaviour {
-    dht: request_response::Behaviour<Raw>,
+    dht: request_response::Behaviour<RawCodec>,
     identify: Toggle<identify::Behaviour>,
 }
 
-/// Passes bytes through unchanged.
+/// A codec that passes bytes through unchanged.
 #[derive(Clone)]
-struct Raw;
+struct RawCodec;
 
-impl Codec for Raw {
+impl Codec for RawCodec {
     type Protocol = StreamProtocol;
     type Request = Vec<u8>;
     type Response = Answer;
@@ -204,7 +234,8 @@ impl Codec for Raw {
         T: AsyncRead + Unpin + Send,
     {
         let mut request = Vec::new();
-        stream.read_to_end(&mut request).await?; // the sender closes its side
+        // The sender closes its half of the stream after the request.
+        stream.read_to_end(&mut request).await?;
         Ok(request)
     }
 
@@ -212,9 +243,10 @@ impl Codec for Raw {
     where
         T: AsyncRead + Unpin + Send,
     {
-        let mut answer = Vec::new();
-        let _ = stream.read_to_end(&mut answer).await; // a reset ends the response
-        Ok(Answer::Bytes(answer))
+        let mut response = Vec::new();
+        // A stream reset just ends the response.
+        let _ = stream.read_to_end(&mut response).await;
+        Ok(Answer::Bytes(response))
     }
 
     async fn write_request<T>(&mut self, _: &StreamProtocol, stream: &mut T, request: Vec<u8>) -> io::Result<()>
@@ -224,11 +256,11 @@ impl Codec for Raw {
         stream.write_all(&request).await
     }
 
-    async fn write_response<T>(&mut self, _: &StreamProtocol, stream: &mut T, answer: Answer) -> io::Result<()>
+    async fn write_response<T>(&mut self, _: &StreamProtocol, stream: &mut T, response: Answer) -> io::Result<()>
     where
         T: AsyncWrite + Unpin + Send,
     {
-        match answer {
+        match response {
             Answer::Bytes(bytes) => stream.write_all(&bytes).await,
             Answer::Unfinished(bytes) => {
                 stream.write_all(&bytes).await?;
@@ -243,71 +275,88 @@ impl Codec for Raw {
     }
 }
 
-fn swarm(identity: Keypair, agent: Option<&str>) -> Swarm<Behaviour> {
-    let identify_behaviour = agent.map(|agent| {
-        let config = identify::Config::new("/test/1.0.0".to_owned(), identity.public());
+fn build_swarm(keypair: Keypair, agent: Option<&str>) -> Swarm<Behaviour> {
+    let identify = agent.map(|agent| {
+        let config = identify::Config::new("/test/1.0.0".to_owned(), keypair.public());
         identify::Behaviour::new(config.with_agent_version(agent.to_owned()))
     });
-    let request_config =
-        request_response::Config::default().with_request_timeout(AGES).with_max_concurrent_streams(1_000);
-    let dht = request_response::Behaviour::with_codec(Raw, [(protocol(), ProtocolSupport::Full)], request_config);
-    let transport = |identity: &Keypair| {
-        let noise = noise::Config::new(identity).expect("a key that signs");
+
+    let protocols = [(StreamProtocol::new(PROTOCOL), ProtocolSupport::Full)];
+    let dht_config =
+        request_response::Config::default().with_request_timeout(SCRIPTED_TIMEOUT).with_max_concurrent_streams(1_000);
+    let dht = request_response::Behaviour::with_codec(RawCodec, protocols, dht_config);
+
+    let memory_transport = |keypair: &Keypair| {
+        let noise = noise::Config::new(keypair).expect("failed to configure Noise");
         MemoryTransport::new().upgrade(Version::V1).authenticate(noise).multiplex(yamux::Config::default())
     };
-    SwarmBuilder::with_existing_identity(identity)
+
+    SwarmBuilder::with_existing_identity(keypair)
         .with_tokio()
         .with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default)
-        .expect("a transport")
-        .with_other_transport(transport)
-        .expect("a transport")
-        .with_behaviour(|_| Behaviour { dht, identify: identify_behaviour.into() })
-        .expect("a behaviour")
-        .with_swarm_config(|config| config.with_idle_connection_timeout(AGES))
+        .expect("failed to build the TCP transport")
+        .with_other_transport(memory_transport)
+        .expect("failed to build the memory transport")
+        .with_behaviour(|_| Behaviour { dht, identify: identify.into() })
+        .expect("failed to build the behaviour")
+        .with_swarm_config(|config| config.with_idle_connection_timeout(SCRIPTED_TIMEOUT))
         .build()
 }
 
-fn protocol() -> StreamProtocol {
-    StreamProtocol::new(PROTOCOL)
+/// Encodes a length-prefixed message from its type and its already encoded fields.
+pub(crate) fn message(message_type: u8, fields: &[Vec<u8>]) -> Vec<u8> {
+    let mut body = vec![MESSAGE_TYPE_TAG, message_type];
+    body.extend(fields.concat());
+    framed(body)
 }
 
-/// Encodes a message with a length prefix.
-pub(crate) fn message(kind: u8, fields: &[Vec<u8>]) -> Vec<u8> {
-    framed([&[0x08, kind][..], &fields.concat()].concat())
-}
-
-/// Adds a length prefix.
+/// Prefixes bytes with their length.
 pub(crate) fn framed(bytes: Vec<u8>) -> Vec<u8> {
-    [varint(bytes.len()), bytes].concat()
+    [encode_varint(bytes.len()), bytes].concat()
 }
 
-/// Encodes a length-delimited field.
+/// Encodes a length-delimited protobuf field.
 pub(crate) fn field(number: u8, bytes: Vec<u8>) -> Vec<u8> {
-    [vec![number << 3 | 2], framed(bytes)].concat()
+    const WIRE_TYPE_LEN: u8 = 2;
+    let tag = (number << 3) | WIRE_TYPE_LEN;
+    [vec![tag], framed(bytes)].concat()
 }
 
-/// Encodes a peer as in `closerPeers` and `providerPeers`.
-pub(crate) fn named(id: &[u8], addresses: &[Vec<u8>]) -> Vec<u8> {
-    let addresses = addresses.iter().flat_map(|address| field(2, address.clone()));
-    field(1, id.to_vec()).into_iter().chain(addresses).collect()
+/// Encodes an entry of `closerPeers` or `providerPeers`.
+pub(crate) fn named(peer_id: &[u8], addresses: &[Vec<u8>]) -> Vec<u8> {
+    let mut peer = field(1, peer_id.to_vec());
+    for address in addresses {
+        peer.extend(field(2, address.clone()));
+    }
+    peer
 }
 
-/// Encodes a record.
+/// Encodes a record with only a key and a value.
 pub(crate) fn record(key: &[u8], value: &[u8]) -> Vec<u8> {
     [field(1, key.to_vec()), field(2, value.to_vec())].concat()
 }
 
-/// Adds a publisher and a TTL in seconds to a record (rust-libp2p's fields 666 and 777).
-pub(crate) fn kept_for(publisher: &PeerId, seconds: u8, record: Vec<u8>) -> Vec<u8> {
-    [record, vec![0xd2, 0x29], framed(publisher.to_bytes()), vec![0xc8, 0x30, seconds]].concat()
+/// Adds a publisher and a TTL to an encoded record. These are rust-libp2p's extension fields 666 and 777.
+pub(crate) fn kept_for(publisher: &PeerId, ttl_secs: u8, mut record: Vec<u8>) -> Vec<u8> {
+    const PUBLISHER_TAG: [u8; 2] = [0xd2, 0x29];
+    const TTL_TAG: [u8; 2] = [0xc8, 0x30];
+
+    record.extend(PUBLISHER_TAG);
+    record.extend(framed(publisher.to_bytes()));
+    record.extend(TTL_TAG);
+    record.push(ttl_secs);
+    record
 }
 
-fn varint(mut number: usize) -> Vec<u8> {
+fn encode_varint(mut value: usize) -> Vec<u8> {
     let mut bytes = Vec::new();
-    while number >= 0x80 {
-        bytes.push(0x80 | u8::try_from(number & 0x7f).expect("seven bits"));
-        number >>= 7;
+    loop {
+        let low_bits = u8::try_from(value & 0x7f).expect("seven bits fit in a byte");
+        value >>= 7;
+        if value == 0 {
+            bytes.push(low_bits);
+            return bytes;
+        }
+        bytes.push(VARINT_CONTINUATION_BIT | low_bits);
     }
-    bytes.push(u8::try_from(number).expect("seven bits"));
-    bytes
 }

@@ -1,13 +1,19 @@
-//! Memory use of processes, for benchmarks.
+//! Measures the memory use of processes, for benchmarks.
 
-/// Returns the resident memory in kB; 0 on systems without `/proc/self/status`.
+use std::fs;
+
+/// Returns the resident memory of this process in kB, or 0 on systems without `/proc`.
 pub(crate) fn resident() -> usize {
     resident_of("self")
 }
 
-/// Returns the resident memory of a process in kB.
-pub(crate) fn resident_of(process: &str) -> usize {
-    let status = std::fs::read_to_string(format!("/proc/{process}/status")).unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap_or("0");
-    line.split_whitespace().next().and_then(|kb| kb.parse().ok()).unwrap_or(0)
+/// Returns the resident memory of the process `pid` in kB, or 0 if it cannot be read.
+pub(crate) fn resident_of(pid: &str) -> usize {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
+    status
+        .lines()
+        .find_map(|line| line.strip_prefix("VmRSS:"))
+        .and_then(|value| value.split_whitespace().next())
+        .and_then(|kilobytes| kilobytes.parse().ok())
+        .unwrap_or(0)
 }

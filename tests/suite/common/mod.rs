@@ -1,18 +1,21 @@
-//! Shared test helpers: running nodes that take commands and record their events.
+//! Shared test helpers, chiefly a harness that runs a node, sends it commands and records its events.
 
-#![allow(dead_code, clippy::allow_attributes, reason = "benches use a part of it")]
+#![allow(dead_code, clippy::allow_attributes, reason = "each benchmark uses only some of the helpers")]
 
+pub(crate) mod assertions;
 pub(crate) mod churn;
 pub(crate) mod events;
 pub(crate) mod hand;
 pub(crate) mod memory;
+pub(crate) mod process;
 pub(crate) mod settled;
 pub(crate) mod terminal;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     convert::Infallible,
-    io::Write as _,
+    io::{self, Write as _},
+    mem,
     net::{SocketAddr, TcpListener},
     sync::{Arc, Mutex},
     time::{Duration, Instant},
@@ -21,7 +24,7 @@ use std::{
 use kadscope_engine::{
     command::{Command, NameMatch, NodeCommand, parse},
     demo,
-    dht::{Cause, Event, Key, Multiaddr, NodeEvent, PeerId, SessionInfo, Timestamp},
+    dht::{Cause, Event, Key, Multiaddr, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
     node::{self, GivenCommand, Observer},
     session::{self, Inbox, Session},
     state::{DemoNetwork, State, find, notices::Tone},
@@ -30,84 +33,104 @@ use libp2p::identity::Keypair;
 use socket2::{Domain, Socket, Type};
 use tokio::{
     sync::{mpsc, watch},
-    time::timeout,
+    time::{timeout, timeout_at},
 };
 
-/// Time limit for anything a test waits for; generous, because CI machines are slow.
+/// The longest that a test waits for anything. It is generous because CI machines are slow.
 pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(180);
+
+/// The number of commands that can be queued for a node or demo network.
+const INBOX_CAPACITY: usize = 16;
 
 pub(crate) fn key(text: &str) -> Key {
     Key::new(text)
 }
 
-/// Returns what this system says of a file that does not exist.
+/// Returns this operating system's error message for a missing file.
 pub(crate) fn no_such_file() -> String {
-    kadscope_engine::dht::in_words(&std::io::Error::from_raw_os_error(2))
+    const ENOENT: i32 = 2;
+    kadscope_engine::dht::in_words(&io::Error::from_raw_os_error(ENOENT))
 }
 
-/// Reports that a test lacks what it needs.
+/// Reports that a test was skipped. Writing to stderr directly bypasses the test runner's output capture.
 pub(crate) fn skip(reason: &str) {
-    let _ = writeln!(std::io::stderr(), "SKIPPED: {reason}");
+    let _ = writeln!(io::stderr(), "SKIPPED: {reason}");
 }
 
-/// Types a line whose text must contain these words.
-pub(crate) async fn says(network: &mut Watched, line: &str, is_ok: bool, words: &str) {
-    let (ok, text) = network.line(line).await;
-    assert!(ok == is_ok && text.contains(words), "{line}: {text}");
+/// Runs a command, and asserts that it has the expected status and that its result contains `expected`.
+pub(crate) async fn says(network: &mut Watched, line: &str, should_succeed: bool, expected: &str) {
+    if should_succeed {
+        network.assert_succeeds(line, expected).await;
+    } else {
+        network.assert_fails(line, expected).await;
+    }
 }
 
-/// Returns the same peer ID for the same number.
+/// Returns a peer ID that depends only on `number`.
 pub(crate) fn id(number: u16) -> PeerId {
-    static MADE: Mutex<BTreeMap<u16, PeerId>> = Mutex::new(BTreeMap::new()); // deriving a key is slow
-    let make = || {
+    // The IDs are cached because deriving a key is slow.
+    static CACHE: Mutex<BTreeMap<u16, PeerId>> = Mutex::new(BTreeMap::new());
+
+    let mut cache = CACHE.lock().expect("the lock should not be poisoned");
+    *cache.entry(number).or_insert_with(|| {
         let mut seed = [7; 32];
         seed[..2].copy_from_slice(&number.to_be_bytes());
-        Keypair::ed25519_from_bytes(seed).expect("32 bytes are a seed").public().to_peer_id()
-    };
-    *MADE.lock().expect("no thread panicked").entry(number).or_insert_with(make)
+        let keypair = Keypair::ed25519_from_bytes(seed).expect("any 32 bytes are a valid seed");
+        keypair.public().to_peer_id()
+    })
 }
 
-/// Starts a session whose clock stands still.
+/// Starts a session whose clock does not advance.
 pub(crate) fn start(config: session::Config) -> Session {
-    match session::start_with(config, Arc::new(Default::default), |_| Ok::<_, Infallible>(())) {
-        Ok((session, ())) => session,
-    }
+    let Ok((session, ())) = session::start_with(config, Arc::new(Default::default), |_| Ok::<_, Infallible>(()));
+    session
 }
 
 /// Returns a TCP port that nothing listens on.
 pub(crate) fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").expect("a port").local_addr().expect("its address").port()
+    let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
+    listener.local_addr().expect("the listener should have an address").port()
 }
 
-/// Returns a TCP port that refuses connections while the socket exists: it is bound, but does not listen.
+/// Returns a socket that is bound but does not listen, and its TCP port. The port refuses connections until the socket
+/// is dropped.
 pub(crate) fn refusing_port() -> (Socket, u16) {
-    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
-    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("a free port");
-    let port = socket.local_addr().ok().and_then(|address| address.as_socket()).expect("its address").port();
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("failed to create a socket");
+    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("failed to bind a port");
+    let address = socket.local_addr().expect("the socket should have an address");
+    let port = address.as_socket().expect("the address should be an IP address").port();
     (socket, port)
 }
 
-/// A running node or demo network, with the state and events it has reported.
-pub(crate) struct Watched {
-    pub(crate) state: State,
-    pub(crate) events: Vec<Event>,
-    /// State of the demo network; the default if there is none.
-    pub(crate) demo: watch::Receiver<DemoNetwork>,
-    inbox: Inbox,
-    given: u64,
-    news: mpsc::UnboundedReceiver<Event>,
-    start: Instant,
-    /// States of nodes that were selected before.
-    visited: HashMap<PeerId, State>,
+/// Returns the configuration of a node with default settings and a new identity.
+pub(crate) fn default_node_config() -> node::Config {
+    node::Config::new(Keypair::generate_ed25519())
 }
 
-/// Forwards the events of the selected node.
-struct Reporters(mpsc::UnboundedSender<Event>);
+/// A running node or demo network, together with the events it has emitted and the state built from them.
+pub(crate) struct Watched {
+    /// The state of the selected node.
+    pub(crate) state: State,
+    pub(crate) events: Vec<Event>,
+    /// The state of the demo network, or the default value for a single node.
+    pub(crate) demo: watch::Receiver<DemoNetwork>,
+    inbox: Inbox,
+    last_command_id: u64,
+    event_rx: mpsc::UnboundedReceiver<Event>,
+    started_at: Instant,
+    /// The states of previously selected demo nodes.
+    deselected_states: HashMap<PeerId, State>,
+}
 
-impl demo::Observers for Reporters {
+/// Forwards the events of the selected demo node to a channel.
+struct EventForwarder(mpsc::UnboundedSender<Event>);
+
+impl demo::Observers for EventForwarder {
     fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
-        let report = self.0.clone();
-        Box::new(move |event| _ = report.send(event))
+        let event_tx = self.0.clone();
+        Box::new(move |event| {
+            let _ = event_tx.send(event);
+        })
     }
 
     fn now(&self) -> Timestamp {
@@ -116,128 +139,100 @@ impl demo::Observers for Reporters {
 }
 
 impl Watched {
-    /// Starts a demo network and selects n0.
-    pub(crate) async fn demo(nodes: usize, change: impl FnOnce(&mut node::Config)) -> Self {
-        let mut node = node::Config::new(Keypair::generate_ed25519());
-        change(&mut node);
-        Self::demo_with(demo::Config::new(nodes, 7, node)).await
+    /// Starts a demo network with n0 selected.
+    pub(crate) async fn demo(node_count: usize, configure: impl FnOnce(&mut node::Config)) -> Self {
+        let mut node_config = default_node_config();
+        configure(&mut node_config);
+        Self::demo_with(demo::Config::new(node_count, 7, node_config)).await
     }
 
-    /// Starts a demo network with this configuration.
+    /// Starts a demo network with the given configuration.
     pub(crate) async fn demo_with(config: demo::Config) -> Self {
-        let (demo, seen) = watch::channel(DemoNetwork::of(config.nodes));
-        let (orders, inbox) = mpsc::channel(16);
-        let (report, news) = mpsc::unbounded_channel();
-        let mut watched = Self::of(config.session(), Inbox::Demo(orders), news, seen);
-        let observers = Box::new(Reporters(report));
-        tokio::spawn(async move { demo::run(config, demo, inbox, observers).await.expect("the demo network runs") });
-        watched.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-        watched
+        let (demo_tx, demo_rx) = watch::channel(DemoNetwork::of(config.nodes));
+        let (command_tx, command_rx) = mpsc::channel(INBOX_CAPACITY);
+        let (event_tx, event_rx) = mpsc::unbounded_channel();
+        let mut harness = Self::new(config.session(), Inbox::Demo(command_tx), event_rx, demo_rx);
+
+        let observers = Box::new(EventForwarder(event_tx));
+        tokio::spawn(async move {
+            demo::run(config, demo_tx, command_rx, observers).await.expect("the demo network failed");
+        });
+
+        harness.wait_for_routing_table().await;
+        harness
     }
 
-    /// Starts a node on loopback that knows no peers.
-    pub(crate) async fn lonely(change: impl FnOnce(&mut node::Config)) -> Self {
-        let mut config = node::Config::new(Keypair::generate_ed25519());
-        config.listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("a multiaddr")];
-        change(&mut config);
-        let mut watched = Self::alone(config);
-        watched.until(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
-        watched
+    /// Starts a node that listens on loopback and knows no peers.
+    pub(crate) async fn lonely(configure: impl FnOnce(&mut node::Config)) -> Self {
+        let mut config = default_node_config();
+        config.listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("valid multiaddr")];
+        configure(&mut config);
+
+        let mut harness = Self::spawn_node(config);
+        harness.until(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
+        harness
     }
 
-    /// Starts a node that listens in memory and knows no peers.
-    pub(crate) async fn in_memory(change: impl FnOnce(&mut node::Config)) -> Self {
+    /// Starts a node that listens on the memory transport and knows no peers.
+    pub(crate) async fn in_memory(configure: impl FnOnce(&mut node::Config)) -> Self {
         Self::lonely(|config| {
-            config.listen = vec!["/memory/0".parse().expect("a multiaddr")];
-            change(config);
+            config.listen = vec!["/memory/0".parse().expect("valid multiaddr")];
+            configure(config);
         })
         .await
     }
 
-    /// Starts a node with these peers in its routing table.
+    /// Starts a node with the given peers in its routing table.
     pub(crate) async fn knowing(peers: &[hand::ScriptedPeer]) -> Self {
-        let mut config = node::Config::new(Keypair::generate_ed25519());
-        config.listen = vec!["/memory/0".parse().expect("a multiaddr")];
+        let mut config = default_node_config();
+        config.listen = vec!["/memory/0".parse().expect("valid multiaddr")];
         config.table = Some(peers.iter().map(|peer| (peer.peer, peer.address.clone())).collect());
         Self::node(config).await
     }
 
-    /// Starts a node with this configuration. Returns once its routing table is filled.
+    /// Starts a node with the given configuration, and waits until its routing table is filled.
     pub(crate) async fn node(config: node::Config) -> Self {
-        let mut watched = Self::alone(config);
-        watched.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-        watched
+        let mut harness = Self::spawn_node(config);
+        harness.wait_for_routing_table().await;
+        harness
     }
 
-    /// Returns the time since the start.
-    pub(crate) fn now(&self) -> Timestamp {
-        Timestamp::from(self.start.elapsed())
+    fn spawn_node(config: node::Config) -> Self {
+        let (command_tx, command_rx) = mpsc::channel(INBOX_CAPACITY);
+        let (event_tx, event_rx) = mpsc::unbounded_channel();
+        let (_, demo_rx) = watch::channel(DemoNetwork::default());
+        let harness = Self::new(config.session(), Inbox::Node(command_tx), event_rx, demo_rx);
+
+        let observer = move |event| {
+            let _ = event_tx.send(event);
+        };
+        tokio::spawn(async move {
+            node::run(config, command_rx, Some(Box::new(observer))).await.expect("the node failed");
+        });
+        harness
     }
 
-    /// Processes events for this long.
-    pub(crate) async fn wait(&mut self, pause: Duration) {
-        let _ = timeout(pause, self.until(|_| false)).await;
-    }
-
-    fn alone(config: node::Config) -> Self {
-        let (orders, inbox) = mpsc::channel(16);
-        let (report, news) = mpsc::unbounded_channel();
-        let watched = Self::of(config.session(), Inbox::Node(orders), news, watch::channel(DemoNetwork::default()).1);
-        let report = move |event| _ = report.send(event);
-        tokio::spawn(async move { node::run(config, inbox, Some(Box::new(report))).await.expect("the node runs") });
-        watched
-    }
-
-    fn of(
+    fn new(
         session: SessionInfo,
         inbox: Inbox,
-        news: mpsc::UnboundedReceiver<Event>,
+        event_rx: mpsc::UnboundedReceiver<Event>,
         demo: watch::Receiver<DemoNetwork>,
     ) -> Self {
-        let (state, events) = (State::new(session), Vec::new());
-        Self { state, events, demo, inbox, given: 0, news, start: Instant::now(), visited: HashMap::new() }
-    }
-
-    /// Types a line without waiting for the result.
-    pub(crate) async fn type_line(&mut self, line: &str) {
-        let named = |word: &str| find(&self.state, &self.demo.borrow(), word);
-        let command = parse(line, &|word| word.parse().map_or_else(|_| named(word), NameMatch::One));
-        self.give(line.to_owned(), command.expect("a command")).await;
-    }
-
-    /// Returns the next event before `until`, if there is one.
-    pub(crate) async fn next_event_before(&mut self, until: Instant) -> Option<Event> {
-        let event = tokio::time::timeout_at(until.into(), self.news.recv()).await.ok()?.expect("the node runs");
-        self.apply(&event);
-        self.events.clear(); // callers of this method handle events one by one
-        Some(event)
-    }
-
-    /// Types a line and waits for the result. Returns whether it is ok, and its text.
-    pub(crate) async fn line(&mut self, line: &str) -> (bool, String) {
-        self.type_line(line).await;
-        let taken = |event: &Event| {
-            matches!(
-                event,
-                Event::CommandFinished { .. } | Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. })
-            )
-        };
-        if let Event::Node(NodeEvent::QueryStarted { query, .. }) = self.until(taken).await {
-            let ended = |event: &Event| matches!(event, Event::Node(NodeEvent::QueryFinished { query: ended, .. }) if *ended == query);
-            if let Event::Node(NodeEvent::QueryFinished { outcome, .. }) = self.until(ended).await
-                && !outcome.unconfirmed.is_empty()
-            {
-                self.until(|event| matches!(event, Event::StoreChecked { .. } | Event::Copies { .. })).await;
-            }
+        Self {
+            state: State::new(session),
+            events: Vec::new(),
+            demo,
+            inbox,
+            last_command_id: 0,
+            event_rx,
+            started_at: Instant::now(),
+            deselected_states: HashMap::new(),
         }
-        let notice = self.state.notices.last().expect("every command adds a notice");
-        (notice.what.tells() != Tone::Bad, notice.what.said())
     }
 
-    /// Requests the state of another demo node, or ends that with `None`, without waiting.
-    pub(crate) async fn look_into(&self, peer: Option<PeerId>) {
-        let Inbox::Demo(inbox) = &self.inbox else { panic!("this is not a demo network") };
-        inbox.send(demo::DemoOrder::LookInto(peer)).await.expect("the network runs");
+    /// Returns the time since the harness was started.
+    pub(crate) fn now(&self) -> Timestamp {
+        Timestamp::from(self.started_at.elapsed())
     }
 
     /// Returns the peers in the routing table.
@@ -245,82 +240,181 @@ impl Watched {
         self.state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect()
     }
 
-    /// Returns the first listen address, with the peer ID.
+    /// Returns the first listen address, including the peer ID.
     pub(crate) fn address(&self) -> Multiaddr {
-        let address = self.state.listening.first().expect("it listens").clone();
-        address.with_p2p(self.state.session.peer).expect("listen addresses have no other peer ID")
+        let address = self.state.listening.first().expect("the node should be listening").clone();
+        address.with_p2p(self.state.session.peer).expect("a listen address should not contain another peer ID")
     }
 
-    /// Sends a command without waiting for the result.
+    /// Runs a command to completion. Returns whether it succeeded, and the text of its result.
+    pub(crate) async fn line(&mut self, line: &str) -> (bool, String) {
+        self.type_line(line).await;
+
+        let is_acknowledgment = |event: &Event| {
+            matches!(
+                event,
+                Event::CommandFinished { .. } | Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. })
+            )
+        };
+        if let Event::Node(NodeEvent::QueryStarted { query, .. }) = self.until(is_acknowledgment).await {
+            self.wait_for_query(query).await;
+        }
+
+        let notice = self.state.notices.last().expect("every command should add a notice");
+        (notice.what.tells() != Tone::Bad, notice.what.said())
+    }
+
+    /// Runs a command that must succeed, and returns the text of its result.
+    pub(crate) async fn run_ok(&mut self, line: &str) -> String {
+        let (succeeded, result) = self.line(line).await;
+        assert!(succeeded, "`{line}` failed: {result}");
+        result
+    }
+
+    /// Runs a command that must fail, and returns the text of its result.
+    pub(crate) async fn run_err(&mut self, line: &str) -> String {
+        let (succeeded, result) = self.line(line).await;
+        assert!(!succeeded, "`{line}` should have failed: {result}");
+        result
+    }
+
+    /// Runs a command, and asserts that it succeeds with a result that contains `expected`.
+    pub(crate) async fn assert_succeeds(&mut self, line: &str, expected: &str) {
+        let result = self.run_ok(line).await;
+        assert!(result.contains(expected), "expected {expected:?} in the result of `{line}`: {result}");
+    }
+
+    /// Runs a command, and asserts that it fails with a result that contains `expected`.
+    pub(crate) async fn assert_fails(&mut self, line: &str, expected: &str) {
+        let result = self.run_err(line).await;
+        assert!(result.contains(expected), "expected {expected:?} in the result of `{line}`: {result}");
+    }
+
+    /// Parses and submits a command without waiting for its result.
+    pub(crate) async fn type_line(&mut self, line: &str) {
+        let resolve_peer = |name: &str| match name.parse() {
+            Ok(peer) => NameMatch::One(peer),
+            Err(_) => find(&self.state, &self.demo.borrow(), name),
+        };
+        let command = parse(line, &resolve_peer).expect("the command should be valid");
+        self.dispatch(line.to_owned(), command).await;
+    }
+
+    /// Submits an already parsed command without waiting for its result.
     pub(crate) async fn send_command(&mut self, command: NodeCommand) {
         let line = format!("{command:?}");
-        self.give(line, Command::Node(command)).await;
+        self.dispatch(line, Command::Node(command)).await;
     }
 
-    async fn give(&mut self, line: String, command: Command) {
-        self.given += 1;
-        let n = self.given;
+    /// Starts inspecting another demo node, or stops if `peer` is `None`. Does not wait for the node's state.
+    pub(crate) async fn look_into(&self, peer: Option<PeerId>) {
+        let Inbox::Demo(inbox) = &self.inbox else { panic!("only demo nodes can be inspected") };
+        inbox.send(demo::DemoOrder::LookInto(peer)).await.expect("the demo network has stopped");
+    }
+
+    async fn dispatch(&mut self, line: String, command: Command) {
+        self.last_command_id += 1;
+        let command_id = self.last_command_id;
+
         match (&self.inbox, command) {
             (Inbox::Node(inbox), Command::Node(command)) => {
-                let sent = inbox.send(node::NodeOrder::Perform(GivenCommand { n, line, command })).await;
-                sent.map_err(|_| "gone").expect("the node runs");
+                let order = node::NodeOrder::Perform(GivenCommand { n: command_id, line, command });
+                let sent = inbox.send(order).await;
+                assert!(sent.is_ok(), "the node has stopped");
             }
             (Inbox::Demo(inbox), Command::Node(command)) => {
-                inbox.send(demo::DemoOrder::Node(GivenCommand { n, line, command })).await.expect("the network runs");
+                let order = demo::DemoOrder::Node(GivenCommand { n: command_id, line, command });
+                inbox.send(order).await.expect("the demo network has stopped");
             }
             (Inbox::Demo(inbox), Command::Demo(command)) => {
-                inbox.send(demo::DemoOrder::Network { n, line, command }).await.expect("the network runs");
+                let order = demo::DemoOrder::Network { n: command_id, line, command };
+                inbox.send(order).await.expect("the demo network has stopped");
             }
             (_, command) => panic!("a single node cannot run {command}"),
         }
     }
 
-    /// Processes events until `awaited` matches one. Returns that event.
-    pub(crate) async fn until(&mut self, awaited: impl Fn(&Event) -> bool) -> Event {
+    /// Processes events until one matches the predicate, and returns that event.
+    pub(crate) async fn until(&mut self, predicate: impl Fn(&Event) -> bool) -> Event {
         loop {
-            let event = timeout(TIME_LIMIT, self.news.recv()).await.expect("in time").expect("the node runs");
+            let received = timeout(TIME_LIMIT, self.event_rx.recv()).await.expect("timed out waiting for an event");
+            let event = received.expect("the node has stopped");
             self.apply(&event);
-            if awaited(&event) {
+            if predicate(&event) {
                 return event;
             }
         }
     }
 
-    /// Processes events until the state matches.
-    pub(crate) async fn until_state(&mut self, is_so: impl Fn(&State) -> bool) {
-        while !is_so(&self.state) {
+    /// Processes events until the state matches the predicate.
+    pub(crate) async fn until_state(&mut self, predicate: impl Fn(&State) -> bool) {
+        while !predicate(&self.state) {
             self.until(|_| true).await;
         }
     }
 
-    /// Processes events until the routing table has at least this many peers.
-    pub(crate) async fn until_table(&mut self, entries: usize) {
-        self.until_state(|state| state.buckets.entries() >= entries).await;
+    /// Processes events until the routing table has at least `min_entries` peers.
+    pub(crate) async fn until_table(&mut self, min_entries: usize) {
+        self.until_state(|state| state.buckets.entries() >= min_entries).await;
     }
 
-    /// Waits until the state of the demo network matches.
-    pub(crate) async fn until_demo(&self, is_so: impl FnMut(&DemoNetwork) -> bool) {
+    /// Processes events until the selected node reports its routing table.
+    pub(crate) async fn wait_for_routing_table(&mut self) {
+        self.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
+    }
+
+    /// Processes events until a query has finished, including the check that follows an unconfirmed store.
+    async fn wait_for_query(&mut self, query_id: QueryId) {
+        let is_finished =
+            |event: &Event| matches!(event, Event::Node(NodeEvent::QueryFinished { query, .. }) if *query == query_id);
+        if let Event::Node(NodeEvent::QueryFinished { outcome, .. }) = self.until(is_finished).await
+            && !outcome.unconfirmed.is_empty()
+        {
+            self.until(|event| matches!(event, Event::StoreChecked { .. } | Event::Copies { .. })).await;
+        }
+    }
+
+    /// Waits until the state of the demo network matches the predicate. Does not process events.
+    pub(crate) async fn until_demo(&self, predicate: impl FnMut(&DemoNetwork) -> bool) {
         let mut demo = self.demo.clone();
-        let waited = timeout(TIME_LIMIT, demo.wait_for(is_so)).await;
-        waited.expect("in time").expect("the network runs");
+        let result = timeout(TIME_LIMIT, demo.wait_for(predicate)).await;
+        result.expect("timed out waiting for the demo network").expect("the demo network has stopped");
+    }
+
+    /// Processes events for the given duration.
+    pub(crate) async fn wait(&mut self, duration: Duration) {
+        let _ = timeout(duration, self.until(|_| false)).await;
+    }
+
+    /// Processes events for the given duration, and returns `true` if no query started in that time.
+    pub(crate) async fn starts_no_query_for(&mut self, duration: Duration) -> bool {
+        let first_new = self.events.len();
+        self.wait(duration).await;
+        !self.events[first_new..].iter().any(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. })))
+    }
+
+    /// Processes and returns the next event, or returns `None` if the deadline passes first.
+    pub(crate) async fn next_event_before(&mut self, deadline: Instant) -> Option<Event> {
+        let event = timeout_at(deadline.into(), self.event_rx.recv()).await.ok()?.expect("the node has stopped");
+        self.apply(&event);
+        // The caller handles each event itself, so no history is needed.
+        self.events.clear();
+        Some(event)
     }
 
     fn apply(&mut self, event: &Event) {
         self.events.push(event.clone());
+
+        // A session event with a different peer ID means that another demo node was selected.
         if let Event::Node(NodeEvent::Session(session)) = event
             && session.peer != self.state.session.peer
         {
-            let another = self.visited.remove(&session.peer).unwrap_or_else(|| State::new(session.clone()));
-            let left = std::mem::replace(&mut self.state, another);
-            self.visited.insert(left.session.peer, left);
+            let selected = self.deselected_states.remove(&session.peer).unwrap_or_else(|| State::new(session.clone()));
+            let deselected = mem::replace(&mut self.state, selected);
+            self.deselected_states.insert(deselected.session.peer, deselected);
         }
-        self.state.apply(event, Timestamp::from(self.start.elapsed()));
-    }
 
-    /// Processes events for this long. Returns whether no query started.
-    pub(crate) async fn starts_no_query_for(&mut self, pause: Duration) -> bool {
-        let from = self.events.len();
-        self.wait(pause).await;
-        !self.events[from..].iter().any(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. })))
+        let now = self.now();
+        self.state.apply(event, now);
     }
 }

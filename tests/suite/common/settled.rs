@@ -1,4 +1,6 @@
-//! A network with prepared routing tables, in which nodes may be stopped or silent. Records received store requests.
+//! A network with precomputed routing tables, in which some nodes may be stopped or unresponsive.
+//!
+//! The network logs which nodes receive which requests.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,7 +17,11 @@ use kadscope_engine::{
     dht::{Direction, Event, Key, Multiaddr, NodeEvent, PeerId, Phase, Position, RpcKind},
     node::{self, NodeOrder},
 };
-use libp2p::{Transport as _, core::transport::MemoryTransport, identity::Keypair};
+use libp2p::{
+    Transport as _,
+    core::transport::{ListenerId, MemoryTransport, TransportEvent},
+    identity::Keypair,
+};
 use tokio::{
     sync::mpsc,
     time::{sleep, timeout},
@@ -23,133 +29,172 @@ use tokio::{
 
 use super::{TIME_LIMIT, Watched};
 
-/// Interval between checks for received requests.
-const REQUEST_CHECK_INTERVAL: Duration = Duration::from_millis(10);
+const REQUEST_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// First memory port of these tests, far above those of demo networks, which start at 1.
+/// The next unused memory port. It starts far above the ports of demo networks, which count from 1.
 static NEXT_PORT: AtomicU64 = AtomicU64::new(1 << 40);
 
-/// How a node behaves.
+/// How a node of the network behaves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Fate {
-    /// Responds to requests.
+    /// The node responds to requests.
     Alive,
-    /// Does not listen at its address.
+    /// Nothing listens at the node's address.
     Dead,
-    /// Accepts connections but never responds.
+    /// The node accepts connections, but never responds.
     Silent,
 }
 
-/// Peers that received each store request.
-type Received = Arc<Mutex<BTreeMap<(RpcKindName, Key), BTreeSet<PeerId>>>>;
-type RpcKindName = &'static str;
-
-/// The network, with node 0 under test.
+/// A running network. Node 0 is the node under test.
 pub(crate) struct Network {
     pub(crate) node: Watched,
-    received: Received,
+    requests: Arc<RequestLog>,
+    /// Keeps the other nodes running, since a node stops when its inbox is closed.
     _inboxes: Vec<mpsc::Sender<NodeOrder>>,
 }
 
 impl Network {
-    /// Starts a network of `nodes` nodes. `fate` is not applied to node 0.
-    pub(crate) async fn start(nodes: usize, fate: impl Fn(usize) -> Fate, change: impl Fn(&mut node::Config)) -> Self {
-        let peers: Vec<(Keypair, PeerId, Multiaddr)> = (0..nodes).map(fixed_peer).collect();
-        let tables = Tables::new(peers.iter().map(|(_, peer, _)| Position::of_peer(peer)).collect(), 7);
-        let config = |number: usize| {
-            let mut config = node::Config::new(peers[number].0.clone());
+    /// Starts `node_count` nodes. `behavior` is called with the index of every node except node 0.
+    pub(crate) async fn start(
+        node_count: usize,
+        behavior: impl Fn(usize) -> Fate,
+        configure: impl Fn(&mut node::Config),
+    ) -> Self {
+        let peers: Vec<PeerIdentity> = (0..node_count).map(PeerIdentity::from_index).collect();
+        let tables = Tables::new(peers.iter().map(|peer| Position::of_peer(&peer.id)).collect(), 7);
+        let node_config = |node_index: usize| {
+            let mut config = node::Config::new(peers[node_index].keypair.clone());
             config.policy = node::Policy::DEMO;
-            change(&mut config);
-            config.listen = vec![peers[number].2.clone()];
-            config.nodes = nodes;
-            let table = tables.of(number, config.k);
-            config.table = Some(table.map(|at| (peers[at].1, peers[at].2.clone())).collect());
+            configure(&mut config);
+            config.listen = vec![peers[node_index].address.clone()];
+            config.nodes = node_count;
+            let entries = tables.of(node_index, config.k);
+            config.table = Some(entries.map(|index| (peers[index].id, peers[index].address.clone())).collect());
             config
         };
-        let received = Received::default();
-        let (started, mut starts) = mpsc::unbounded_channel();
+
+        let requests = Arc::new(RequestLog::default());
+        let (ready_tx, mut ready_rx) = mpsc::unbounded_channel();
         let mut inboxes = Vec::new();
-        for (number, (_, me, address)) in peers.iter().enumerate().skip(1) {
-            match fate(number) {
+        for (node_index, peer) in peers.iter().enumerate().skip(1) {
+            match behavior(node_index) {
                 Fate::Dead => {}
-                Fate::Silent => accept_silently(address.clone()),
+                Fate::Silent => spawn_silent_listener(peer.address.clone()),
                 Fate::Alive => {
-                    let (inbox, commands) = mpsc::channel(1);
+                    let inbox = spawn_node(node_config(node_index), peer.id, Arc::clone(&requests), ready_tx.clone());
                     inboxes.push(inbox);
-                    let (received, started, me) = (Arc::clone(&received), started.clone(), *me);
-                    let report = move |event| {
-                        if matches!(event, Event::Node(NodeEvent::RoutingTable { .. })) {
-                            let _ = started.send(me);
-                        }
-                        record_store(&received, me, event);
-                    };
-                    tokio::spawn(node::run(config(number), commands, Some(Box::new(report))));
                 }
             }
         }
-        let mut ready = BTreeSet::new();
-        while ready.len() < inboxes.len() {
-            ready.insert(starts.recv().await.expect("every node reports its routing table"));
+
+        let mut ready_peers = BTreeSet::new();
+        while ready_peers.len() < inboxes.len() {
+            ready_peers.insert(ready_rx.recv().await.expect("every node should report its routing table"));
         }
-        let node = Watched::node(config(0)).await;
-        Self { node, received, _inboxes: inboxes }
+
+        let node = Watched::node(node_config(0)).await;
+        Self { node, requests, _inboxes: inboxes }
     }
 
-    /// Waits until `count` nodes have received a store request for a key, since the last ones may still be in transit.
+    /// Waits until `count` nodes have received a request for `key`. Requests may still be in transit when a query ends.
     pub(crate) async fn arrived(&self, kind: RpcKind, key: &Key, count: usize) {
-        let all = async {
+        let all_received = async {
             while self.received(kind, key) < count {
-                sleep(REQUEST_CHECK_INTERVAL).await;
+                sleep(REQUEST_POLL_INTERVAL).await;
             }
         };
-        timeout(TIME_LIMIT, all).await.expect("every request arrives in time");
+        timeout(TIME_LIMIT, all_received).await.expect("timed out waiting for requests to arrive");
     }
 
-    /// Returns how many nodes received a store request for a key.
+    /// Returns the number of nodes that have received a request for `key`.
     pub(crate) fn received(&self, kind: RpcKind, key: &Key) -> usize {
-        let received = self.received.lock().expect("no node panicked");
-        received.get(&(kind.word(), key.clone())).map_or(0, BTreeSet::len)
+        self.requests.recipient_count(kind, key)
     }
 }
 
-fn record_store(received: &Received, me: PeerId, event: Event) {
-    if let Event::Node(NodeEvent::Rpc(rpc)) = event
-        && rpc.direction == Direction::In
-        && matches!(rpc.phase, Phase::Asked { .. })
-        && let Some(key) = rpc.key
-    {
-        received.lock().expect("no node panicked").entry((rpc.kind.word(), key)).or_default().insert(me);
+/// The nodes that received a request, by request type and key.
+#[derive(Default)]
+struct RequestLog {
+    recipients: Mutex<BTreeMap<(&'static str, Key), BTreeSet<PeerId>>>,
+}
+
+impl RequestLog {
+    fn on_event(&self, recipient: PeerId, event: Event) {
+        if let Event::Node(NodeEvent::Rpc(rpc)) = event
+            && rpc.direction == Direction::In
+            && matches!(rpc.phase, Phase::Asked { .. })
+            && let Some(key) = rpc.key
+        {
+            let mut recipients = self.recipients.lock().expect("the lock should not be poisoned");
+            recipients.entry((rpc.kind.word(), key)).or_default().insert(recipient);
+        }
+    }
+
+    fn recipient_count(&self, kind: RpcKind, key: &Key) -> usize {
+        let recipients = self.recipients.lock().expect("the lock should not be poisoned");
+        recipients.get(&(kind.word(), key.clone())).map_or(0, BTreeSet::len)
     }
 }
 
-/// Returns a new identity and an address for it.
+/// A key pair, its peer ID, and an unused memory address.
+struct PeerIdentity {
+    keypair: Keypair,
+    id: PeerId,
+    address: Multiaddr,
+}
+
+impl PeerIdentity {
+    fn new(keypair: Keypair) -> Self {
+        let port = NEXT_PORT.fetch_add(1, Ordering::Relaxed);
+        let id = keypair.public().to_peer_id();
+        let address = format!("/memory/{port}").parse().expect("valid multiaddr");
+        Self { keypair, id, address }
+    }
+
+    /// Derives the key pair from the index, so that the distances between keys and silent nodes are the same in every
+    /// run.
+    fn from_index(node_index: usize) -> Self {
+        let mut secret = [0; 32];
+        secret[..size_of::<usize>()].copy_from_slice(&node_index.to_le_bytes());
+        Self::new(Keypair::ed25519_from_bytes(secret).expect("any 32 bytes are a valid secret key"))
+    }
+}
+
+/// Returns a random key pair, its peer ID, and an unused memory address.
 pub(crate) fn new_peer() -> (Keypair, PeerId, Multiaddr) {
-    with_address(Keypair::generate_ed25519())
+    let PeerIdentity { keypair, id, address } = PeerIdentity::new(Keypair::generate_ed25519());
+    (keypair, id, address)
 }
 
-/// Returns the same identity for the same number, so that the distances between keys and silent nodes do not vary
-/// between runs.
-fn fixed_peer(number: usize) -> (Keypair, PeerId, Multiaddr) {
-    let mut secret = [0; 32];
-    secret[..size_of::<usize>()].copy_from_slice(&number.to_le_bytes());
-    with_address(Keypair::ed25519_from_bytes(secret).expect("any 32 bytes are a secret key"))
+/// Spawns a node that logs its requests, and returns its inbox. The node sends its peer ID to `ready_tx` whenever it
+/// reports its routing table.
+fn spawn_node(
+    config: node::Config,
+    peer_id: PeerId,
+    requests: Arc<RequestLog>,
+    ready_tx: mpsc::UnboundedSender<PeerId>,
+) -> mpsc::Sender<NodeOrder> {
+    let (command_tx, command_rx) = mpsc::channel(1);
+    let observer = move |event| {
+        if matches!(event, Event::Node(NodeEvent::RoutingTable { .. })) {
+            let _ = ready_tx.send(peer_id);
+        }
+        requests.on_event(peer_id, event);
+    };
+    tokio::spawn(node::run(config, command_rx, Some(Box::new(observer))));
+    command_tx
 }
 
-fn with_address(identity: Keypair) -> (Keypair, PeerId, Multiaddr) {
-    let port = NEXT_PORT.fetch_add(1, Ordering::Relaxed);
-    let peer = identity.public().to_peer_id();
-    (identity, peer, format!("/memory/{port}").parse().expect("a multiaddr"))
-}
-
-/// Accepts connections and never responds.
-fn accept_silently(address: Multiaddr) {
+/// Spawns a listener that accepts connections and keeps them open, but never responds.
+fn spawn_silent_listener(address: Multiaddr) {
     let mut transport = MemoryTransport::new().boxed();
-    transport.listen_on(libp2p::core::transport::ListenerId::next(), address).expect("a free memory port");
+    transport.listen_on(ListenerId::next(), address).expect("the memory port should be free");
+
     tokio::spawn(async move {
-        let mut accepted = Vec::new();
+        let mut connections = Vec::new();
         while let Some(event) = transport.next().await {
-            if let libp2p::core::transport::TransportEvent::Incoming { upgrade, .. } = event {
-                accepted.push(upgrade.await);
+            if let TransportEvent::Incoming { upgrade, .. } = event {
+                connections.push(upgrade.await);
             }
         }
     });
