@@ -1,151 +1,218 @@
-//! Direct requests to one peer: `table`, `ask` and `ping` report the truth and change nothing.
+//! Tests that `table`, `ask` and `ping`, which send requests directly to one peer, report accurate results and leave
+//! the network unchanged.
 
-use std::time::Duration;
+use std::{fs, process::Command, time::Duration};
 
-use crate::common::{
-    Watched,
-    hand::{Answer, CLOSER, FIND_NODE, GET_VALUE, RECORD, ScriptedPeer, field, message, named, record},
-};
 use kadscope::ui::{Row, Ui};
 use kadscope_engine::{
     demo,
-    dht::{Event, Failure, NodeEvent, PeerId, Timestamp},
+    dht::{Event, Failure, PeerId, Timestamp},
     node,
     recording::Player,
     session::{Past, playback::Replay},
     state::DemoNetwork,
 };
-use libp2p::identity::Keypair;
+use tokio::time::Instant;
 
-fn config(nodes: usize, k: usize) -> demo::Config {
-    demo::Config::new(nodes, 7, node::Config { k, ..node::Config::new(Keypair::generate_ed25519()) })
+use crate::common::{
+    Watched,
+    assertions::{assert_contains, assert_ends_with},
+    default_node_config,
+    hand::{Answer, CLOSER, FIND_NODE, GET_VALUE, RECORD, ScriptedPeer, field, message, named, record},
+    key,
+    process::{KADSCOPE_BIN, command_args, stdout_text},
+};
+
+fn demo_config(node_count: usize, k: usize) -> demo::Config {
+    demo::Config::new(node_count, 7, node::Config { k, ..default_node_config() })
 }
 
-async fn select_node(network: &mut Watched, number: usize) {
-    let (ok, said) = network.line(&format!("be n{number}")).await;
-    assert!(ok || said.contains("already"), "{said}");
-    if ok {
-        network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
+fn tcp_demo_config(node_count: usize, k: usize) -> demo::Config {
+    demo::Config { tcp: Some([127, 0, 0, 1].into()), ..demo_config(node_count, k) }
+}
+
+/// Selects a node, unless it is already selected.
+async fn select_node(network: &mut Watched, node_index: usize) {
+    let (switched, result) = network.line(&format!("be n{node_index}")).await;
+    if switched {
+        network.wait_for_routing_table().await;
+    } else {
+        assert_contains(&result, "already");
     }
 }
 
-/// Reads the table of every node from another node and compares it with the real one.
-async fn check_every_table(config: demo::Config) {
-    let nodes = config.nodes;
+/// Returns the round-trip times that the first `ping` measured.
+fn round_trip_times(network: &Watched) -> Vec<Duration> {
+    let times = network.events.iter().find_map(|event| match event {
+        Event::Pinged(ping) => Some(ping.round_trips.clone()),
+        _ => None,
+    });
+    times.expect("a ping should have been reported")
+}
+
+fn random_peers(count: usize) -> Vec<PeerId> {
+    (0..count).map(|_| PeerId::random()).collect()
+}
+
+fn closer_peers_response(peers: &[PeerId]) -> Answer {
+    let fields: Vec<_> = peers.iter().map(|peer| field(CLOSER, named(&peer.to_bytes(), &[]))).collect();
+    Answer::Bytes(message(FIND_NODE, &fields))
+}
+
+/// A node, and a scripted peer whose routing table the node is to read.
+struct TableFixture {
+    node: Watched,
+    peer: PeerId,
+    /// The `table` command for the scripted peer.
+    command: String,
+}
+
+impl TableFixture {
+    async fn new(respond: impl Fn() -> Answer + Send + Sync + 'static) -> Self {
+        let node = Watched::in_memory(|_| {}).await;
+        let ScriptedPeer { peer, address } = ScriptedPeer::start(move |_, _| respond()).await;
+        Self { node, peer, command: format!("table {address}/p2p/{peer}") }
+    }
+
+    async fn read_table_ok(&mut self) -> String {
+        self.node.run_ok(&self.command).await
+    }
+
+    async fn read_table_err(&mut self) -> String {
+        self.node.run_err(&self.command).await
+    }
+}
+
+/// Reads the routing table of every node from another node, and compares it with the actual table.
+async fn assert_all_tables_are_read_exactly(config: demo::Config) {
+    let node_count = config.nodes;
     let mut network = Watched::demo_with(config).await;
-    let mut tables = Vec::new();
-    for number in 0..nodes {
-        select_node(&mut network, number).await;
-        tables.push((network.state.session.peer, network.table()));
+
+    let mut actual_tables = Vec::new();
+    for node_index in 0..node_count {
+        select_node(&mut network, node_index).await;
+        actual_tables.push((network.state.session.peer, network.table()));
     }
-    for (number, (peer, table)) in tables.iter().enumerate() {
+
+    for (node_index, (peer, actual_table)) in actual_tables.iter().enumerate() {
         if network.state.session.peer == *peer {
-            select_node(&mut network, (number + 1) % nodes).await;
+            select_node(&mut network, (node_index + 1) % node_count).await;
         }
-        let (ok, said) = network.line(&format!("table n{number}")).await;
-        let read = network.state.tables.of(peer).expect("it was read");
-        assert!(ok && read.table.is_exact, "n{number}: {said}");
-        assert_eq!(read.peers(), *table, "n{number}: {said}");
+
+        let result = network.run_ok(&format!("table n{node_index}")).await;
+        let report = network.state.tables.of(peer).expect("the table should have been read");
+        assert!(report.table.is_exact, "n{node_index}: {result}");
+        assert_eq!(report.peers(), *actual_table, "n{node_index}: {result}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn demo_node_tables_are_read_exactly() {
-    check_every_table(config(100, 20)).await;
+async fn tables_of_demo_nodes_are_read_exactly() {
+    assert_all_tables_are_read_exactly(demo_config(100, 20)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tables_with_small_buckets_are_read_exactly() {
-    check_every_table(config(60, 4)).await;
+    assert_all_tables_are_read_exactly(demo_config(60, 4)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tables_are_read_exactly_over_tcp() {
-    check_every_table(demo::Config { tcp: Some([127, 0, 0, 1].into()), ..config(60, 20) }).await;
+    assert_all_tables_are_read_exactly(tcp_demo_config(60, 20)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn table_read_during_joins_differs_only_by_changes() {
-    let mut network = Watched::demo_with(config(30, 20)).await;
-    let peer = network.demo.borrow().nodes[5].peer;
+async fn table_read_while_nodes_join_has_no_false_or_missing_entries() {
+    let mut network = Watched::demo_with(demo_config(30, 20)).await;
+    let target = network.demo.borrow().nodes[5].peer;
     network.line("spawn 5").await;
+
     for _ in 0..5 {
         network.line("table n5").await;
-        let read = network.state.tables.of(&peer).expect("it was read").clone();
-        let before = read.truth.clone().expect("it is a demo node");
+        let report = network.state.tables.of(&target).expect("the table should have been read").clone();
+        let before = report.truth.clone().expect("the actual table of a demo node is known");
+
         network.line("table n5").await;
-        let after = network.state.tables.of(&peer).and_then(|read| read.truth.clone()).expect("it is a demo node");
-        let reported = read.peers();
+        let next_report = network.state.tables.of(&target).expect("the table should have been read");
+        let after = next_report.truth.clone().expect("the actual table of a demo node is known");
+
+        let reported = report.peers();
         let invented: Vec<_> = reported.iter().filter(|peer| !before.contains(peer) && !after.contains(peer)).collect();
+        assert!(invented.is_empty(), "reported, but never in the table: {invented:?}");
         let missed: Vec<_> = before.intersection(&after).filter(|peer| !reported.contains(peer)).collect();
-        assert!(invented.is_empty() && missed.is_empty(), "{invented:?} {missed:?}");
+        assert!(missed.is_empty(), "always in the table, but not reported: {missed:?}");
     }
 }
 
 #[test]
-fn direct_responses_are_kept_in_replay() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("asked.jsonl");
-    let run = std::process::Command::new(env!("CARGO_BIN_EXE_kadscope"))
+fn direct_responses_are_recorded_and_replayed() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("asked.jsonl");
+    let output = Command::new(KADSCOPE_BIN)
         .args(["run", "--demo", "60", "--seed", "7", "--record"])
         .arg(&path)
-        .args(["-c", "ping n5", "-c", "ask n5 a", "-c", "table n5"])
+        .args(command_args(&["ping n5", "ask n5 a", "table n5"]))
         .output()
-        .expect("it runs");
-    let said = String::from_utf8_lossy(&run.stdout).into_owned();
-    assert!(run.status.success() && said.contains("complete\n"), "{said}");
-    let lines = std::fs::read_to_string(&path).expect("it was written");
-    assert!(
-        lines.contains(r#""event":"pinged""#)
-            && lines.contains(r#""event":"told""#)
-            && lines.contains(r#""cause":"asked""#)
-    );
-    let mut player = Player::open(&path, Past::default()).expect("is a recording");
+        .expect("failed to run kadscope");
+    assert!(output.status.success(), "{output:?}");
+    assert_contains(&stdout_text(&output), "complete\n");
+
+    let recording = fs::read_to_string(&path).expect("failed to read the recording");
+    assert_contains(&recording, r#""event":"pinged""#);
+    assert_contains(&recording, r#""event":"told""#);
+    assert_contains(&recording, r#""cause":"asked""#);
+
+    let mut player = Player::open(&path, Past::default()).expect("failed to open the recording");
     player.to_time(Timestamp(u64::MAX));
-    let (state, demo) = (player.past().state().expect("a node is selected"), player.past().demo());
-    let peer = demo.node("n5").expect("it has a name");
-    let read = state.tables.of(&peer).expect("it was read");
-    assert!(
-        read.table.len() > 20
-            && read.against_truth().is_some_and(|(untold, gone)| untold.is_empty() && gone.is_empty())
-    );
+    let state = player.past().state().expect("a node should be selected");
+    let demo = player.past().demo();
+    let peer = demo.node("n5").expect("n5 should exist");
+
+    let report = state.tables.of(&peer).expect("the table should have been replayed");
+    assert!(report.table.len() > 20, "the table has only {} entries", report.table.len());
+    let (unreported, outdated) = report.against_truth().expect("the actual table should have been replayed");
+    assert!(unreported.is_empty(), "{unreported:?}");
+    assert!(outdated.is_empty(), "{outdated:?}");
+
     let ui = Ui { replay: Some(Replay::default()), ..Ui::default() };
     assert_eq!(ui.offers(&peer, state, demo), [Row::Table(peer)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn direct_requests_change_nothing() {
-    check_nothing_changes(config(30, 20)).await;
+async fn direct_requests_leave_network_unchanged() {
+    assert_direct_requests_change_nothing(demo_config(30, 20)).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn direct_requests_over_tcp_change_nothing() {
-    check_nothing_changes(demo::Config { tcp: Some([127, 0, 0, 1].into()), ..config(30, 20) }).await;
+async fn direct_requests_over_tcp_leave_network_unchanged() {
+    assert_direct_requests_change_nothing(tcp_demo_config(30, 20)).await;
 }
 
-async fn check_nothing_changes(config: demo::Config) {
+async fn assert_direct_requests_change_nothing(config: demo::Config) {
     let mut network = Watched::demo_with(config).await;
-    let (ok, said) = network.line("put a b").await;
-    assert!(ok, "{said}");
+    network.run_ok("put a b").await;
     let is_settled = |demo: &DemoNetwork| {
-        demo.nodes.iter().all(|node| node.table >= 20) && demo.nodes.iter().map(|node| node.holds).sum::<usize>() == 21
+        let record_count: usize = demo.nodes.iter().map(|node| node.holds).sum();
+        demo.nodes.iter().all(|node| node.table >= 20) && record_count == 21
     };
     network.until_demo(is_settled).await;
-    let all = |network: &Watched| {
-        let of = |node: &kadscope_engine::state::demo::DemoNode| (node.table, node.holds);
-        network.demo.borrow().nodes.iter().map(of).collect::<Vec<_>>()
+
+    let table_and_store_sizes = |network: &Watched| -> Vec<_> {
+        network.demo.borrow().nodes.iter().map(|node| (node.table, node.holds)).collect()
     };
-    let (before, table) = (all(&network), network.table());
-    for number in 1..11 {
-        for line in [format!("ping n{number}"), format!("ask n{number} a"), format!("table n{number}")] {
-            let (ok, said) = network.line(&line).await;
-            assert!(ok, "{line}: {said}");
-        }
+    let sizes_before = table_and_store_sizes(&network);
+    let table_before = network.table();
+
+    for node_index in 1..=10 {
+        network.run_ok(&format!("ping n{node_index}")).await;
+        network.run_ok(&format!("ask n{node_index} a")).await;
+        network.run_ok(&format!("table n{node_index}")).await;
     }
     network.wait(Duration::from_millis(700)).await;
-    assert_eq!(all(&network), before);
-    assert_eq!(network.table(), table);
-    assert!(network.demo.borrow().guests.iter().len() == 0, "the requesting client is not a guest");
+
+    assert_eq!(table_and_store_sizes(&network), sizes_before);
+    assert_eq!(network.table(), table_before);
+    assert_eq!(network.demo.borrow().guests.iter().len(), 0, "the requesting client should not count as a guest");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -153,148 +220,151 @@ async fn ask_reports_value_providers_and_closer_peers() {
     let mut network = Watched::demo(40, |_| {}).await;
     network.line("put film \"a value\"").await;
     network.line("provide film").await;
-    let closest = network.demo.borrow().closest(&crate::common::key("film").position(), 1, None)[0];
+    let closest = network.demo.borrow().closest(&key("film").position(), 1, None)[0];
+
+    // Provider announcements are not acknowledged, so this one may still be in transit.
     loop {
-        let (ok, said) = network.line(&format!("ask n{closest} film")).await;
-        assert!(ok && said.contains("value a value (expires in "), "{said}");
-        if said.contains("; 1 provider: ") {
-            break; // provider announcements are not acknowledged, so it may still be in transit
+        let result = network.run_ok(&format!("ask n{closest} film")).await;
+        assert_contains(&result, "value a value (expires in ");
+        if result.contains("; 1 provider: ") {
+            break;
         }
     }
-    let (ok, said) = network.line(&format!("ask n{closest} nothing")).await;
-    assert!(ok && said.contains("no value; no provider; 20 closer peers: "), "{said}");
+
+    network.assert_succeeds(&format!("ask n{closest} nothing"), "no value; no provider; 20 closer peers: ").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ping_reports_each_step_or_failure() {
+async fn ping_reports_timings_or_connection_failure() {
     let mut network = Watched::demo(20, |_| {}).await;
-    let (ok, said) = network.line("ping n7").await;
-    assert!(ok && said.contains("connected in ") && said.contains("identified after "), "{said}");
-    let pinged = network.events.iter().find_map(|event| match event {
-        Event::Pinged(pinged) => Some(pinged.clone()),
-        _ => None,
-    });
-    assert_eq!(pinged.expect("it is reported").round_trips.len(), 5);
+
+    let result = network.run_ok("ping n7").await;
+    assert_contains(&result, "connected in ");
+    assert_contains(&result, "identified after ");
+    assert_eq!(round_trip_times(&network).len(), 5);
+
     network.line("kill n7").await;
-    let (ok, said) = network.line("ping n7").await;
-    assert!(!ok && said.contains("could not connect to "), "{said}");
+    network.assert_fails("ping n7", "could not connect to ").await;
+
     network.line("partition n8").await;
-    let (ok, said) = network.line("table n8").await;
-    assert!(!ok && said.contains("could not connect to "), "{said}");
+    network.assert_fails("table n8", "could not connect to ").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn table_is_kept_after_peer_stops_responding() {
+async fn last_table_remains_available_after_peer_stops() {
     let mut network = Watched::demo(20, |_| {}).await;
     let peer = network.demo.borrow().nodes[7].peer;
     network.line("table n7").await;
+
     network.line("kill n7").await;
-    let (ok, _) = network.line("table n7").await;
-    let reported = network.state.tables.of(&peer).map(|read| read.table.len());
-    assert!(!ok && reported > Some(0) && network.state.tables.unread(&peer).is_some(), "{reported:?}");
+    network.run_err("table n7").await;
+    let report = network.state.tables.of(&peer).expect("the earlier table should remain");
+    assert_ne!(report.table.len(), 0);
+    assert!(network.state.tables.unread(&peer).is_some(), "the failure should be recorded");
+
+    // Retry until the restarted node listens again.
     network.line("restart n7").await;
     loop {
-        let (ok, _) = network.line("table n7").await;
-        if ok {
-            break; // the node listens again
+        let (succeeded, _) = network.line("table n7").await;
+        if succeeded {
+            break;
         }
     }
-    assert!(network.state.tables.unread(&peer).is_none());
+    assert!(network.state.tables.unread(&peer).is_none(), "the failure should be cleared");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn table_of_unreachable_peer_has_failure_reason() {
+async fn table_of_unreachable_peer_fails_with_reason() {
     let mut node = Watched::lonely(|_| {}).await;
-    let (stranger, us) = (PeerId::random(), node.state.session.peer);
-    for (peer, why) in [(stranger, Failure::NoAddress), (us, Failure::Ourselves)] {
-        let (ok, said) = node.line(&format!("table {peer}")).await;
-        let reported = node.state.tables.unread(&peer).map(|(_, why)| why.clone());
-        assert!(!ok && reported == Some(why), "{said}");
+    let unknown_peer = PeerId::random();
+    let local_peer = node.state.session.peer;
+
+    for (peer, expected) in [(unknown_peer, Failure::NoAddress), (local_peer, Failure::Ourselves)] {
+        let result = node.run_err(&format!("table {peer}")).await;
+        let failure = node.state.tables.unread(&peer).map(|(_, failure)| failure.clone());
+        assert_eq!(failure, Some(expected), "{result}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn earlier_address_is_reused_for_peer_id() {
-    let three = random_peers(3);
-    let (ok, said, mut node, peer) = read_scripted_table(move || closer_peers(three.clone())).await;
-    assert!(ok, "{said}");
-    let (ok, said) = node.line(&format!("table {peer}")).await;
-    assert!(ok && said.contains(": 3 entries returned"), "{said}");
+async fn peer_id_alone_reuses_earlier_address() {
+    let entries = random_peers(3);
+    let mut fixture = TableFixture::new(move || closer_peers_response(&entries)).await;
+    fixture.read_table_ok().await;
+
+    fixture.node.assert_succeeds(&format!("table {}", fixture.peer), ": 3 entries returned").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn record_of_another_key_is_ignored() {
+async fn ask_ignores_record_with_different_key() {
     let mut node = Watched::in_memory(|_| {}).await;
-    let answer = message(GET_VALUE, &[field(RECORD, record(b"another", b"a value"))]);
-    let ScriptedPeer { peer, address } = ScriptedPeer::start(move |_, _| Answer::Bytes(answer.clone())).await;
-    let (ok, said) = node.line(&format!("ask {address}/p2p/{peer} film")).await;
-    assert!(ok && said.contains(": no value; "), "{said}");
+    let response = message(GET_VALUE, &[field(RECORD, record(b"another", b"a value"))]);
+    let ScriptedPeer { peer, address } = ScriptedPeer::start(move |_, _| Answer::Bytes(response.clone())).await;
+
+    node.assert_succeeds(&format!("ask {address}/p2p/{peer} film"), ": no value; ").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn peer_with_other_protocol_is_reported_as_unsupported() {
     let mut node = Watched::in_memory(|config| config.protocol = "/other/kad/1.0.0".to_owned()).await;
-    let ScriptedPeer { peer, address } = ScriptedPeer::start(|_, _| closer_peers(random_peers(3))).await;
+    let ScriptedPeer { peer, address } = ScriptedPeer::start(|_, _| closer_peers_response(&random_peers(3))).await;
+
     for line in [format!("ask {address}/p2p/{peer} film"), format!("table {address}/p2p/{peer}")] {
-        let (ok, said) = node.line(&line).await;
-        assert!(!ok && said.contains("no response: protocol not supported: it is a client, or in another"), "{said}");
+        node.assert_fails(&line, "no response: protocol not supported: it is a client, or in another").await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn configured_latency_delays_ping() {
-    let mut network = Watched::demo_with(demo::Config { latency: Duration::from_millis(40), ..config(20, 20) }).await;
+async fn ping_measures_configured_latency() {
+    let latency = Duration::from_millis(40);
+    let mut network = Watched::demo_with(demo::Config { latency, ..demo_config(20, 20) }).await;
+
     network.line("ping n7").await;
-    let pinged = network.events.iter().find_map(|event| match event {
-        Event::Pinged(pinged) => Some(pinged.clone()),
-        _ => None,
-    });
-    let all = pinged.expect("it is reported").round_trips;
-    assert!(all.len() == 5 && all.iter().all(|time| *time >= Duration::from_millis(80)), "{all:?}");
-}
 
-/// Runs `table` against a scripted peer. Returns whether it is ok, its text, the node and the peer.
-async fn read_scripted_table(answer: impl Fn() -> Answer + Send + Sync + 'static) -> (bool, String, Watched, PeerId) {
-    let mut node = Watched::in_memory(|_| {}).await;
-    let ScriptedPeer { peer, address } = ScriptedPeer::start(move |_, _| answer()).await;
-    let (ok, said) = node.line(&format!("table {address}/p2p/{peer}")).await;
-    (ok, said, node, peer)
-}
-
-fn closer_peers(peers: impl IntoIterator<Item = PeerId>) -> Answer {
-    let peers: Vec<_> = peers.into_iter().map(|peer| field(CLOSER, named(&peer.to_bytes(), &[]))).collect();
-    Answer::Bytes(message(FIND_NODE, &peers))
-}
-
-fn random_peers(count: usize) -> Vec<PeerId> {
-    (0..count).map(|_| PeerId::random()).collect()
+    let times = round_trip_times(&network);
+    assert_eq!(times.len(), 5, "{times:?}");
+    assert!(times.iter().all(|time| *time >= 2 * latency), "{times:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn inconsistent_or_invalid_tables_are_reported() {
-    let fixed = random_peers(20);
-    let (ok, said, ..) = read_scripted_table(move || closer_peers(fixed.clone())).await;
-    assert!(ok && said.contains("20 entries returned, 2 requests") && said.ends_with("complete"), "{said}");
-    let (ok, said, node, peer) = read_scripted_table(|| closer_peers(random_peers(20))).await;
-    assert!(ok && said.ends_with(": the table changed meanwhile, or the peer returns false entries"), "{said}");
-    let read = node.state.tables.of(&peer).expect("its table is kept");
-    assert!(read.table.requests <= 200 && read.table.contradictions > 10, "{said}");
-    let (ok, said, node, peer) = read_scripted_table(|| closer_peers(random_peers(10_000))).await;
-    assert!(ok && said.contains("the responses disagree on "), "{said}");
-    assert!(node.state.tables.of(&peer).is_some_and(|read| read.table.len() <= 200), "not all of it is kept: {said}");
-    for broken in [vec![0xff; 40], vec![0x20, 0x08], Vec::new()] {
-        let (ok, said, ..) = read_scripted_table(move || Answer::Bytes(broken.clone())).await;
-        assert!(!ok && said.contains(": no response: "), "{said}");
+    // This peer always returns the same entries.
+    let entries = random_peers(20);
+    let mut consistent = TableFixture::new(move || closer_peers_response(&entries)).await;
+    let result = consistent.read_table_ok().await;
+    assert_contains(&result, "20 entries returned, 2 requests");
+    assert_ends_with(&result, "complete");
+
+    // This peer returns different entries in each response.
+    let mut inconsistent = TableFixture::new(|| closer_peers_response(&random_peers(20))).await;
+    let result = inconsistent.read_table_ok().await;
+    assert_ends_with(&result, ": the table changed meanwhile, or the peer returns false entries");
+    let table = &inconsistent.node.state.tables.of(&inconsistent.peer).expect("the table should be stored").table;
+    assert!(table.requests <= 200, "{} requests: {result}", table.requests);
+    assert!(table.contradictions > 10, "{} contradictions: {result}", table.contradictions);
+
+    // This peer returns far more entries than the node stores.
+    let mut oversized = TableFixture::new(|| closer_peers_response(&random_peers(10_000))).await;
+    let result = oversized.read_table_ok().await;
+    assert_contains(&result, "the responses disagree on ");
+    let table = &oversized.node.state.tables.of(&oversized.peer).expect("the table should be stored").table;
+    assert!(table.len() <= 200, "{} entries were stored: {result}", table.len());
+
+    for malformed in [vec![0xff; 40], vec![0x20, 0x08], Vec::new()] {
+        let mut fixture = TableFixture::new(move || Answer::Bytes(malformed.clone())).await;
+        assert_contains(&fixture.read_table_err().await, ": no response: ");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn missing_or_partial_response_times_out() {
-    let times_out = async |half: &'static [u8]| {
-        let started = tokio::time::Instant::now();
-        let (ok, said, ..) = read_scripted_table(move || Answer::Unfinished(half.to_vec())).await;
-        assert!(!ok && said.ends_with("no response: timed out"), "{said}");
-        assert!(started.elapsed() >= Duration::from_secs(10));
+    let assert_times_out = async |partial_response: &'static [u8]| {
+        let start = Instant::now();
+        let mut fixture = TableFixture::new(move || Answer::Unfinished(partial_response.to_vec())).await;
+
+        assert_ends_with(&fixture.read_table_err().await, "no response: timed out");
+        assert!(start.elapsed() >= Duration::from_secs(10), "timed out after only {:?}", start.elapsed());
     };
-    tokio::join!(times_out(b""), times_out(b"\x20\x08\x04"));
+
+    tokio::join!(assert_times_out(b""), assert_times_out(b"\x20\x08\x04"));
 }

@@ -1,250 +1,332 @@
-//! Attacks on the demo network: what sybils and liars hide, what is said about it, and that they cannot leave the process.
+//! Tests of simulated attacks on a demo network: what sybils and liars hide, how kadscope reports it, and that they are
+//! confined to the process.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, fs, process::Command};
 
-use crate::common::{Watched, refusing_port, says};
 use cid::multibase::Base;
-use kadscope_engine::{demo, dht::PeerId, node::Config, state::demo::Role};
+use kadscope_engine::{
+    demo,
+    dht::PeerId,
+    node,
+    state::{Query, demo::Role},
+};
 use libp2p::identity::Keypair;
 
-/// With this seed, no node is unusually close to `coffee`.
-const SEED: u64 = 8;
+use crate::common::{
+    Watched,
+    assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
+    default_node_config, key,
+    process::{KADSCOPE_BIN, command_args},
+    refusing_port,
+};
 
-fn config(node: Config) -> demo::Config {
-    demo::Config::new(120, SEED, Config { k: 4, ..node })
+/// With this seed, no node is unusually close to the key `coffee`.
+const NETWORK_SEED: u64 = 8;
+const NODE_COUNT: usize = 120;
+
+/// Returns the configuration of a demo network with k = 4.
+fn demo_config(node_count: usize, node_config: node::Config) -> demo::Config {
+    demo::Config::new(node_count, NETWORK_SEED, node::Config { k: 4, ..node_config })
 }
 
-async fn network() -> Watched {
-    Watched::demo_with(config(Config::new(Keypair::generate_ed25519()))).await
+async fn start_network(node_count: usize) -> Watched {
+    Watched::demo_with(demo_config(node_count, default_node_config())).await
 }
 
-fn sybils(network: &Watched) -> Vec<PeerId> {
+fn sybil_peer_ids(network: &Watched) -> Vec<PeerId> {
     let demo = network.demo.borrow();
-    demo.roles().sybils.iter().map(|number| demo.nodes[*number].peer).collect()
+    demo.roles().sybils.iter().map(|node_index| demo.nodes[*node_index].peer).collect()
+}
+
+fn count_role(network: &Watched, role: Role) -> usize {
+    network.demo.borrow().nodes.iter().filter(|node| node.role == role).count()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sybils_hide_what_is_stored_after_them() {
-    let mut network = network().await;
-    says(&mut network, "sybils coffee", true, "started n120-n123, closer to coffee than all other nodes").await;
-    let hidden = "acknowledged by 4 of 4 peers, but all 4 are sybils: no other node has it";
-    says(&mut network, "put coffee black", true, hidden).await;
-    says(&mut network, "be far:1:coffee", true, "").await;
-    says(&mut network, "get coffee", false, "All 4 closest nodes found are sybils").await;
-    says(&mut network, "sybils off", true, "stopped n120-n123").await;
-    says(&mut network, "get coffee", false, "not found").await;
-    says(&mut network, "put coffee black", true, "acknowledged by 4 of 4 peers. Stored at 4 of the true 4").await;
-    says(&mut network, "be far:1:coffee", true, "").await;
-    says(&mut network, "get coffee", true, "black").await;
+async fn sybils_hide_values_stored_after_they_join() {
+    let mut network = start_network(NODE_COUNT).await;
+    network.assert_succeeds("sybils coffee", "started n120-n123, closer to coffee than all other nodes").await;
+
+    let expected = "acknowledged by 4 of 4 peers, but all 4 are sybils: no other node has it";
+    network.assert_succeeds("put coffee black", expected).await;
+    network.run_ok("be far:1:coffee").await;
+    network.assert_fails("get coffee", "All 4 closest nodes found are sybils").await;
+
+    network.assert_succeeds("sybils off", "stopped n120-n123").await;
+    network.assert_fails("get coffee", "not found").await;
+
+    network.assert_succeeds("put coffee black", "acknowledged by 4 of 4 peers. Stored at 4 of the true 4").await;
+    network.run_ok("be far:1:coffee").await;
+    network.assert_succeeds("get coffee", "black").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_honest_copy_is_enough() {
-    let mut network = network().await;
-    says(&mut network, "sybils coffee 3", true, "started n120-n122").await;
-    says(&mut network, "put coffee black", true, "but 3 of them are sybils, and kept nothing. Stored at 1 of the")
-        .await;
-    says(&mut network, "be far:1:coffee", true, "").await;
-    says(&mut network, "get coffee", true, "black").await;
+async fn value_is_found_if_one_honest_node_holds_it() {
+    let mut network = start_network(NODE_COUNT).await;
+    network.assert_succeeds("sybils coffee 3", "started n120-n122").await;
+
+    network.assert_succeeds("put coffee black", "but 3 of them are sybils, and kept nothing. Stored at 1 of the").await;
+
+    network.run_ok("be far:1:coffee").await;
+    network.assert_succeeds("get coffee", "black").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn sybils_are_never_selected() {
-    let mut network = network().await;
-    says(&mut network, "sybils coffee", true, "started n120-n123").await;
-    let is_listed = |number: usize| network.demo.borrow().nodes[number].matches(number, "sybil");
-    assert!(is_listed(121) && !is_listed(7));
-    says(&mut network, "be n121", false, "n121 is a sybil").await;
-    says(&mut network, "kill random:120", false, "only 119 other nodes are running").await;
-    says(&mut network, "put coffee black", true, "all 4 are sybils").await;
-    says(&mut network, "kill holders:1", false, "hold").await;
-    says(&mut network, "kill closest:118:coffee", true, "stopped").await;
-    says(&mut network, "kill far:1:coffee", true, "stopped").await;
-    says(&mut network, "kill far:1:coffee", false, "no other running node lacks coffee").await;
+async fn node_selectors_never_pick_sybils() {
+    let mut network = start_network(NODE_COUNT).await;
+    network.assert_succeeds("sybils coffee", "started n120-n123").await;
+
+    let matches_sybil_filter = |index: usize| network.demo.borrow().nodes[index].matches(index, "sybil");
+    assert!(matches_sybil_filter(121));
+    assert!(!matches_sybil_filter(7));
+
+    network.assert_fails("be n121", "n121 is a sybil").await;
+    network.assert_fails("kill random:120", "only 119 other nodes are running").await;
+    network.assert_succeeds("put coffee black", "all 4 are sybils").await;
+    network.assert_fails("kill holders:1", "hold").await;
+    network.assert_succeeds("kill closest:118:coffee", "stopped").await;
+    network.assert_succeeds("kill far:1:coffee", "stopped").await;
+    network.assert_fails("kill far:1:coffee", "no other running node lacks coffee").await;
     assert_eq!(network.demo.borrow().sybils().count(), 4);
-    says(&mut network, "sybils off", true, "stopped n120-n123").await;
-    says(&mut network, "restart n120", false, "n120 was a sybil").await;
-    says(&mut network, "restart random:120", false, "only 119 nodes are stopped").await;
-    says(&mut network, "sybils off", true, "no sybil is running").await;
+
+    network.assert_succeeds("sybils off", "stopped n120-n123").await;
+    network.assert_fails("restart n120", "n120 was a sybil").await;
+    network.assert_fails("restart random:120", "only 119 nodes are stopped").await;
+    network.assert_succeeds("sybils off", "no sybil is running").await;
 }
 
-/// kad sends it to the closest of each path, and ends at the first k acknowledgments.
+/// With disjoint paths, libp2p-kad sends the value to the closest peers of each path, but ends the query after the
+/// first k acknowledgments.
 #[tokio::test(flavor = "multi_thread")]
-async fn value_on_its_way_to_honest_nodes_is_not_called_lost() {
-    let node = Config { k: 4, disjoint_paths: true, ..Config::new(Keypair::generate_ed25519()) };
-    let mut network = Watched::demo_with(demo::Config::new(1_000, 1, node)).await;
-    says(&mut network, "sybils key1x0 8", true, "started").await;
-    let (_, said) = network.line("put key1x0 v").await;
-    assert!(said.contains("sybil") && !(said.contains("not responded") && said.contains("no other node")), "{said}");
+async fn value_in_transit_to_honest_nodes_is_not_reported_as_lost() {
+    let node_config = node::Config { k: 4, disjoint_paths: true, ..default_node_config() };
+    let mut network = Watched::demo_with(demo::Config::new(1_000, 1, node_config)).await;
+    network.assert_succeeds("sybils key1x0 8", "started").await;
+
+    let (_, result) = network.line("put key1x0 v").await;
+
+    assert_contains(&result, "sybil");
+    if result.contains("not responded") {
+        assert_not_contains(&result, "no other node");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn churn_stops_no_sybil() {
-    let mut network =
-        Watched::demo_with(demo::Config { nodes: 4, ..config(Config::new(Keypair::generate_ed25519())) }).await;
-    says(&mut network, "sybils coffee 30", true, "started n4-n33").await;
-    says(&mut network, "churn 600", true, "").await;
+async fn churn_does_not_stop_sybils() {
+    let mut network = start_network(4).await;
+    network.assert_succeeds("sybils coffee 30", "started n4-n33").await;
+
+    network.run_ok("churn 600").await;
     network.until_demo(|demo| demo.nodes.len() >= 40).await;
+
     assert_eq!(network.demo.borrow().sybils().count(), 30);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn killed_sybils_leave_the_tables_too() {
-    let mut network =
-        Watched::demo_with(demo::Config { nodes: 2, ..config(Config::new(Keypair::generate_ed25519())) }).await;
-    says(&mut network, "sybils coffee 2", true, "started n2-n3").await;
+async fn sybils_off_removes_killed_sybils_from_routing_tables() {
+    let mut network = start_network(2).await;
+    network.assert_succeeds("sybils coffee 2", "started n2-n3").await;
     network.until_table(3).await;
-    says(&mut network, "kill n2-n3", true, "stopped").await;
-    says(&mut network, "sybils off", true, "no sybil is running").await;
+
+    network.assert_succeeds("kill n2-n3", "stopped").await;
+    network.assert_succeeds("sybils off", "no sybil is running").await;
+
     network.until_state(|state| state.buckets.entries() == 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn liars_are_chosen_among_other_nodes() {
-    let mut network = network().await;
-    says(&mut network, "liars 30", true, "36 of 120 nodes lie about all keys").await;
-    let liars = |network: &Watched| network.demo.borrow().nodes.iter().filter(|node| node.role == Role::Liar).count();
-    assert_eq!(liars(&network), 36);
-    says(&mut network, "liars 100", true, "119 of 120 nodes lie").await;
-    says(&mut network, "put coffee black", true, "but all 4 are liars: no other node has it").await;
-    says(&mut network, "liars off", true, "").await;
-    assert_eq!(liars(&network), 0);
-    says(&mut network, "put coffee black", true, "Stored at 4 of the true 4").await;
+    let mut network = start_network(NODE_COUNT).await;
+
+    network.assert_succeeds("liars 30", "36 of 120 nodes lie about all keys").await;
+    assert_eq!(count_role(&network, Role::Liar), 36);
+
+    network.assert_succeeds("liars 100", "119 of 120 nodes lie").await;
+    network.assert_succeeds("put coffee black", "but all 4 are liars: no other node has it").await;
+
+    network.run_ok("liars off").await;
+    assert_eq!(count_role(&network, Role::Liar), 0);
+    network.assert_succeeds("put coffee black", "Stored at 4 of the true 4").await;
 }
 
-/// The keys of sybils would be of use in other networks.
+/// If the private keys of sybils were reproducible, they could be used to attack real networks.
 #[tokio::test(flavor = "multi_thread")]
-async fn keys_of_sybils_do_not_follow_from_seed() {
+async fn sybil_keys_cannot_be_derived_from_seed() {
     let mut seen = HashSet::new();
     for _ in 0..2 {
-        let mut network = network().await;
-        says(&mut network, "sybils coffee", true, "started").await;
-        let config = config(Config::new(Keypair::generate_ed25519()));
-        seen.extend((0..200).map(|number| config.peer(number)));
-        for sybil in sybils(&network) {
-            assert!(seen.insert(sybil), "another run has the same, or the seed leads to it");
+        let mut network = start_network(NODE_COUNT).await;
+        network.assert_succeeds("sybils coffee", "started").await;
+
+        let config = demo_config(NODE_COUNT, default_node_config());
+        seen.extend((0..200).map(|node_index| config.peer(node_index)));
+        for sybil in sybil_peer_ids(&network) {
+            assert!(seen.insert(sybil), "{sybil} is derived from the seed, or appeared in an earlier run");
         }
     }
 }
 
-/// Any 32 bytes are a private key. None in what kadscope prints or saves may be that of a sybil.
+/// Decodes everything in `text` that could be hex, base58 or base64.
+fn decode_all_tokens(text: &str) -> Vec<Vec<u8>> {
+    // A slash may be either a separator or a base64 digit, so the text is split both ways.
+    let mut tokens: HashSet<&str> = split_tokens(text, "+").collect();
+    tokens.extend(split_tokens(text, "+/"));
+
+    let mut decoded = Vec::new();
+    for token in tokens {
+        let token = token.trim_start_matches("0x");
+        for base in [Base::Base16Lower, Base::Base58Btc, Base::Base64] {
+            if let Ok(bytes) = base.decode(token) {
+                decoded.push(bytes);
+            }
+        }
+    }
+    decoded
+}
+
+/// Splits text into runs of ASCII letters, digits and the given symbols.
+fn split_tokens<'a>(text: &'a str, symbols: &'a str) -> impl Iterator<Item = &'a str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && !symbols.contains(c))
+}
+
+/// Any 32 bytes are a valid private key, so this test tries every 32-byte sequence that kadscope prints or saves.
 #[test]
-fn keys_of_sybils_are_never_written() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    run.args("run --demo 3 --seed 8 --json --record all.jsonl --log all.log".split(' ')).current_dir(&folder);
-    run.args(
-        ["sybils coffee 1", "put coffee black", "table n3", "export all.json"].iter().flat_map(|line| ["-c", line]),
-    );
-    let output = run.env("KADSCOPE_CONFIG", "").env("KADSCOPE_LOG", "debug").output().expect("it starts");
+fn sybil_keys_are_never_printed_or_saved() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let output = Command::new(KADSCOPE_BIN)
+        .args("run --demo 3 --seed 8 --json --record all.jsonl --log all.log".split(' '))
+        .args(command_args(&["sybils coffee 1", "put coffee black", "table n3", "export all.json"]))
+        .current_dir(&dir)
+        .env("KADSCOPE_CONFIG", "")
+        .env("KADSCOPE_LOG", "debug")
+        .output()
+        .expect("failed to run kadscope");
     assert!(output.status.success(), "{output:?}");
-    let files = std::fs::read_dir(&folder).expect("is there").map(|file| std::fs::read(file?.path()));
-    let all = files.collect::<Result<Vec<_>, _>>().expect("can be read").concat();
-    let all = String::from_utf8([all, output.stdout, output.stderr].concat()).expect("is text");
-    let words: HashSet<&str> = all.split(|c: char| !c.is_ascii_alphanumeric() && c != '+').collect();
-    let peers: HashSet<PeerId> = words.iter().filter_map(|word| word.parse().ok()).collect();
-    assert!(all.contains(r#""sybils":[3]"#) && peers.len() >= 4, "{peers:?}");
-    let texts = words.into_iter().chain(all.split(|c: char| !c.is_ascii_alphanumeric() && !"+/".contains(c)));
-    let decoded = texts.collect::<HashSet<_>>().into_iter().flat_map(|word| {
-        let word = word.trim_start_matches("0x");
-        [Base::Base16Lower, Base::Base58Btc, Base::Base64].into_iter().filter_map(move |base| base.decode(word).ok())
-    });
-    for bytes in decoded {
+
+    let mut written = Vec::new();
+    for entry in fs::read_dir(&dir).expect("failed to list the temp dir") {
+        let path = entry.expect("failed to read a directory entry").path();
+        written.extend(fs::read(path).expect("failed to read an output file"));
+    }
+    written.extend(output.stdout);
+    written.extend(output.stderr);
+    let written = String::from_utf8(written).expect("all output should be UTF-8");
+
+    let peers: HashSet<PeerId> = split_tokens(&written, "+").filter_map(|token| token.parse().ok()).collect();
+    assert_contains(&written, r#""sybils":[3]"#);
+    assert!(peers.len() >= 4, "{peers:?}");
+
+    for bytes in decode_all_tokens(&written) {
         for secret in bytes.windows(32) {
-            let key = Keypair::ed25519_from_bytes(secret.to_vec()).expect("32 bytes are a key");
-            assert!(!peers.contains(&key.public().to_peer_id()));
+            let keypair = Keypair::ed25519_from_bytes(secret.to_vec()).expect("any 32 bytes are a valid key");
+            let peer = keypair.public().to_peer_id();
+            assert!(!peers.contains(&peer), "the private key of {peer} was leaked");
         }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn network_that_reaches_out_has_no_liars() {
-    let node = Config::new(Keypair::generate_ed25519());
-    let local = "/ip4/127.0.0.1/tcp/0".parse().expect("a multiaddr");
-    let open = Config { listen: vec![local], ..node.clone() };
+async fn attacks_are_refused_in_network_with_outside_connections() {
+    let base = default_node_config();
     let (_socket, port) = refusing_port();
-    let peer = format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("a multiaddr");
-    let dialing = Config { peers: vec![peer], ..node.clone() };
-    let with_tcp = demo::Config { tcp: Some([127, 0, 0, 1].into()), nodes: 5, ..config(node) };
-    for config in [demo::Config { nodes: 5, ..config(open) }, demo::Config { nodes: 5, ..config(dialing) }, with_tcp] {
+    let listen_address = "/ip4/127.0.0.1/tcp/0".parse().expect("valid multiaddr");
+    let peer_address = format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("valid multiaddr");
+
+    let listening = demo_config(5, node::Config { listen: vec![listen_address], ..base.clone() });
+    let dialing = demo_config(5, node::Config { peers: vec![peer_address], ..base.clone() });
+    let over_tcp = demo::Config { tcp: Some([127, 0, 0, 1].into()), ..demo_config(5, base) };
+
+    for config in [listening, dialing, over_tcp] {
         let mut network = Watched::demo_with(config).await;
         for line in ["sybils coffee", "liars 50"] {
-            says(&mut network, line, false, "refused: nodes may lie only in a network that nobody outside can reach")
-                .await;
+            network.assert_fails(line, "refused: nodes may lie only in a network that nobody outside can reach").await;
         }
-        let demo = network.demo.borrow();
-        assert!(demo.nodes.len() == 5 && demo.nodes.iter().all(|node| node.role == Role::Honest));
+
+        assert_eq!(network.demo.borrow().nodes.len(), 5);
+        assert_eq!(count_role(&network, Role::Honest), 5);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn value_in_whole_region_is_found_and_crowd_is_noticed() {
-    let mut network = Watched::demo_with(demo::Config::new(200, SEED, Config::new(Keypair::generate_ed25519()))).await;
-    let (_, calm) = network.line("closest coffee").await;
-    assert!(!calm.contains("possibly"), "{calm}");
-    assert!(network.state.census_of(&crate::common::key("coffee")).expect("is known")[0].ends_with("nothing unusual"));
-    assert!(network.state.census_of(&crate::common::key("tea")).expect_err("is not known").contains("`closest tea`"));
-    says(&mut network, "sybils coffee 25", true, "closer to coffee than all").await;
-    says(&mut network, "put coffee black", true, "no other node has it").await;
+async fn sybil_attack_is_detected_and_region_put_defeats_it() {
+    let mut network = Watched::demo_with(demo::Config::new(200, NETWORK_SEED, default_node_config())).await;
+
+    // Before the attack, the density around the key is normal.
+    let (_, result) = network.line("closest coffee").await;
+    assert_not_contains(&result, "possibly");
+    let census = network.state.census_of(&key("coffee")).expect("`coffee` was looked up");
+    assert_ends_with(&census[0], "nothing unusual");
+    let hint = network.state.census_of(&key("tea")).expect_err("`tea` was not looked up");
+    assert_contains(&hint, "`closest tea`");
+
+    // During the attack, every query for the key warns about it.
+    network.assert_succeeds("sybils coffee 25", "closer to coffee than all").await;
+    network.assert_succeeds("put coffee black", "no other node has it").await;
     for line in ["closest coffee", "put coffee black", "get coffee"] {
-        let (is_ok, said) = network.line(line).await;
-        assert!(is_ok && said.starts_with(&line[..10]) && said.ends_with("to be: possibly a Sybil attack"), "{said}");
+        let result = network.run_ok(line).await;
+        assert_starts_with(&result, &line[..10]);
+        assert_ends_with(&result, "to be: possibly a Sybil attack");
     }
+
+    // Storing the value in the whole region reaches honest nodes too.
     network.type_line("put --region coffee black").await;
     network.until_state(|state| state.queries.iter().any(|query| query.region.is_some())).await;
-    let said = network
-        .state
-        .queries
-        .iter()
-        .find(|query| query.region.is_some())
-        .and_then(kadscope_engine::state::Query::said)
-        .expect("it has ended");
-    assert!(said.contains("Also acknowledged by") && !said.contains("no other node has it"), "{said}");
-    says(&mut network, "be far:1", true, "switched").await;
-    says(&mut network, "kill n0", true, "stopped").await;
-    says(&mut network, "get coffee", true, "black").await;
+    let region_query = network.state.queries.iter().find(|query| query.region.is_some());
+    let result = region_query.and_then(Query::said).expect("the query should have finished");
+    assert_contains(&result, "Also acknowledged by");
+    assert_not_contains(&result, "no other node has it");
+
+    network.assert_succeeds("be far:1", "switched").await;
+    network.assert_succeeds("kill n0", "stopped").await;
+    network.assert_succeeds("get coffee", "black").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unreachable_nodes_store_but_are_in_no_table() {
-    let mut network = network().await;
-    says(&mut network, "unreachable 50", true, "60 of 120 nodes cannot be dialed").await;
-    says(&mut network, "crawl --tables", true, "59 peers found, 59 reached").await;
-    let hidden = network.demo.borrow().roles().unreachable[0];
-    says(&mut network, &format!("ping n{hidden}"), false, "could not connect").await;
-    says(&mut network, &format!("be n{hidden}"), true, "switched").await;
-    says(&mut network, "put tea green", true, "Stored at 4 of the true 4 closest").await;
-    says(&mut network, "kill closest:2", true, "stopped").await;
-    says(&mut network, "get tea", true, "requests went to nodes that are stopped or unreachable").await;
+async fn unreachable_nodes_can_publish_but_are_in_no_routing_table() {
+    let mut network = start_network(NODE_COUNT).await;
+    network.assert_succeeds("unreachable 50", "60 of 120 nodes cannot be dialed").await;
+    network.assert_succeeds("crawl --tables", "59 peers found, 59 reached").await;
+
+    let node_index = network.demo.borrow().roles().unreachable[0];
+    network.assert_fails(&format!("ping n{node_index}"), "could not connect").await;
+
+    network.assert_succeeds(&format!("be n{node_index}"), "switched").await;
+    network.assert_succeeds("put tea green", "Stored at 4 of the true 4 closest").await;
+    network.assert_succeeds("kill closest:2", "stopped").await;
+    network.assert_succeeds("get tea", "requests went to nodes that are stopped or unreachable").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn crowd_is_noticed_although_most_nodes_are_unreachable() {
-    let mut network =
-        Watched::demo_with(demo::Config::new(1_000, SEED, Config::new(Keypair::generate_ed25519()))).await;
-    says(&mut network, "unreachable 70", true, "700 of 1000").await;
-    says(&mut network, "sybils coffee 25", true, "started").await;
-    says(&mut network, "closest coffee", true, "possibly a Sybil attack").await;
+async fn sybil_attack_is_detected_when_most_nodes_are_unreachable() {
+    let mut network = Watched::demo_with(demo::Config::new(1_000, NETWORK_SEED, default_node_config())).await;
+    network.assert_succeeds("unreachable 70", "700 of 1000").await;
+    network.assert_succeeds("sybils coffee 25", "started").await;
+
+    network.assert_succeeds("closest coffee", "possibly a Sybil attack").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn client_is_no_true_closest_node() {
-    let mut network = network().await;
-    says(&mut network, "be closest:1:tea", true, "switched").await;
+async fn clients_do_not_count_as_true_closest_nodes() {
+    let mut network = start_network(NODE_COUNT).await;
+    network.assert_succeeds("be closest:1:tea", "switched").await;
     let client = network.state.session.peer;
-    says(&mut network, "mode client", true, "client").await;
-    says(&mut network, "be n0", true, "switched").await;
-    says(&mut network, "closest tea", true, "true 4 closest").await;
-    let truth = network.state.queries.iter().find_map(|query| query.truth.as_ref()).expect("it is known");
-    assert!(truth.closest.len() == 4 && !truth.closest.contains(&client));
+    network.assert_succeeds("mode client", "client").await;
+
+    network.assert_succeeds("be n0", "switched").await;
+    network.assert_succeeds("closest tea", "true 4 closest").await;
+
+    let truth = network.state.queries.iter().find_map(|query| query.truth.as_ref()).expect("the truth should be known");
+    assert_eq!(truth.closest.len(), 4);
+    assert!(!truth.closest.contains(&client), "{client} is in {:?}", truth.closest);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_node_gets_disjoint_paths_and_keeps_its_table() {
-    let mut network = network().await;
-    says(&mut network, "be n0 --disjoint-paths", false, "`be` another node first").await;
-    let entries = network.demo.borrow().nodes[7].table;
-    says(&mut network, "be n7 --disjoint-paths", true, "switched to n7, with disjoint paths").await;
-    network.until_state(|state| state.session.disjoint_paths && state.buckets.entries() == entries).await;
-    says(&mut network, "closest tea", true, "4 of the true 4").await;
+async fn enabling_disjoint_paths_on_one_node_keeps_its_routing_table() {
+    let mut network = start_network(NODE_COUNT).await;
+    network.assert_fails("be n0 --disjoint-paths", "`be` another node first").await;
+    let table_size = network.demo.borrow().nodes[7].table;
+
+    network.assert_succeeds("be n7 --disjoint-paths", "switched to n7, with disjoint paths").await;
+
+    network.until_state(|state| state.session.disjoint_paths && state.buckets.entries() == table_size).await;
+    network.assert_succeeds("closest tea", "4 of the true 4").await;
 }

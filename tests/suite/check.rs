@@ -1,374 +1,515 @@
-//! `kadscope check`: hand-ins that follow the rules, and hand-ins that break them.
+//! Tests of `kadscope check`, using event logs that follow the lookup rules and logs that violate them.
 
 mod slow;
 
 use std::{
     fs,
-    io::Write as _,
-    path::PathBuf,
-    process::{Command, Stdio},
+    io::{self, Write},
+    path::{MAIN_SEPARATOR, PathBuf},
+    process::{Command, Output, Stdio},
 };
 
+use flate2::{Compression, write::GzEncoder};
 use kadscope::check::{self, Config, Outcome};
 use kadscope_engine::{
-    dht::{Key, PeerId, Position},
+    dht::{Key, PeerId, Position, tail},
     state::lookup::RuleSet,
 };
 use serde_json::{Value, json};
 
-use crate::common::id;
+use crate::common::{
+    assertions::{assert_contains, assert_ends_with, assert_starts_with},
+    id, no_such_file,
+    process::{KADSCOPE_BIN, stderr_text, stdout_text},
+};
 
-const KEY: &str = "moby-dick";
+const LOOKUP_KEY: &str = "moby-dick";
 
-/// The lines that a student's node writes during one lookup.
-struct HandIn {
-    lines: Vec<Value>,
-    /// Other peers, closest to the key first.
+/// Builds the event log that a student's node would write during one lookup.
+///
+/// Peers are identified by rank: 0 is the closest to the key.
+struct LookupLog {
+    events: Vec<Value>,
+    /// The other peers, sorted by distance to the key.
     peers: Vec<PeerId>,
 }
 
-impl HandIn {
-    /// Starts a lookup that knows these peers, counted from the closest.
-    fn new(kind: &str, known: &[usize]) -> Self {
+impl LookupLog {
+    /// Starts a query of the given kind, with k = 4 and alpha = 3, that initially knows `known_peers`.
+    fn new(kind: &str, known_peers: &[usize]) -> Self {
+        let target = Key::new(LOOKUP_KEY).position();
         let mut peers: Vec<PeerId> = (1..13).map(id).collect();
-        peers.sort_by_key(|peer| Position::of_peer(peer).distance(&Key::new(KEY).position()));
-        let mut hand_in = Self { lines: Vec::new(), peers };
-        let known: Vec<String> = known.iter().map(|peer| hand_in.name(*peer)).collect();
-        hand_in.write(json!({
+        peers.sort_by_key(|peer| Position::of_peer(peer).distance(&target));
+
+        let mut log = Self { events: Vec::new(), peers };
+        log.push(json!({
             "event": "session", "version": 1, "peer": id(0).to_base58(), "protocol": "/course/1.0.0", "k": 4, "alpha": 3,
             "mode": "server",
         }));
-        let start = json!({"event": "query_started", "kind": kind, "key": {"text": KEY}, "cause": "command", "n": 1});
-        hand_in.write(start);
-        hand_in.last()["known"] = json!(known);
-        hand_in
+        log.push(json!({
+            "event": "query_started", "kind": kind, "key": {"text": LOOKUP_KEY}, "cause": "command", "n": 1,
+        }));
+        log.last_event()["known"] = json!(log.peer_ids(known_peers));
+        log
     }
 
-    fn name(&self, peer: usize) -> String {
-        self.peers[peer].to_base58()
+    fn peer_id(&self, rank: usize) -> String {
+        self.peers[rank].to_base58()
     }
 
-    fn last(&mut self) -> &mut Value {
-        self.lines.last_mut().expect("it has lines")
+    fn peer_ids(&self, ranks: &[usize]) -> Vec<String> {
+        ranks.iter().map(|rank| self.peer_id(*rank)).collect()
     }
 
-    fn write(&mut self, mut line: Value) {
-        line["t"] = json!(self.lines.len());
-        if line["event"] != "session" {
-            line["query"] = json!(1);
+    fn last_event(&mut self) -> &mut Value {
+        self.events.last_mut().expect("the log is never empty")
+    }
+
+    fn push(&mut self, mut event: Value) {
+        event["t"] = json!(self.events.len());
+        if event["event"] != "session" {
+            event["query"] = json!(1);
         }
-        self.lines.push(line);
+        self.events.push(event);
     }
 
-    fn rpc(&mut self, kind: &str, phase: &str, peer: usize) {
-        let peer = self.name(peer);
-        self.write(json!({"event": "rpc", "direction": "out", "kind": kind, "phase": phase, "peer": peer}));
+    fn push_rpc(&mut self, kind: &str, phase: &str, rank: usize) {
+        let peer = self.peer_id(rank);
+        self.push(json!({"event": "rpc", "direction": "out", "kind": kind, "phase": phase, "peer": peer}));
     }
 
-    fn ask(mut self, peers: &[usize]) -> Self {
-        for peer in peers {
-            self.rpc("FIND_NODE", "asked", *peer);
-        }
-        self
-    }
-
-    fn answer(mut self, peer: usize, closer: &[usize]) -> Self {
-        let closer: Vec<String> = closer.iter().map(|peer| self.name(*peer)).collect();
-        self.rpc("FIND_NODE", "answered", peer);
-        self.last()["closer"] = json!(closer);
-        self
-    }
-
-    fn fail(mut self, peer: usize) -> Self {
-        self.rpc("FIND_NODE", "failed", peer);
-        self.last()["reason"] = json!("timed out");
-        self
-    }
-
-    fn store(mut self, peers: &[usize]) -> Self {
-        for peer in peers {
-            self.rpc("PUT_VALUE", "asked", *peer);
-            self.rpc("PUT_VALUE", "answered", *peer);
+    fn requests(mut self, ranks: &[usize]) -> Self {
+        for rank in ranks {
+            self.push_rpc("FIND_NODE", "asked", *rank);
         }
         self
     }
 
-    /// Ends the lookup. Returns its text.
-    fn end(mut self) -> String {
-        self.write(json!({"event": "query_finished", "asked": 0, "answered": 0, "failed": 0}));
-        self.lines.iter().map(Value::to_string).collect::<Vec<_>>().join("\n") + "\n"
+    fn response(mut self, rank: usize, closer_peers: &[usize]) -> Self {
+        self.push_rpc("FIND_NODE", "answered", rank);
+        self.last_event()["closer"] = json!(self.peer_ids(closer_peers));
+        self
     }
 
-    /// Ends the lookup. Returns the codes and lines of the broken rules.
-    fn broken(self, rules: RuleSet) -> Vec<(String, u64)> {
-        let (outcome, lines) = checked(&[&self.end()], |config| {
-            (config.rules, config.is_json) = (Some(rules), true);
+    /// Adds a response without closer peers from each of the given peers.
+    fn empty_responses(self, ranks: &[usize]) -> Self {
+        ranks.iter().fold(self, |log, rank| log.response(*rank, &[]))
+    }
+
+    fn timeout(mut self, rank: usize) -> Self {
+        self.push_rpc("FIND_NODE", "failed", rank);
+        self.last_event()["reason"] = json!("timed out");
+        self
+    }
+
+    fn store_at(mut self, ranks: &[usize]) -> Self {
+        for rank in ranks {
+            self.push_rpc("PUT_VALUE", "asked", *rank);
+            self.push_rpc("PUT_VALUE", "answered", *rank);
+        }
+        self
+    }
+
+    /// Finishes the lookup, and returns the log as JSON Lines.
+    fn finish(mut self) -> String {
+        self.push(json!({"event": "query_finished", "asked": 0, "answered": 0, "failed": 0}));
+        self.unfinished() + "\n"
+    }
+
+    /// Returns the events so far as JSON Lines, without a final newline.
+    fn unfinished(&self) -> String {
+        self.events.iter().map(Value::to_string).collect::<Vec<_>>().join("\n")
+    }
+
+    /// Finishes the lookup, and checks it against the given rules.
+    fn violations(self, rules: RuleSet) -> Vec<Violation> {
+        let report = check_logs_with(&[&self.finish()], |config| {
+            config.rules = Some(rules);
+            config.is_json = true;
         });
-        let lines: Vec<Value> = lines.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
-        let of_rule = lines.iter().filter(|line| line["event"] == "broken_rule");
-        let broken: Vec<_> = of_rule
-            .map(|line| (line["rule"].as_str().expect("a code").to_owned(), line["line"].as_u64().expect("a number")))
-            .collect();
-        assert_eq!(outcome == Outcome::Kept, broken.is_empty());
-        broken
+
+        let mut violations = Vec::new();
+        for line in report.output.lines() {
+            let event: Value = serde_json::from_str(line).expect("the output should be JSON Lines");
+            if event["event"] == "broken_rule" {
+                let rule = event["rule"].as_str().expect("`rule` should be a string");
+                let line_number = event["line"].as_u64().expect("`line` should be a number");
+                violations.push(Violation::new(rule, line_number));
+            }
+        }
+        assert_eq!(report.outcome == Outcome::Kept, violations.is_empty(), "{}", report.output);
+        violations
     }
 }
 
-/// Checks files with these texts. Returns the outcome and what is printed.
-fn checked(texts: &[&str], change: impl FnOnce(&mut Config)) -> (Outcome, String) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = |nth: usize| folder.path().join(format!("{nth}.jsonl"));
-    let files: Vec<PathBuf> = (0..texts.len()).map(path).collect();
-    for (file, text) in files.iter().zip(texts) {
-        fs::write(file, text).expect("can be written");
-    }
-    let mut config = Config { files, rules: None, k: None, alpha: None, is_json: false, is_quiet: false };
-    change(&mut config);
-    let mut printed = Vec::new();
-    let outcome = check::run(&config, &mut printed).expect("memory takes everything");
-    let printed = String::from_utf8(printed).expect("is text");
-    (outcome, printed.replace(&format!("{}{}", folder.path().display(), std::path::MAIN_SEPARATOR), ""))
+#[derive(Debug, PartialEq, Eq)]
+struct Violation {
+    rule: String,
+    line_number: u64,
 }
 
-/// A put that does everything right: 5, 6 and 7 are known, and lead to the closest peers.
-fn right() -> HandIn {
-    HandIn::new("put", &[5, 6, 7])
-        .ask(&[5, 6, 7])
-        .answer(5, &[2, 3, 5])
-        .ask(&[2])
-        .answer(6, &[4, 3])
-        .answer(2, &[0, 1])
-        .ask(&[0, 1])
-        .answer(0, &[1, 2])
-        .fail(7)
-        .ask(&[3])
-        .answer(1, &[])
-        .answer(3, &[])
-        .store(&[0, 1, 2, 3])
+impl Violation {
+    fn new(rule: &str, line_number: u64) -> Self {
+        Self { rule: rule.to_owned(), line_number }
+    }
+}
+
+struct CheckResult {
+    outcome: Outcome,
+    /// The printed text, with the temporary directory removed from file names.
+    output: String,
+}
+
+fn default_config(files: Vec<PathBuf>) -> Config {
+    Config { files, rules: None, k: None, alpha: None, is_json: false, is_quiet: false }
+}
+
+fn check_logs(logs: &[&str]) -> CheckResult {
+    check_logs_with(logs, |_| {})
+}
+
+/// Writes the logs to `0.jsonl`, `1.jsonl` and so on, and checks those files.
+fn check_logs_with(logs: &[&str], configure: impl FnOnce(&mut Config)) -> CheckResult {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let mut files = Vec::new();
+    for (index, log) in logs.iter().enumerate() {
+        let path = dir.path().join(format!("{index}.jsonl"));
+        fs::write(&path, log).expect("failed to write the log");
+        files.push(path);
+    }
+
+    let mut config = default_config(files);
+    configure(&mut config);
+    let mut output = Vec::new();
+    let outcome = check::run(&config, &mut output).expect("writing to a Vec cannot fail");
+
+    let output = String::from_utf8(output).expect("the output should be UTF-8");
+    let dir_prefix = format!("{}{MAIN_SEPARATOR}", dir.path().display());
+    CheckResult { outcome, output: output.replace(&dir_prefix, "") }
+}
+
+/// Returns a put that follows all rules. It starts from peers 5, 6 and 7, which refer it to the closest peers.
+fn correct_put() -> LookupLog {
+    LookupLog::new("put", &[5, 6, 7])
+        .requests(&[5, 6, 7])
+        .response(5, &[2, 3, 5])
+        .requests(&[2])
+        .response(6, &[4, 3])
+        .response(2, &[0, 1])
+        .requests(&[0, 1])
+        .response(0, &[1, 2])
+        .timeout(7)
+        .requests(&[3])
+        .empty_responses(&[1, 3])
+        .store_at(&[0, 1, 2, 3])
+}
+
+fn closest_lookup(known_peers: &[usize]) -> LookupLog {
+    LookupLog::new("closest", known_peers)
+}
+
+/// Returns a lookup that violates the rules by querying the farthest known peer first.
+fn farthest_first_lookup() -> LookupLog {
+    closest_lookup(&[0, 1, 2, 3]).requests(&[3]).empty_responses(&[3])
 }
 
 #[test]
-fn right_lookup_breaks_no_rule() {
+fn correct_lookup_violates_no_rule() {
     for rules in [RuleSet::Simple, RuleSet::Libp2p] {
-        assert_eq!(right().broken(rules), []);
+        assert_eq!(correct_put().violations(rules), []);
     }
-    let (outcome, printed) = checked(&[&right().end()], |_| ());
-    assert_eq!(printed, "put moby-dick   follows the rules\nthe lookup follows the rules\n");
-    assert_eq!(outcome, Outcome::Kept);
+
+    let result = check_logs(&[&correct_put().finish()]);
+    assert_eq!(result.output, "put moby-dick   follows the rules\nthe lookup follows the rules\n");
+    assert_eq!(result.outcome, Outcome::Kept);
 }
 
 #[test]
-fn each_broken_rule_is_found_with_its_line() {
-    let known = |peers: &[usize]| HandIn::new("closest", peers);
-    let all = |lookup: HandIn, peers: &[usize]| peers.iter().fold(lookup, |lookup, peer| lookup.answer(*peer, &[]));
+fn each_violation_is_reported_with_its_line_number() {
     let cases = [
         (
-            "farthest first",
-            all(known(&[0, 1, 2, 3]).ask(&[3]).answer(3, &[]).ask(&[0, 1, 2]), &[0, 1, 2]),
-            vec![("closer_known", 3)],
+            "queries the farthest peer first",
+            farthest_first_lookup().requests(&[0, 1, 2]).empty_responses(&[0, 1, 2]),
+            vec![Violation::new("closer_known", 3)],
         ),
-        ("ends early", all(known(&[0, 1, 2, 3]).ask(&[0, 1, 2]), &[0, 1, 2]), vec![("ended_early", 9)]),
         (
-            "misses one of the closest",
-            all(known(&[0, 1, 2, 3, 4]).ask(&[0, 1]).answer(0, &[]).ask(&[3]).answer(1, &[]).ask(&[4]), &[3, 4]),
-            vec![("closer_known", 6), ("closer_known", 8), ("ended_early", 11)],
+            "finishes too early",
+            closest_lookup(&[0, 1, 2, 3]).requests(&[0, 1, 2]).empty_responses(&[0, 1, 2]),
+            vec![Violation::new("ended_early", 9)],
         ),
-        ("too many at a time", all(known(&[0, 1, 2, 3]).ask(&[0, 1, 2, 3]), &[0, 1, 2, 3]), vec![("too_many", 6)]),
-        ("asks a stranger", all(known(&[0, 1]).ask(&[0, 1]).answer(0, &[]).ask(&[4]), &[1, 4]), vec![("not_named", 6)]),
-        ("asks twice", all(known(&[0, 1]).ask(&[0, 1]).answer(0, &[]).ask(&[0]), &[0, 1]), vec![("asked_twice", 6)]),
         (
-            "goes on for too long",
-            all(all(known(&[0, 1, 2, 3, 4]).ask(&[0, 1, 2]), &[0]).ask(&[3]), &[1, 2, 3]).ask(&[4]).answer(4, &[]),
-            vec![("ended_late", 11)],
+            "skips one of the closest peers",
+            closest_lookup(&[0, 1, 2, 3, 4])
+                .requests(&[0, 1])
+                .empty_responses(&[0])
+                .requests(&[3])
+                .empty_responses(&[1])
+                .requests(&[4])
+                .empty_responses(&[3, 4]),
+            vec![
+                Violation::new("closer_known", 6),
+                Violation::new("closer_known", 8),
+                Violation::new("ended_early", 11),
+            ],
         ),
+        (
+            "sends too many requests at once",
+            closest_lookup(&[0, 1, 2, 3]).requests(&[0, 1, 2, 3]).empty_responses(&[0, 1, 2, 3]),
+            vec![Violation::new("too_many", 6)],
+        ),
+        (
+            "queries an unknown peer",
+            closest_lookup(&[0, 1]).requests(&[0, 1]).empty_responses(&[0]).requests(&[4]).empty_responses(&[1, 4]),
+            vec![Violation::new("not_named", 6)],
+        ),
+        (
+            "queries a peer twice",
+            closest_lookup(&[0, 1]).requests(&[0, 1]).empty_responses(&[0]).requests(&[0]).empty_responses(&[0, 1]),
+            vec![Violation::new("asked_twice", 6)],
+        ),
+        (
+            "finishes too late",
+            closest_lookup(&[0, 1, 2, 3, 4])
+                .requests(&[0, 1, 2])
+                .empty_responses(&[0])
+                .requests(&[3])
+                .empty_responses(&[1, 2, 3])
+                .requests(&[4])
+                .empty_responses(&[4]),
+            vec![Violation::new("ended_late", 11)],
+        ),
+        ("stores at a distant peer", correct_put().store_at(&[4]), vec![Violation::new("stored_elsewhere", 25)]),
     ];
-    for (what, lookup, expected) in cases {
-        let expected: Vec<_> = expected.into_iter().map(|(code, line)| (code.to_owned(), line)).collect();
-        assert_eq!(lookup.broken(RuleSet::Simple), expected, "{what}");
+    for (description, lookup, expected) in cases {
+        assert_eq!(lookup.violations(RuleSet::Simple), expected, "a lookup that {description}");
     }
-    assert_eq!(right().store(&[4]).broken(RuleSet::Simple), [("stored_elsewhere".to_owned(), 25)]);
-    let mut itself = known(&[0]).ask(&[0]);
-    itself.peers[0] = id(0);
-    let itself = itself.ask(&[0]);
-    assert_eq!(itself.broken(RuleSet::Simple)[0], ("asked_itself".to_owned(), 4));
+
+    // Replace peer 0 with the local peer, so that the second request goes to the node itself.
+    let mut lookup = closest_lookup(&[0]).requests(&[0]);
+    lookup.peers[0] = id(0);
+    assert_eq!(lookup.requests(&[0]).violations(RuleSet::Simple)[0], Violation::new("asked_itself", 4));
 }
 
 #[test]
-fn peers_chosen_at_the_same_moment_may_be_asked_in_any_order() {
-    let lookup = HandIn::new("closest", &[0, 1, 2]).ask(&[2, 0, 1]).answer(0, &[]).answer(1, &[]).answer(2, &[]);
-    assert_eq!(lookup.broken(RuleSet::Simple), []);
+fn simultaneous_requests_may_be_logged_in_any_order() {
+    let lookup = closest_lookup(&[0, 1, 2]).requests(&[2, 0, 1]).empty_responses(&[0, 1, 2]);
+
+    assert_eq!(lookup.violations(RuleSet::Simple), []);
 }
 
 #[test]
-fn get_may_end_at_first_value() {
-    let lookup = |kind| HandIn::new(kind, &[0, 1, 2, 3, 4]).ask(&[0, 1, 2]).answer(2, &[]);
-    assert_eq!(lookup("get").broken(RuleSet::Simple), [("ended_early".to_owned(), 7)]);
-    let mut found = lookup("get");
-    let peer = found.name(2);
-    found.write(json!({"event": "record_found", "peer": peer, "value": {"text": "whale"}}));
-    assert_eq!(found.broken(RuleSet::Simple), []);
+fn get_may_finish_at_first_value() {
+    let partial_get = || LookupLog::new("get", &[0, 1, 2, 3, 4]).requests(&[0, 1, 2]).empty_responses(&[2]);
+    assert_eq!(partial_get().violations(RuleSet::Simple), [Violation::new("ended_early", 7)]);
+
+    let mut successful_get = partial_get();
+    let holder = successful_get.peer_id(2);
+    successful_get.push(json!({"event": "record_found", "peer": holder, "value": {"text": "whale"}}));
+    assert_eq!(successful_get.violations(RuleSet::Simple), []);
 }
 
 #[test]
-fn lookup_may_start_with_peers_that_it_does_not_list() {
-    let lookup = |late: &[usize]| {
-        HandIn::new("closest", &[]).ask(&[4, 3]).answer(4, &[2]).answer(3, &[]).ask(&[2]).ask(late).answer(2, &[])
+fn listing_initially_known_peers_is_optional() {
+    let lookup_with = |extra_requests: &[usize]| {
+        closest_lookup(&[])
+            .requests(&[4, 3])
+            .response(4, &[2])
+            .empty_responses(&[3])
+            .requests(&[2])
+            .requests(extra_requests)
+            .empty_responses(&[2])
     };
-    assert_eq!(lookup(&[]).broken(RuleSet::Simple), []);
-    assert_eq!(lookup(&[5]).broken(RuleSet::Simple)[0], ("not_named".to_owned(), 8));
+
+    assert_eq!(lookup_with(&[]).violations(RuleSet::Simple), []);
+    assert_eq!(lookup_with(&[5]).violations(RuleSet::Simple)[0], Violation::new("not_named", 8));
 }
 
 #[test]
-fn broken_rule_names_the_peers_in_question() {
-    let wrong = HandIn::new("put", &[0, 1, 2, 3]).ask(&[3]).answer(3, &[]).ask(&[0, 1, 2]);
-    let name = |peer: usize| kadscope_engine::dht::tail(&wrong.peers[peer]);
-    let cpl = Position::of_peer(&wrong.peers[3]).common_prefix(&Key::new(KEY).position());
+fn violation_lists_the_peers_involved() {
+    let incorrect_put = LookupLog::new("put", &[0, 1, 2, 3])
+        .requests(&[3])
+        .empty_responses(&[3])
+        .requests(&[0, 1, 2])
+        .empty_responses(&[0, 1, 2])
+        .store_at(&[0, 1, 2, 3]);
+
+    let local_peer = id(0);
+    let [first, second, third, queried] = [0, 1, 2, 3].map(|rank| tail(&incorrect_put.peers[rank]));
+    let cpl = Position::of_peer(&incorrect_put.peers[3]).common_prefix(&Key::new(LOOKUP_KEY).position());
     let bits = if cpl == 1 { "1 equal bit".to_owned() } else { format!("{cpl} equal bits") };
     let expected = format!(
-        "0.jsonl   peer {}\nput moby-dick   4 asked, stored at 4 · broken: 1\n  line 3   asks {} ({bits}), but 3 closer \
-         peers were known and not asked: {} {} {}\n0.jsonl: 1 of 1 lookups breaks a rule\n1.jsonl   peer {}\n",
-        id(0),
-        name(3),
-        name(0),
-        name(1),
-        name(2),
-        id(0)
+        "0.jsonl   peer {local_peer}\n\
+         put moby-dick   4 asked, stored at 4 · broken: 1\n  \
+         line 3   asks {queried} ({bits}), but 3 closer peers were known and not asked: {first} {second} {third}\n\
+         0.jsonl: 1 of 1 lookups breaks a rule\n\
+         1.jsonl   peer {local_peer}\n"
     );
-    let wrong = wrong.answer(0, &[]).answer(1, &[]).answer(2, &[]).store(&[0, 1, 2, 3]).end();
-    let (outcome, printed) = checked(&[&wrong, &right().end()], |_| ());
-    assert!(printed.starts_with(&expected), "{printed}\n{expected}");
-    assert_eq!(outcome, Outcome::Broken);
-    let (_, sums) = checked(&[&wrong, &right().end()], |config| config.is_quiet = true);
-    assert_eq!(sums, "0.jsonl: 1 of 1 lookups breaks a rule\n1.jsonl: the lookup follows the rules\n");
+
+    let incorrect_log = incorrect_put.finish();
+    let correct_log = correct_put().finish();
+    let result = check_logs(&[&incorrect_log, &correct_log]);
+    assert_starts_with(&result.output, &expected);
+    assert_eq!(result.outcome, Outcome::Broken);
+
+    let quiet = check_logs_with(&[&incorrect_log, &correct_log], |config| config.is_quiet = true);
+    assert_eq!(quiet.output, "0.jsonl: 1 of 1 lookups breaks a rule\n1.jsonl: the lookup follows the rules\n");
 }
 
 #[test]
-fn each_lookup_counts_once_whatever_its_number() {
-    let right = right().end();
-    let late = right.lines().nth(5).expect("a request"); // some programs report a response after the end
-    let again = right.split_once('\n').expect("lines").1; // the same number, in the same session
-    let (outcome, printed) = checked(&[&[&right, late, "\n", again, &right].concat()], |_| ());
-    assert_eq!((outcome, printed.lines().last()), (Outcome::Kept, Some("all 3 lookups follow the rules")), "{printed}");
+fn lookups_that_reuse_a_query_id_are_counted_separately() {
+    let log = correct_put().finish();
+    // Some implementations log a response after the lookup has finished.
+    let late_response = log.lines().nth(5).expect("the log should contain a response");
+    // Without its session event, the lookup reuses the query ID within the same session.
+    let (_, same_session) = log.split_once('\n').expect("the log should have several lines");
+
+    let result = check_logs(&[&[&log, late_response, "\n", same_session, &log].concat()]);
+
+    assert_eq!(result.outcome, Outcome::Kept, "{}", result.output);
+    assert_eq!(result.output.lines().last(), Some("all 3 lookups follow the rules"), "{}", result.output);
 }
 
 #[test]
-fn rules_of_other_programs_are_not_judged() {
-    let wrong = HandIn::new("closest", &[0, 1, 2, 3]).ask(&[3]).answer(3, &[]);
-    let text = wrong.end().replacen("\"protocol\"", "\"program\":\"js-libp2p\",\"protocol\"", 1);
-    let (outcome, printed) = checked(&[&text], |_| ());
-    assert!(printed.ends_with("\nno lookup was judged\n") && outcome == Outcome::Kept, "{printed}");
-    assert_eq!(checked(&[&text], |config| config.rules = Some(RuleSet::Simple)).0, Outcome::Broken);
+fn other_implementations_are_checked_only_with_explicit_rules() {
+    let log = farthest_first_lookup().finish().replacen("\"protocol\"", "\"program\":\"js-libp2p\",\"protocol\"", 1);
+
+    let result = check_logs(&[&log]);
+    assert_ends_with(&result.output, "\nno lookup was judged\n");
+    assert_eq!(result.outcome, Outcome::Kept, "{}", result.output);
+
+    let result = check_logs_with(&[&log], |config| config.rules = Some(RuleSet::Simple));
+    assert_eq!(result.outcome, Outcome::Broken);
 }
 
 #[test]
-fn options_replace_k_and_alpha_of_first_line() {
-    let lookup = HandIn::new("closest", &[0, 1, 2, 3]).ask(&[0, 1, 2, 3]).answer(0, &[]).answer(1, &[]).end();
-    assert_eq!(checked(&[&lookup], |_| ()).0, Outcome::Broken);
-    assert_eq!(checked(&[&lookup], |config| (config.k, config.alpha) = (Some(2), Some(4))).0, Outcome::Kept);
+fn options_override_k_and_alpha_of_session_event() {
+    let log = closest_lookup(&[0, 1, 2, 3]).requests(&[0, 1, 2, 3]).empty_responses(&[0, 1]).finish();
+    assert_eq!(check_logs(&[&log]).outcome, Outcome::Broken);
+
+    let result = check_logs_with(&[&log], |config| {
+        config.k = Some(2);
+        config.alpha = Some(4);
+    });
+    assert_eq!(result.outcome, Outcome::Kept);
 }
 
-/// A course whose nodes are called node0 to node7, at positions of 160 bits.
+/// This simulates a course whose nodes are named node0 to node7 and have 160-bit positions.
 #[test]
-fn peers_may_have_names_and_positions_of_their_own() {
-    let position =
-        |node: usize| format!("{:02x}{}", [0x80, 0x01, 0x02, 0x04, 0x08, 0x10, 0x20, 0x40][node], "5a".repeat(19));
-    let session = r#"{"t":0,"event":"session","version":1,"peer":"node0","position":"POSITION","protocol":"/course","k":3,"alpha":2,"mode":"server"}"#;
-    let mut lines = vec![session.replace("POSITION", &position(0))];
+fn peers_may_have_custom_names_and_positions() {
+    const FIRST_BYTES: [u8; 8] = [0x80, 0x01, 0x02, 0x04, 0x08, 0x10, 0x20, 0x40];
+    const SESSION: &str = r#"{"t":0,"event":"session","version":1,"peer":"node0","position":"POSITION","protocol":"/course","k":3,"alpha":2,"mode":"server"}"#;
+    const QUERY_STARTED: &str = r#"{"t":1,"event":"query_started","query":1,"kind":"closest","key":{"text":"whale"},"position":"00","cause":"command","n":1,"known":["node7","node6","node5","node4"]}"#;
+    const QUERY_FINISHED: &str = r#"{"t":2,"event":"query_finished","query":1,"asked":4,"answered":4,"failed":0}"#;
+
+    let position = |node: usize| format!("{:02x}{}", FIRST_BYTES[node], "5a".repeat(19));
+    let mut header = vec![SESSION.replace("POSITION", &position(0))];
     for node in 1..8 {
-        lines.push(format!(r#"{{"t":0,"event":"position","peer":"node{node}","position":"{}"}}"#, position(node)));
+        header.push(format!(r#"{{"t":0,"event":"position","peer":"node{node}","position":"{}"}}"#, position(node)));
     }
-    let start = r#"{"t":1,"event":"query_started","query":1,"kind":"closest","key":{"text":"whale"},"position":"00","cause":"command","n":1,"known":["node7","node6","node5","node4"]}"#;
-    lines.push(start.to_owned());
-    let rpc = |phase: &str, node: usize, more: &str| {
+    header.push(QUERY_STARTED.to_owned());
+    let build_log = |rpcs: &[String]| format!("{}\n{}\n{QUERY_FINISHED}\n", header.join("\n"), rpcs.join("\n"));
+
+    let rpc = |phase: &str, node: usize, extra_fields: &str| {
         format!(
-            r#"{{"t":1,"event":"rpc","direction":"out","kind":"FIND_NODE","phase":"{phase}","peer":"node{node}","query":1{more}}}"#
+            r#"{{"t":1,"event":"rpc","direction":"out","kind":"FIND_NODE","phase":"{phase}","peer":"node{node}","query":1{extra_fields}}}"#
         )
     };
-    let end = r#"{"t":2,"event":"query_finished","query":1,"asked":4,"answered":4,"failed":0}"#.to_owned();
-    let right = [
-        rpc("asked", 4, ""),
-        rpc("answered", 4, r#","closer":["node1","node2","node3","node0"]"#),
-        rpc("asked", 1, ""),
-        rpc("asked", 2, ""),
-        rpc("answered", 1, r#","closer":[]"#),
-        rpc("asked", 3, ""),
-        rpc("answered", 2, r#","closer":[]"#),
-        rpc("answered", 3, r#","closer":[]"#),
-        end.clone(),
-    ];
-    let text = |rest: &[String]| [&lines, rest].concat().join("\n") + "\n";
-    let (outcome, printed) = checked(&[&text(&right)], |_| ());
-    assert_eq!(
-        (outcome, &*printed),
-        (Outcome::Kept, "closest whale   follows the rules\nthe lookup follows the rules\n")
-    );
-    let wrong = [rpc("asked", 7, ""), rpc("answered", 7, r#","closer":[]"#), end];
-    let (_, printed) = checked(&[&text(&wrong)], |_| ());
+    let request = |node| rpc("asked", node, "");
+    let response =
+        |node, closer_peers: &[&str]| rpc("answered", node, &format!(r#","closer":{}"#, json!(closer_peers)));
+
+    let correct_log = build_log(&[
+        request(4),
+        response(4, &["node1", "node2", "node3", "node0"]),
+        request(1),
+        request(2),
+        response(1, &[]),
+        request(3),
+        response(2, &[]),
+        response(3, &[]),
+    ]);
+    let result = check_logs(&[&correct_log]);
+    assert_eq!(result.outcome, Outcome::Kept);
+    assert_eq!(result.output, "closest whale   follows the rules\nthe lookup follows the rules\n");
+
+    let incorrect_log = build_log(&[request(7), response(7, &[])]);
     let expected = "closest whale   1 asked · broken: 2\n  line 10   asks node7 (1 equal bit), but 3 closer peers were known \
                     and not asked: node4 node5 node6\n  line 12   ends, but 3 of the closest peers have not responded: \
                     node4 node5 node6\n1 of 1 lookups breaks a rule\n";
-    assert_eq!(printed, expected, "the rules of courses apply, with the positions of this file");
+    let result = check_logs(&[&incorrect_log]);
+    assert_eq!(result.output, expected, "the simple rules should apply, using the positions in the log");
 }
 
 #[test]
-fn lookup_that_did_not_end_is_not_judged() {
-    let unended = |lookup: HandIn| {
-        let text = lookup.end();
-        text.trim_end().rsplit_once('\n').expect("several lines").0.to_owned()
-    };
-    let text = unended(HandIn::new("closest", &[]));
-    let (outcome, printed) = checked(&[&text], |_| ());
-    assert_eq!(printed, "closest moby-dick   not judged: it did not end\nno lookup was judged\n");
-    assert_eq!(outcome, Outcome::NotChecked);
-    let text = unended(HandIn::new("closest", &[0, 1, 2, 3]).ask(&[3]).answer(3, &[]).ask(&[0]));
-    assert_eq!(checked(&[&text], |_| ()).0, Outcome::Broken, "what it did wrong counts");
+fn unfinished_lookup_is_skipped_unless_it_violates_a_rule() {
+    let result = check_logs(&[&closest_lookup(&[]).unfinished()]);
+    assert_eq!(result.output, "closest moby-dick   not judged: it did not end\nno lookup was judged\n");
+    assert_eq!(result.outcome, Outcome::NotChecked);
+
+    let result = check_logs(&[&farthest_first_lookup().requests(&[0]).unfinished()]);
+    assert_eq!(result.outcome, Outcome::Broken);
 }
 
 #[test]
-fn result_stays_if_nobody_reads_the_output() {
-    struct Closed;
-    impl std::io::Write for Closed {
-        fn write(&mut self, _: &[u8]) -> std::io::Result<usize> {
-            Err(std::io::ErrorKind::BrokenPipe.into())
+fn closed_output_does_not_change_the_outcome() {
+    struct ClosedPipe;
+
+    impl Write for ClosedPipe {
+        fn write(&mut self, _: &[u8]) -> io::Result<usize> {
+            Err(io::ErrorKind::BrokenPipe.into())
         }
-        fn flush(&mut self) -> std::io::Result<()> {
+
+        fn flush(&mut self) -> io::Result<()> {
             Ok(())
         }
     }
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("hand-in.jsonl");
-    let wrong = HandIn::new("closest", &[0, 1, 2, 3]).ask(&[3]).answer(3, &[]).end();
-    fs::write(&file, right().end() + &wrong).expect("can be written");
-    let config = Config { files: vec![file], rules: None, k: None, alpha: None, is_json: false, is_quiet: false };
-    assert_eq!(check::run(&config, Closed).expect("is no error"), Outcome::Broken);
+
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("hand-in.jsonl");
+    fs::write(&path, correct_put().finish() + &farthest_first_lookup().finish()).expect("failed to write the log");
+
+    let outcome = check::run(&default_config(vec![path]), ClosedPipe).expect("a closed pipe should not be an error");
+
+    assert_eq!(outcome, Outcome::Broken);
+}
+
+/// Runs `kadscope check FILE` as a child process, with the given standard input.
+fn run_check_command(file: &str, stdin: &[u8]) -> Output {
+    let mut child = Command::new(KADSCOPE_BIN)
+        .args(["check", file])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("failed to start kadscope");
+    child.stdin.take().expect("stdin is piped").write_all(stdin).expect("failed to write to stdin");
+    child.wait_with_output().expect("failed to wait for kadscope")
+}
+
+fn gzip(text: &str) -> Vec<u8> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+    encoder.write_all(text.as_bytes()).expect("writing to a Vec cannot fail");
+    encoder.finish().expect("writing to a Vec cannot fail")
 }
 
 #[test]
-fn exit_status_tells_graders_the_result() {
-    let run = |arguments: &[&str], input: &[u8]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-        command.arg("check").args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn().expect("starts");
-        child.stdin.take().expect("a pipe").write_all(input).expect("is read");
-        let output = child.wait_with_output().expect("ends");
-        let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("is text");
-        (output.status.code(), text(output.stdout), text(output.stderr))
-    };
-    let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-    packed.write_all(right().end().as_bytes()).expect("memory takes everything");
-    let (status, printed, said) = run(&["-"], &packed.finish().expect("memory takes everything"));
-    assert_eq!((status, &*said), (Some(0), ""), "{printed}");
-    let wrong = HandIn::new("closest", &[0, 1, 2, 3]).ask(&[3]).answer(3, &[]).end();
-    let greeting = format!("Listening on port 8001\n{wrong}");
-    let (status, printed, said) = run(&["-"], greeting.as_bytes());
-    assert_eq!(status, Some(1), "{printed}{said}");
-    assert!(said.contains("line 1: "), "{said}");
-    let session = right().lines[0].to_string();
-    assert_eq!(
-        run(&["-"], session.as_bytes()),
-        (Some(2), String::new(), "kadscope: standard input: there is no lookup in it\n".to_owned())
-    );
-    let (status, _, said) = run(&["no-such-file.jsonl"], b"");
-    assert_eq!(status, Some(2));
-    assert!(said.contains(&crate::common::no_such_file()), "{said}");
+fn exit_code_reports_the_outcome() {
+    let output = run_check_command("-", &gzip(&correct_put().finish()));
+    assert_eq!(output.status.code(), Some(0), "{}", stdout_text(&output));
+    assert_eq!(stderr_text(&output), "");
+
+    let log_with_banner = format!("Listening on port 8001\n{}", farthest_first_lookup().finish());
+    let output = run_check_command("-", log_with_banner.as_bytes());
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert_contains(&stderr_text(&output), "line 1: ");
+
+    let session_only = correct_put().events[0].to_string();
+    let output = run_check_command("-", session_only.as_bytes());
+    assert_eq!(output.status.code(), Some(2));
+    assert_eq!(stdout_text(&output), "");
+    assert_eq!(stderr_text(&output), "kadscope: standard input: there is no lookup in it\n");
+
+    let output = run_check_command("no-such-file.jsonl", b"");
+    assert_eq!(output.status.code(), Some(2));
+    assert_contains(&stderr_text(&output), &no_such_file());
 }

@@ -1,3 +1,3 @@
-//! Values survive in a network under churn.
+//! Tests that stored values survive while nodes leave and join the network.
 
 mod slow;

@@ -1,171 +1,224 @@
-//! `kadscope compare`, and the sentences that measure.
+//! Tests of `kadscope compare`, and of the measurements in other results.
 
-use std::process::Command;
+use std::{fs, process::Command};
 
 use kadscope_engine::state::{Lookup, demo::Life};
 use serde_json::Value;
 
-/// Returns the exit status, standard output and standard error.
-fn kadscope(options: &str, commands: &[&str]) -> (Option<i32>, String, String) {
-    let mut program = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    program.args(options.split(' ')).args(commands.iter().flat_map(|line| ["-c", line])).env("KADSCOPE_CONFIG", "");
-    let output = program.output().expect("it starts");
-    let [out, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).expect("is text"));
-    (output.status.code(), out, errors)
+use crate::common::{
+    Watched,
+    assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
+    process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
+};
+
+#[derive(Debug)]
+struct RunOutput {
+    exit_code: Option<i32>,
+    stdout: String,
+    stderr: String,
 }
 
-fn objects(lines: &str) -> Vec<Value> {
-    lines.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
+/// Runs kadscope with space-separated arguments, followed by the given commands.
+fn run_kadscope(args: &str, commands: &[impl AsRef<str>]) -> RunOutput {
+    let output = Command::new(KADSCOPE_BIN)
+        .args(args.split(' '))
+        .args(command_args(commands))
+        .env("KADSCOPE_CONFIG", "")
+        .output()
+        .expect("failed to run kadscope");
+    RunOutput { exit_code: output.status.code(), stdout: stdout_text(&output), stderr: stderr_text(&output) }
+}
+
+fn parse_json_lines(text: &str) -> Vec<Value> {
+    text.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
+}
+
+fn number_field(object: &Value, field: &str) -> f64 {
+    object[field].as_f64().unwrap_or_else(|| panic!("`{field}` should be a number in {object}"))
 }
 
 #[test]
-fn numbers_are_those_of_single_runs() {
-    // With k = 1, one request follows the other, so that the seed decides all.
+fn compare_reports_same_numbers_as_individual_runs() {
+    // With k = 1, requests are sent one at a time, so the seed determines the whole run.
     let commands = ["put {word} x", "kill random:half", "be random:1", "get {word}"];
-    let (status, out, errors) = kadscope("compare --demo 30,60 --k 1 --runs 3 --json", &commands);
-    assert_eq!((status, objects(&out).len()), (Some(0), 2), "{errors}");
-    for row in objects(&out) {
-        let each = row["each"].as_array().expect("a list");
-        assert_eq!(row["ok"], each.iter().filter(|run| run["ok"] == true).count());
-        for (seed, run) in (1..).zip(each) {
-            let lines = commands.map(|line| line.replace("{word}", &format!("word{seed}")));
-            let options = format!("run --json --demo {} --k 1 --seed {seed}", row["nodes"]);
-            let single = objects(&kadscope(&options, &lines.each_ref().map(String::as_str)).1);
-            let get =
-                single.iter().rfind(|line| line["event"] == "query_finished" && line["kind"] == "get").expect("it ran");
+    let output = run_kadscope("compare --demo 30,60 --k 1 --runs 3 --json", &commands);
+    assert_eq!(output.exit_code, Some(0), "{output:?}");
+    let rows = parse_json_lines(&output.stdout);
+    assert_eq!(rows.len(), 2, "{output:?}");
+
+    for row in rows {
+        let runs = row["each"].as_array().expect("`each` should be an array");
+        assert_eq!(row["ok"], runs.iter().filter(|run| run["ok"] == true).count());
+
+        for (seed, run) in (1..).zip(runs) {
+            let commands = commands.map(|command| command.replace("{word}", &format!("word{seed}")));
+            let args = format!("run --json --demo {} --k 1 --seed {seed}", row["nodes"]);
+            let events = parse_json_lines(&run_kadscope(&args, &commands).stdout);
+            let get = events
+                .iter()
+                .rfind(|event| event["event"] == "query_finished" && event["kind"] == "get")
+                .expect("the get should have finished");
+
             for field in ["ok", "asked", "failed", "rounds"] {
-                assert_eq!(run[field], get[field], "{field} of {run}");
+                assert_eq!(run[field], get[field], "`{field}` differs in {run}");
             }
         }
     }
 }
 
 #[test]
-fn table_and_csv_have_a_row_per_combination() {
-    let options = "compare --demo 5 --latency 0,1ms --runs 2 --disjoint-paths";
-    let (_, table, _) = kadscope(options, &["get {word}"]);
-    assert!(table.starts_with("nodes   k  latency   found  likely rate  requests"), "{table}");
+fn table_and_csv_have_one_row_per_combination() {
+    let args = "compare --demo 5 --latency 0,1ms --runs 2 --disjoint-paths";
+
+    let table = run_kadscope(args, &["get {word}"]).stdout;
+    assert_starts_with(&table, "nodes   k  latency   found  likely rate  requests");
     assert_eq!(table.matches("0 of 2    0 to 66 %").count(), 2, "{table}");
-    let (_, csv, _) = kadscope(&format!("{options} --csv"), &["get {word}"]);
-    assert!(
-        csv.starts_with("nodes,k,alpha,latency_ms,runs,ok,") && csv.contains("\n5,20,3,1.0,2,0,0.0,0.658,"),
-        "{csv}"
-    );
+
+    let csv = run_kadscope(&format!("{args} --csv"), &["get {word}"]).stdout;
+    assert_starts_with(&csv, "nodes,k,alpha,latency_ms,runs,ok,");
+    assert_contains(&csv, "\n5,20,3,1.0,2,0,0.0,0.658,");
 }
 
 #[test]
-fn mistakes_are_no_measurements() {
-    for (options, commands, status, words) in [
+fn invalid_input_prints_error_instead_of_measurements() {
+    for (args, commands, exit_code, error) in [
         ("compare --k 2 --alpha 3", &["get a"][..], 2, "--alpha must be 1 to 2"),
         ("compare", &["gett a"], 2, "did you mean get?"),
         ("compare --demo 5", &["kill n1"], 2, "nothing to measure"),
         ("--k 4 compare", &["get a"], 2, "stand after it"),
         ("compare --demo 5 --runs 2", &["kill random:9", "get a"], 1, "2 runs left out"),
     ] {
-        let (ended, out, errors) = kadscope(options, commands);
-        assert!(
-            ended == Some(status) && out.is_empty() && errors.contains(words),
-            "{options}: {ended:?} {out} {errors}"
-        );
+        let output = run_kadscope(args, commands);
+
+        assert_eq!(output.exit_code, Some(exit_code), "{args}: {output:?}");
+        assert_eq!(output.stdout, "", "{args}");
+        assert_contains(&output.stderr, error);
     }
 }
 
 #[test]
-fn crawl_of_tables_says_how_healthy_they_are() {
-    let (_, out, _) = kadscope("run --demo 11 --seed 1", &["crawl --tables", "kill n1-n2", "crawl --tables"]);
-    assert!(out.contains("100 % of the nodes know their 9 closest. 0 % of all entries are unreachable"), "{out}");
-    assert!(out.contains("know their 7 closest. 20 % of all entries are unreachable"), "{out}");
+fn crawl_reports_routing_table_health() {
+    let output = run_kadscope("run --demo 11 --seed 1", &["crawl --tables", "kill n1-n2", "crawl --tables"]);
+
+    assert_contains(&output.stdout, "100 % of the nodes know their 9 closest. 0 % of all entries are unreachable");
+    assert_contains(&output.stdout, "know their 7 closest. 20 % of all entries are unreachable");
 }
 
-/// While it waits for the two, the lookup asks others. Their time is not what held it up.
+/// The lookup queries other peers while it waits for the two silent ones, but those requests do not delay it.
 #[tokio::test(flavor = "multi_thread")]
-async fn time_of_lookup_goes_to_the_silent_nodes_that_it_waits_for() {
-    let mut network = crate::common::Watched::demo(200, |node| node.k = 4).await;
+async fn lookup_delay_is_attributed_to_silent_nodes() {
+    let mut network = Watched::demo(200, |config| config.k = 4).await;
     for line in ["latency 150ms", "kill --silent closest:2:a", "be far:1:a", "closest a"] {
-        crate::common::says(&mut network, line, true, "").await;
+        network.run_ok(line).await;
     }
-    let query = network.state.queries.iter().find(|query| query.is_commanded()).expect("it ran");
-    let spent = query.lookup().and_then(Lookup::time_spent).expect("it has ended");
+
+    let query = network.state.queries.iter().find(|query| query.is_commanded()).expect("the query should be listed");
+    let time_spent = query.lookup().and_then(Lookup::time_spent).expect("the lookup should have finished");
     let demo = network.demo.borrow();
-    let is_silent = |peer| demo.number(peer).is_some_and(|number| demo.nodes[number].life == Life::Silent);
-    assert!(!spent.silent.is_empty() && spent.silent.iter().all(is_silent), "{spent:?}");
+    let is_silent = |peer| demo.number(peer).is_some_and(|node_index| demo.nodes[node_index].life == Life::Silent);
+    assert!(!time_spent.silent.is_empty(), "{time_spent:?}");
+    assert!(time_spent.silent.iter().all(is_silent), "{time_spent:?}");
 }
 
 #[test]
-fn script_waits_for_the_whole_region() {
+fn script_waits_for_region_put_to_finish() {
     let commands =
         ["put --region a b --region", "expect in the region", "put \"--region\" c", "get a", "expect b --region"];
-    let (status, out, _) = kadscope("run --demo 100 --k 4 --seed 1", &commands);
-    assert_eq!(status, Some(0), "{out}");
+
+    let output = run_kadscope("run --demo 100 --k 4 --seed 1", &commands);
+
+    assert_eq!(output.exit_code, Some(0), "{}", output.stdout);
 }
 
 #[test]
-fn crawl_and_census_notice_a_crowded_key() {
+fn crawl_and_census_detect_sybils_around_a_key() {
     let commands = ["sybils coffee 25", "get coffee", "crawl", "census coffee", "census tea"];
-    let (_, out, _) = kadscope("run --demo 200 --seed 8", &commands);
-    let line = |words: &str| out.lines().find(|line| line.contains(words)).unwrap_or_default();
-    assert!(
-        [". At coffee, ", "census coffee:"].iter().all(|at| line(at).ends_with("possibly a Sybil attack")),
-        "{out}"
-    );
-    assert!(line("census tea:").ends_with("nothing unusual") && out.contains("224 peers, counted"), "{out}");
-}
 
-#[test]
-fn region_costs_more_requests() {
-    let requests = |put| {
-        objects(&kadscope("compare --demo 200 --runs 1 --json", &["sybils coffee", put]).1)[0]["requests"]
-            .as_f64()
-            .expect("a number")
+    let stdout = run_kadscope("run --demo 200 --seed 8", &commands).stdout;
+
+    let line_containing = |text: &str| {
+        stdout.lines().find(|line| line.contains(text)).unwrap_or_else(|| panic!("{text:?} is not in:\n{stdout}"))
     };
-    assert!(requests("put --region coffee x") > 1.5 * requests("put coffee x"));
+    assert_ends_with(line_containing(". At coffee, "), "possibly a Sybil attack");
+    assert_ends_with(line_containing("census coffee:"), "possibly a Sybil attack");
+    assert_ends_with(line_containing("census tea:"), "nothing unusual");
+    assert_contains(&stdout, "224 peers, counted");
 }
 
 #[test]
-fn lookups_of_a_region_count_once_for_time_and_steps() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let record = format!("record '{}'", folder.path().join("run.jsonl").display());
-    let out = kadscope("compare --demo 200 --k 4 --latency 20ms --runs 1 --json", &[&record, "put --region a x"]).1;
-    let lines = objects(&std::fs::read_to_string(folder.path().join("run.jsonl")).expect("is recorded"));
-    let ends: Vec<_> = lines.iter().filter(|line| line["event"] == "query_finished").collect();
-    let number = |line: &Value, field: &str| line[field].as_f64().expect("a number");
-    let (run, last) = (&objects(&out)[0]["each"][0], ends[ends.len() - 1]);
-    let further = ends[1..].iter().map(|end| number(end, "rounds")).fold(0.0, f64::max);
-    let first = lines.iter().find(|line| line["event"] == "query_started").expect("it ran");
-    let lasted = (number(last, "t") - number(first, "t")) * 1_000.0;
-    assert!(ends.len() >= 4 && (number(run, "ms") - lasted).abs() < 1.0, "{run} {ends:?}");
-    assert!((number(run, "rounds") - number(ends[0], "rounds") - further).abs() < 0.5, "{run} {ends:?}");
+fn region_put_sends_more_requests_than_plain_put() {
+    let count_requests = |put_command| {
+        let output = run_kadscope("compare --demo 200 --runs 1 --json", &["sybils coffee", put_command]);
+        number_field(&parse_json_lines(&output.stdout)[0], "requests")
+    };
+
+    let region = count_requests("put --region coffee x");
+    let plain = count_requests("put coffee x");
+
+    assert!(region > 1.5 * plain, "{region} requests with --region, {plain} without");
+}
+
+#[test]
+fn parallel_lookups_of_region_put_count_once_toward_time_and_rounds() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let recording = dir.path().join("run.jsonl");
+    let record_command = format!("record '{}'", recording.display());
+
+    let args = "compare --demo 200 --k 4 --latency 20ms --runs 1 --json";
+    let rows = parse_json_lines(&run_kadscope(args, &[&record_command, "put --region a x"]).stdout);
+    let run = &rows[0]["each"][0];
+
+    let events = parse_json_lines(&fs::read_to_string(&recording).expect("failed to read the recording"));
+    let started = events.iter().find(|event| event["event"] == "query_started").expect("a query should have started");
+    let finished: Vec<_> = events.iter().filter(|event| event["event"] == "query_finished").collect();
+    assert!(finished.len() >= 4, "{finished:?}");
+
+    let last_finished = finished[finished.len() - 1];
+    let elapsed_ms = (number_field(last_finished, "t") - number_field(started, "t")) * 1_000.0;
+    assert!((number_field(run, "ms") - elapsed_ms).abs() < 1.0, "expected {elapsed_ms} ms in {run}");
+
+    // The first lookup runs alone, and the others run in parallel after it.
+    let parallel_rounds = finished[1..].iter().map(|event| number_field(event, "rounds")).fold(0.0, f64::max);
+    let total_rounds = number_field(finished[0], "rounds") + parallel_rounds;
+    assert!((number_field(run, "rounds") - total_rounds).abs() < 0.5, "expected {total_rounds} rounds in {run}");
 }
 
 #[cfg(unix)]
 #[test]
-fn terminal_shows_progress_and_after_ctrl_c_table_and_chart() {
-    let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_kadscope"));
+fn terminal_shows_progress_and_prints_results_after_ctrl_c() {
+    use crate::common::terminal::Terminal;
+
+    const CTRL_C: &str = "\x03";
+
+    let mut command = portable_pty::CommandBuilder::new(KADSCOPE_BIN);
     command.args(["compare", "--demo", "5", "--runs", "1000", "-c", "closest {word}"]);
-    for (name, value) in [("KADSCOPE_CONFIG", ""), ("LC_ALL", "C.UTF-8"), ("TERM", "xterm")] {
-        command.env(name, value);
-    }
-    let mut terminal = crate::common::terminal::Terminal::start(command, 100, 24);
+    command.env("KADSCOPE_CONFIG", "");
+    command.env("LC_ALL", "C.UTF-8");
+    command.env("TERM", "xterm");
+    let mut terminal = Terminal::start(command, 100, 24);
     terminal.wait_until("progress", |screen| screen.contains(" of 1000 runs") && !screen.contains("] 0 of"));
-    terminal.press("\x03");
+
+    terminal.press(CTRL_C);
+
     terminal.wait_for("likely rate");
     terminal.wait_for("■■■■■■■■■■■■■■■■■■■■");
 }
 
 #[test]
-fn joining_node_sees_no_attack() {
-    let (_, out, errors) = kadscope("run --demo 1000 --seed 1 --latency 150ms", &["restart n7", "be n7", "closest a"]);
-    assert!(out.contains("closest a: ") && !out.contains("Sybil"), "{out}{errors}");
+fn joining_node_does_not_report_false_sybil_attack() {
+    let output = run_kadscope("run --demo 1000 --seed 1 --latency 150ms", &["restart n7", "be n7", "closest a"]);
+
+    assert!(output.stdout.contains("closest a: "), "{output:?}");
+    assert_not_contains(&output.stdout, "Sybil");
 }
 
 #[test]
-fn nodes_that_joined_become_reachable_again() {
-    let (_, out, errors) = kadscope(
-        "run --demo 8 --k 4 --join --seed 1",
-        &["unreachable 100", "get a", "expect no_peers", "unreachable off", "put a x"],
-    );
-    assert!(
-        out.contains("Stored at 4 of the true 4") && !(out.clone() + &errors).contains("identified"),
-        "{out}{errors}"
-    );
+fn bootstrapped_nodes_are_reachable_again_after_unreachable_off() {
+    let commands = ["unreachable 100", "get a", "expect no_peers", "unreachable off", "put a x"];
+
+    let output = run_kadscope("run --demo 8 --k 4 --join --seed 1", &commands);
+
+    assert!(output.stdout.contains("Stored at 4 of the true 4"), "{output:?}");
+    assert_not_contains(&output.stdout, "identified");
+    assert_not_contains(&output.stderr, "identified");
 }

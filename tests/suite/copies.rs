@@ -1,42 +1,55 @@
-//! `copies` checks the peers closest to a key one by one; its result is compared with the true holders.
+//! Tests of `copies`, which queries the peers closest to a key one by one. The results are compared with the true
+//! holders.
 
 use std::{collections::BTreeSet, time::Duration};
 
 use kadscope_engine::{
-    dht::{Copies, CopyKind, Event, Failure, NodeEvent, PeerId, Position, Truth},
-    node,
+    demo,
+    dht::{Copies, CopyKind, Event, Failure, HeldCopy, NodeEvent, PeerId, Position, Truth},
     state::{DemoNetwork, demo::Holding},
 };
-use libp2p::identity::Keypair;
 
 use crate::common::{
     Watched,
+    assertions::{assert_contains, assert_starts_with},
+    default_node_config,
     hand::{Answer, GET_VALUE, RECORD, ScriptedPeer, field, message, record},
     key,
 };
 
-/// Runs a `copies` command. Returns its text, the copies, and the true holders.
-async fn copies(network: &mut Watched, line: &str) -> (String, Copies, Truth) {
-    network.events.clear();
-    let (_, said) = network.line(line).await;
-    let (copies, truth) = last_copies_and_truth(network);
-    (said, copies.expect("copies were checked"), truth)
+/// What a `copies` command reported.
+struct CopiesResult {
+    text: String,
+    copies: Copies,
+    /// The true holders and closest nodes. This is empty outside a demo network.
+    truth: Truth,
 }
 
-fn last_copies_and_truth(network: &Watched) -> (Option<Copies>, Truth) {
-    let truth = network.events.iter().rev().find_map(|event| match event {
-        Event::Truth { truth, .. } => Some(truth.clone()),
-        _ => None,
-    });
+async fn run_copies(network: &mut Watched, line: &str) -> CopiesResult {
+    network.events.clear();
+    let (_, text) = network.line(line).await;
+
     let copies = network.events.iter().rev().find_map(|event| match event {
         Event::Copies { copies, .. } => Some((**copies).clone()),
         _ => None,
     });
-    (copies, truth.unwrap_or_default())
+    let truth = network.events.iter().rev().find_map(|event| match event {
+        Event::Truth { truth, .. } => Some(truth.clone()),
+        _ => None,
+    });
+    CopiesResult { text, copies: copies.expect("copies should have been reported"), truth: truth.unwrap_or_default() }
 }
 
-fn peers_where(copies: &Copies, is: impl Fn(&kadscope_engine::dht::HeldCopy) -> bool) -> BTreeSet<PeerId> {
-    copies.closest.iter().filter(|copy| is(copy)).map(|copy| copy.peer).collect()
+/// Waits for the next round of a repeating `copies` command.
+async fn next_round(network: &mut Watched) -> Copies {
+    match network.until(|event| matches!(event, Event::Copies { .. })).await {
+        Event::Copies { copies, .. } => (*copies).clone(),
+        event => unreachable!("{event:?} does not match the predicate"),
+    }
+}
+
+fn peers_where(copies: &Copies, predicate: impl Fn(&HeldCopy) -> bool) -> BTreeSet<PeerId> {
+    copies.closest.iter().filter(|copy| predicate(copy)).map(|copy| copy.peer).collect()
 }
 
 /// Returns the true holders among the closest nodes.
@@ -44,200 +57,229 @@ fn closest_holders(truth: &Truth) -> BTreeSet<PeerId> {
     truth.holders.iter().filter(|holder| truth.closest.contains(holder)).copied().collect()
 }
 
+/// Provides a key and waits until every recipient has stored the record, because announcements are not acknowledged.
+async fn provide_and_wait(network: &mut Watched, name: &str) {
+    network.run_ok(&format!("provide {name}")).await;
+
+    let recipients = network.state.queries.iter().next().expect("the query has just finished").stored.clone();
+    let holders = |demo: &DemoNetwork| {
+        demo.holders(Holding::Provider, &key(name)).map(|node_index| demo.nodes[node_index].peer).collect()
+    };
+    network.until_demo(|demo| recipients.is_subset(&holders(demo))).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
-async fn copies_match_true_holders_after_some_stopped() {
+async fn copies_match_true_holders_after_some_holders_stop() {
     let mut network = Watched::demo(200, |_| {}).await;
-    for n in (0..100).step_by(9) {
-        assert!(network.line(&format!("put key{n} v{n}")).await.0);
+    for i in (0..100).step_by(9) {
+        network.run_ok(&format!("put key{i} v{i}")).await;
     }
-    let (ok, said) = network.line("kill holders:10").await;
-    assert!(ok, "{said}");
-    let mut silent = 0;
-    for n in (0..100).step_by(9) {
-        let (said, copies, truth) = copies(&mut network, &format!("copies key{n}")).await;
-        let answering = peers_where(&copies, |copy| copy.failure.is_none()); // slow nodes may time out
-        let holders = &closest_holders(&truth) & &answering;
-        assert_eq!(peers_where(&copies, |copy| copy.has), holders, "key{n}: {said}");
-        assert!(!holders.is_empty(), "key{n}: {said}");
-        let value = format!("v{n}").into_bytes();
-        assert_eq!(peers_where(&copies, |copy| copy.value.as_ref() == Some(&value)), holders, "key{n}");
-        assert!(answering.iter().all(|peer| truth.closest.contains(peer)), "key{n}: {said}");
-        let held = format!("copies key{n}: held by {} of the {} closest", holders.len(), answering.len());
-        assert!(said.starts_with(&held), "{said}");
-        let place = key(&format!("key{n}")).position();
-        assert!(copies.closest.is_sorted_by_key(|copy| Position::of_peer(&copy.peer).distance(&place)));
-        silent += copies.closest.len() - answering.len();
+    network.run_ok("kill holders:10").await;
+
+    let mut unresponsive_count = 0;
+    for i in (0..100).step_by(9) {
+        let CopiesResult { text, copies, truth } = run_copies(&mut network, &format!("copies key{i}")).await;
+
+        // Slow nodes may time out, so only the peers that responded are compared.
+        let responders = peers_where(&copies, |copy| copy.failure.is_none());
+        let holders = &closest_holders(&truth) & &responders;
+        assert_eq!(peers_where(&copies, |copy| copy.has), holders, "{text}");
+        assert!(!holders.is_empty(), "{text}");
+
+        let value = format!("v{i}").into_bytes();
+        assert_eq!(peers_where(&copies, |copy| copy.value.as_ref() == Some(&value)), holders, "{text}");
+        assert!(responders.iter().all(|peer| truth.closest.contains(peer)), "{text}");
+
+        let summary = format!("copies key{i}: held by {} of the {} closest", holders.len(), responders.len());
+        assert_starts_with(&text, &summary);
+
+        let target = key(&format!("key{i}")).position();
+        let distance = |copy: &HeldCopy| Position::of_peer(&copy.peer).distance(&target);
+        assert!(copies.closest.iter().is_sorted_by_key(distance), "{copies:?}");
+
+        unresponsive_count += copies.closest.len() - responders.len();
     }
-    assert!(silent > 0, "some stopped nodes are still in routing tables, close to a key");
+    assert!(unresponsive_count > 0, "some stopped nodes close to a key should still be in routing tables");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn partitioned_holders_time_out() {
     let mut network = Watched::demo(60, |_| {}).await;
-    assert!(network.line("put a v").await.0);
-    let (_, before, _) = copies(&mut network, "copies a").await;
-    assert_eq!(before.held(), 20);
-    let (ok, said) = network.line("partition n30-n59").await;
-    assert!(ok, "{said}");
-    let (said, copies, truth) = copies(&mut network, "copies a").await;
-    let there: BTreeSet<_> = network.demo.borrow().nodes.iter().skip(30).map(|node| node.peer).collect();
-    let here = |peers: BTreeSet<PeerId>| peers.difference(&there).copied().collect::<BTreeSet<_>>();
-    let silent = peers_where(&copies, |copy| copy.failure == Some(Failure::TimedOut));
-    let holders = truth.holders.iter().copied().filter(|peer| *peer != network.state.session.peer).collect();
-    assert_eq!(peers_where(&copies, |copy| copy.has), here(holders), "{said}");
-    assert_eq!(peers_where(&copies, |copy| copy.failure.is_some()), silent, "{said}");
-    assert!(!silent.is_empty() && here(silent).is_empty() && said.contains("did not respond"), "{said}");
+    network.run_ok("put a v").await;
+    let before = run_copies(&mut network, "copies a").await;
+    assert_eq!(before.copies.held(), 20);
+
+    network.run_ok("partition n30-n59").await;
+    let CopiesResult { text, copies, truth } = run_copies(&mut network, "copies a").await;
+
+    let partitioned: BTreeSet<_> = network.demo.borrow().nodes.iter().skip(30).map(|node| node.peer).collect();
+    let mut reachable_holders: BTreeSet<_> = truth.holders.iter().copied().collect();
+    reachable_holders.retain(|peer| *peer != network.state.session.peer && !partitioned.contains(peer));
+    assert_eq!(peers_where(&copies, |copy| copy.has), reachable_holders, "{text}");
+
+    let timed_out = peers_where(&copies, |copy| copy.failure == Some(Failure::TimedOut));
+    assert_eq!(peers_where(&copies, |copy| copy.failure.is_some()), timed_out, "{text}");
+    assert!(!timed_out.is_empty(), "{text}");
+    assert!(timed_out.is_subset(&partitioned), "only partitioned peers should time out: {text}");
+    assert_contains(&text, "did not respond");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn copies_mentions_peers_started_after_storing() {
-    let mut network = Watched::demo(20, |node| node.k = 8).await;
-    assert!(network.line("put a v").await.0);
-    assert!(network.line("spawn 10").await.0);
+async fn copies_mentions_peers_that_joined_after_the_put() {
+    let mut network = Watched::demo(20, |config| config.k = 8).await;
+    network.run_ok("put a v").await;
+    network.run_ok("spawn 10").await;
     network.until_demo(|demo| demo.living().count() == 30).await;
-    for n in 20..30 {
-        network.line(&format!("closest n{n}")).await; // makes the new nodes known
+    // Looking up the new nodes makes them known.
+    for node_index in 20..30 {
+        network.line(&format!("closest n{node_index}")).await;
     }
-    let (said, copies, truth) = copies(&mut network, "copies a").await;
-    let later: BTreeSet<_> = truth.later.iter().copied().collect();
-    assert!(!later.is_empty(), "a third of all nodes started later: {said}");
-    assert!(peers_where(&copies, |copy| later.contains(&copy.peer)).is_subset(&peers_where(&copies, |copy| !copy.has)));
-    assert!(said.contains("started after it was stored"), "{said}");
+
+    let CopiesResult { text, copies, truth } = run_copies(&mut network, "copies a").await;
+
+    assert!(!truth.later.is_empty(), "a third of all nodes joined later: {text}");
+    let newcomers = peers_where(&copies, |copy| truth.later.contains(&copy.peer));
+    let without_copy = peers_where(&copies, |copy| !copy.has);
+    assert!(newcomers.is_subset(&without_copy), "new nodes should not hold the value: {text}");
+    assert_contains(&text, "started after it was stored");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_repeats_until_turned_off() {
     let mut network = Watched::demo(30, |_| {}).await;
-    assert!(network.line("put a v").await.0);
-    let (said, ..) = copies(&mut network, "copies a --every 1s").await;
-    assert!(said.contains("held by 20 of the 20 closest"), "{said}");
+    network.run_ok("put a v").await;
+
+    let first_round = run_copies(&mut network, "copies a --every 1s").await;
+    assert_contains(&first_round.text, "held by 20 of the 20 closest");
     for _ in 0..2 {
-        network.until(|event| matches!(event, Event::Copies { .. })).await;
+        next_round(&mut network).await;
     }
-    let rounds =
-        |network: &Watched| network.state.copies.of(&key("a"), CopyKind::Value).map_or(0, |rounds| rounds.marks.len());
-    assert_eq!(rounds(&network), 3);
-    assert!(network.line("copies off").await.0);
+    let history = network.state.copies.of(&key("a"), CopyKind::Value).expect("the rounds should be recorded");
+    assert_eq!(history.marks.len(), 3);
+
+    network.run_ok("copies off").await;
     network.events.clear();
     network.wait(Duration::from_millis(2_500)).await;
+
+    // One round may have been about to start.
     let started =
         network.events.iter().filter(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. }))).count();
-    assert!(started < 2, "one round may have been about to start");
-    let (ok, said) = network.line("copies off").await;
-    assert!(!ok, "{said}");
+    assert!(started < 2, "{started} queries started after `copies off`");
+    network.run_err("copies off").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_dials_every_reported_provider() {
     let mut network = Watched::demo(60, |_| {}).await;
-    provide(&mut network, "a").await;
-    assert!(network.line("be n5").await.0);
-    provide(&mut network, "a").await;
-    assert!(network.line("be n9").await.0);
-    network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-    let providers: BTreeSet<_> = [0, 5].map(|n| network.demo.borrow().nodes[n].peer).into();
-    let (said, all, truth) = loop {
-        let reported = copies(&mut network, "copies --providers a").await;
-        if reported.1.providers.len() == 2 {
-            break reported; // the second announcement may still be in transit
+    provide_and_wait(&mut network, "a").await;
+    network.run_ok("be n5").await;
+    provide_and_wait(&mut network, "a").await;
+    network.run_ok("be n9").await;
+    network.wait_for_routing_table().await;
+    let n0 = network.demo.borrow().nodes[0].peer;
+    let n5 = network.demo.borrow().nodes[5].peer;
+    let providers = BTreeSet::from([n0, n5]);
+
+    // The second announcement may still be in transit.
+    let CopiesResult { text, copies, truth } = loop {
+        let result = run_copies(&mut network, "copies --providers a").await;
+        if result.copies.providers.len() == 2 {
+            break result;
         }
     };
-    let near: BTreeSet<_> =
-        closest_holders(&truth).into_iter().filter(|peer| *peer != network.state.session.peer).collect();
-    assert_eq!(peers_where(&all, |copy| copy.has), near, "{said}");
-    assert!(all.closest.iter().filter(|copy| !copy.providers.is_empty()).count() >= 15, "{said}");
-    assert!(all.closest.iter().all(|copy| copy.providers.iter().all(|peer| providers.contains(peer))));
-    assert_eq!(all.providers.iter().map(|(peer, _)| *peer).collect::<BTreeSet<_>>(), providers);
-    assert!(all.providers.iter().all(|(_, failure)| failure.is_none()), "{said}");
-    assert!(network.line("kill n5").await.0);
-    let (said, all, _) = copies(&mut network, "copies --providers a").await;
-    let unreached: Vec<_> = all.providers.iter().filter(|(_, failure)| failure.is_some()).collect();
-    let five = network.demo.borrow().nodes[5].peer;
-    assert_eq!(unreached, [&(five, Some(Failure::NoListener))], "{said}");
-    assert!(said.contains("know 2 providers (1 unreachable)"), "{said}");
-}
 
-/// Announces a key and waits until it has arrived everywhere, because announcements are not acknowledged.
-async fn provide(network: &mut Watched, name: &str) {
-    assert!(network.line(&format!("provide {name}")).await.0);
-    let receivers = network.state.queries.iter().next().expect("the query has just ended").stored.clone();
-    let knows =
-        |demo: &DemoNetwork| demo.holders(Holding::Provider, &key(name)).map(|at| demo.nodes[at].peer).collect();
-    network.until_demo(|demo| receivers.is_subset(&knows(demo))).await;
+    let mut holders = closest_holders(&truth);
+    holders.remove(&network.state.session.peer);
+    assert_eq!(peers_where(&copies, |copy| copy.has), holders, "{text}");
+    assert!(peers_where(&copies, |copy| !copy.providers.is_empty()).len() >= 15, "{text}");
+    for copy in &copies.closest {
+        assert!(copy.providers.iter().all(|peer| providers.contains(peer)), "{copy:?}");
+    }
+    assert_eq!(copies.providers.iter().map(|(peer, _)| *peer).collect::<BTreeSet<_>>(), providers);
+    assert!(copies.providers.iter().all(|(_, failure)| failure.is_none()), "{text}");
+
+    network.run_ok("kill n5").await;
+    let CopiesResult { text, copies, .. } = run_copies(&mut network, "copies --providers a").await;
+    let unreachable: Vec<_> = copies.providers.iter().filter(|(_, failure)| failure.is_some()).collect();
+    assert_eq!(unreachable, [&(n5, Some(Failure::NoListener))], "{text}");
+    assert_contains(&text, "know 2 providers (1 unreachable)");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_reports_different_values_and_missing_responses() {
-    let holds = |value: &'static [u8]| {
-        move |kind, _| {
-            let record = field(RECORD, record(b"a", value));
-            Answer::Bytes(message(kind, if kind == GET_VALUE { std::slice::from_ref(&record) } else { &[] }))
+    let respond_with_value = |value: &'static [u8]| {
+        move |message_type, _| match message_type {
+            GET_VALUE => Answer::Bytes(message(GET_VALUE, &[field(RECORD, record(b"a", value))])),
+            _ => Answer::Bytes(message(message_type, &[])),
         }
     };
-    let refuses = |kind, _| match kind {
+    let respond_with_garbage = |message_type, _| match message_type {
         GET_VALUE => Answer::Bytes(vec![3, 0xff, 0xff, 0xff]),
-        _ => Answer::Bytes(message(kind, &[])),
+        _ => Answer::Bytes(message(message_type, &[])),
     };
-    let empty = |kind, _| Answer::Bytes(message(kind, &[]));
-    let of_another_key = |kind, _| Answer::Bytes(message(kind, &[field(RECORD, record(b"b", b"hello"))]));
+    let respond_without_value = |message_type, _| Answer::Bytes(message(message_type, &[]));
+    let respond_with_other_key =
+        |message_type, _| Answer::Bytes(message(message_type, &[field(RECORD, record(b"b", b"hello"))]));
     let peers = [
-        ScriptedPeer::start(holds(b"hello")).await,
-        ScriptedPeer::start(holds(b"hello")).await,
-        ScriptedPeer::start(holds(b"goodbye")).await,
-        ScriptedPeer::start(refuses).await,
-        ScriptedPeer::start(empty).await,
-        ScriptedPeer::start(of_another_key).await,
+        ScriptedPeer::start(respond_with_value(b"hello")).await,
+        ScriptedPeer::start(respond_with_value(b"hello")).await,
+        ScriptedPeer::start(respond_with_value(b"goodbye")).await,
+        ScriptedPeer::start(respond_with_garbage).await,
+        ScriptedPeer::start(respond_without_value).await,
+        ScriptedPeer::start(respond_with_other_key).await,
     ];
     let mut node = Watched::knowing(&peers).await;
-    let (said, copies, _) = copies(&mut node, "copies a").await;
-    let value = |n: usize| copies.closest.iter().find(|copy| copy.peer == peers[n].peer).expect("it was checked");
+
+    let CopiesResult { text, copies, .. } = run_copies(&mut node, "copies a").await;
+
+    let [_, _, minority, garbage, without_value, other_key] = peers.each_ref().map(|peer| {
+        copies.closest.iter().find(|copy| copy.peer == peer.peer).expect("every peer should have been queried")
+    });
     assert_eq!(copies.best_value(&key("a"), None), Some(&b"hello"[..]));
-    assert_eq!(value(2).value.as_deref(), Some(&b"goodbye"[..]));
-    assert!(value(3).failure.is_some() && !value(3).has, "{:?}", value(3));
-    assert!([4, 5].iter().all(|n| !value(*n).has && value(*n).failure.is_none()), "{said}");
-    for words in [
-        "held by 3 of the 5 closest that responded",
-        "has a different value than most",
-        "do not have it",
-        "did not respond",
-    ] {
-        assert!(said.contains(words), "{words}: {said}");
+    assert_eq!(minority.value.as_deref(), Some(&b"goodbye"[..]));
+    assert!(garbage.failure.is_some(), "{garbage:?}");
+    assert!(!garbage.has, "{garbage:?}");
+    for copy in [without_value, other_key] {
+        assert!(!copy.has, "{copy:?}");
+        assert_eq!(copy.failure, None, "{text}");
     }
+
+    assert_contains(&text, "held by 3 of the 5 closest that responded");
+    assert_contains(&text, "has a different value than most");
+    assert_contains(&text, "do not have it");
+    assert_contains(&text, "did not respond");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn copies_without_holders_or_peers_fails() {
+async fn copies_fails_without_holders_or_peers() {
     let mut network = Watched::demo(30, |_| {}).await;
-    let (ok, said) = network.line("copies nothing").await;
-    assert!(!ok && said.contains("held by none of the 20 closest"), "{said}");
-    let mut lonely = Watched::lonely(|_| {}).await;
-    let (ok, said) = lonely.line("copies a").await;
-    assert!(!ok && said.contains("No peers to query"), "{said}");
+    network.assert_fails("copies nothing", "held by none of the 20 closest").await;
+
+    let mut isolated_node = Watched::lonely(|_| {}).await;
+    isolated_node.assert_fails("copies a", "No peers to query").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn copies_rounds_stop_while_another_node_is_selected() {
-    let mut network = Watched::demo_with(kadscope_engine::demo::Config {
-        latency: Duration::from_millis(100),
-        ..kadscope_engine::demo::Config::new(40, 7, node::Config::new(Keypair::generate_ed25519()))
-    })
-    .await;
-    assert!(network.line("put a v").await.0);
+async fn repeated_copies_pauses_while_another_node_is_selected() {
+    let config =
+        demo::Config { latency: Duration::from_millis(100), ..demo::Config::new(40, 7, default_node_config()) };
+    let mut network = Watched::demo_with(config).await;
+    network.run_ok("put a v").await;
     network.type_line("copies a --every 1s").await;
     network.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
+
+    // Switching nodes abandons the current round.
     network.type_line("be n9").await;
-    let reported = network.until(|event| matches!(event, Event::Copies { .. })).await;
-    let Event::Copies { copies, .. } = reported else { unreachable!("only Copies events match") };
-    assert!(copies.closest.iter().all(|copy| copy.failure == Some(Failure::GivenUp)), "{copies:?}");
+    let abandoned = next_round(&mut network).await;
+    assert!(abandoned.closest.iter().all(|copy| copy.failure == Some(Failure::GivenUp)), "{abandoned:?}");
+
     network.until(|event| matches!(event, Event::Looking { .. })).await;
     network.events.clear();
     network.wait(Duration::from_millis(2_500)).await;
-    assert!(
-        !network.events.iter().any(|event| matches!(event, Event::Copies { .. })),
-        "no rounds while another node is selected"
-    );
+    let rounds = network.events.iter().filter(|event| matches!(event, Event::Copies { .. })).count();
+    assert_eq!(rounds, 0, "no round should run while another node is selected");
+
     network.type_line("be n0").await;
-    let reported = network.until(|event| matches!(event, Event::Copies { .. })).await;
-    let Event::Copies { copies, .. } = reported else { unreachable!("only Copies events match") };
-    assert_eq!(copies.held(), 20, "rounds continue once the node is selected again");
+    let resumed = next_round(&mut network).await;
+    assert_eq!(resumed.held(), 20, "rounds should resume when the node is selected again");
 }

@@ -1,4 +1,4 @@
-//! `--data`: what a node published is there again after a restart, however its process ended.
+//! Tests of `--data`: the records that a node published survive a restart, no matter how its process ended.
 
 use std::{
     collections::{BTreeSet, HashSet},
@@ -13,168 +13,269 @@ use std::{
 
 use kadscope_engine::{
     data::{Data, SharedData, User},
-    dht::{Cause, CopyKind, Event, Key, Kind, PeerId},
+    dht::{Cause, CopyKind, Event, Kind, PeerId},
+    node,
     state::{Query, State},
 };
 use libp2p::identity::Keypair;
 use parking_lot::Mutex;
+use serde_json::Value;
 
-use crate::common::{Watched, key};
+use crate::common::{
+    Watched,
+    assertions::{assert_contains, assert_not_contains},
+    key,
+    process::{KADSCOPE_BIN, combined_output, command_args, stdout_text},
+};
 
-fn kadscope(folder: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    command.env("KADSCOPE_CONFIG", "").args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--data"]);
-    command.arg(folder).args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+/// Arguments that keep a node off the local network.
+const LOOPBACK_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"];
+const RECORDS_FILE: &str = "records.jsonl";
+/// The first line of the records file.
+const RECORDS_HEADER: &str = r#"{"event":"data","version":1}"#;
+const ONE_HOUR: Duration = Duration::from_secs(3_600);
+
+fn kadscope_command(data_dir: &Path, args: &[&str]) -> Command {
+    let mut command = Command::new(KADSCOPE_BIN);
+    command.env("KADSCOPE_CONFIG", "");
+    command.arg("run").args(LOOPBACK_ARGS).arg("--data").arg(data_dir).args(args);
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 
-fn run(folder: &Path, arguments: &[&str]) -> Output {
-    kadscope(folder, arguments).output().expect("starts")
+fn run_kadscope(data_dir: &Path, args: &[&str], commands: &[&str]) -> Output {
+    kadscope_command(data_dir, args).args(command_args(commands)).output().expect("failed to run kadscope")
 }
 
-fn said(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+/// Starts a node with the given arguments, and returns the peer ID that it reports.
+fn reported_peer_id(data_dir: &Path, args: &[&str]) -> String {
+    let output = run_kadscope(data_dir, &[args, &["--json"]].concat(), &["quorum 1"]);
+    let stdout = stdout_text(&output);
+    let Some(line) = stdout.lines().find(|line| line.contains("\"event\":\"session\"")) else {
+        panic!("no session event in:\n{}", combined_output(&output))
+    };
+    let session: Value = serde_json::from_str(line).expect("the line should be JSON");
+    session["peer"].as_str().expect("`peer` should be a string").to_owned()
 }
 
-/// Returns the peer ID of a node that is started with these arguments.
-fn peer_id(folder: &Path, arguments: &[&str]) -> String {
-    let output = run(folder, &[arguments, &["--json", "-c", "quorum 1"]].concat());
-    let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    let session =
-        text.lines().find(|line| line.contains("\"event\":\"session\"")).unwrap_or_else(|| panic!("{}", said(&output)));
-    let session: serde_json::Value = serde_json::from_str(session).expect("is JSON");
-    session["peer"].as_str().expect("is text").to_owned()
+/// Opens a data directory that is no longer in use.
+fn open_data(data_dir: &Path) -> Data {
+    Data::open(data_dir, &User::this("a test", None)).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Opens a folder that no process uses any more.
-fn open(folder: &Path) -> Data {
-    Data::open(folder, &User::this("a test", None)).unwrap_or_else(|error| panic!("{error}"))
+fn open_shared_data(data_dir: &Path) -> SharedData {
+    Arc::new(Mutex::new(open_data(data_dir)))
 }
 
-fn shared(folder: &Path) -> SharedData {
-    Arc::new(Mutex::new(open(folder)))
+/// Opens a data directory as soon as the node that was using it has stopped.
+async fn reopen_shared_data(data_dir: &Path) -> SharedData {
+    let data_dir = data_dir.to_owned();
+    tokio::task::spawn_blocking(move || open_shared_data(&data_dir)).await.expect("failed to open the data directory")
 }
 
-/// Kills processes at random moments while they store one record after another. Checks after each that everything which
-/// was reported as done is there, and the identity.
-async fn kill_while_storing(moments: usize) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let folder = folder.path().join("data");
-    let other = Watched::lonely(|config| config.max_records = 100_000).await;
-    let address = other.address().to_string();
-    let mut random = fastrand::Rng::new();
-    let (mut done, mut identity) = (BTreeSet::new(), None);
-    for moment in 0..moments {
-        let mut child = kadscope(&folder, &["--max-records", "100000", "--peer", &address, "-"])
-            .stdin(Stdio::piped())
-            .spawn()
-            .expect("starts");
-        let mut input = child.stdin.take().expect("is piped");
-        for n in 0..30 {
-            // it may be dead before it reads all
-            let (command, value) = if n % 2 == 0 { ("put", " value") } else { ("provide", "") };
-            let _ = writeln!(input, "{command} k{moment}-{n}{value}");
-        }
-        let mut lines = BufReader::new(child.stdout.take().expect("is piped")).lines().map_while(Result::ok);
-        let mut reported: Vec<String> = lines.by_ref().take(random.usize(..12)).collect();
-        let pause = if reported.is_empty() { 200_000 } else { 5_000 }; // while it starts, or between two lines
-        thread::sleep(Duration::from_micros(random.u64(..pause)));
-        child.kill().expect("it runs");
-        child.wait().expect("ends");
-        reported.extend(lines);
-        let stored = reported.iter().filter_map(|line| line.strip_prefix("ok: ")?.split_once(':'));
-        done.extend(stored.map(|(command, _)| command.to_owned()));
-        let data = open(&folder);
-        let kept: BTreeSet<String> = data
-            .records()
-            .map(|(kind, key, _)| format!("{} {key}", if kind == CopyKind::Value { "put" } else { "provide" }))
-            .collect();
-        assert!(done.is_subset(&kept), "moment {moment}: {:?} are lost", done.difference(&kept));
-        let now = fs::read(data.identity()).ok();
-        assert!(identity.is_none() || identity == now, "the identity stays");
-        identity = now;
+/// Writes a records file with the given lines after its header.
+fn write_records_file(data_dir: &Path, lines: &[String]) {
+    let contents = format!("{RECORDS_HEADER}\n{}\n", lines.join("\n"));
+    fs::write(data_dir.join(RECORDS_FILE), contents).expect("failed to write the records file");
+}
+
+fn put_line(key: &str, value: &str) -> String {
+    format!(r#"{{"event":"put","key":{{"text":"{key}"}},"value":{{"text":"{value}"}}}}"#)
+}
+
+fn provide_line(key: &str) -> String {
+    format!(r#"{{"event":"provide","key":{{"text":"{key}"}}}}"#)
+}
+
+/// Returns a line stating that `publisher` sent a record some hours ago. `event` is `published` or `announced`.
+fn sent_line(event: &str, key: &str, hours_ago: u32, publisher: PeerId) -> String {
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock should be after 1970");
+    let sent_at = now.as_secs() - (hours_ago * ONE_HOUR).as_secs();
+    format!(r#"{{"event":"{event}","key":{{"text":"{key}"}},"at":{sent_at},"by":"{publisher}"}}"#)
+}
+
+/// Returns the value that a node holds for a key, as text.
+fn held_value(state: &State, name: &str) -> Option<String> {
+    let value = state.records.value_of(&key(name))?.value.as_ref()?;
+    Some(String::from_utf8_lossy(value).into_owned())
+}
+
+async fn wait_for_value(node: &mut Watched, name: &str, expected: &str) {
+    node.until_state(|state| held_value(state, name).as_deref() == Some(expected)).await;
+}
+
+fn is_finished_republish(query: &Query) -> bool {
+    query.kind == Kind::Republish && query.finished.is_some()
+}
+
+/// Starts a node that republishes its records every second, and waits until it is connected to `peer`.
+async fn start_publisher(
+    identity: &Keypair,
+    data: SharedData,
+    peer: &Watched,
+    configure: impl FnOnce(&mut node::Config),
+) -> Watched {
+    let mut node = Watched::lonely(|config| {
+        config.identity = identity.clone();
+        config.data = Some(data);
+        config.republish = Duration::from_secs(1);
+        config.peers = vec![peer.address()];
+        configure(config);
+    })
+    .await;
+    node.until_table(1).await;
+    node
+}
+
+/// Starts a process that stores one record after another, and kills it at a random moment. Returns the commands that it
+/// reported as successful, without their values.
+fn store_until_killed(data_dir: &Path, peer_address: &str, round: usize, rng: &mut fastrand::Rng) -> Vec<String> {
+    let mut child = kadscope_command(data_dir, &["--max-records", "100000", "--peer", peer_address, "-"])
+        .stdin(Stdio::piped())
+        .spawn()
+        .expect("failed to start kadscope");
+
+    let mut stdin = child.stdin.take().expect("stdin is piped");
+    for i in 0..30 {
+        let command = if i % 2 == 0 { format!("put k{round}-{i} value") } else { format!("provide k{round}-{i}") };
+        // The process may exit before it has read everything.
+        let _ = writeln!(stdin, "{command}");
     }
-    assert!(
-        done.iter().any(|done| done.starts_with("put")) && done.iter().any(|done| done.starts_with("provide")),
-        "{done:?}"
-    );
-    let gets: Vec<String> =
-        done.iter().filter_map(|done| Some(format!("get {}", done.strip_prefix("put ")?))).collect();
-    let gets: Vec<&str> = gets.iter().take(20).flat_map(|get| ["-c", get]).collect();
-    let output = run(&folder, &[&["--max-records", "100000", "--ready", "0"], &*gets].concat());
-    assert!(output.status.success(), "a node without peers has them: {}", said(&output));
+
+    let mut stdout = BufReader::new(child.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
+    let mut lines: Vec<String> = stdout.by_ref().take(rng.usize(..12)).collect();
+
+    // Kill the process either during startup or between two lines of output.
+    let max_delay_micros = if lines.is_empty() { 200_000 } else { 5_000 };
+    thread::sleep(Duration::from_micros(rng.u64(..max_delay_micros)));
+    child.kill().expect("failed to kill kadscope");
+    child.wait().expect("failed to wait for kadscope");
+
+    lines.extend(stdout);
+    let successes = lines.iter().filter_map(|line| line.strip_prefix("ok: ")?.split_once(':'));
+    successes.map(|(command, _)| command.to_owned()).collect()
+}
+
+/// Repeatedly kills a process that is storing records. After each round, the data directory must still contain the
+/// identity and every record that was reported as stored.
+async fn assert_records_survive_kills(rounds: usize) {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let data_dir = dir.path().join("data");
+    let peer = Watched::lonely(|config| config.max_records = 100_000).await;
+    let peer_address = peer.address().to_string();
+    let mut rng = fastrand::Rng::new();
+
+    let mut reported = BTreeSet::new();
+    let mut previous_identity = None;
+    for round in 0..rounds {
+        reported.extend(store_until_killed(&data_dir, &peer_address, round, &mut rng));
+
+        let data = open_data(&data_dir);
+        let persisted: BTreeSet<String> = data
+            .records()
+            .map(|(kind, key, _)| if kind == CopyKind::Value { format!("put {key}") } else { format!("provide {key}") })
+            .collect();
+        assert!(reported.is_subset(&persisted), "lost in round {round}: {:?}", &reported - &persisted);
+
+        let identity = fs::read(data.identity()).ok();
+        if previous_identity.is_some() {
+            assert!(identity == previous_identity, "the identity changed in round {round}");
+        }
+        previous_identity = identity;
+    }
+    assert!(reported.iter().any(|command| command.starts_with("put")), "{reported:?}");
+    assert!(reported.iter().any(|command| command.starts_with("provide")), "{reported:?}");
+
+    // A node without peers can find the values only in its data directory.
+    let stored_keys = reported.iter().filter_map(|command| command.strip_prefix("put "));
+    let gets: Vec<String> = stored_keys.take(20).map(|key| format!("get {key}")).collect();
+    let gets: Vec<&str> = gets.iter().map(String::as_str).collect();
+    let output = run_kadscope(&data_dir, &["--max-records", "100000", "--ready", "0"], &gets);
+    assert!(output.status.success(), "{}", combined_output(&output));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn killed_process_loses_nothing_it_reported() {
-    kill_while_storing(10).await;
+async fn killed_process_loses_no_record_it_reported_as_stored() {
+    assert_records_survive_kills(10).await;
 }
 
 mod slow {
     #[tokio::test(flavor = "multi_thread")]
     #[ignore = "starts 200 processes: cargo test -- --ignored slow::"]
-    async fn process_killed_at_200_moments_loses_nothing_it_reported() {
-        super::kill_while_storing(200).await;
+    async fn process_killed_200_times_loses_no_record_it_reported_as_stored() {
+        super::assert_records_survive_kills(200).await;
     }
 }
 
 #[tokio::test]
 async fn overdue_records_are_republished_once_a_peer_is_reached() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let identity = Keypair::generate_ed25519();
-    let me = identity.public().to_peer_id();
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
-    let sent = |event: &str, key: &str, hours: u64, by: PeerId| {
-        format!(
-            "{{\"event\":\"{event}\",\"key\":{{\"text\":\"{key}\"}},\"at\":{},\"by\":\"{by}\"}}\n",
-            now - hours * 3_600
-        )
-    };
-    let mut text = "{\"event\":\"data\",\"version\":1}\n".to_owned();
-    for key in ["old", "recent", "never", "by another"] {
-        let put = format!("{{\"event\":\"put\",\"key\":{{\"text\":\"{key}\"}},\"value\":{{\"text\":\"v\"}}}}\n");
-        let provide = format!("{{\"event\":\"provide\",\"key\":{{\"text\":\"{key}\"}}}}\n");
-        text.extend([put, provide]);
-    }
-    text += &(sent("published", "old", 23, me) + &sent("announced", "old", 13, me));
-    text += &(sent("published", "recent", 21, me) + &sent("announced", "recent", 11, me));
-    text +=
-        &(sent("published", "by another", 1, PeerId::random()) + &sent("announced", "by another", 1, PeerId::random()));
-    fs::write(folder.path().join("records.jsonl"), text).expect("writes");
+    let local_peer = identity.public().to_peer_id();
 
-    let data = shared(folder.path());
-    let mut other = Watched::lonely(|_| ()).await;
-    let mut node = Watched::lonely(|config| (config.identity, config.data) = (identity, Some(data.clone()))).await;
+    // Only `recent` was sent by this node recently enough not to be overdue.
+    let mut lines = Vec::new();
+    for name in ["old", "recent", "never", "by another"] {
+        lines.push(put_line(name, "v"));
+        lines.push(provide_line(name));
+    }
+    lines.extend([
+        sent_line("published", "old", 23, local_peer),
+        sent_line("announced", "old", 13, local_peer),
+        sent_line("published", "recent", 21, local_peer),
+        sent_line("announced", "recent", 11, local_peer),
+        sent_line("published", "by another", 1, PeerId::random()),
+        sent_line("announced", "by another", 1, PeerId::random()),
+    ]);
+    write_records_file(dir.path(), &lines);
+
+    let data = open_shared_data(dir.path());
+    let mut peer = Watched::lonely(|_| {}).await;
+    let mut node = Watched::lonely(|config| {
+        config.identity = identity;
+        config.data = Some(data.clone());
+    })
+    .await;
     node.until_state(|state| state.records.iter().count() == 8).await;
-    assert!(node.line(&format!("dial {}", other.address())).await.0);
-    let is_store = |query: &&Query| query.kind.stores();
-    let finished = |query: &&Query| query.finished.is_some();
-    node.until_state(|state| state.queries.iter().filter(is_store).filter(finished).count() == 6).await;
-    other.until_state(|state| state.records.iter().count() == 6).await;
-    let sent: Vec<_> = node.state.queries.iter().filter(is_store).collect();
-    assert!(sent.iter().all(|query| query.cause == Cause::Automatic));
-    let expected = ["old", "never", "by another"].map(key);
-    let expected = expected.iter().flat_map(|key| [(key, Kind::Republish), (key, Kind::Reprovide)]);
-    assert_eq!(sent.iter().map(|query| (&query.key, query.kind)).collect::<HashSet<_>>(), expected.collect());
-    assert_eq!(sent.len(), 6, "each is sent once");
+
+    node.run_ok(&format!("dial {}", peer.address())).await;
+    let is_finished_store = |query: &&Query| query.kind.stores() && query.finished.is_some();
+    node.until_state(|state| state.queries.iter().filter(is_finished_store).count() == 6).await;
+    peer.until_state(|state| state.records.iter().count() == 6).await;
+
+    let stores: Vec<_> = node.state.queries.iter().filter(|query| query.kind.stores()).collect();
+    for query in &stores {
+        assert_eq!(query.cause, Cause::Automatic, "{}", query.key);
+    }
+    let overdue_keys = ["old", "never", "by another"].map(key);
+    let expected = overdue_keys.iter().flat_map(|key| [(key, Kind::Republish), (key, Kind::Reprovide)]);
+    assert_eq!(stores.iter().map(|query| (&query.key, query.kind)).collect::<HashSet<_>>(), expected.collect());
+    assert_eq!(stores.len(), 6, "each record should be sent only once");
+
+    // The data directory has the new publication times.
     let data = data.lock();
-    let is_recent = |at: SystemTime| at.elapsed().is_ok_and(|age| age < Duration::from_secs(3_600));
-    let noted = data.records().filter(|(kind, key, _)| data.last_sent(*kind, key, &me).is_some_and(is_recent));
-    assert_eq!(noted.count(), 6);
+    let is_recent = |time: SystemTime| time.elapsed().is_ok_and(|age| age < ONE_HOUR);
+    let just_sent =
+        data.records().filter(|(kind, key, _)| data.last_sent(*kind, key, &local_peer).is_some_and(is_recent));
+    assert_eq!(just_sent.count(), 6);
 }
 
 #[tokio::test]
-async fn folder_has_own_records_only() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let data = shared(folder.path());
+async fn data_directory_contains_only_the_nodes_own_records() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let data = open_shared_data(dir.path());
+    let persisted_records = || -> Vec<String> {
+        data.lock().records().map(|(_, key, value)| format!("{key} {}", String::from_utf8_lossy(value))).collect()
+    };
+
     let mut node = Watched::lonely(|config| config.data = Some(data.clone())).await;
-    let mut other = Watched::lonely(|_| ()).await;
-    assert!(other.line(&format!("dial {}", node.address())).await.0);
-    other.until_table(1).await;
+    let mut peer = Watched::lonely(|_| {}).await;
+    peer.run_ok(&format!("dial {}", node.address())).await;
+    peer.until_table(1).await;
     node.until_table(1).await;
-    for line in ["put theirs 1", "provide theirs"] {
-        assert!(other.line(line).await.0, "{line}");
-    }
+
+    peer.run_ok("put theirs 1").await;
+    peer.run_ok("provide theirs").await;
     for line in [
         "put mine 1",
         "put changed 1",
@@ -185,244 +286,250 @@ async fn folder_has_own_records_only() {
         "provide removed",
         "unprovide removed",
     ] {
-        assert!(node.line(line).await.0, "{line}");
+        node.run_ok(line).await;
     }
-    let kept = || {
-        let data = data.lock();
-        let text = |(_, key, value): (CopyKind, &Key, &[u8])| format!("{key} {}", String::from_utf8_lossy(value));
-        data.records().map(text).collect::<Vec<_>>()
-    };
-    assert_eq!(kept(), ["changed 2", "mine 1", "mine "]);
-    // A copy that comes back without its publisher is still this node's value. Another value replaces it.
-    assert!(other.line("put mine 1").await.0);
-    assert!(other.line("put changed 3").await.0);
-    assert_eq!(kept(), ["mine 1", "mine "]);
-}
+    assert_eq!(persisted_records(), ["changed 2", "mine 1", "mine "]);
 
-/// Opens a folder as soon as the node that used it has ended.
-async fn reopened(folder: &Path) -> SharedData {
-    let folder = folder.to_owned();
-    tokio::task::spawn_blocking(move || shared(&folder)).await.expect("no panic")
+    // A record remains the node's own if a peer sends back the same value, but not if the peer replaces the value.
+    peer.run_ok("put mine 1").await;
+    peer.run_ok("put changed 3").await;
+    assert_eq!(persisted_records(), ["mine 1", "mine "]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn outdated_value_of_restored_backup_is_held_back() {
-    let (folder, backup) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
-    let [file, saved] = [&folder, &backup].map(|folder| folder.path().join("records.jsonl"));
+async fn outdated_value_from_restored_backup_is_not_republished() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let backup_dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let records_file = dir.path().join(RECORDS_FILE);
+    let backup_file = backup_dir.path().join(RECORDS_FILE);
     let identity = Keypair::generate_ed25519();
-    let mut other = Watched::lonely(|config| config.policy.retries_unsent = false).await;
-    let address = other.address();
-    let start = async |data: SharedData| {
-        let mut node = Watched::lonely(|config| {
-            (config.identity, config.data) = (identity.clone(), Some(data));
-            (config.republish, config.peers) = (Duration::from_secs(1), vec![address.clone()]);
-        })
-        .await;
-        node.until_table(1).await;
-        node
-    };
-    let held = |key: &str| {
-        let key = crate::common::key(key);
-        move |state: &State| Some(String::from_utf8_lossy(state.records.value_of(&key)?.value.as_ref()?).into_owned())
-    };
+    let mut peer = Watched::lonely(|_| {}).await;
 
-    let mut node = start(shared(folder.path())).await;
+    // Take a backup, and then update `price`.
+    let mut node = start_publisher(&identity, open_shared_data(dir.path()), &peer, |_| {}).await;
     for line in ["put price 10", "put rival 1", "put same 1"] {
-        assert!(node.line(line).await.0, "{line}");
+        node.run_ok(line).await;
     }
-    fs::copy(&file, &saved).expect("can be copied");
-    assert!(node.line("put price 12").await.0);
+    fs::copy(&records_file, &backup_file).expect("failed to create the backup");
+    node.run_ok("put price 12").await;
     drop(node);
-    other.line("put rival 2").await; // another publisher, without peers
-    drop(reopened(folder.path()).await);
-    fs::copy(&saved, &file).expect("can be copied");
 
-    let mut node = start(reopened(folder.path()).await).await;
+    // A different publisher overwrites `rival`. It has no peers at this point, so the result does not matter.
+    peer.line("put rival 2").await;
+
+    // Once the node has released its data directory, restore the backup and restart.
+    drop(reopen_shared_data(dir.path()).await);
+    fs::copy(&backup_file, &records_file).expect("failed to restore the backup");
+    let data = reopen_shared_data(dir.path()).await;
+    let mut node = start_publisher(&identity, data, &peer, |_| {}).await;
+
     let is_outdated = |event: &Event| matches!(event, Event::Notice { warning } if warning.code() == "outdated_value");
-    let Event::Notice { warning } = node.until(is_outdated).await else { unreachable!("it is a notice") };
-    let said = warning.to_string();
-    assert!(said.contains("the data folder has 10, but 1 peer has a newer value of this node: 12"), "{said}");
-    other.until_state(|state| held("rival")(state).as_deref() == Some("1")).await; // republished after a second
-    let republished = |state: &State| {
-        let again = state.queries.iter().filter(|query| query.kind == Kind::Republish && query.finished.is_some());
-        again.map(|query| query.key.clone()).collect::<Vec<_>>()
+    let Event::Notice { warning } = node.until(is_outdated).await else { unreachable!("only notices match") };
+    assert_contains(&warning.to_string(), "the data folder has 10, but 1 peer has a newer value of this node: 12");
+
+    // The other two records are still republished every second.
+    let republish_count = |state: &State, name: &str| {
+        state.queries.iter().filter(|query| is_finished_republish(query) && query.key == key(name)).count()
     };
-    node.until_state(|state| republished(state).iter().filter(|key| **key == crate::common::key("same")).count() > 1)
-        .await;
-    assert!(!republished(&node.state).contains(&crate::common::key("price")));
-    assert_eq!(held("price")(&other.state).as_deref(), Some("12"));
-    let (ok, said) = other.line("get price").await;
-    assert!(ok && said.contains("12") && !said.contains("10"), "the outdated value is not returned: {said}");
-    assert!(node.line("put price 13").await.0);
-    other.until_state(|state| held("price")(state).as_deref() == Some("13")).await;
+    wait_for_value(&mut peer, "rival", "1").await;
+    node.until_state(|state| republish_count(state, "same") > 1).await;
+    assert_eq!(republish_count(&node.state, "price"), 0);
+
+    assert_eq!(held_value(&peer.state, "price").as_deref(), Some("12"));
+    let result = peer.run_ok("get price").await;
+    assert_contains(&result, "12");
+    assert_not_contains(&result, "10");
+
+    node.run_ok("put price 13").await;
+    wait_for_value(&mut peer, "price", "13").await;
 }
 
-/// It was away when the newer value was stored.
+/// This simulates a peer that was offline when the newer value was stored.
 #[tokio::test(flavor = "multi_thread")]
-async fn older_value_of_a_peer_holds_nothing_back() {
-    const HOUR: Duration = Duration::from_secs(3_600);
-    let folder = tempfile::tempdir().expect("a folder");
+async fn older_value_at_a_peer_does_not_prevent_republishing() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let identity = Keypair::generate_ed25519();
-    let mut other = Watched::lonely(|_| ()).await;
-    let address = other.address();
-    let start = async |ttl: Duration| {
-        let data = reopened(folder.path()).await;
-        let mut node = Watched::lonely(|config| {
-            (config.identity, config.data, config.record_ttl) = (identity.clone(), Some(data), ttl);
-            (config.republish, config.peers) = (Duration::from_secs(1), vec![address.clone()]);
-        })
-        .await;
-        node.until_table(1).await;
-        node
-    };
-    let mut node = start(HOUR).await; // its value expires as if it had been stored an hour ago
-    assert!(node.line("put price 10").await.0);
+    let mut peer = Watched::lonely(|_| {}).await;
+
+    // With half the later TTL, this value expires as if it had been stored an hour ago.
+    let data = reopen_shared_data(dir.path()).await;
+    let mut node = start_publisher(&identity, data, &peer, |config| config.record_ttl = ONE_HOUR).await;
+    node.run_ok("put price 10").await;
     drop(node);
-    drop(reopened(folder.path()).await);
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
-    let (key, by) = (r#""key":{"text":"price"}"#, identity.public().to_peer_id());
-    let newer = format!(
-        "{{\"event\":\"data\",\"version\":1}}\n{{\"event\":\"put\",{key},\"value\":{{\"text\":\"12\"}}}}\n\
-         {{\"event\":\"published\",{key},\"at\":{now},\"by\":\"{by}\"}}\n"
-    );
-    fs::write(folder.path().join("records.jsonl"), newer).expect("writes");
-    let mut node = start(2 * HOUR).await;
-    let price = crate::common::key("price");
-    let has_newer =
-        |state: &State| state.records.value_of(&price).is_some_and(|held| held.value.as_deref() == Some(b"12"));
-    other.until_state(has_newer).await;
-    let is_sent = |query: &Query| query.kind == Kind::Republish && query.finished.is_some();
-    node.until_state(|state| state.queries.iter().any(is_sent)).await;
-    let said: Vec<_> = node.state.notices.newest_first().map(|notice| notice.what.said()).collect();
-    assert!(!said.iter().any(|said| said.starts_with("get price")), "nobody typed this: {said:?}");
+
+    // Once the node has released its data directory, restart it with a value that the peer has not seen.
+    drop(reopen_shared_data(dir.path()).await);
+    let local_peer = identity.public().to_peer_id();
+    write_records_file(dir.path(), &[put_line("price", "12"), sent_line("published", "price", 0, local_peer)]);
+    let data = reopen_shared_data(dir.path()).await;
+    let mut node = start_publisher(&identity, data, &peer, |config| config.record_ttl = 2 * ONE_HOUR).await;
+
+    wait_for_value(&mut peer, "price", "12").await;
+    node.until_state(|state| state.queries.iter().any(is_finished_republish)).await;
+
+    let notices: Vec<_> = node.state.notices.newest_first().map(|notice| notice.what.said()).collect();
+    let shows_internal_query = notices.iter().any(|notice| notice.starts_with("get price"));
+    assert!(!shows_internal_query, "a query that the user did not start was reported: {notices:?}");
 }
 
 #[cfg(unix)]
 #[test]
-fn process_that_uses_folder_is_named_with_its_socket() {
+fn locked_data_directory_error_shows_process_and_socket() {
     use std::io::Read as _;
 
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let mut serve = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    serve.env("KADSCOPE_CONFIG", "").args(["serve", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--data"]);
-    serve.arg(folder.path()).arg("--socket").arg(&socket).stderr(Stdio::piped());
-    let mut serve = serve.spawn().expect("starts");
-    let mut log = BufReader::new(serve.stderr.take().expect("is piped"));
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let socket = dir.path().join("socket");
+    let mut server = Command::new(KADSCOPE_BIN)
+        .env("KADSCOPE_CONFIG", "")
+        .arg("serve")
+        .args(LOOPBACK_ARGS)
+        .arg("--data")
+        .arg(dir.path())
+        .arg("--socket")
+        .arg(&socket)
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("failed to start the server");
+
+    let mut server_log = BufReader::new(server.stderr.take().expect("stderr is piped"));
     let mut line = String::new();
     while !line.contains("listening on") {
         line.clear();
-        assert!(log.read_line(&mut line).is_ok_and(|read| read > 0), "it has ended");
+        let len = server_log.read_line(&mut line).expect("failed to read stderr");
+        assert!(len > 0, "the server exited before it was listening");
     }
-    let output = said(&run(folder.path(), &["-c", "put a b"]));
-    let words = format!("process {} (`kadscope serve`) uses the data folder", serve.id());
-    assert!(output.contains(&words) && output.contains(&format!("`kadscope attach {}`", socket.display())), "{output}");
-    serve.kill().expect("it runs");
-    serve.wait().expect("ends");
-    let _ = log.read_to_string(&mut line);
+
+    let output = combined_output(&run_kadscope(dir.path(), &[], &["put a b"]));
+    assert_contains(&output, &format!("process {} (`kadscope serve`) uses the data folder", server.id()));
+    assert_contains(&output, &format!("`kadscope attach {}`", socket.display()));
+
+    server.kill().expect("failed to kill the server");
+    server.wait().expect("failed to wait for the server");
+    let _ = server_log.read_to_string(&mut line);
 }
 
-/// A network drive without locks, a USB stick without links: `strace` makes the system calls fail as they do there.
+/// Network drives may lack file locks, and USB sticks may lack hard links. `strace` makes the system calls fail as they
+/// would there.
 #[cfg(target_os = "linux")]
 #[test]
-fn odd_disks_can_be_used() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let at = |name: &str| folder.path().join(name).display().to_string();
-    for start in 0..2 {
-        let mut command = Command::new("strace");
-        command.args(["-f", "-o", &at("trace"), "-e", "trace=flock,link,linkat,renameat2"]);
-        command.args(["-e", "inject=flock:error=ENOLCK", "-e", "inject=link,linkat,renameat2:error=EPERM"]);
-        command.args([env!("CARGO_BIN_EXE_kadscope"), "run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0"]);
-        command.args([
-            "--ready",
-            "0",
-            "--data",
-            &at("data"),
-            "--record",
-            &at("recording"),
-            "-c",
-            "put a b",
-            "-c",
-            "get a",
-        ]);
-        let output = match command.env("KADSCOPE_CONFIG", "").stdin(Stdio::null()).output() {
-            Ok(output) => said(&output),
-            Err(error) => return crate::common::skip(&format!("there is no strace: {error}")),
+fn file_systems_without_locks_or_links_can_be_used() {
+    use crate::common::skip;
+
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = |name: &str| dir.path().join(name).display().to_string();
+
+    // The first run creates the files, and the second one reopens them.
+    for _ in 0..2 {
+        let result = Command::new("strace")
+            .args(["-f", "-o", &path("trace"), "-e", "trace=flock,link,linkat,renameat2"])
+            .args(["-e", "inject=flock:error=ENOLCK", "-e", "inject=link,linkat,renameat2:error=EPERM"])
+            .args([KADSCOPE_BIN, "run"])
+            .args(LOOPBACK_ARGS)
+            .args(["--ready", "0", "--data", &path("data"), "--record", &path("recording")])
+            .args(command_args(&["put a b", "get a"]))
+            .env("KADSCOPE_CONFIG", "")
+            .stdin(Stdio::null())
+            .output();
+        let output = match result {
+            Ok(output) => combined_output(&output),
+            Err(error) => {
+                skip(&format!("there is no strace: {error}"));
+                return;
+            }
         };
         if output.contains("ptrace") {
-            return crate::common::skip("strace is not allowed here");
+            skip("strace is not allowed here");
+            return;
         }
-        assert!(output.contains("ok: get a"), "{output}");
+
+        assert_contains(&output, "ok: get a");
         for name in ["data", "recording"] {
-            assert!(output.contains(&format!("{} is on a disk without locks", at(name))), "start {start}: {output}");
+            assert_contains(&output, &format!("{} is on a disk without locks", path(name)));
         }
     }
-    assert_eq!(open(&folder.path().join("data")).records().count(), 1);
+
+    assert_eq!(open_data(&dir.path().join("data")).records().count(), 1);
 }
 
 #[cfg(unix)]
 #[test]
-fn key_that_everybody_can_read_is_reported() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let start = || said(&run(folder.path(), &["--ready", "0", "-c", "quorum 1"]));
-    let warning = "can read the private key in";
-    assert!(!start().contains(warning));
-    let everybody = std::os::unix::fs::PermissionsExt::from_mode(0o755); // as on a USB stick
-    fs::set_permissions(folder.path().join("identity"), everybody).expect("it is ours");
-    let output = start();
-    assert!(output.contains(warning), "{output}");
+fn world_readable_private_key_causes_a_warning() {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    const WARNING: &str = "can read the private key in";
+
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let run_node = || combined_output(&run_kadscope(dir.path(), &["--ready", "0"], &["quorum 1"]));
+    assert_not_contains(&run_node(), WARNING);
+
+    // Files on a USB stick typically have these permissions.
+    let world_readable = fs::Permissions::from_mode(0o755);
+    fs::set_permissions(dir.path().join("identity"), world_readable).expect("failed to set permissions");
+    assert_contains(&run_node(), WARNING);
 }
 
 #[test]
-fn identity_stays_unless_another_is_typed() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (data, file) = (folder.path().join("a/b"), folder.path().join("key"));
-    let file = file.to_str().expect("is text");
-    let first = peer_id(&data, &["--identity", file]);
-    assert!(!data.join("identity").exists());
-    let second = peer_id(&data, &[]);
-    assert_ne!(first, second);
-    assert_eq!((peer_id(&data, &[]), peer_id(&data, &["--identity", file])), (second, first));
+fn identity_persists_unless_overridden_by_option() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let data_dir = dir.path().join("a/b");
+    let key_file = dir.path().join("key").display().to_string();
+
+    let explicit_id = reported_peer_id(&data_dir, &["--identity", &key_file]);
+    assert!(!data_dir.join("identity").exists());
+
+    let persisted_id = reported_peer_id(&data_dir, &[]);
+    assert_ne!(explicit_id, persisted_id);
+
+    assert_eq!(reported_peer_id(&data_dir, &[]), persisted_id);
+    assert_eq!(reported_peer_id(&data_dir, &["--identity", &key_file]), explicit_id);
 }
 
 #[test]
-fn folder_that_cannot_be_used_is_refused() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let refused = |folder: &Path, arguments: &[&str]| {
-        let output = run(folder, &[arguments, &["-c", "put a b"]].concat());
-        assert_eq!(output.status.code(), Some(2), "{}", said(&output));
-        said(&output)
+fn unusable_data_directory_is_rejected() {
+    let assert_rejected = |data_dir: &Path, args: &[&str], expected: &str| {
+        let output = run_kadscope(data_dir, args, &["put a b"]);
+        assert_eq!(output.status.code(), Some(2), "{}", combined_output(&output));
+        assert_contains(&combined_output(&output), expected);
     };
-    let data = open(folder.path());
-    assert!(refused(folder.path(), &[]).contains("(`a test`) uses the data folder"));
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+
+    // The directory is in use.
+    let data = open_data(dir.path());
+    assert_rejected(dir.path(), &[], "(`a test`) uses the data folder");
     drop(data);
-    let file = folder.path().join("file");
-    fs::write(&file, "").expect("writes");
-    assert!(refused(&file, &[]).contains("cannot use the data folder"));
-    let output = run(folder.path(), &["--ready", "0", "-c", "put a b", "-c", "put b b"]);
-    assert!(said(&output).contains("put a"), "{}", said(&output));
-    let said = refused(folder.path(), &["--max-records", "1"]);
-    assert!(said.contains("has 2 records of this node, more than --max-records 1 allows"), "{said}");
+
+    // The path is a regular file.
+    let file = dir.path().join("file");
+    fs::write(&file, "").expect("failed to create the file");
+    assert_rejected(&file, &[], "cannot use the data folder");
+
+    // The directory has too many records.
+    let output = run_kadscope(dir.path(), &["--ready", "0"], &["put a b", "put b b"]);
+    assert_contains(&combined_output(&output), "put a");
+    assert_rejected(
+        dir.path(),
+        &["--max-records", "1"],
+        "has 2 records of this node, more than --max-records 1 allows",
+    );
 }
 
 #[test]
-fn damaged_file_is_set_aside_and_named() {
-    let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("records.jsonl"), "dear diary\n").expect("writes");
-    let output = run(folder.path(), &["--ready", "0", "-c", "quorum 1"]);
-    let aside = folder.path().join("records.damaged-1.jsonl");
-    assert!(
-        output.status.success() && said(&output).contains(&format!("set aside as {}", aside.display())),
-        "{}",
-        said(&output)
-    );
-    assert_eq!(fs::read_to_string(aside).expect("is there"), "dear diary\n");
+fn damaged_records_file_is_renamed_and_reported() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    fs::write(dir.path().join(RECORDS_FILE), "dear diary\n").expect("failed to write the records file");
+
+    let output = run_kadscope(dir.path(), &["--ready", "0"], &["quorum 1"]);
+
+    let renamed = dir.path().join("records.damaged-1.jsonl");
+    assert!(output.status.success(), "{}", combined_output(&output));
+    assert_contains(&combined_output(&output), &format!("set aside as {}", renamed.display()));
+    assert_eq!(fs::read_to_string(renamed).expect("failed to read the renamed file"), "dear diary\n");
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn record_is_refused_if_disk_is_full() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn put_fails_if_disk_is_full() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let script = r#"
         mount -t tmpfs -o size=64k none "$1" && cd "$1" || exit 77
         run() { "$0" run --no-mdns --listen /ip4/127.0.0.1/tcp/0 --data data "$@"; }
@@ -432,18 +539,23 @@ fn record_is_refused_if_disk_is_full() {
         head -c 100000 /dev/zero >>rest 2>/dev/null
         run -c 'get small'
         cat data/records.jsonl"#;
-    let mut command = Command::new("unshare");
-    command.env("KADSCOPE_CONFIG", "").args(["-rm", "sh", "-c", script, env!("CARGO_BIN_EXE_kadscope")]);
-    let output = match command.arg(folder.path()).output() {
-        Ok(output) if output.status.success() => said(&output),
-        other => return crate::common::skip(&format!("no small file system can be mounted: {other:?}")),
+
+    let result = Command::new("unshare")
+        .env("KADSCOPE_CONFIG", "")
+        .args(["-rm", "sh", "-c", script, KADSCOPE_BIN])
+        .arg(dir.path())
+        .output();
+    let output = match result {
+        Ok(output) if output.status.success() => combined_output(&output),
+        failure => {
+            crate::common::skip(&format!("no small file system can be mounted: {failure:?}"));
+            return;
+        }
     };
-    for expected in [
-        "not ok: put: cannot write data/records.jsonl: No space left on device",
-        "not ok: get large",
-        "cannot use the data folder data: ",
-        "\"version\":1}\n{\"event\":\"put\",\"key\":{\"text\":\"small\"},\"value\":{\"text\":\"1\"}}\n",
-    ] {
-        assert!(output.contains(expected), "{expected}: {output}");
-    }
+
+    assert_contains(&output, "not ok: put: cannot write data/records.jsonl: No space left on device");
+    assert_contains(&output, "not ok: get large");
+    assert_contains(&output, "cannot use the data folder data: ");
+    // The failed put left nothing between the header and the next record.
+    assert_contains(&output, &format!("\"version\":1}}\n{}\n", put_line("small", "1")));
 }

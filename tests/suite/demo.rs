@@ -1,581 +1,697 @@
-//! Demo network commands: nodes are selected, stopped, partitioned and scored against the truth.
+//! Tests of demo networks: selecting, stopping and partitioning nodes, and scoring lookups against the true state of
+//! the network.
 
 use std::{collections::BTreeSet, time::Duration};
 
-use crate::common::{self, Watched, key};
 use kadscope::ui::Script;
 use kadscope_engine::{
+    command::{NameMatch, parse},
     demo,
-    dht::{Event, Kind, NodeEvent, PeerId, Phase, Position, QueryId, Rpc, RpcKind, Truth, without_peer},
-    node::{Config, Policy},
+    dht::{Event, Kind, NodeEvent, PeerId, Phase, Position, Rpc, RpcKind, Truth, without_peer},
+    node::Policy,
     session::{self, Session},
     state::{
-        Status,
+        DemoNetwork, Query, State, Status,
         demo::{Holding, Life},
     },
 };
-use libp2p::identity::Keypair;
 
-fn config(nodes: usize) -> demo::Config {
-    demo::Config::new(nodes, 7, Config::new(Keypair::generate_ed25519()))
+use crate::common::{
+    self, Watched,
+    assertions::{assert_contains, assert_ends_with, assert_starts_with},
+    default_node_config, key,
+};
+
+fn demo_config(node_count: usize) -> demo::Config {
+    demo::Config::new(node_count, 7, default_node_config())
 }
 
-/// Types a line that must succeed. Returns its text.
-async fn ok(network: &mut Watched, line: &str) -> String {
-    let (ok, text) = network.line(line).await;
-    assert!(ok, "{line}: {text}");
-    text
+fn tcp_demo_config(node_count: usize) -> demo::Config {
+    demo::Config { tcp: Some([127, 0, 0, 1].into()), ..demo_config(node_count) }
 }
 
-/// Types a line that must fail. Returns its text.
-async fn refused(network: &mut Watched, line: &str) -> String {
-    let (ok, text) = network.line(line).await;
-    assert!(!ok, "{line}: {text}");
-    text
-}
-
-#[tokio::test]
-async fn first_lookup_of_tour_has_several_hops() {
-    for seed in 1..=5 {
-        let mut network = Watched::demo_with(demo::Config { seed, ..config(60) }).await;
-        let tour = Script::tour(&network.state.position, network.state.session.k);
-        ok(&mut network, &tour.cue().expect("it begins with a command").line).await;
-        let lookup = network.state.queries.iter().find_map(|query| query.lookup()).expect("it was a query");
-        assert!(lookup.rounds() >= 2, "seed {seed}");
-    }
-}
-
-/// Returns the numbers of the other nodes that hold a value.
-fn others_holding(network: &Watched, name: &str) -> BTreeSet<usize> {
-    let demo = network.demo.borrow();
-    let me = demo.number(&network.state.session.peer);
-    demo.holders(Holding::Value, &key(name)).filter(|number| Some(*number) != me).collect()
-}
-
-fn truth_of(network: &Watched, query: QueryId) -> Truth {
-    let told = network.events.iter().find_map(|event| match event {
-        Event::Truth { query: of, truth } if *of == query => Some(truth.clone()),
-        _ => None,
-    });
-    told.expect("the truth is reported before a query ends")
-}
-
-fn last_query(network: &Watched) -> QueryId {
-    network.state.queries.iter().map(|query| query.id).max().expect("a query")
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn invalid_demo_commands_are_refused_with_reason() {
-    let mut network = Watched::demo_with(config(30)).await;
-    assert_eq!(refused(&mut network, "kill n999").await, "kill: n999 does not exist: this network has n0 to n29");
-    assert_eq!(refused(&mut network, "kill n0").await, "kill: n0 is selected: switch to another node first, with `be`");
-    assert_eq!(
-        refused(&mut network, "restart n0-n3").await,
-        "restart: n0 is selected: switch to another node first, with `be`"
-    );
-    assert_eq!(refused(&mut network, "be n0").await, "be n0: n0 is already selected");
-    assert_eq!(
-        refused(&mut network, "partition n0-n29").await,
-        "partition: this selects every node: leave at least one on the other side"
-    );
-    assert_eq!(refused(&mut network, "kill random:30").await, "kill: only 29 other nodes are running");
-    assert_eq!(refused(&mut network, "heal").await, "heal: the network is not partitioned");
-    let too_many = refused(&mut network, "spawn 1000000").await;
-    assert!(too_many.starts_with("spawn: not enough memory: 1000000 more nodes would need about "), "{too_many}");
-    let stranger = PeerId::random();
-    assert!(refused(&mut network, &format!("kill {stranger}")).await.ends_with("is not a node of this demo network"));
-    assert_eq!(ok(&mut network, "kill n3-n5").await, "stopped n3-n5");
-    assert_eq!(refused(&mut network, "kill n4").await, "kill: n4 is not running");
-    assert_eq!(refused(&mut network, "be n4").await, "be n4: n4 is not running: run `restart n4` first");
-    assert_eq!(ok(&mut network, "kill --silent n4-n6").await, {
-        "n6 no longer responds, but keeps its connections open; n4-n5 were not running"
-    });
-    assert_eq!(network.demo.borrow().living().count(), 26);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn switching_back_shows_earlier_node_state() {
-    let Session { task, mut observed, demo, mut commands } = common::start(session::Config::Demo(config(60)));
-    let find = |word: &str| {
-        word.parse().map_or(kadscope_engine::command::NameMatch::None, kadscope_engine::command::NameMatch::One)
-    };
-    let mut give = |line: &str| {
-        let command = kadscope_engine::command::parse(line, &find).expect("a command");
-        commands.give(line.to_owned(), command).expect("the inbox has room")
-    };
-    let mut state = observed.borrow_and_update().clone();
-    state.wait_for(|state| state.buckets.entries() > 0).await.expect("it starts");
-    give("put a hello");
-    state.wait_for(|state| state.queries.iter().any(|query| query.finished.is_some())).await.expect("it runs");
-    let first = state.borrow().session.peer;
-
-    give("be n7");
-    observed.changed().await.expect("another node is shown");
-    let mut other = observed.borrow_and_update().clone();
-    other.wait_for(|state| state.buckets.entries() > 0).await.expect("a snapshot comes");
-    assert_eq!(other.borrow().session.peer, demo.borrow().nodes[7].peer);
-    assert_eq!(other.borrow().queries.len(), 0, "it was not selected before");
-    give("get a");
-    let answered = |state: &kadscope_engine::state::State| state.queries.iter().any(|query| query.verdict.is_some());
-    other.wait_for(|state| answered(state)).await.expect("it runs");
-
-    give("be n0");
-    observed.changed().await.expect("the first node is shown again");
-    let again = observed.borrow_and_update().clone();
-    assert_eq!(again.borrow().session.peer, first);
-    let (verdicts, numbers): (Vec<_>, Vec<_>) = {
-        let state = again.borrow();
-        state.queries.iter().map(|query| (query.verdict.clone().map(|verdict| verdict.is_ok()), query.id)).unzip()
-    };
-    assert_eq!(verdicts, [Some(true)], "its earlier query is kept");
-    let other_query = other.borrow().queries.iter().next().map(|query| query.id);
-    assert_ne!(numbers.first().copied(), other_query, "query numbers are unique in the session");
-
-    give("restart n7");
-    let is_reported = |state: &kadscope_engine::state::State| {
-        state.notices.newest_first().any(|notice| notice.what.said().starts_with("restarting n7 "))
-    };
-    again.clone().wait_for(|state| is_reported(state)).await.expect("the restart is reported");
-    let mut demo = demo.clone();
-    demo.wait_for(|demo| demo.nodes[7].life == Life::Alive).await.expect("it runs again");
-    give("be n7");
-    observed.changed().await.expect("another node is shown");
-    let mut restarted = observed.borrow_and_update().clone();
-    restarted.wait_for(|state| !state.listening.is_empty()).await.expect("a snapshot comes");
-    assert_eq!(
-        restarted.borrow().queries.iter().filter(|query| query.is_commanded()).count(),
-        0,
-        "a restarted node has no earlier queries"
-    );
-    drop(commands);
-    task.await.expect("it ends").expect("in order");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn truth_lists_closest_nodes_and_holders() {
-    let mut network = Watched::demo_with(config(200)).await;
-    ok(&mut network, "put greeting hello").await;
-    let truth = truth_of(&network, last_query(&network));
-    let (me, target) = (network.state.session.peer, Position::of(b"greeting"));
-    let all: Vec<PeerId> = network.demo.borrow().nodes.iter().map(|node| node.peer).collect();
-    let mut closest: Vec<PeerId> = all.iter().copied().filter(|peer| *peer != me).collect();
-    closest.sort_by_key(|peer| Position::of_peer(peer).distance(&target));
-    closest.truncate(20);
-    assert_eq!(truth.closest, closest);
-    let stored = network.state.queries.get(last_query(&network)).expect("kept").stored.clone();
-    let others: BTreeSet<PeerId> = truth.holders.iter().copied().filter(|peer| *peer != me).collect();
-    assert_eq!(others, stored, "exactly the acknowledging peers hold it");
-    assert!(truth.holders.contains(&me), "this node holds it too");
-
-    let killed: Vec<String> = stored.iter().take(8).map(|peer| peer.to_base58()).collect();
-    ok(&mut network, &format!("kill {}", killed.join(" "))).await;
-    let (found, text) = network.line("get greeting").await;
-    assert!(found, "{text}");
-    let truth = truth_of(&network, last_query(&network));
-    assert_eq!(truth.holders.iter().filter(|peer| **peer != me).count(), 12);
-    assert!(killed.iter().all(|dead| !truth.closest.iter().any(|peer| peer.to_base58() == *dead)));
-
-    ok(&mut network, "provide talk").await;
-    let truth = truth_of(&network, last_query(&network));
-    let left = network.state.queries.get(last_query(&network)).expect("kept").stored.clone();
-    assert_eq!(truth.holders.len(), left.len() + 1, "the query ends only when all announcements have arrived");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn kill_holders_works_right_after_provide() {
-    let mut network = Watched::demo(60, |node| node.k = 8).await;
-    ok(&mut network, "latency 100ms").await; // delays the announcements
-    for n in 0..2 {
-        ok(&mut network, &format!("provide talk{n}")).await;
-        ok(&mut network, "kill holders:2").await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn deselected_node_reports_no_query_end() {
-    let mut network = Watched::demo(60, |node| node.k = 8).await;
-    ok(&mut network, "latency 100ms").await;
-    network.type_line("provide talk").await;
-    let sent = |event: &Event| {
-        matches!(event, Event::Node(NodeEvent::Rpc(Rpc { kind: RpcKind::AddProvider, phase: Phase::Asked { .. }, .. })))
-    };
-    network.until(sent).await;
-    network.type_line("be n5").await;
-    network.until(|event| matches!(event, Event::Looking { .. })).await;
-    let from = network.events.len();
-    network.wait(Duration::from_secs(1)).await;
-    let ends = network.events[from..].iter().any(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. })));
-    assert!(!ends, "the deselected node reports nothing more");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn restarted_node_rejoins_with_empty_store() {
-    let mut network = Watched::demo_with(config(100)).await;
-    ok(&mut network, "put a 1").await;
-    let holder = truth_of(&network, last_query(&network)).holders[0];
-    let number = network.demo.borrow().number(&holder).expect("a node");
-    let line = format!("n{number}");
-    ok(&mut network, &format!("kill {line}")).await;
-    assert_eq!(network.demo.borrow().nodes[number].life, Life::Dead);
-    assert!(!network.demo.borrow().holders(Holding::Value, &key("a")).any(|at| at == number));
-    ok(&mut network, &format!("restart {line}")).await;
-    network.until_demo(|demo| demo.nodes[number].life == Life::Alive && demo.nodes[number].table >= 20).await;
-    assert_eq!(network.demo.borrow().nodes[number].peer, holder, "it keeps its identity");
-    assert_eq!(network.demo.borrow().nodes[number].holds, 0, "its store is empty");
-    ok(&mut network, &format!("be {line}")).await;
-    let (found, text) = network.line("get a").await;
-    assert!(found, "the node has joined: {text}");
-}
-
-/// Until somebody needs a node, it does not run.
-#[tokio::test(flavor = "multi_thread")]
-async fn uncontacted_nodes_count_as_running() {
-    let mut network = Watched::demo_with(config(2_000)).await;
-    {
-        let demo = network.demo.borrow();
-        assert_eq!((demo.living().count(), demo.count(Life::Alive)), (2_000, 2_000));
-        assert!(demo.nodes.iter().all(|node| node.table >= 20));
-    }
-    assert_eq!(ok(&mut network, "kill n1000-n1999").await, "stopped n1000-n1999");
-    let text = ok(&mut network, "put a 1").await;
-    assert!(text.starts_with("put a: acknowledged by 20 of 20 peers"), "{text}");
-    let table = network.demo.borrow().nodes[7].table;
-    select_node(&mut network, "n7").await;
-    assert_eq!(network.state.buckets.entries(), table);
-    assert!(refused(&mut network, "be n1000").await.ends_with("run `restart n1000` first"));
-}
-
-/// Whether it has fallen asleep meanwhile makes no difference.
-#[tokio::test(flavor = "multi_thread")]
-async fn idle_nodes_keep_requests_and_table() {
-    let mut config = config(300);
-    config.node.policy.idle = Duration::from_secs(1); // on a busy machine, less would close connections before their request
-    let mut network = Watched::demo_with(config).await;
-    let tables = |network: &Watched| network.demo.borrow().nodes.iter().map(|node| node.table).collect::<Vec<_>>();
-    let before = tables(&network);
-    ok(&mut network, "closest a").await;
-    network.until_demo(|demo| demo.nodes.iter().all(|node| node.connections == 0)).await;
-    network.wait(Duration::from_secs(4)).await;
-    let text = ok(&mut network, "put a 1").await;
-    assert!(text.ends_with("Stored at 20 of the true 20 closest nodes"), "{text}");
-    assert_eq!((tables(&network), network.demo.borrow().count(Life::Alive)), (before, 300));
-    let (number, served) = {
-        let demo = network.demo.borrow();
-        let most = demo.nodes.iter().enumerate().max_by_key(|(_, node)| node.served).expect("there are nodes");
-        (most.0, most.1.served)
-    };
-    select_node(&mut network, &format!("n{number}")).await;
-    assert_eq!(network.state.requests.served(), served);
-    assert_eq!(network.state.buckets.entries(), tables(&network)[number]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn spawned_nodes_join_network() {
-    let mut network = Watched::demo_with(config(60)).await;
-    assert_eq!(ok(&mut network, "spawn 5").await, "starting n60-n64, which join by bootstrapping, 50 per second");
-    network.until_demo(|demo| (60..65).all(|number| demo.nodes[number].table >= 20)).await;
-    ok(&mut network, "be n64").await;
-    ok(&mut network, "put from-a-newcomer x").await;
-}
-
-/// Without special handling, kad would bootstrap again, because the node knew too few peers at first.
-#[tokio::test(flavor = "multi_thread")]
-async fn joining_node_bootstraps_once() {
-    let mut network = Watched::demo_with(demo::Config { latency: Duration::from_millis(20), ..config(60) }).await;
-    ok(&mut network, "spawn 1").await;
-    network.until_demo(|demo| demo.nodes.len() == 61 && demo.nodes[60].table >= 20).await; // during its first lookup
-    ok(&mut network, "be n60").await;
-    assert!(network.starts_no_query_for(Duration::from_secs(2)).await); // kad waits for half a second
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn network_forms_by_bootstrapping() {
-    let mut network = Watched::demo_with(demo::Config { join: true, ..config(24) }).await;
-    network.until_demo(|demo| !demo.is_building() && demo.nodes.iter().all(|node| node.table >= 20)).await;
-    ok(&mut network, "put a 1").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn nodes_with_plain_policy_join_and_find_values() {
-    let mut settings = config(24);
-    settings.node.policy = Policy::PLAIN;
-    let mut network = Watched::demo_with(settings).await;
-    network.until_demo(|demo| !demo.is_building() && demo.nodes.iter().all(|node| node.table >= 20)).await;
-    ok(&mut network, "put a 1").await;
-    ok(&mut network, "be n23").await;
-    ok(&mut network, "get a").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn partitioned_node_finds_nothing_until_heal() {
-    let mut settings = config(40);
-    settings.node.alpha = 20; // each silent peer takes ten seconds to time out
-    let mut network = Watched::demo_with(settings).await;
-    let hidden = ok(&mut network, "partition n0").await;
-    assert_eq!(hidden, "n0 is cut off from all other nodes: `heal` reconnects them");
-    let text = refused(&mut network, "closest nowhere").await;
-    assert!(text.contains("No response "), "{text}");
-    ok(&mut network, "heal").await;
-    ok(&mut network, "closest nowhere").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn networks_with_same_seed_stay_separate() {
-    let (mut one, mut other) = (Watched::demo_with(config(40)).await, Watched::demo_with(config(40)).await);
-    ok(&mut one, "put secret x").await;
-    let text = refused(&mut other, "get secret").await;
-    assert!(text.contains("not found"), "{text}");
-    ok(&mut one, "loss 100").await;
-    ok(&mut other, "put public x").await;
-    assert_eq!(other.demo.borrow().holders(Holding::Value, &key("secret")).count(), 0);
-}
-
-/// Switches to another node, and waits until its routing table is shown.
-async fn switch(network: &mut Watched, line: &str) {
-    let former = network.state.session.peer;
-    ok(network, line).await;
-    network.until_state(|state| state.session.peer != former && state.buckets.entries() > 0).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn holders_selects_nodes_with_last_queried_key() {
-    let mut network = Watched::demo_with(config(60)).await;
-    assert_eq!(
-        refused(&mut network, "kill holders:10").await,
-        "kill: holders:10 selects nodes by the key of the last query: run a query first"
-    );
-    assert!(refused(&mut network, "be far:1").await.starts_with("be: far:1 selects nodes by the key"));
-    ok(&mut network, "provide talk").await; // announcements are not acknowledged and may still be in transit
-    network.until_demo(|demo| demo.holders(Holding::Provider, &key("talk")).count() > 2).await; // including this node
-    let refusal = refused(&mut network, "kill holders:60").await;
-    assert!(refusal.starts_with("kill: only ") && refusal.contains(" know a provider of talk"), "{refusal}");
-    ok(&mut network, "put greeting hello").await;
-    let all = others_holding(&network, "greeting");
-    ok(&mut network, "kill holders:10").await;
-    let left = others_holding(&network, "greeting");
-    assert_eq!(left.len() + 10, all.len());
-    assert!(left.is_subset(&all) && network.demo.borrow().living().count() == 50);
-    assert_eq!(
-        refused(&mut network, "kill holders:60").await,
-        format!("kill: only {} other nodes hold greeting", left.len())
-    );
-
-    switch(&mut network, "be holders:1").await;
-    let me = network.demo.borrow().number(&network.state.session.peer).expect("a node");
-    let others = others_holding(&network, "greeting");
-    assert!(left.contains(&me) && !others.contains(&me), "n{me}");
-    ok(&mut network, &format!("kill holders:{}", others.len())).await;
-    assert_eq!(network.demo.borrow().nodes[me].life, Life::Alive);
-    for none in ["kill holders:1", "kill holders:half"] {
-        assert_eq!(refused(&mut network, none).await, "kill: no other node holds greeting", "{none}");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn far_node_has_no_copy_and_half_of_holders_stop() {
-    let mut network = Watched::demo_with(config(60)).await;
-    ok(&mut network, "put greeting hello").await;
-    let holders = others_holding(&network, "greeting");
-    ok(&mut network, "kill holders:half").await;
-    assert_eq!(others_holding(&network, "greeting").len(), holders.len() / 2);
-    let target = Position::of(b"greeting");
-    let closest = network.demo.borrow().closest(&target, 2, Some(&network.state.session.peer));
-    ok(&mut network, "kill closest:2").await;
-    assert!(closest.into_iter().all(|number| network.demo.borrow().nodes[number].life == Life::Dead));
-    let holders = others_holding(&network, "greeting");
-    let (me, demo) = (network.state.session.peer, network.demo.borrow().clone());
-    let others = demo.living().filter(|(number, node)| node.peer != me && !holders.contains(number));
-    let farthest = others.max_by_key(|(_, node)| node.position.distance(&target)).expect("there are some").1.peer;
-    switch(&mut network, "be far:1").await;
-    assert_eq!(network.state.session.peer, farthest);
-    let refusal = refused(&mut network, "kill far:60").await;
-    assert!(refusal.starts_with("kill: only ") && refusal.ends_with(" other running nodes lack greeting"), "{refusal}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn churn_follows_seed_and_keeps_node_count() {
-    let mut gone = Vec::new();
-    for _ in 0..2 {
-        let mut network = Watched::demo_with(config(60)).await;
-        ok(&mut network, "churn 600").await;
-        let mut left = Vec::new();
-        while left.len() < 15 {
-            if let Event::NodeStopped { name, .. } =
-                network.until(|event| matches!(event, Event::NodeStopped { .. })).await
-            {
-                left.push(name);
-            }
-        }
-        ok(&mut network, "churn off").await;
-        network.until_demo(|demo| demo.living().count() == 60).await;
-        assert!(!left.contains(&"n0".to_owned()), "the selected node keeps running");
-        gone.push(left);
-    }
-    assert_eq!(gone[0], gone[1]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn initial_tables_are_valid_and_lookups_find_closest() {
-    let mut network = Watched::demo_with(config(300)).await;
-    network.until_demo(|demo| demo.nodes.iter().all(|node| node.table >= 20)).await; // every node has reported its table
-    for number in [0, 17, 299] {
-        if number > 0 {
-            ok(&mut network, &format!("be n{number}")).await;
-            network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-        }
-        let (state, demo) = (&network.state, network.demo.borrow());
-        let me = state.position;
-        for cpl in 0..state.buckets.depth() {
-            let Some(bucket) = state.buckets.get(cpl) else { continue };
-            let there = demo.nodes.iter().filter(|node| node.position.common_prefix(&me) == cpl).count();
-            assert_eq!(bucket.entries.len(), there.min(20), "n{number}, cpl {cpl}");
-            for entry in &bucket.entries {
-                let at = demo.number(&entry.peer).expect("a demo node");
-                assert_eq!(demo.nodes[at].position.common_prefix(&me), cpl);
-            }
-        }
-    }
-    let (mut found, mut wanted) = (0, 0);
-    for n in 0..30 {
-        ok(&mut network, &format!("closest \"random {n}\"")).await;
-        let query = network.state.queries.get(last_query(&network)).expect("kept");
-        assert_eq!(query.kind, Kind::Closest);
-        let truth = truth_of(&network, query.id);
-        found += truth.closest.iter().filter(|peer| query.outcome.closest.contains(peer)).count();
-        wanted += truth.closest.len();
-    }
-    assert!(found * 100 >= wanted * 99, "{found} of {wanted} true closest were found");
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn outside_node_joins_demo_network_over_tcp() {
-    let mut network = Watched::demo_with(demo::Config { tcp: Some([127, 0, 0, 1].into()), ..config(20) }).await;
-    let mut stranger = Watched::lonely(|config| config.peers = vec![network.address()]).await;
-    stranger.until_table(10).await;
-    ok(&mut network, "put a 1").await;
-    let text = ok(&mut stranger, "get a").await;
-    assert!(text.contains("found at 20 peers") || text.contains("found here and at"), "{text}");
-    ok(&mut stranger, "put b 2").await;
-    ok(&mut network, "be n7").await;
-    network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-    ok(&mut network, "get b").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn outside_node_is_guest_and_not_scored() {
-    let mut network = Watched::demo_with(demo::Config { tcp: Some([127, 0, 0, 1].into()), ..config(20) }).await;
-    let mut stranger = Watched::lonely(|config| config.peers = vec![network.address()]).await;
-    let guest = stranger.state.session.peer;
-    network.until(|event| matches!(event, Event::GuestJoined { peer, .. } if *peer == guest)).await;
-    stranger.until_table(10).await;
-    let text = ok(&mut network, &format!("closest {guest}")).await;
-    assert!(text.contains("Found 19 of the true 19 closest demo nodes"), "{text}");
-    {
-        let demo = network.demo.borrow();
-        let (_, known) = demo.guests.iter().find(|(peer, _)| **peer == guest).expect("it is listed");
-        assert!(known.agent.as_ref().is_some_and(|agent| agent.starts_with("kadscope/")) && !known.is_gone);
-        assert_eq!(
-            known.address,
-            without_peer(stranger.address()),
-            "its listen address, not the source address of the connection"
-        );
-        assert_eq!(demo.guests.iter().len(), 1, "demo nodes are not guests");
-    }
-    drop(stranger);
-    let has_left = |event: &Event| matches!(event, Event::GuestLeft { peer, .. } if *peer == guest);
-    while !network.events.iter().any(has_left) {
-        network.line(&format!("closest {guest}")).await;
-    }
-    assert_eq!(network.demo.borrow().guests.present().count(), 0);
-}
-
-/// Returns life, connections, table size, record count and served requests of each node.
-fn node_states(network: &Watched) -> Vec<(Life, usize, usize, usize, u64)> {
-    let of = |node: &kadscope_engine::state::demo::DemoNode| {
-        (node.life, node.connections, node.table, node.holds, node.served)
-    };
-    network.demo.borrow().nodes.iter().map(of).collect()
-}
-
-/// Returns the connected peers, the routing table, and which of these keys the selected node holds.
-fn selected_state(network: &Watched, keys: &[&str]) -> (BTreeSet<PeerId>, BTreeSet<PeerId>, Vec<bool>) {
-    let (state, demo) = (&network.state, network.demo.borrow());
-    let connected = state.peers.iter().filter(|peer| peer.status == Status::Connected).map(|peer| peer.id).collect();
-    let me = demo.number(&state.session.peer).expect("a node");
-    (
-        connected,
-        network.table(),
-        keys.iter().map(|name| demo.holders(Holding::Value, &key(name)).any(|at| at == me)).collect(),
-    )
-}
-
-async fn select_node(network: &mut Watched, name: &str) {
-    ok(network, &format!("be {name}")).await;
-    network.until(|event| matches!(event, Event::Resumed)).await; // the last event of its snapshot
-}
-
-/// Configures a demo network whose connections stay open, so that results do not depend on timing.
-fn config_without_idle_timeout(nodes: usize) -> demo::Config {
-    let mut config = config(nodes);
+/// Returns the configuration of a network whose connections stay open, so that results do not depend on timing.
+fn demo_config_without_idle_timeout(node_count: usize) -> demo::Config {
+    let mut config = demo_config(node_count);
     config.node.policy.idle = Duration::from_secs(60 * 60);
     config
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn selecting_idle_node_does_not_change_it() {
-    let keys = ["a", "b", "c"];
-    let mut network = Watched::demo_with(config_without_idle_timeout(60)).await;
-    for key in keys {
-        ok(&mut network, &format!("put {key} value")).await;
+/// Selects a node, and waits for the last event of its snapshot.
+async fn select_node(network: &mut Watched, node_index: usize) {
+    network.run_ok(&format!("be n{node_index}")).await;
+    network.until(|event| matches!(event, Event::Resumed)).await;
+}
+
+/// Selects the node that a selector such as `far:1` picks, and waits until its routing table is known.
+async fn select_node_by(network: &mut Watched, selector: &str) {
+    let previous = network.state.session.peer;
+    network.run_ok(&format!("be {selector}")).await;
+    network.until_state(|state| state.session.peer != previous && state.buckets.entries() > 0).await;
+}
+
+/// Returns the indexes of the nodes that hold a value, except for the selected node.
+fn other_holders(network: &Watched, name: &str) -> BTreeSet<usize> {
+    let demo = network.demo.borrow();
+    let selected = demo.number(&network.state.session.peer);
+    demo.holders(Holding::Value, &key(name)).filter(|node_index| Some(*node_index) != selected).collect()
+}
+
+fn last_query(network: &Watched) -> &Query {
+    network.state.queries.iter().max_by_key(|query| query.id).expect("a query should have run")
+}
+
+/// Returns the true closest nodes and holders for the most recent query.
+fn last_query_truth(network: &Watched) -> Truth {
+    let query_id = last_query(network).id;
+    let truth = network.events.iter().find_map(|event| match event {
+        Event::Truth { query, truth } if *query == query_id => Some(truth.clone()),
+        _ => None,
+    });
+    truth.expect("the truth should be reported before a query finishes")
+}
+
+fn table_sizes(network: &Watched) -> Vec<usize> {
+    network.demo.borrow().nodes.iter().map(|node| node.table).collect()
+}
+
+/// Returns whether every node knows at least k = 20 peers.
+fn all_nodes_know_k_peers(demo: &DemoNetwork) -> bool {
+    demo.nodes.iter().all(|node| node.table >= 20)
+}
+
+#[tokio::test]
+async fn first_lookup_of_tour_takes_several_rounds() {
+    for seed in 1..=5 {
+        let mut network = Watched::demo_with(demo::Config { seed, ..demo_config(60) }).await;
+        let tour = Script::tour(&network.state.position, network.state.session.k);
+
+        network.run_ok(&tour.cue().expect("the tour should begin with a command").line).await;
+
+        let lookup = network.state.queries.iter().find_map(Query::lookup).expect("the command should start a lookup");
+        assert!(lookup.rounds() >= 2, "only {} rounds with seed {seed}", lookup.rounds());
     }
-    let at_rest = |demo: &kadscope_engine::state::DemoNetwork| {
-        let with =
-            |wanted: fn(&kadscope_engine::state::demo::DemoNode) -> usize| demo.nodes.iter().map(wanted).sum::<usize>();
-        with(|node| node.connections) == 2 * demo.nodes[0].connections && with(|node| node.holds) == 3 * 21
-    };
-    network.until_demo(at_rest).await; // both ends of each connection are reported
-    let before = node_states(&network);
-    assert!(before[7].1 > 0, "n0 has queried it");
-    select_node(&mut network, "n7").await;
-    let (while_looked_at, seen) = (node_states(&network), selected_state(&network, &keys));
-    assert_eq!((seen.0.len(), seen.1.len()), (before[7].1, before[7].2));
-    network.wait(Duration::from_secs(1)).await;
-    assert_eq!(selected_state(&network, &keys), seen);
-    select_node(&mut network, "n0").await;
-    let after = node_states(&network);
-    assert_eq!(before, while_looked_at);
-    assert_eq!(before, after);
-    select_node(&mut network, "n7").await;
-    assert_eq!(selected_state(&network, &keys), seen);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn selecting_node_does_not_change_later_network_state() {
-    let keys = ["a", "b", "c", "d"];
-    let mut ends = Vec::new();
-    for has_visit in [false, true] {
-        // Few enough nodes for each lookup to query all of them.
-        let mut network = Watched::demo_with(config_without_idle_timeout(20)).await;
-        ok(&mut network, "put a 1").await;
-        ok(&mut network, "put b 2").await;
-        ok(&mut network, "provide talk").await;
-        if has_visit {
-            select_node(&mut network, "n7").await;
-            network.wait(Duration::from_secs(1)).await;
-            select_node(&mut network, "n0").await;
-        }
-        ok(&mut network, "get a").await;
-        ok(&mut network, "put c 3").await;
-        ok(&mut network, "providers talk").await;
-        ok(&mut network, "put d 4").await;
-        network.until_demo(|demo| demo.holders(Holding::Provider, &key("talk")).count() == 20).await;
-        let mut all = vec![selected_state(&network, &keys)];
-        let nodes = node_states(&network);
-        for number in 1..20 {
-            select_node(&mut network, &format!("n{number}")).await;
-            all.push(selected_state(&network, &keys));
-        }
-        ends.push((nodes, all));
+async fn invalid_demo_commands_fail_with_reason() {
+    let mut network = Watched::demo_with(demo_config(30)).await;
+
+    for (line, error) in [
+        ("kill n999", "kill: n999 does not exist: this network has n0 to n29"),
+        ("kill n0", "kill: n0 is selected: switch to another node first, with `be`"),
+        ("restart n0-n3", "restart: n0 is selected: switch to another node first, with `be`"),
+        ("be n0", "be n0: n0 is already selected"),
+        ("partition n0-n29", "partition: this selects every node: leave at least one on the other side"),
+        ("kill random:30", "kill: only 29 other nodes are running"),
+        ("heal", "heal: the network is not partitioned"),
+    ] {
+        assert_eq!(network.run_err(line).await, error);
     }
-    assert!(ends[0] == ends[1], "{ends:#?}");
+
+    let error = network.run_err("spawn 1000000").await;
+    assert_starts_with(&error, "spawn: not enough memory: 1000000 more nodes would need about ");
+    let error = network.run_err(&format!("kill {}", PeerId::random())).await;
+    assert_ends_with(&error, "is not a node of this demo network");
+
+    assert_eq!(network.run_ok("kill n3-n5").await, "stopped n3-n5");
+    assert_eq!(network.run_err("kill n4").await, "kill: n4 is not running");
+    assert_eq!(network.run_err("be n4").await, "be n4: n4 is not running: run `restart n4` first");
+    assert_eq!(
+        network.run_ok("kill --silent n4-n6").await,
+        "n6 no longer responds, but keeps its connections open; n4-n5 were not running"
+    );
+    assert_eq!(network.demo.borrow().living().count(), 26);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn switching_back_to_a_node_restores_its_state() {
+    let Session { task, mut observed, mut demo, mut commands } = common::start(session::Config::Demo(demo_config(60)));
+    let resolve_peer = |name: &str| name.parse().map_or(NameMatch::None, NameMatch::One);
+    let mut submit = |line: &str| {
+        let command = parse(line, &resolve_peer).expect("the command should be valid");
+        commands.give(line.to_owned(), command).expect("the inbox should have room")
+    };
+
+    // Run a query on n0.
+    let mut n0 = observed.borrow_and_update().clone();
+    n0.wait_for(|state| state.buckets.entries() > 0).await.expect("n0 should start");
+    submit("put a hello");
+    let has_finished_query = |state: &State| state.queries.iter().any(|query| query.finished.is_some());
+    n0.wait_for(|state| has_finished_query(state)).await.expect("the put should finish");
+    let n0_peer = n0.borrow().session.peer;
+
+    // n7 starts with an empty history.
+    submit("be n7");
+    observed.changed().await.expect("n7 should be selected");
+    let mut n7 = observed.borrow_and_update().clone();
+    n7.wait_for(|state| state.buckets.entries() > 0).await.expect("n7 should send a snapshot");
+    assert_eq!(n7.borrow().session.peer, demo.borrow().nodes[7].peer);
+    assert_eq!(n7.borrow().queries.len(), 0);
+    submit("get a");
+    n7.wait_for(|state| state.queries.iter().any(|query| query.verdict.is_some()))
+        .await
+        .expect("the get should finish");
+
+    // n0 still has its earlier query.
+    submit("be n0");
+    observed.changed().await.expect("n0 should be selected again");
+    let mut n0_again = observed.borrow_and_update().clone();
+    assert_eq!(n0_again.borrow().session.peer, n0_peer);
+    let succeeded = |query: &Query| query.verdict.clone().map(|verdict| verdict.is_ok());
+    let outcomes: Vec<_> = n0_again.borrow().queries.iter().map(succeeded).collect();
+    assert_eq!(outcomes, [Some(true)]);
+
+    let n0_query = n0_again.borrow().queries.iter().next().map(|query| query.id);
+    let n7_query = n7.borrow().queries.iter().next().map(|query| query.id);
+    assert_ne!(n0_query, n7_query, "query IDs should be unique within a session");
+
+    // Restarting n7 clears its history.
+    submit("restart n7");
+    let reports_restart =
+        |state: &State| state.notices.newest_first().any(|notice| notice.what.said().starts_with("restarting n7 "));
+    n0_again.wait_for(|state| reports_restart(state)).await.expect("the restart should be reported");
+    demo.wait_for(|demo| demo.nodes[7].life == Life::Alive).await.expect("n7 should run again");
+    submit("be n7");
+    observed.changed().await.expect("n7 should be selected again");
+    let mut restarted = observed.borrow_and_update().clone();
+    restarted.wait_for(|state| !state.listening.is_empty()).await.expect("n7 should send a snapshot");
+    assert_eq!(restarted.borrow().queries.iter().filter(|query| query.is_commanded()).count(), 0);
+
+    drop(commands);
+    task.await.expect("the session panicked").expect("the session failed");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn truth_lists_closest_nodes_and_holders() {
+    let mut network = Watched::demo_with(demo_config(200)).await;
+    let local_peer = network.state.session.peer;
+
+    network.run_ok("put greeting hello").await;
+    let truth = last_query_truth(&network);
+
+    let target = Position::of(b"greeting");
+    let mut closest: Vec<PeerId> = network.demo.borrow().nodes.iter().map(|node| node.peer).collect();
+    closest.retain(|peer| *peer != local_peer);
+    closest.sort_by_key(|peer| Position::of_peer(peer).distance(&target));
+    closest.truncate(20);
+    assert_eq!(truth.closest, closest);
+
+    let acknowledged = last_query(&network).stored.clone();
+    let remote_holders: BTreeSet<PeerId> = truth.holders.iter().copied().filter(|peer| *peer != local_peer).collect();
+    assert_eq!(remote_holders, acknowledged, "exactly the peers that acknowledged the value should hold it");
+    assert!(truth.holders.contains(&local_peer), "the publisher should hold the value too");
+
+    // Stopped nodes count neither as holders nor as closest nodes.
+    let killed: Vec<PeerId> = acknowledged.iter().copied().take(8).collect();
+    let killed_ids: Vec<String> = killed.iter().map(|peer| peer.to_base58()).collect();
+    network.run_ok(&format!("kill {}", killed_ids.join(" "))).await;
+    network.run_ok("get greeting").await;
+    let truth = last_query_truth(&network);
+    assert_eq!(truth.holders.iter().filter(|peer| **peer != local_peer).count(), 12);
+    for peer in killed {
+        assert!(!truth.closest.contains(&peer), "the stopped node {peer} is listed as closest");
+    }
+
+    network.run_ok("provide talk").await;
+    let recipient_count = last_query(&network).stored.len();
+    let holder_count = last_query_truth(&network).holders.len();
+    assert_eq!(holder_count, recipient_count + 1, "the query should finish only after all announcements have arrived");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn kill_holders_works_immediately_after_provide() {
+    let mut network = Watched::demo(60, |config| config.k = 8).await;
+    // The latency delays the announcements.
+    network.run_ok("latency 100ms").await;
+
+    for i in 0..2 {
+        network.run_ok(&format!("provide talk{i}")).await;
+        network.run_ok("kill holders:2").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deselected_node_does_not_report_finished_queries() {
+    let mut network = Watched::demo(60, |config| config.k = 8).await;
+    network.run_ok("latency 100ms").await;
+    network.type_line("provide talk").await;
+    let is_announcement = |event: &Event| {
+        matches!(event, Event::Node(NodeEvent::Rpc(Rpc { kind: RpcKind::AddProvider, phase: Phase::Asked { .. }, .. })))
+    };
+    network.until(is_announcement).await;
+
+    network.type_line("be n5").await;
+    network.until(|event| matches!(event, Event::Looking { .. })).await;
+    network.events.clear();
+    network.wait(Duration::from_secs(1)).await;
+
+    let finished = network.events.iter().find(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. })));
+    assert!(finished.is_none(), "the deselected node reported {finished:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restarted_node_rejoins_with_empty_store() {
+    let mut network = Watched::demo_with(demo_config(100)).await;
+    network.run_ok("put a 1").await;
+    let holder = last_query_truth(&network).holders[0];
+    let index = network.demo.borrow().number(&holder).expect("the holder should be a demo node");
+
+    network.run_ok(&format!("kill n{index}")).await;
+    assert_eq!(network.demo.borrow().nodes[index].life, Life::Dead);
+    let holders: Vec<usize> = network.demo.borrow().holders(Holding::Value, &key("a")).collect();
+    assert!(!holders.contains(&index), "n{index} is still in {holders:?}");
+
+    network.run_ok(&format!("restart n{index}")).await;
+    network.until_demo(|demo| demo.nodes[index].life == Life::Alive && demo.nodes[index].table >= 20).await;
+    assert_eq!(network.demo.borrow().nodes[index].peer, holder, "the node should keep its identity");
+    assert_eq!(network.demo.borrow().nodes[index].holds, 0, "the node's store should be empty");
+
+    network.run_ok(&format!("be n{index}")).await;
+    network.run_ok("get a").await;
+}
+
+/// A demo node does not actually start until it is first contacted, but users must not notice that.
+#[tokio::test(flavor = "multi_thread")]
+async fn uncontacted_nodes_count_as_running() {
+    let mut network = Watched::demo_with(demo_config(2_000)).await;
+    {
+        let demo = network.demo.borrow();
+        assert_eq!(demo.living().count(), 2_000);
+        assert_eq!(demo.count(Life::Alive), 2_000);
+        assert!(all_nodes_know_k_peers(&demo));
+    }
+
+    assert_eq!(network.run_ok("kill n1000-n1999").await, "stopped n1000-n1999");
+    assert_starts_with(&network.run_ok("put a 1").await, "put a: acknowledged by 20 of 20 peers");
+
+    let table_size = network.demo.borrow().nodes[7].table;
+    select_node(&mut network, 7).await;
+    assert_eq!(network.state.buckets.entries(), table_size);
+    assert_ends_with(&network.run_err("be n1000").await, "run `restart n1000` first");
+}
+
+/// An idle node may be put to sleep, but users must not notice that.
+#[tokio::test(flavor = "multi_thread")]
+async fn idle_nodes_keep_request_counts_and_routing_tables() {
+    let mut config = demo_config(300);
+    // On a busy machine, a shorter timeout would close connections before their first request.
+    config.node.policy.idle = Duration::from_secs(1);
+    let mut network = Watched::demo_with(config).await;
+    let sizes_before = table_sizes(&network);
+
+    network.run_ok("closest a").await;
+    network.until_demo(|demo| demo.nodes.iter().all(|node| node.connections == 0)).await;
+    network.wait(Duration::from_secs(4)).await;
+
+    assert_ends_with(&network.run_ok("put a 1").await, "Stored at 20 of the true 20 closest nodes");
+    assert_eq!(table_sizes(&network), sizes_before);
+    assert_eq!(network.demo.borrow().count(Life::Alive), 300);
+
+    let served: Vec<u64> = network.demo.borrow().nodes.iter().map(|node| node.served).collect();
+    let busiest = (0..served.len()).max_by_key(|index| served[*index]).expect("the network is not empty");
+    select_node(&mut network, busiest).await;
+    assert_eq!(network.state.requests.served(), served[busiest]);
+    assert_eq!(network.state.buckets.entries(), table_sizes(&network)[busiest]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn spawned_nodes_join_the_network() {
+    let mut network = Watched::demo_with(demo_config(60)).await;
+
+    assert_eq!(network.run_ok("spawn 5").await, "starting n60-n64, which join by bootstrapping, 50 per second");
+    network.until_demo(|demo| (60..65).all(|node_index| demo.nodes[node_index].table >= 20)).await;
+
+    network.run_ok("be n64").await;
+    network.run_ok("put from-a-newcomer x").await;
+}
+
+/// By default, libp2p-kad would bootstrap a second time, because the node initially knows too few peers.
+#[tokio::test(flavor = "multi_thread")]
+async fn joining_node_bootstraps_only_once() {
+    let mut network = Watched::demo_with(demo::Config { latency: Duration::from_millis(20), ..demo_config(60) }).await;
+    network.run_ok("spawn 1").await;
+
+    // Select the new node while its first lookup is still running.
+    network.until_demo(|demo| demo.nodes.len() == 61 && demo.nodes[60].table >= 20).await;
+    network.run_ok("be n60").await;
+
+    // A second bootstrap would start after half a second.
+    assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "the node bootstrapped again");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn network_forms_by_bootstrapping() {
+    let mut network = Watched::demo_with(demo::Config { join: true, ..demo_config(24) }).await;
+
+    network.until_demo(|demo| !demo.is_building() && all_nodes_know_k_peers(demo)).await;
+
+    network.run_ok("put a 1").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nodes_with_plain_policy_join_and_find_values() {
+    let mut config = demo_config(24);
+    config.node.policy = Policy::PLAIN;
+    let mut network = Watched::demo_with(config).await;
+    network.until_demo(|demo| !demo.is_building() && all_nodes_know_k_peers(demo)).await;
+
+    network.run_ok("put a 1").await;
+    network.run_ok("be n23").await;
+    network.run_ok("get a").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn partitioned_node_finds_nothing_until_healed() {
+    let mut config = demo_config(40);
+    // Query many peers at once, because each request takes ten seconds to time out.
+    config.node.alpha = 20;
+    let mut network = Watched::demo_with(config).await;
+
+    assert_eq!(network.run_ok("partition n0").await, "n0 is cut off from all other nodes: `heal` reconnects them");
+    network.assert_fails("closest nowhere", "No response ").await;
+
+    network.run_ok("heal").await;
+    network.run_ok("closest nowhere").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn networks_with_same_seed_are_isolated_from_each_other() {
+    let mut first = Watched::demo_with(demo_config(40)).await;
+    let mut second = Watched::demo_with(demo_config(40)).await;
+
+    first.run_ok("put secret x").await;
+    second.assert_fails("get secret", "not found").await;
+
+    first.run_ok("loss 100").await;
+    second.run_ok("put public x").await;
+    assert_eq!(second.demo.borrow().holders(Holding::Value, &key("secret")).count(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn holders_selector_uses_key_of_last_query() {
+    let mut network = Watched::demo_with(demo_config(60)).await;
+    assert_eq!(
+        network.run_err("kill holders:10").await,
+        "kill: holders:10 selects nodes by the key of the last query: run a query first"
+    );
+    assert_starts_with(&network.run_err("be far:1").await, "be: far:1 selects nodes by the key");
+
+    // Announcements are not acknowledged, so wait until this node and at least two others have the record.
+    network.run_ok("provide talk").await;
+    network.until_demo(|demo| demo.holders(Holding::Provider, &key("talk")).count() > 2).await;
+    let error = network.run_err("kill holders:60").await;
+    assert_starts_with(&error, "kill: only ");
+    assert_contains(&error, " know a provider of talk");
+
+    network.run_ok("put greeting hello").await;
+    let initial_holders = other_holders(&network, "greeting");
+    network.run_ok("kill holders:10").await;
+    let survivors = other_holders(&network, "greeting");
+    assert_eq!(survivors.len() + 10, initial_holders.len());
+    assert!(survivors.is_subset(&initial_holders), "{survivors:?} is not a subset of {initial_holders:?}");
+    assert_eq!(network.demo.borrow().living().count(), 50);
+    assert_eq!(
+        network.run_err("kill holders:60").await,
+        format!("kill: only {} other nodes hold greeting", survivors.len())
+    );
+
+    // The selector never picks the selected node, even if that node is a holder.
+    select_node_by(&mut network, "holders:1").await;
+    let selected = network.demo.borrow().number(&network.state.session.peer).expect("a demo node should be selected");
+    let others = other_holders(&network, "greeting");
+    assert!(survivors.contains(&selected), "n{selected} is not in {survivors:?}");
+    assert!(!others.contains(&selected), "n{selected} is in {others:?}");
+
+    network.run_ok(&format!("kill holders:{}", others.len())).await;
+    assert_eq!(network.demo.borrow().nodes[selected].life, Life::Alive);
+    for line in ["kill holders:1", "kill holders:half"] {
+        assert_eq!(network.run_err(line).await, "kill: no other node holds greeting", "{line}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn half_closest_and_far_selectors_pick_expected_nodes() {
+    let mut network = Watched::demo_with(demo_config(60)).await;
+    let local_peer = network.state.session.peer;
+    let target = Position::of(b"greeting");
+    network.run_ok("put greeting hello").await;
+
+    let holder_count = other_holders(&network, "greeting").len();
+    network.run_ok("kill holders:half").await;
+    assert_eq!(other_holders(&network, "greeting").len(), holder_count / 2);
+
+    let closest = network.demo.borrow().closest(&target, 2, Some(&local_peer));
+    network.run_ok("kill closest:2").await;
+    for node_index in closest {
+        assert_eq!(network.demo.borrow().nodes[node_index].life, Life::Dead, "n{node_index}");
+    }
+
+    let holders = other_holders(&network, "greeting");
+    let demo = network.demo.borrow().clone();
+    let (_, farthest) = demo
+        .living()
+        .filter(|(node_index, node)| node.peer != local_peer && !holders.contains(node_index))
+        .max_by_key(|(_, node)| node.position.distance(&target))
+        .expect("some nodes should lack the value");
+    select_node_by(&mut network, "far:1").await;
+    assert_eq!(network.state.session.peer, farthest.peer);
+
+    let error = network.run_err("kill far:60").await;
+    assert_starts_with(&error, "kill: only ");
+    assert_ends_with(&error, " other running nodes lack greeting");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn churn_is_reproducible_and_keeps_node_count() {
+    let stopped_by_churn = async || {
+        let mut network = Watched::demo_with(demo_config(60)).await;
+        network.run_ok("churn 600").await;
+
+        let mut stopped = Vec::new();
+        while stopped.len() < 15 {
+            if let Event::NodeStopped { name, .. } = network.until(|_| true).await {
+                stopped.push(name);
+            }
+        }
+
+        network.run_ok("churn off").await;
+        network.until_demo(|demo| demo.living().count() == 60).await;
+        assert!(!stopped.iter().any(|name| name == "n0"), "the selected node should keep running: {stopped:?}");
+        stopped
+    };
+
+    let first_run = stopped_by_churn().await;
+    let second_run = stopped_by_churn().await;
+
+    assert_eq!(first_run, second_run);
+}
+
+/// Asserts that each bucket of the selected node is as full as possible, and contains only peers with its prefix
+/// length.
+fn assert_buckets_are_valid(network: &Watched, node_index: usize) {
+    let demo = network.demo.borrow();
+    let buckets = &network.state.buckets;
+    let local_position = network.state.position;
+
+    for cpl in 0..buckets.depth() {
+        let Some(bucket) = buckets.get(cpl) else { continue };
+        let candidates = demo.nodes.iter().filter(|node| node.position.common_prefix(&local_position) == cpl).count();
+        assert_eq!(bucket.entries.len(), candidates.min(20), "n{node_index}, CPL {cpl}");
+
+        for entry in &bucket.entries {
+            let entry_index = demo.number(&entry.peer).expect("every entry should be a demo node");
+            assert_eq!(demo.nodes[entry_index].position.common_prefix(&local_position), cpl);
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn initial_tables_are_valid_and_lookups_find_closest_nodes() {
+    let mut network = Watched::demo_with(demo_config(300)).await;
+    network.until_demo(all_nodes_know_k_peers).await;
+
+    assert_buckets_are_valid(&network, 0);
+    for node_index in [17, 299] {
+        network.run_ok(&format!("be n{node_index}")).await;
+        network.wait_for_routing_table().await;
+        assert_buckets_are_valid(&network, node_index);
+    }
+
+    let mut found = 0;
+    let mut expected = 0;
+    for i in 0..30 {
+        network.run_ok(&format!("closest \"random {i}\"")).await;
+        let query = last_query(&network);
+        assert_eq!(query.kind, Kind::Closest);
+
+        let truth = last_query_truth(&network);
+        found += truth.closest.iter().filter(|peer| query.outcome.closest.contains(peer)).count();
+        expected += truth.closest.len();
+    }
+    assert!(found * 100 >= expected * 99, "only {found} of the {expected} true closest nodes were found");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn external_node_joins_demo_network_over_tcp() {
+    let mut network = Watched::demo_with(tcp_demo_config(20)).await;
+    let mut external = Watched::lonely(|config| config.peers = vec![network.address()]).await;
+    external.until_table(10).await;
+
+    network.run_ok("put a 1").await;
+    let result = external.run_ok("get a").await;
+    assert!(result.contains("found at 20 peers") || result.contains("found here and at"), "{result}");
+
+    external.run_ok("put b 2").await;
+    network.run_ok("be n7").await;
+    network.wait_for_routing_table().await;
+    network.run_ok("get b").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn external_node_is_listed_as_guest_and_not_scored() {
+    let mut network = Watched::demo_with(tcp_demo_config(20)).await;
+    let mut external = Watched::lonely(|config| config.peers = vec![network.address()]).await;
+    let guest_id = external.state.session.peer;
+    network.until(|event| matches!(event, Event::GuestJoined { peer, .. } if *peer == guest_id)).await;
+    external.until_table(10).await;
+
+    let find_guest = format!("closest {guest_id}");
+    network.assert_succeeds(&find_guest, "Found 19 of the true 19 closest demo nodes").await;
+    {
+        let demo = network.demo.borrow();
+        let (_, guest) = demo.guests.iter().find(|(peer, _)| **peer == guest_id).expect("the guest should be listed");
+        assert_starts_with(guest.agent.as_ref().expect("the guest should be identified"), "kadscope/");
+        assert!(!guest.is_gone);
+        assert_eq!(
+            guest.address,
+            without_peer(external.address()),
+            "expected the listen address, not the source address"
+        );
+        assert_eq!(demo.guests.iter().len(), 1, "demo nodes should not count as guests");
+    }
+
+    // Keep looking up the stopped guest until the network notices that it has left.
+    drop(external);
+    let has_left = |event: &Event| matches!(event, Event::GuestLeft { peer, .. } if *peer == guest_id);
+    while !network.events.iter().any(has_left) {
+        network.line(&find_guest).await;
+    }
+    assert_eq!(network.demo.borrow().guests.present().count(), 0);
+}
+
+/// What the demo network reports about a node.
+#[derive(Debug, PartialEq)]
+struct NodeStats {
+    life: Life,
+    connections: usize,
+    table_size: usize,
+    record_count: usize,
+    requests_served: u64,
+}
+
+fn all_node_stats(network: &Watched) -> Vec<NodeStats> {
+    let demo = network.demo.borrow();
+    demo.nodes
+        .iter()
+        .map(|node| NodeStats {
+            life: node.life,
+            connections: node.connections,
+            table_size: node.table,
+            record_count: node.holds,
+            requests_served: node.served,
+        })
+        .collect()
+}
+
+/// The detailed state of the selected node.
+#[derive(Debug, PartialEq)]
+struct NodeDetails {
+    connected_peers: BTreeSet<PeerId>,
+    routing_table: BTreeSet<PeerId>,
+    /// Those of the requested keys for which the node holds a value.
+    held_keys: Vec<&'static str>,
+}
+
+fn selected_node_details(network: &Watched, keys: &[&'static str]) -> NodeDetails {
+    let demo = network.demo.borrow();
+    let selected = demo.number(&network.state.session.peer).expect("a demo node should be selected");
+    let is_held = |name: &&str| demo.holders(Holding::Value, &key(name)).any(|holder| holder == selected);
+    let connected = network.state.peers.iter().filter(|peer| peer.status == Status::Connected);
+
+    NodeDetails {
+        connected_peers: connected.map(|peer| peer.id).collect(),
+        routing_table: network.table(),
+        held_keys: keys.iter().copied().filter(is_held).collect(),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn selecting_an_idle_node_does_not_change_it() {
+    let keys = ["a", "b", "c"];
+    let mut network = Watched::demo_with(demo_config_without_idle_timeout(60)).await;
+    for key in keys {
+        network.run_ok(&format!("put {key} value")).await;
+    }
+
+    // Wait until both ends of each connection and all 21 copies of each value have been reported.
+    let is_settled = |demo: &DemoNetwork| {
+        let connection_ends: usize = demo.nodes.iter().map(|node| node.connections).sum();
+        let record_count: usize = demo.nodes.iter().map(|node| node.holds).sum();
+        connection_ends == 2 * demo.nodes[0].connections && record_count == keys.len() * 21
+    };
+    network.until_demo(is_settled).await;
+    let stats_before = all_node_stats(&network);
+    assert!(stats_before[7].connections > 0, "n0 should have queried n7");
+
+    select_node(&mut network, 7).await;
+    assert_eq!(all_node_stats(&network), stats_before);
+    let details = selected_node_details(&network, &keys);
+    assert_eq!(details.connected_peers.len(), stats_before[7].connections);
+    assert_eq!(details.routing_table.len(), stats_before[7].table_size);
+
+    network.wait(Duration::from_secs(1)).await;
+    assert_eq!(selected_node_details(&network, &keys), details);
+
+    select_node(&mut network, 0).await;
+    assert_eq!(all_node_stats(&network), stats_before);
+
+    select_node(&mut network, 7).await;
+    assert_eq!(selected_node_details(&network, &keys), details);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn selecting_a_node_does_not_change_later_network_state() {
+    // The network is small enough for every lookup to query all nodes.
+    const NODE_COUNT: usize = 20;
+
+    let keys = ["a", "b", "c", "d"];
+    let mut final_states = Vec::new();
+    for visit_other_node in [false, true] {
+        let mut network = Watched::demo_with(demo_config_without_idle_timeout(NODE_COUNT)).await;
+        for line in ["put a 1", "put b 2", "provide talk"] {
+            network.run_ok(line).await;
+        }
+
+        if visit_other_node {
+            select_node(&mut network, 7).await;
+            network.wait(Duration::from_secs(1)).await;
+            select_node(&mut network, 0).await;
+        }
+
+        for line in ["get a", "put c 3", "providers talk", "put d 4"] {
+            network.run_ok(line).await;
+        }
+        network.until_demo(|demo| demo.holders(Holding::Provider, &key("talk")).count() == NODE_COUNT).await;
+
+        let mut details = vec![selected_node_details(&network, &keys)];
+        let stats = all_node_stats(&network);
+        for node_index in 1..NODE_COUNT {
+            select_node(&mut network, node_index).await;
+            details.push(selected_node_details(&network, &keys));
+        }
+        final_states.push((stats, details));
+    }
+
+    assert_eq!(final_states[0], final_states[1]);
 }

@@ -1,12 +1,14 @@
-//! Checks of README.md and docs/: tables of codes that match the program, links that lead somewhere, and examples that
-//! are valid. `KADSCOPE_BLESS=1 cargo test --test suite docs` rewrites the tables.
+//! Checks README.md and the manual: links must resolve, examples must be valid, and the tables of codes must match the
+//! program.
+//!
+//! `KADSCOPE_BLESS=1 cargo test --test suite docs` regenerates the tables.
 
 mod services;
 
 use std::{
     env,
-    fmt::Write,
-    fs,
+    fmt::Write as _,
+    fs, mem,
     path::{Path, PathBuf},
     process::Command,
 };
@@ -20,259 +22,336 @@ use kadscope_tap::{Key, Position};
 
 use crate::common::skip;
 
+/// A Markdown file of the documentation.
 struct Page {
     path: PathBuf,
     text: String,
 }
 
-/// Returns README.md, CONTRIBUTING.md and the pages under docs/.
-fn pages() -> Vec<Page> {
-    let top = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let docs =
-        fs::read_dir(top.join("docs")).expect("docs/ exists").map(|entry| entry.expect("a readable entry").path());
-    let paths = ["README.md", "CONTRIBUTING.md"].into_iter().map(|name| top.join(name)).chain(docs);
-    paths
-        .filter(|path| path.extension().is_some_and(|extension| extension == "md"))
-        .map(|path| Page { text: read(&path), path })
-        .collect()
-}
-
-fn read(path: &Path) -> String {
-    fs::read_to_string(path).expect("pages are text").replace("\r\n", "\n")
+/// A line of example code in a page.
+struct CodeLine<'a> {
+    /// The line number, starting at 1.
+    number: usize,
+    text: &'a str,
 }
 
 impl Page {
+    fn load(path: PathBuf) -> Self {
+        let text = fs::read_to_string(&path).expect("failed to read the page").replace("\r\n", "\n");
+        Self { path, text }
+    }
+
     fn name(&self) -> String {
         self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// Returns the lines inside code blocks of this language, with their numbers.
-    fn code(&self, language: &str) -> Vec<(usize, &str)> {
-        let mut inside = None;
-        let mut found = Vec::new();
-        for (number, line) in self.text.lines().enumerate() {
-            match (line.trim_start().strip_prefix("```"), inside) {
-                (Some(opened), None) => inside = Some(opened.trim()),
-                (Some(_), Some(_)) => inside = None,
-                (None, Some(opened)) if opened == language => found.push((number + 1, line.trim())),
-                (None, _) => {}
+    /// Returns the lines of all code blocks in the given language.
+    fn code_block_lines(&self, language: &str) -> Vec<CodeLine<'_>> {
+        let mut current_language = None;
+        let mut lines = Vec::new();
+        for (number, line) in (1..).zip(self.text.lines()) {
+            if let Some(info_string) = line.trim_start().strip_prefix("```") {
+                current_language = match current_language {
+                    None => Some(info_string.trim()),
+                    Some(_) => None,
+                };
+            } else if current_language == Some(language) {
+                lines.push(CodeLine { number, text: line.trim() });
             }
         }
-        found
+        lines
     }
 
-    /// Returns the commands for a shell that stand in a text or table, with the numbers of their lines. Names such as
-    /// `kadscope run` are left out, and commands with a word to fill in, such as NAME.
-    fn commands_in_text(&self) -> Vec<(usize, &str)> {
-        let is_filled_in =
-            |word: &str| word.contains('…') || word.len() > 1 && word.bytes().all(|b| b.is_ascii_uppercase());
-        let mut found = Vec::new();
-        for (number, line) in self.text.lines().enumerate() {
-            let codes = line.split('`').skip(1).step_by(2).filter(|code| code.starts_with("kadscope "));
-            let whole = codes.filter(|code| code.split(' ').count() > 2 && !code.split(' ').any(is_filled_in));
-            found.extend(whole.map(|code| (number + 1, code)));
+    /// Returns the complete shell commands that appear as inline code. This excludes bare subcommands such as
+    /// `kadscope run`, and commands with a placeholder.
+    fn inline_commands(&self) -> Vec<CodeLine<'_>> {
+        let mut commands = Vec::new();
+        for (number, line) in (1..).zip(self.text.lines()) {
+            let code_spans = line.split('`').skip(1).step_by(2);
+            for text in code_spans.filter(|span| span.starts_with("kadscope ")) {
+                let words: Vec<&str> = text.split(' ').collect();
+                if words.len() > 2 && !words.into_iter().any(is_placeholder) {
+                    commands.push(CodeLine { number, text });
+                }
+            }
         }
-        found
+        commands
     }
 
-    /// Returns the anchors of its headings, as web pages of repositories name them.
-    fn anchors(&self) -> Vec<String> {
-        let headings = self.text.lines().filter(|line| line.starts_with('#')).map(|line| line.trim_start_matches('#'));
-        headings
-            .map(|heading| {
-                let kept = heading.trim().chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_'));
-                kept.collect::<String>().to_lowercase().replace(' ', "-")
-            })
-            .collect()
+    /// Returns the target of every Markdown link.
+    fn link_targets(&self) -> impl Iterator<Item = &str> {
+        self.text.match_indices("](").map(|(start, opening)| {
+            let rest = &self.text[start + opening.len()..];
+            rest.split_once(')').map_or(rest, |(target, _)| target)
+        })
+    }
+
+    fn has_anchor(&self, anchor: &str) -> bool {
+        self.text.lines().filter(|line| line.starts_with('#')).any(|heading| heading_anchor(heading) == anchor)
     }
 }
 
+/// Loads README.md, CONTRIBUTING.md and all pages of the manual.
+fn load_pages() -> Vec<Page> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut paths = vec![root.join("README.md"), root.join("CONTRIBUTING.md")];
+    for entry in fs::read_dir(root.join("docs")).expect("failed to list the manual") {
+        let path = entry.expect("failed to read a directory entry").path();
+        if path.extension().is_some_and(|extension| extension == "md") {
+            paths.push(path);
+        }
+    }
+    paths.into_iter().map(Page::load).collect()
+}
+
+fn load_page(name: &str) -> Page {
+    load_pages().into_iter().find(|page| page.name() == name).unwrap_or_else(|| panic!("{name} does not exist"))
+}
+
+/// Returns whether a word stands for something that the reader must fill in, such as `NAME` or `…`.
+fn is_placeholder(word: &str) -> bool {
+    word.contains('…') || (word.len() > 1 && word.bytes().all(|byte| byte.is_ascii_uppercase()))
+}
+
+/// Returns the anchor that GitHub generates for a heading.
+fn heading_anchor(heading: &str) -> String {
+    let mut title = heading.trim_start_matches('#').trim().to_owned();
+    title.retain(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_'));
+    title.to_lowercase().replace(' ', "-")
+}
+
+#[track_caller]
+fn assert_no_errors(errors: &[String]) {
+    assert!(errors.is_empty(), "\n{}", errors.join("\n"));
+}
+
 #[test]
-fn links_lead_to_pages_and_headings() {
-    let pages = pages();
-    let mut faults = Vec::new();
+fn links_point_to_existing_files_and_headings() {
+    let pages = load_pages();
+    let mut errors = Vec::new();
+
     for page in &pages {
-        for (at, _) in page.text.match_indices("](") {
-            let target = page.text[at + 2..].split(')').next().unwrap_or_default();
+        for target in page.link_targets() {
             if target.contains("://") || target.starts_with("mailto:") {
                 continue;
             }
-            let (file, heading) = target.split_once('#').unwrap_or((target, ""));
+
+            let (file, anchor) = target.split_once('#').unwrap_or((target, ""));
             let path = if file.is_empty() { page.path.clone() } else { page.path.with_file_name("").join(file) };
             let Ok(path) = path.canonicalize() else {
-                faults.push(format!("{}: no file {file}", page.name()));
+                errors.push(format!("{}: no file {file}", page.name()));
                 continue;
             };
-            let linked = pages.iter().find(|page| page.path.canonicalize().is_ok_and(|known| known == path));
-            if !heading.is_empty() && !linked.is_some_and(|linked| linked.anchors().iter().any(|one| one == heading)) {
-                faults.push(format!("{}: no heading for {target}", page.name()));
+
+            let linked_page = pages.iter().find(|page| page.path.canonicalize().is_ok_and(|other| other == path));
+            if !anchor.is_empty() && !linked_page.is_some_and(|page| page.has_anchor(anchor)) {
+                errors.push(format!("{}: no heading for {target}", page.name()));
             }
         }
     }
-    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
+
+    assert_no_errors(&errors);
 }
 
-/// Splits a line into commands and their words as a shell does, up to a comment.
-fn shell_commands(line: &str) -> Vec<Vec<String>> {
-    let (mut commands, mut word, mut quote) = (vec![Vec::new()], None::<String>, None);
-    let mut characters = line.chars();
-    while let Some(character) = characters.next() {
-        let command = commands.last_mut().expect("there is always one");
-        match (character, quote) {
-            (_, Some(open)) if character == open => quote = None,
+#[test]
+fn python_example_computes_same_prefix_length_as_kadscope() {
+    const ED25519_PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
+    const SECP256K1_PEER: &str = "16Uiu2HAm3U9x8hKUFqvvbmU6hmWGnTeZBWwUfprfKrtZfUD9BzHB";
+    const RSA_PEER: &str = "QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN";
+
+    let page = load_page("learn.md");
+    let (_, rest) = page.text.split_once("```python\n").expect("the page should have a Python example");
+    let program = rest.split("```").next().unwrap_or_default();
+
+    for peer in [ED25519_PEER, SECP256K1_PEER, RSA_PEER] {
+        let Ok(output) = Command::new("python3").args(["-c", program, "greeting", peer]).output() else {
+            skip("there is no python3");
+            return;
+        };
+
+        let peer_id: PeerId = peer.parse().expect("valid peer ID");
+        let cpl = Key::new("greeting").position().common_prefix(&Position::of_peer(&peer_id));
+        assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), cpl.to_string(), "{peer}: {output:?}");
+    }
+}
+
+/// Splits a line into commands and their words like a shell does, ignoring a trailing comment.
+fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
+    let mut commands = Vec::new();
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut open_quote = None;
+
+    let mut chars = line.chars();
+    while let Some(c) = chars.next() {
+        match (c, open_quote) {
+            (_, Some(quote)) if c == quote => open_quote = None,
             ('\'' | '"', None) => {
-                quote = Some(character);
+                open_quote = Some(c);
+                // Even empty quotes produce a word.
                 word.get_or_insert_default();
             }
-            ('\\', None | Some('"')) => word.get_or_insert_default().extend(characters.next()),
+            ('\\', None | Some('"')) => word.get_or_insert_default().extend(chars.next()),
             ('#', None) if word.is_none() => break,
-            (' ', None) => command.extend(word.take()),
+            (' ', None) => words.extend(word.take()),
+            // The file name after a redirection becomes a command of its own, which the caller ignores.
             ('|' | '&' | ';' | '>' | '<' | '(' | ')', None) => {
-                command.extend(word.take()); // the name of a file after `>` becomes a command that is not checked
-                commands.push(Vec::new());
+                words.extend(word.take());
+                commands.push(mem::take(&mut words));
             }
-            _ => word.get_or_insert_default().push(character),
+            _ => word.get_or_insert_default().push(c),
         }
     }
-    commands.last_mut().expect("there is always one").extend(word);
+
+    words.extend(word);
+    commands.push(words);
     commands
 }
 
-/// Runs the Python program of docs/learn.md.
-#[test]
-fn distance_by_hand_is_that_of_the_program() {
-    let pages = pages();
-    let learn = pages.iter().find(|page| page.name() == "learn.md").expect("the page exists");
-    let (_, program) = learn.text.split_once("```python\n").expect("it has a program");
-    let program = program.split("```").next().unwrap_or_default();
-    // Of an Ed25519, a secp256k1 and an RSA key.
-    for peer in [
-        "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN",
-        "16Uiu2HAm3U9x8hKUFqvvbmU6hmWGnTeZBWwUfprfKrtZfUD9BzHB",
-        "QmNnooDu7bfjPFoTZYxMNLWUQJyrVwtbZg5gBMjTezGAJN",
-    ] {
-        let Ok(run) = Command::new("python3").args(["-c", program, "greeting", peer]).output() else {
-            return skip("there is no python3");
-        };
-        let id = peer.parse::<PeerId>().expect("a peer ID");
-        let shared = Key::new("greeting").position().common_prefix(&Position::of_peer(&id));
-        assert_eq!(String::from_utf8_lossy(&run.stdout).trim(), shared.to_string(), "{peer}: {run:?}");
-    }
-}
-
-/// Finds a peer for each name that a prompt could know.
-fn find(_: &str) -> NameMatch {
+/// Resolves every name to a peer, since the examples may refer to any node.
+fn resolve_any_peer(_name: &str) -> NameMatch {
     NameMatch::One(PeerId::random())
 }
 
+/// Returns the errors in a shell command that runs kadscope. The program name is at `program_index`.
+fn invocation_errors(words: &[String], program_index: usize) -> Vec<String> {
+    let mut errors = Vec::new();
+    for pair in words.windows(2) {
+        if pair[0] == "-c"
+            && let Err(error) = parse(&pair[1], &resolve_any_peer)
+        {
+            errors.push(error.to_string());
+        }
+    }
+
+    // Clap reports `--help` and `--version` as errors with exit code 0.
+    if let Err(error) = cli::parse(&words[program_index..], None)
+        && error.exit_code() != 0
+    {
+        errors.push(error.to_string());
+    }
+    errors
+}
+
 #[test]
-fn examples_for_the_shell_have_valid_options() {
-    let mut faults = Vec::new();
-    let mut checked = 0;
-    for page in &pages() {
-        let mut command = String::new();
-        for (number, line) in page.code("sh").into_iter().chain(page.commands_in_text()) {
-            command.push_str(line.trim_start_matches("$ ").trim_end_matches('\\'));
-            if line.ends_with('\\') {
+fn shell_examples_have_valid_options() {
+    let mut errors = Vec::new();
+    let mut example_count = 0;
+
+    for page in &load_pages() {
+        let mut logical_line = String::new();
+        for CodeLine { number, text } in page.code_block_lines("sh").into_iter().chain(page.inline_commands()) {
+            logical_line.push_str(text.trim_start_matches("$ ").trim_end_matches('\\'));
+            if text.ends_with('\\') {
                 continue;
             }
-            for words in shell_commands(&std::mem::take(&mut command)) {
-                let Some(start) = words.iter().position(|word| word == "kadscope") else { continue };
-                checked += 1;
-                let typed = words.iter().zip(words.iter().skip(1)).filter(|(option, _)| *option == "-c");
-                faults.extend(
-                    typed
-                        .filter_map(|(_, line)| parse(line, &find).err())
-                        .map(|why| format!("{}:{number}: {why}", page.name())),
-                );
-                match cli::parse(&words[start..], None) {
-                    Err(error) if error.exit_code() != 0 => faults.push(format!("{}:{number}: {error}", page.name())),
-                    _ => {}
+
+            for words in split_shell_commands(&mem::take(&mut logical_line)) {
+                let Some(program_index) = words.iter().position(|word| word == "kadscope") else { continue };
+                example_count += 1;
+                for error in invocation_errors(&words, program_index) {
+                    errors.push(format!("{}:{number}: {error}", page.name()));
                 }
             }
         }
     }
-    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
-    assert!(checked > 20, "only {checked} examples were found");
+
+    assert_no_errors(&errors);
+    assert!(example_count > 20, "only {example_count} examples were found");
 }
 
 #[test]
-fn examples_for_the_prompt_are_valid_commands() {
-    let mut faults = Vec::new();
-    let mut checked = 0;
-    for page in &pages() {
-        for (number, line) in page.code("kadscope") {
-            if line.is_empty() || line.starts_with('#') {
+fn prompt_examples_are_valid_commands() {
+    let mut errors = Vec::new();
+    let mut example_count = 0;
+
+    for page in &load_pages() {
+        for CodeLine { number, text } in page.code_block_lines("kadscope") {
+            if text.is_empty() || text.starts_with('#') {
                 continue;
             }
-            checked += 1;
-            faults.extend(parse(line, &find).err().map(|why| format!("{}:{number}: {line}: {why}", page.name())));
+            example_count += 1;
+            if let Err(error) = parse(text, &resolve_any_peer) {
+                errors.push(format!("{}:{number}: {text}: {error}", page.name()));
+            }
         }
     }
-    assert!(faults.is_empty(), "\n{}", faults.join("\n"));
-    assert!(checked > 20, "only {checked} examples were found");
+
+    assert_no_errors(&errors);
+    assert!(example_count > 20, "only {example_count} examples were found");
 }
 
 #[test]
-fn commands_page_names_every_command() {
-    let pages = pages();
-    let page = pages.iter().find(|page| page.name() == "commands.md").expect("the page exists");
-    let (overview, _) = page.text.split_once("## Arguments").expect("it has this heading");
+fn command_overview_lists_every_command() {
+    let page = load_page("commands.md");
+    let (overview, _) = page.text.split_once("## Arguments").expect("the page should have this heading");
+
     let missing: Vec<_> =
         COMMANDS.iter().map(|spec| format!("`{}`", spec.name)).filter(|name| !overview.contains(name)).collect();
-    assert!(missing.is_empty(), "its table lacks {}", missing.join(" "));
+
+    assert!(missing.is_empty(), "the overview lacks {}", missing.join(" "));
 }
 
 #[test]
-fn tables_match_the_program() {
-    let of_today = |failure: &Failure| failure.to_string().replace(" or over WebSocket", ""); // only in older recordings
-    let failures = Failure::samples().into_iter().map(|failure| (failure.code(), of_today(&failure)));
+fn generated_tables_are_up_to_date() {
+    // The WebSocket variant of this failure occurs only in older recordings.
+    let describe_failure = |failure: &Failure| failure.to_string().replace(" or over WebSocket", "");
+    let failures = Failure::samples().into_iter().map(|failure| (failure.code(), describe_failure(&failure)));
     let outcomes = Code::ALL.iter().map(|code| (code.word(), code.about().to_owned()));
     let warnings = Warning::samples().into_iter().map(|warning| (warning.code(), warning.to_string()));
     let tables = [
-        ("failures", codes("| `failure` | for example |", failures)),
-        ("outcomes", codes("| `outcome` | means |", outcomes)),
-        ("warnings", codes("| `code` | for example |", warnings)),
+        ("failures", format_code_table("| `failure` | for example |", failures)),
+        ("outcomes", format_code_table("| `outcome` | means |", outcomes)),
+        ("warnings", format_code_table("| `code` | for example |", warnings)),
     ];
-    let mut missing: Vec<&str> = tables.iter().map(|(name, _)| *name).collect();
-    for page in pages() {
-        let mut right = page.text.clone();
-        for (name, table) in &tables {
-            if let Some(filled) = with_table(&right, name, table) {
-                right = filled;
-                missing.retain(|one| one != name);
+
+    let mut unused_markers: Vec<&str> = tables.iter().map(|(marker, _)| *marker).collect();
+    for page in load_pages() {
+        let mut expected = page.text.clone();
+        for (marker, table) in &tables {
+            if let Some(updated) = replace_table(&expected, marker, table) {
+                expected = updated;
+                unused_markers.retain(|unused| unused != marker);
             }
         }
+
         if env::var_os("KADSCOPE_BLESS").is_some() {
-            fs::write(&page.path, right).expect("pages can be written");
+            fs::write(&page.path, expected).expect("failed to write the page");
         } else {
             let name = page.name();
-            assert!(right == page.text, "{name} is outdated: run KADSCOPE_BLESS=1 cargo test --test suite docs");
+            assert!(page.text == expected, "{name} is outdated: run KADSCOPE_BLESS=1 cargo test --test suite docs");
         }
     }
-    assert!(missing.is_empty(), "no page has <!-- {} -->", missing.join(", "));
+    assert!(unused_markers.is_empty(), "no page has <!-- {} -->", unused_markers.join(", "));
 }
 
-/// Replaces the text between `<!-- name -->` and the next `<!-- end -->`; returns none if there is no such place.
-fn with_table(text: &str, name: &str, table: &str) -> Option<String> {
-    let opening = format!("<!-- {name} -->\n");
+/// Replaces the text between `<!-- marker -->` and the next `<!-- end -->`. Returns `None` if either is missing.
+fn replace_table(text: &str, marker: &str, table: &str) -> Option<String> {
+    let opening = format!("<!-- {marker} -->\n");
     let start = text.find(&opening)? + opening.len();
-    let length = text[start..].find("<!-- end -->")?;
-    Some(format!("{}\n{table}\n{}", &text[..start], &text[start + length..]))
+    let end = start + text[start..].find("<!-- end -->")?;
+    Some(format!("{}\n{table}\n{}", &text[..start], &text[end..]))
 }
 
-/// Returns a table of codes with the first sentence of their texts.
-fn codes(header: &str, rows: impl Iterator<Item = (&'static str, String)>) -> String {
+/// Formats a Markdown table of codes, each with the first sentence of its description.
+fn format_code_table(header: &str, rows: impl Iterator<Item = (&'static str, String)>) -> String {
+    let escape = |cell: &str| cell.replace('|', "\\|");
+
     let mut table = format!("{header}\n|---|---|\n");
-    for (code, text) in rows {
-        let is_end = |at: &usize| !text[at + 2..].starts_with(char::is_lowercase); // not that of "e.g. "
-        let end = text.match_indices(". ").map(|(at, _)| at).find(is_end).unwrap_or(text.len());
-        row(&mut table, &[&format!("`{code}`"), &text[..end]]);
+    for (code, description) in rows {
+        let summary = first_sentence(&description);
+        writeln!(table, "| `{}` | {} |", escape(code), escape(summary)).expect("writing to a String cannot fail");
     }
     table
 }
 
-fn row(table: &mut String, cells: &[&str]) {
-    let cells: Vec<_> = cells.iter().map(|cell| cell.replace('|', "\\|")).collect();
-    writeln!(table, "| {} |", cells.join(" | ")).expect("a text takes all");
+/// Returns the text before the first period that is followed by another sentence.
+fn first_sentence(text: &str) -> &str {
+    for (index, separator) in text.match_indices(". ") {
+        // A lowercase letter follows an abbreviation such as "e.g.".
+        if !text[index + separator.len()..].starts_with(char::is_lowercase) {
+            return &text[..index];
+        }
+    }
+    text
 }

@@ -1,5 +1,6 @@
-//! Files that kadscope writes: user data survives every kind of file and every failure.
-//! Tests that need root or a small file system are skipped without them.
+//! Tests that writing a file never destroys user data, whatever the type of the file and however the write fails.
+//!
+//! Tests that need root or a small file system are skipped where those are unavailable.
 #![cfg(unix)]
 
 use std::{
@@ -14,153 +15,204 @@ use std::{
     thread,
 };
 
-use crate::common::skip;
 use kadscope_engine::files::{self, PUBLIC, WRITE_TIMEOUT};
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_kadscope");
-/// A user and group ID other than root's.
-const OTHER_ID: u32 = 65_534;
+use crate::common::{
+    assertions::{assert_contains, assert_ends_with, assert_starts_with},
+    process::{KADSCOPE_BIN, combined_output, command_args},
+    skip,
+};
 
-/// Creates a device like `/dev/null`. Returns `None` if that is not permitted.
-pub(crate) fn null_device(folder: &Path) -> Option<PathBuf> {
-    let path = folder.join("null");
-    let made = Command::new("mknod").arg(&path).args(["c", "1", "3"]).output().is_ok_and(|made| made.status.success());
-    let is_usable = made && fs::write(&path, "").is_ok();
-    if !is_usable {
+/// The user and group ID of `nobody`.
+const NOBODY_ID: u32 = 65_534;
+
+/// Creates a device like `/dev/null` in `dir`. If that is not permitted, reports the test as skipped and returns
+/// `None`.
+pub(crate) fn null_device(dir: &Path) -> Option<PathBuf> {
+    let path = dir.join("null");
+    let mknod = Command::new("mknod").arg(&path).args(["c", "1", "3"]).output();
+    let was_created = mknod.is_ok_and(|output| output.status.success());
+
+    if was_created && fs::write(&path, "").is_ok() {
+        Some(path)
+    } else {
         skip("creating a device needs root");
+        None
     }
-    is_usable.then_some(path)
 }
 
-pub(crate) fn pipe(folder: &Path) -> PathBuf {
-    let path = folder.join("pipe");
-    assert!(Command::new("mkfifo").arg(&path).status().expect("there is mkfifo").success());
+/// Creates a named pipe in `dir`.
+pub(crate) fn pipe(dir: &Path) -> PathBuf {
+    let path = dir.join("pipe");
+    let status = Command::new("mkfifo").arg(&path).status().expect("failed to run mkfifo");
+    assert!(status.success(), "mkfifo: {status}");
     path
 }
 
-fn names(folder: &Path) -> Vec<String> {
-    let entries = fs::read_dir(folder).expect("lists").map(|entry| entry.expect("an entry").file_name());
-    let mut names: Vec<_> = entries.map(|name| name.to_string_lossy().into_owned()).collect();
+fn sorted_file_names(dir: &Path) -> Vec<String> {
+    let entries = fs::read_dir(dir).expect("failed to list the directory");
+    let mut names: Vec<_> = entries
+        .map(|entry| entry.expect("failed to read a directory entry").file_name().to_string_lossy().into_owned())
+        .collect();
     names.sort();
     names
 }
 
-fn said(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+fn read_file(path: &Path) -> String {
+    fs::read_to_string(path).unwrap_or_else(|error| panic!("failed to read {}: {error}", path.display()))
 }
 
-fn run(arguments: &[&str]) -> Output {
-    Command::new(PROGRAM).arg("run").args(arguments).stdin(Stdio::null()).output().expect("starts")
+fn set_mode(path: &Path, mode: u32) {
+    fs::set_permissions(path, fs::Permissions::from_mode(mode)).expect("failed to set permissions");
+}
+
+fn kadscope_command(args: &[&str], commands: &[&str]) -> Command {
+    let mut command = Command::new(KADSCOPE_BIN);
+    command.arg("run").args(args).args(command_args(commands)).stdin(Stdio::null());
+    command
+}
+
+fn run_kadscope(args: &[&str], commands: &[&str]) -> Output {
+    kadscope_command(args, commands).output().expect("failed to run kadscope")
 }
 
 #[test]
 fn replaced_file_keeps_permissions_and_owner() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("now.json");
-    fs::write(&path, "old, and longer").expect("writes");
-    let is_root = chown(&path, Some(OTHER_ID), Some(OTHER_ID)).is_ok();
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).expect("is the owner");
-    files::replace(&path, b"new").expect("writes");
-    let now = fs::metadata(&path).expect("is there");
-    assert_eq!((fs::read(&path).expect("is there"), now.mode() & 0o7777), (b"new".to_vec(), 0o640));
-    assert!(!is_root || (now.uid(), now.gid()) == (OTHER_ID, OTHER_ID));
-    assert_eq!(names(folder.path()), ["now.json"]);
-}
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("now.json");
+    fs::write(&path, "old, and longer").expect("failed to create the file");
+    let is_root = chown(&path, Some(NOBODY_ID), Some(NOBODY_ID)).is_ok();
+    set_mode(&path, 0o640);
 
-#[test]
-fn symlink_stays_and_its_target_is_written() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (path, dotfiles) = (folder.path().join("link"), folder.path().join("dotfiles"));
-    fs::create_dir(&dotfiles).expect("a folder");
-    symlink("dotfiles/second", &path).expect("a link");
-    symlink("history", dotfiles.join("second")).expect("a link");
-    for text in ["into a missing file", "into the same file"] {
-        files::replace(&path, text.as_bytes()).expect("writes");
-        assert_eq!(fs::read_to_string(dotfiles.join("history")).expect("is there"), text);
-        assert!(fs::symlink_metadata(&path).expect("is there").is_symlink());
+    files::replace(&path, b"new").expect("failed to replace the file");
+
+    let metadata = fs::metadata(&path).expect("the file should exist");
+    assert_eq!(read_file(&path), "new");
+    assert_eq!(metadata.mode() & 0o7777, 0o640);
+    if is_root {
+        assert_eq!(metadata.uid(), NOBODY_ID);
+        assert_eq!(metadata.gid(), NOBODY_ID);
     }
-    files::append(&path, PUBLIC, WRITE_TIMEOUT).expect("opens").write_all(b", and more").expect("writes");
-    assert!(fs::read_to_string(&path).expect("is there").ends_with("file, and more"));
-    assert_eq!(names(&dotfiles), ["history", "second"]);
+    assert_eq!(sorted_file_names(dir.path()), ["now.json"]);
 }
 
 #[test]
-fn hard_links_show_new_text() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let (one, other) = (folder.path().join("one"), folder.path().join("other"));
-    fs::write(&one, "the old text").expect("writes");
-    fs::hard_link(&one, &other).expect("another name");
-    for text in ["new", "a text that is longer than the old one"] {
-        files::replace(&one, text.as_bytes()).expect("writes");
-        assert_eq!(fs::read_to_string(&other).expect("is there"), text);
+fn writing_to_symlink_updates_its_target_and_keeps_the_link() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let link = dir.path().join("link");
+    let dotfiles = dir.path().join("dotfiles");
+    fs::create_dir(&dotfiles).expect("failed to create the directory");
+    symlink("dotfiles/second", &link).expect("failed to create the first link");
+    symlink("history", dotfiles.join("second")).expect("failed to create the second link");
+
+    for contents in ["into a missing file", "into the same file"] {
+        files::replace(&link, contents.as_bytes()).expect("failed to replace the file");
+        assert_eq!(read_file(&dotfiles.join("history")), contents);
+        assert!(fs::symlink_metadata(&link).expect("the link should exist").is_symlink());
+    }
+
+    let mut file = files::append(&link, PUBLIC, WRITE_TIMEOUT).expect("failed to open the file");
+    file.write_all(b", and more").expect("failed to append");
+    drop(file);
+    assert_ends_with(&read_file(&link), "file, and more");
+    assert_eq!(sorted_file_names(&dotfiles), ["history", "second"]);
+}
+
+#[test]
+fn replacing_a_file_updates_its_hard_links() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let original = dir.path().join("one");
+    let link = dir.path().join("other");
+    fs::write(&original, "the old text").expect("failed to create the file");
+    fs::hard_link(&original, &link).expect("failed to create the link");
+
+    for contents in ["new", "a text that is longer than the old one"] {
+        files::replace(&original, contents.as_bytes()).expect("failed to replace the file");
+        assert_eq!(read_file(&link), contents);
     }
 }
 
 #[test]
 fn device_is_written_but_not_replaced() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let Some(path) = null_device(folder.path()) else { return };
-    files::replace(&path, b"new").expect("the device accepts everything");
-    files::append(&path, PUBLIC, WRITE_TIMEOUT)
-        .expect("opens")
-        .write_all(b"new")
-        .expect("the device accepts everything");
-    assert!(fs::metadata(&path).expect("is there").file_type().is_char_device());
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let Some(path) = null_device(dir.path()) else { return };
+
+    files::replace(&path, b"new").expect("failed to write to the device");
+    let mut device = files::append(&path, PUBLIC, WRITE_TIMEOUT).expect("failed to open the device");
+    device.write_all(b"new").expect("failed to append to the device");
+    drop(device);
+
+    assert!(fs::metadata(&path).expect("the device should exist").file_type().is_char_device());
 }
 
 #[test]
-fn pipe_receives_whole_text() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = pipe(folder.path());
+fn named_pipe_receives_all_data() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = pipe(dir.path());
     let reader = thread::spawn({
         let path = path.clone();
-        move || fs::read(path).expect("reads")
+        move || fs::read(path).expect("failed to read from the pipe")
     });
-    let text = b"more than a pipe holds\n".repeat(50_000);
-    files::replace(&path, &text).expect("writes");
-    assert!(reader.join().expect("reads") == text);
-    assert!(fs::metadata(&path).expect("is there").file_type().is_fifo());
+
+    let sent = b"more than a pipe holds\n".repeat(50_000);
+    files::replace(&path, &sent).expect("failed to write to the pipe");
+
+    let received = reader.join().expect("the reader panicked");
+    assert!(received == sent, "sent {} bytes, but received {} different ones", sent.len(), received.len());
+    assert!(fs::metadata(&path).expect("the pipe should exist").file_type().is_fifo());
 }
 
 #[test]
-fn screen_saved_to_stdout_keeps_other_output() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("out");
-    let out = fs::File::create(&path).expect("writes");
-    let (put, screen) = (["-c", "put a b"], ["-c", "screen /dev/stdout"]);
-    let arguments = [&["run", "--demo", "2"][..], &put, &screen, &put].concat();
-    let status = Command::new(PROGRAM).args(arguments).stdin(Stdio::null()).stdout(out).status().expect("starts");
-    assert!(status.success());
-    let text = fs::read_to_string(&path).expect("is text");
-    assert_eq!(text.matches("ok: put a: acknowledged").count(), 2, "{text}");
-    assert!(text.contains("ok: screen: saved /dev/stdout") && text.contains("n0>"), "{text}");
+fn saving_screen_to_stdout_keeps_other_output() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("out");
+    let stdout_file = fs::File::create(&path).expect("failed to create the file");
+
+    let status = kadscope_command(&["--demo", "2"], &["put a b", "screen /dev/stdout", "put a b"])
+        .stdout(stdout_file)
+        .status()
+        .expect("failed to run kadscope");
+
+    assert!(status.success(), "{status}");
+    let stdout = read_file(&path);
+    assert_eq!(stdout.matches("ok: put a: acknowledged").count(), 2, "{stdout}");
+    assert_contains(&stdout, "ok: screen: saved /dev/stdout");
+    assert_contains(&stdout, "n0>");
 }
 
-/// Like a single file that is mounted into a container.
+/// This is the situation of a single file that is mounted into a container.
 #[test]
-fn file_in_read_only_folder_is_written() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("now.txt");
-    fs::write(&path, "old").expect("writes");
-    let mut program = Command::new(PROGRAM);
-    if chown(&path, Some(OTHER_ID), Some(OTHER_ID)).is_ok() {
-        program.uid(OTHER_ID).gid(OTHER_ID); // root may write to any folder
+fn file_in_read_only_directory_can_be_written() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("now.txt");
+    fs::write(&path, "old").expect("failed to create the file");
+
+    let mut command = kadscope_command(&["--demo", "2"], &[&format!("screen {}", path.display())]);
+    let is_root = chown(&path, Some(NOBODY_ID), Some(NOBODY_ID)).is_ok();
+    if is_root {
+        // Root could write to the directory regardless of its permissions.
+        command.uid(NOBODY_ID).gid(NOBODY_ID);
     }
-    fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o555)).expect("is the owner");
-    program.args(["run", "--demo", "2", "-c"]).arg(format!("screen {}", path.display())).stdin(Stdio::null());
-    match program.current_dir("/").output() {
-        Ok(output) => assert!(output.status.success(), "{}", said(&output)),
-        Err(error) => return skip(&format!("another user cannot run the program: {error}")),
-    }
-    assert!(fs::read_to_string(&path).expect("is there").contains("n0>"));
-    fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o755)).expect("is the owner");
-    assert_eq!(names(folder.path()), ["now.txt"]);
+    set_mode(dir.path(), 0o555);
+
+    let output = match command.current_dir("/").output() {
+        Ok(output) => output,
+        Err(error) => {
+            skip(&format!("another user cannot run the program: {error}"));
+            return;
+        }
+    };
+
+    assert!(output.status.success(), "{}", combined_output(&output));
+    assert_contains(&read_file(&path), "n0>");
+    set_mode(dir.path(), 0o755);
+    assert_eq!(sorted_file_names(dir.path()), ["now.txt"]);
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn full_disk_keeps_old_text() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn full_disk_leaves_old_contents_intact() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
     let script = r#"
         mount -t tmpfs -o size=64k none "$1" || exit 77
         cd "$1" && echo old >now.json && ln now.json linked && echo old >now.txt && head -c 57000 /dev/zero >rest
@@ -168,95 +220,119 @@ fn full_disk_keeps_old_text() {
         rm linked
         "$0" run --demo 30 -c 'put a b' -c 'export now.json'
         cat now.json now.txt; ls -A"#;
-    let output = Command::new("unshare").args(["-rm", "sh", "-c", script, PROGRAM]).arg(folder.path()).output();
-    let output = match output {
-        Ok(output) if output.status.success() => output,
-        other => return skip(&format!("no small file system can be mounted: {other:?}")),
+
+    let output = match Command::new("unshare").args(["-rm", "sh", "-c", script, KADSCOPE_BIN]).arg(dir.path()).output()
+    {
+        Ok(output) if output.status.success() => combined_output(&output),
+        failure => {
+            skip(&format!("no small file system can be mounted: {failure:?}"));
+            return;
+        }
     };
-    let said = said(&output);
-    assert_eq!(said.matches("export: cannot write now.json: No space left on device").count(), 2, "{said}");
-    assert!(said.ends_with("old\nold\nnow.json\nnow.txt\nrest\n"), "{said}");
+
+    assert_eq!(output.matches("export: cannot write now.json: No space left on device").count(), 2, "{output}");
+    assert_ends_with(&output, "old\nold\nnow.json\nnow.txt\nrest\n");
 }
 
-/// The system ends a process that exceeds its file size limit.
 #[test]
-fn process_killed_while_writing_leaves_old_text() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("now.json");
-    fs::write(&path, "old").expect("writes");
+fn process_killed_while_writing_leaves_old_contents_intact() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("now.json");
+    fs::write(&path, "old").expect("failed to create the file");
+
+    // The kernel kills a process that exceeds its file size limit.
     let script =
         format!("ulimit -c 0; ulimit -f 8; exec \"$0\" run --demo 30 -c 'put a b' -c 'export {}'", path.display());
-    let output = Command::new("sh").args(["-c", &script, PROGRAM]).output().expect("there is sh");
-    assert_eq!(output.status.code(), None, "a signal ended it: {}", said(&output));
-    assert_eq!(fs::read_to_string(&path).expect("is there"), "old");
+    let output = Command::new("sh").args(["-c", &script, KADSCOPE_BIN]).output().expect("failed to run sh");
+
+    assert_eq!(output.status.code(), None, "a signal should have killed the process: {}", combined_output(&output));
+    assert_eq!(read_file(&path), "old");
 }
 
 #[test]
 fn second_process_cannot_record_to_same_file() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("lecture.jsonl").display().to_string();
-    let mut first = Command::new(PROGRAM)
-        .args(["run", "--demo", "3", "--record", &path, "-"])
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = dir.path().join("lecture.jsonl").display().to_string();
+    let run_second_process = || run_kadscope(&["--demo", "3", "--record", &path], &["put a b"]);
+
+    let mut first_process = kadscope_command(&["--demo", "3", "--record", &path, "-"], &[])
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .spawn()
-        .expect("starts");
-    let mut lines = BufReader::new(first.stdout.take().expect("is piped")).lines();
-    assert!(lines.next().is_some(), "it prints its peer ID");
-    let output = run(&["--demo", "3", "--record", &path, "-c", "put a b"]);
-    let refused = format!("kadscope: record: cannot write {path}: a recording is being written to this file\n");
-    assert_eq!((output.status.code(), said(&output)), (Some(2), refused));
-    let mut input = first.stdin.take().expect("is piped");
-    writeln!(input, "record off\nrecord {path}\nexport {path}\nput a b").expect("it reads"); // own file again
-    drop(input);
-    let verdicts: Vec<_> = lines.map(|line| line.expect("a line")).filter(|line| line.contains("ok: ")).collect();
-    assert_eq!(verdicts.iter().filter(|line| line.starts_with("ok: ")).count(), 3, "{verdicts:?}");
-    assert!(verdicts[2].starts_with("not ok: export: cannot write "), "{verdicts:?}");
-    first.wait().expect("ends");
+        .expect("failed to start kadscope");
+    let mut stdout = BufReader::new(first_process.stdout.take().expect("stdout is piped")).lines();
+    assert!(stdout.next().is_some(), "the first process should print its peer ID");
+
+    let output = run_second_process();
+    assert_eq!(output.status.code(), Some(2));
     assert_eq!(
-        run(&["--demo", "3", "--record", &path, "-c", "put a b"]).status.code(),
-        Some(0),
-        "the file is available again"
+        combined_output(&output),
+        format!("kadscope: record: cannot write {path}: a recording is being written to this file\n")
     );
+
+    // The first process may record to its own file again, but it may not export to that file.
+    let mut stdin = first_process.stdin.take().expect("stdin is piped");
+    writeln!(stdin, "record off\nrecord {path}\nexport {path}\nput a b").expect("failed to write to stdin");
+    drop(stdin);
+    let results: Vec<_> =
+        stdout.map(|line| line.expect("failed to read stdout")).filter(|line| line.contains("ok: ")).collect();
+    assert_eq!(results.iter().filter(|line| line.starts_with("ok: ")).count(), 3, "{results:?}");
+    assert_starts_with(&results[2], "not ok: export: cannot write ");
+
+    first_process.wait().expect("failed to wait for kadscope");
+    assert_eq!(run_second_process().status.code(), Some(0), "the file should be available again");
 }
 
 #[test]
-fn pipe_without_reader_is_refused() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = pipe(folder.path()).display().to_string();
-    let reason = "no program reads from this pipe";
-    let output = run(&["--demo", "2", "--record", &path, "-c", "put a b"]);
-    assert_eq!(
-        (output.status.code(), said(&output)),
-        (Some(2), format!("kadscope: record: cannot write {path}: {reason}\n"))
-    );
-    let output = run(&["--demo", "2", "-c", &format!("export {path}"), "-c", &format!("screen {path}")]);
-    assert_eq!(said(&output).matches(reason).count(), 2, "{}", said(&output));
+fn named_pipe_without_reader_is_rejected() {
+    const REASON: &str = "no program reads from this pipe";
+
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let path = pipe(dir.path()).display().to_string();
+
+    let output = run_kadscope(&["--demo", "2", "--record", &path], &["put a b"]);
+    assert_eq!(output.status.code(), Some(2));
+    assert_eq!(combined_output(&output), format!("kadscope: record: cannot write {path}: {REASON}\n"));
+
+    let output =
+        combined_output(&run_kadscope(&["--demo", "2"], &[&format!("export {path}"), &format!("screen {path}")]));
+    assert_eq!(output.matches(REASON).count(), 2, "{output}");
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn full_stdout_is_reported() {
-    for arguments in [
+fn failure_to_write_stdout_is_reported() {
+    for args in [
         &["run", "--demo", "3", "--json", "-c", "put a b"][..],
         &["run", "--demo", "3", "-c", "put a b"],
         &["--network"],
     ] {
-        let full = fs::OpenOptions::new().write(true).open("/dev/full").expect("Linux has /dev/full");
-        let output = Command::new(PROGRAM).args(arguments).stdin(Stdio::null()).stdout(full).output().expect("starts");
-        let reason = "kadscope: cannot write to standard output: No space left on device\n";
-        assert_eq!((output.status.code(), said(&output)), (Some(1), reason.to_owned()), "{arguments:?}");
+        let full_device = fs::OpenOptions::new().write(true).open("/dev/full").expect("failed to open /dev/full");
+
+        let output = Command::new(KADSCOPE_BIN)
+            .args(args)
+            .stdin(Stdio::null())
+            .stdout(full_device)
+            .output()
+            .expect("failed to run kadscope");
+
+        assert_eq!(output.status.code(), Some(1), "{args:?}");
+        let expected = "kadscope: cannot write to standard output: No space left on device\n";
+        assert_eq!(combined_output(&output), expected, "{args:?}");
     }
 }
 
 #[cfg(target_os = "linux")]
 #[test]
-fn full_log_is_reported_once() {
-    let output = Command::new(PROGRAM)
-        .args(["run", "--demo", "3", "--log", "/dev/full", "-c", "put a b"])
+fn failure_to_write_log_is_reported_once() {
+    let output = kadscope_command(&["--demo", "3", "--log", "/dev/full"], &["put a b"])
         .env("KADSCOPE_LOG", "debug")
         .output()
-        .expect("starts");
-    let reason = "kadscope: the log is incomplete: /dev/full: No space left on device\n";
-    assert_eq!((output.status.code(), String::from_utf8_lossy(&output.stderr).as_ref()), (Some(0), reason));
+        .expect("failed to run kadscope");
+
+    assert_eq!(output.status.code(), Some(0));
+    assert_eq!(
+        String::from_utf8_lossy(&output.stderr),
+        "kadscope: the log is incomplete: /dev/full: No space left on device\n"
+    );
 }

@@ -1,92 +1,130 @@
-//! Limits and habits of other programs, imitated around real nodes.
+//! Tests against the limits and quirks of other libp2p implementations, which are simulated around real nodes.
 
 use std::sync::{
     Arc,
-    atomic::{AtomicUsize, Ordering::Relaxed},
+    atomic::{AtomicUsize, Ordering},
 };
 
-use kadscope_engine::dht::{Event, Failure, NodeEvent, PeerId, Phase, Rpc, RpcKind, without_peer};
+use kadscope_engine::dht::{Direction, Event, Failure, NodeEvent, PeerId, Phase, Rpc, RpcKind, without_peer};
 use libp2p::{identity::Keypair, multiaddr::Protocol};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::{
+    io::copy_bidirectional,
+    net::{TcpListener, TcpStream},
+};
 
 use crate::common::{
     Watched,
+    assertions::{assert_contains, assert_not_contains},
     hand::{Answer, RECORD, ScriptedPeer, field, kept_for, message, record},
-    refusing_port, says,
+    refusing_port,
 };
 
-/// Passes the first connections on to a node, and closes further ones at once. Returns its address, and how many came.
-async fn gate(to: &Watched, most: usize) -> (String, Arc<AtomicUsize>) {
-    let Some(Protocol::Tcp(port)) = to.address().iter().nth(1) else { panic!("it listens on TCP") };
-    let (listener, count) = (TcpListener::bind("127.0.0.1:0").await.expect("a port"), Arc::new(AtomicUsize::new(0)));
-    let result =
-        (format!("/ip4/127.0.0.1/tcp/{}", listener.local_addr().expect("it listens").port()), Arc::clone(&count));
-    tokio::spawn(async move {
-        while let Ok((mut from, _)) = listener.accept().await {
-            if count.fetch_add(1, Relaxed) < most {
-                let mut to = TcpStream::connect(("127.0.0.1", port)).await.expect("it listens");
-                tokio::spawn(async move { tokio::io::copy_bidirectional(&mut from, &mut to).await });
+/// A TCP proxy that forwards a limited number of connections to a node, and immediately closes any further ones.
+struct LimitingProxy {
+    /// The multiaddr of the proxy, without a peer ID.
+    address: String,
+    /// The number of incoming connections so far, including the closed ones.
+    connection_count: Arc<AtomicUsize>,
+}
+
+impl LimitingProxy {
+    async fn start(target: &Watched, max_connections: usize) -> Self {
+        let Some(Protocol::Tcp(target_port)) = target.address().iter().nth(1) else {
+            panic!("the target should listen on TCP")
+        };
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("failed to bind a port");
+        let port = listener.local_addr().expect("the listener should have an address").port();
+        let connection_count = Arc::new(AtomicUsize::new(0));
+
+        let counter = Arc::clone(&connection_count);
+        tokio::spawn(async move {
+            while let Ok((mut inbound, _)) = listener.accept().await {
+                if counter.fetch_add(1, Ordering::Relaxed) < max_connections {
+                    let mut outbound =
+                        TcpStream::connect(("127.0.0.1", target_port)).await.expect("failed to connect to the target");
+                    tokio::spawn(async move { copy_bidirectional(&mut inbound, &mut outbound).await });
+                }
             }
-        }
-    });
-    result
+        });
+
+        Self { address: format!("/ip4/127.0.0.1/tcp/{port}"), connection_count }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn existing_connection_is_used_if_second_one_is_refused() {
-    let (mut node, server) = (Watched::lonely(|_| {}).await, Watched::lonely(|_| {}).await);
-    let address = format!("{}/p2p/{}", gate(&server, 1).await.0, server.state.session.peer);
-    says(&mut node, &format!("dial {address}"), true, "connected").await;
+    let mut node = Watched::lonely(|_| {}).await;
+    let server = Watched::lonely(|_| {}).await;
+    let proxy = LimitingProxy::start(&server, 1).await;
+    let address = format!("{}/p2p/{}", proxy.address, server.state.session.peer);
+    node.assert_succeeds(&format!("dial {address}"), "connected").await;
     node.until_table(1).await;
-    says(&mut node, "put a b", true, "1 of 1").await;
-    says(&mut node, &format!("ping {address}"), true, "Kubo accepts 8. On the existing one, round trips").await;
-    says(&mut node, &format!("ask {address} a"), true, "value b").await;
-    says(&mut Watched::lonely(|_| {}).await, &format!("dial {address}"), false, "no more connections from this IP")
-        .await;
+
+    node.assert_succeeds("put a b", "1 of 1").await;
+    node.assert_succeeds(&format!("ping {address}"), "Kubo accepts 8. On the existing one, round trips").await;
+    node.assert_succeeds(&format!("ask {address} a"), "value b").await;
+
+    let mut second_node = Watched::lonely(|_| {}).await;
+    second_node.assert_fails(&format!("dial {address}"), "no more connections from this IP").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn address_is_not_dialed_for_each_old_identity() {
-    let (mut node, server) = (Watched::lonely(|_| {}).await, Watched::lonely(|_| {}).await);
-    let (address, count) = gate(&server, usize::MAX).await;
+async fn address_is_not_redialed_for_each_stale_peer_id() {
+    let mut node = Watched::lonely(|_| {}).await;
+    let server = Watched::lonely(|_| {}).await;
+    let LimitingProxy { address, connection_count } = LimitingProxy::start(&server, usize::MAX).await;
     for _ in 0..6 {
-        says(&mut node, &format!("add {} {address}", PeerId::random()), true, "in the routing table").await;
+        node.assert_succeeds(&format!("add {} {address}", PeerId::random()), "in the routing table").await;
     }
-    says(&mut node, "closest a", false, "No response from 6 peers").await;
-    assert!(count.load(Relaxed) <= 3, "only those of the first step are dialed: {count:?}");
-    says(&mut node, &format!("dial {address}/p2p/{}", server.state.session.peer), true, "connected").await;
+
+    node.assert_fails("closest a", "No response from 6 peers").await;
+
+    let dials = connection_count.load(Ordering::Relaxed);
+    assert!(dials <= 3, "only the peers of the first step should be dialed, but there were {dials} dials");
+    node.assert_succeeds(&format!("dial {address}/p2p/{}", server.state.session.peer), "connected").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stopped_peer_that_announced_this_nodes_address_has_refused() {
-    let (mut node, peer, (_socket, port)) = (Watched::lonely(|_| {}).await, PeerId::random(), refusing_port());
+async fn stopped_peer_that_advertised_our_address_fails_with_connection_refused() {
+    let mut node = Watched::lonely(|_| {}).await;
+    let peer = PeerId::random();
+    let (_socket, port) = refusing_port();
     for address in [without_peer(node.address()).to_string(), format!("/ip4/127.0.0.1/tcp/{port}")] {
-        says(&mut node, &format!("add {peer} {address}"), true, "in the routing table").await;
+        node.assert_succeeds(&format!("add {peer} {address}"), "in the routing table").await;
     }
-    says(&mut node, "closest a", false, "connection refused").await;
+
+    node.assert_fails("closest a", "connection refused").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn moved_peer_is_found_at_address_of_its_connection() {
-    let (mut node, identity) = (Watched::lonely(|_| {}).await, Keypair::generate_ed25519());
+async fn moved_peer_is_reported_at_its_current_address() {
+    let mut node = Watched::lonely(|_| {}).await;
+    let identity = Keypair::generate_ed25519();
+
+    // The same peer starts twice, each time on a new port.
     for _ in 0..2 {
-        let other = Watched::lonely(|config| config.identity = identity.clone()).await;
-        says(&mut node, &format!("dial {}", other.address()), true, "connected").await;
+        let peer = Watched::lonely(|config| config.identity = identity.clone()).await;
+        node.assert_succeeds(&format!("dial {}", peer.address()), "connected").await;
         node.until_table(1).await;
-        let at = format!("found at {}", without_peer(other.address()));
-        says(&mut node, &format!("closest {}", other.state.session.peer), true, &at).await;
-        drop(other);
+
+        let expected = format!("found at {}", without_peer(peer.address()));
+        node.assert_succeeds(&format!("closest {}", peer.state.session.peer), &expected).await;
+
+        drop(peer);
         node.until(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn full_store_closes_the_stream() {
-    let (mut node, server) = (Watched::lonely(|_| {}).await, Watched::lonely(|config| config.max_records = 1).await);
-    says(&mut node, &format!("dial {}", server.address()), true, "connected").await;
+async fn peer_with_full_store_closes_the_stream() {
+    let mut node = Watched::lonely(|_| {}).await;
+    let server = Watched::lonely(|config| config.max_records = 1).await;
+    node.assert_succeeds(&format!("dial {}", server.address()), "connected").await;
     node.until_table(1).await;
-    says(&mut node, "put a b", true, "1 of 1").await;
-    says(&mut node, "put c d", false, "put c").await;
+
+    node.assert_succeeds("put a b", "1 of 1").await;
+    node.assert_fails("put c d", "put c").await;
+
     let failure = node.events.iter().find_map(|event| match event {
         Event::Node(NodeEvent::Rpc(Rpc { kind: RpcKind::PutValue, phase: Phase::Failed { failure }, .. })) => {
             Some(failure)
@@ -97,40 +135,54 @@ async fn full_store_closes_the_stream() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ttl_of_program_that_ignores_it_is_no_expiry() {
-    for (agent, words) in [("py-libp2p/0.8.1", "value b;"), ("rust-libp2p/0.47", "value b (expires in 11")] {
-        let answer =
-            |kind, from| Answer::Bytes(message(kind, &[field(RECORD, kept_for(&from, 11, record(b"a", b"b")))]));
-        let peer = ScriptedPeer::start_as(agent, answer).await;
-        says(&mut Watched::in_memory(|_| {}).await, &format!("ask {} a", peer.address), true, words).await;
+async fn expiry_is_not_shown_for_implementation_that_ignores_ttl() {
+    let respond_with_ttl = |message_type, publisher| {
+        let record_with_ttl = kept_for(&publisher, 11, record(b"a", b"b"));
+        Answer::Bytes(message(message_type, &[field(RECORD, record_with_ttl)]))
+    };
+
+    for (agent, expected) in [("py-libp2p/0.8.1", "value b;"), ("rust-libp2p/0.47", "value b (expires in 11")] {
+        let peer = ScriptedPeer::start_as(agent, respond_with_ttl).await;
+        let mut node = Watched::in_memory(|_| {}).await;
+
+        node.assert_succeeds(&format!("ask {} a", peer.address), expected).await;
     }
 }
 
-/// Returns a node that knows a peer at this port, which has connected from another IP address before.
-async fn called_from_elsewhere(port: u16) -> Watched {
-    let (mut node, peer) = (Watched::lonely(|_| {}).await, PeerId::random());
-    let address = "/ip4/192.168.1.7/tcp/50000".parse().expect("is valid"); // that of its router
-    let direction = kadscope_engine::dht::Direction::In;
+/// Starts a node that knows one peer at a loopback port. The node's state records an earlier inbound connection from
+/// that peer with a different IP address, as if the peer were behind a NAT.
+async fn start_node_with_peer_behind_nat(peer_port: u16) -> Watched {
+    let mut node = Watched::lonely(|_| {}).await;
+    let peer = PeerId::random();
+
+    let router_address = "/ip4/192.168.1.7/tcp/50000".parse().expect("valid multiaddr");
     for event in [
-        NodeEvent::Connected { peer, direction, address },
+        NodeEvent::Connected { peer, direction: Direction::In, address: router_address },
         NodeEvent::Disconnected { peer, failure: Failure::ClosedThere },
     ] {
         node.state.apply(&event.into(), node.now());
     }
-    says(&mut node, &format!("add {peer} /ip4/127.0.0.1/tcp/{port}"), true, "in the routing table").await;
+
+    node.assert_succeeds(&format!("add {peer} /ip4/127.0.0.1/tcp/{peer_port}"), "in the routing table").await;
     node
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn peer_behind_router_is_not_called_silent() {
-    let silent = TcpListener::bind("127.0.0.1:0").await.expect("a port");
-    let mut node = called_from_elsewhere(silent.local_addr().expect("it listens").port()).await;
-    says(&mut node, "put a b", false, "can connect to others, but cannot be dialed").await;
+async fn peer_behind_nat_is_reported_as_undialable() {
+    let silent_listener = TcpListener::bind("127.0.0.1:0").await.expect("failed to bind a port");
+    let port = silent_listener.local_addr().expect("the listener should have an address").port();
+    let mut node = start_node_with_peer_behind_nat(port).await;
+
+    node.assert_fails("put a b", "can connect to others, but cannot be dialed").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stopped_peer_is_not_said_to_be_behind_router() {
+async fn stopped_peer_is_not_reported_as_behind_nat() {
     let (_socket, port) = refusing_port();
-    let (_, said) = called_from_elsewhere(port).await.line("put a b").await;
-    assert!(said.contains("connection refused") && !said.contains("router"), "{said}");
+    let mut node = start_node_with_peer_behind_nat(port).await;
+
+    let (_, result) = node.line("put a b").await;
+
+    assert_contains(&result, "connection refused");
+    assert_not_contains(&result, "router");
 }

@@ -1,156 +1,193 @@
-//! IPNS records of another program at real nodes: the right one is found, and flawed ones are not ok.
+//! Tests that real nodes select the right IPNS record, and report expired or forged records as failures.
 //!
-//! The files in `tests/ipns` were made by js-ipns 10.1.6 (`createIPNSRecord`, `marshalIPNSRecord`).
+//! The records in `tests/ipns` were created with js-ipns 10.1.6 (`createIPNSRecord`, `marshalIPNSRecord`).
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use kadscope_engine::{
     dht::{Event, NodeEvent, hex},
     node::RecordRules,
+    state::State,
+};
+use tokio::process::Command;
+
+use crate::common::{
+    Watched,
+    assertions::{assert_contains, assert_not_contains},
+    key,
+    process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
 };
 
-use crate::common::{Watched, key, says};
-
-/// The name that has signed all records but the forged one.
-const NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
+/// The IPNS name whose key signed all records except the forged one.
+const IPNS_NAME: &str = "/ipns/12D3KooWGt4zYgAjoaUHUWadfBqCtYn4bmqvBzGpMxxhGzXmJKEu";
 const SEQUENCE_7: &[u8] = include_bytes!("../ipns/sequence-7.ipns");
 const SEQUENCE_8: &[u8] = include_bytes!("../ipns/sequence-8.ipns");
 const EXPIRED: &[u8] = include_bytes!("../ipns/expired.ipns");
 const FORGED: &[u8] = include_bytes!("../ipns/forged.ipns");
+const NOT_A_RECORD: &[u8] = b"hello";
 
-/// Starts a node that is connected to one peer for each of these records, and has none itself.
-async fn node_among(records: &[&[u8]]) -> (Watched, Vec<Watched>) {
+fn put_command(record: &[u8]) -> String {
+    format!("put {IPNS_NAME} {}", hex(record))
+}
+
+/// Starts one holder for each record, and a node without records that is connected to all of them. Returns the node and
+/// the holders.
+async fn start_node_and_holders(records: &[&[u8]]) -> (Watched, Vec<Watched>) {
     let mut node = Watched::lonely(|_| {}).await;
-    node.state.session.started = Some(SystemTime::now()); // as the recorder does
+    // In a real session, the recorder sets the start time.
+    node.state.session.started = Some(SystemTime::now());
+
     let mut holders = Vec::new();
     for record in records {
-        let mut holder = Watched::lonely(|config| {
-            config.records = RecordRules::Any;
-            config.policy.retries_unsent = false;
-        })
-        .await;
-        let (_, said) = holder.line(&format!("put {NAME} {}", hex(record))).await;
-        assert!(said.contains("kept here only"), "it has no peers yet: {said}");
-        let (ok, said) = node.line(&format!("dial {}", holder.address())).await;
-        assert!(ok, "{said}");
+        // The holder has no peers yet, so the record is stored nowhere else.
+        let mut holder = Watched::lonely(|config| config.records = RecordRules::Any).await;
+        let (_, result) = holder.line(&put_command(record)).await;
+        assert_contains(&result, "kept here only");
+
+        node.run_ok(&format!("dial {}", holder.address())).await;
         holders.push(holder);
     }
+
     node.until_table(records.len()).await;
     (node, holders)
 }
 
+async fn assert_resolves_to_sequence_8(node: &mut Watched) {
+    let (_, result) = node.line(&format!("get {IPNS_NAME}")).await;
+    assert_contains(&result, "sequence 8");
+}
+
+/// Returns the outcome code of the most recent query that a command started.
+fn last_outcome(node: &Watched) -> Option<&'static str> {
+    let query = node.state.queries.iter().find(|query| query.is_commanded())?;
+    query.verdict.as_ref().map(|verdict| verdict.code.word())
+}
+
+fn notice_texts(state: &State) -> Vec<String> {
+    state.notices.newest_first().map(|notice| notice.what.said()).collect()
+}
+
 #[tokio::test]
-async fn record_that_others_refuse_is_not_sent() {
-    let (mut node, mut holders) = node_among(&[SEQUENCE_8]).await;
-    let mut put = async |value: &[u8]| node.line(&format!("put {NAME} {}", hex(value))).await;
-    for (value, reason) in [
+async fn record_that_peers_would_reject_is_not_sent() {
+    let (mut node, mut holders) = start_node_and_holders(&[SEQUENCE_8]).await;
+
+    for (record, reason) in [
         (FORGED, "nothing sent: peers refuse this record: forged: /ipfs/"),
         (EXPIRED, "nothing sent: peers refuse this record: expired: /ipfs/"),
-        (b"hello", "nothing sent: peers refuse this record: not an IPNS record"),
+        (NOT_A_RECORD, "nothing sent: peers refuse this record: not an IPNS record"),
         (SEQUENCE_7, "nothing sent: peers hold a newer record: /ipfs/bafkreigh2"),
     ] {
-        let (ok, said) = put(value).await;
-        assert!(!ok && said.contains(reason), "{said}");
+        node.assert_fails(&put_command(record), reason).await;
     }
-    let (ok, said) = put(SEQUENCE_8).await;
-    assert!(ok && said.contains("acknowledged by 1 of 1"), "{said}");
-    let (_, held) = holders[0].line(&format!("get {NAME}")).await;
-    assert!(held.contains("sequence 8"), "{held}");
-}
 
-fn outcome(node: &Watched) -> Option<&'static str> {
-    let last = node.state.queries.iter().find(|query| query.is_commanded())?;
-    last.verdict.as_ref().map(|verdict| verdict.code.word())
+    node.assert_succeeds(&put_command(SEQUENCE_8), "acknowledged by 1 of 1").await;
+    assert_resolves_to_sequence_8(&mut holders[0]).await;
 }
 
 #[tokio::test]
-async fn latest_valid_record_is_found_whatever_most_peers_hold() {
-    let (mut node, holders) = node_among(&[SEQUENCE_7, SEQUENCE_8, SEQUENCE_7]).await;
-    let (ok, said) = node.line(&format!("get {NAME}")).await;
+async fn latest_valid_record_wins_over_the_majority() {
+    let (mut node, _holders) = start_node_and_holders(&[SEQUENCE_7, SEQUENCE_8, SEQUENCE_7]).await;
+
+    let result = node.run_ok(&format!("get {IPNS_NAME}")).await;
     let latest = "/ipfs/bafkreigh2akiscaildcqabsyg3dfr6chu3fgpregiymsck7e7aqa4s52zy, sequence 8, valid until 2126-";
-    assert!(ok && said.contains(latest) && said.contains(", signed by this name (found at 1 peer: "), "{said}");
-    assert!(said.contains(". Also found: an older one, sequence 7 (at 2 peers: "), "{said}");
-    let (ok, said) = node.line(&format!("copies {NAME}")).await;
-    assert!(ok && said.contains("held by 3 of the 3 closest"), "{said}");
-    assert!(said.contains(" have an older one, sequence 7"), "{said}");
-    drop(holders);
+    assert_contains(&result, latest);
+    assert_contains(&result, ", signed by this name (found at 1 peer: ");
+    assert_contains(&result, ". Also found: an older one, sequence 7 (at 2 peers: ");
+
+    let result = node.run_ok(&format!("copies {IPNS_NAME}")).await;
+    assert_contains(&result, "held by 3 of the 3 closest");
+    assert_contains(&result, " have an older one, sequence 7");
 }
 
 #[tokio::test]
-async fn expired_and_forged_records_are_shown_but_not_ok() {
+async fn expired_and_forged_records_are_shown_as_invalid() {
     for (record, flaw) in
-        [(EXPIRED, "expired: /ipfs/"), (FORGED, "forged: /ipfs/"), (&b"hello"[..], "not an IPNS record: ")]
+        [(EXPIRED, "expired: /ipfs/"), (FORGED, "forged: /ipfs/"), (NOT_A_RECORD, "not an IPNS record: ")]
     {
-        let (mut node, _holders) = node_among(&[record]).await;
-        for command in ["get", "copies"] {
-            let (ok, said) = node.line(&format!("{command} {NAME}")).await;
-            assert!(!ok && (said.contains(flaw) || command == "copies"), "{said}");
-            assert_eq!(outcome(&node), Some("invalid"), "{said}");
-        }
+        let (mut node, _holders) = start_node_and_holders(&[record]).await;
+
+        let result = node.run_err(&format!("get {IPNS_NAME}")).await;
+        assert_contains(&result, flaw);
+        assert_eq!(last_outcome(&node), Some("invalid"), "{result}");
+
+        let result = node.run_err(&format!("copies {IPNS_NAME}")).await;
+        assert_eq!(last_outcome(&node), Some("invalid"), "{result}");
     }
-    let (mut node, _holders) = node_among(&[EXPIRED, FORGED, SEQUENCE_7]).await;
-    let (ok, said) = node.line(&format!("get {NAME}")).await;
-    assert!(ok && said.contains(", sequence 7, "), "an invalid record never wins: {said}");
-    assert!(
-        said.contains("an expired one, sequence 9 (at 1 peer") && said.contains("a forged one (at 1 peer"),
-        "{said}"
-    );
+
+    // A valid record wins, even over an invalid one with a higher sequence number.
+    let (mut node, _holders) = start_node_and_holders(&[EXPIRED, FORGED, SEQUENCE_7]).await;
+    let result = node.run_ok(&format!("get {IPNS_NAME}")).await;
+    assert_contains(&result, ", sequence 7, ");
+    assert_contains(&result, "an expired one, sequence 9 (at 1 peer");
+    assert_contains(&result, "a forged one (at 1 peer");
 }
 
 #[tokio::test]
-async fn demo_network_takes_any_record_with_a_notice() {
+async fn demo_network_accepts_forged_record_with_a_warning() {
     let mut network = Watched::demo(5, |_| {}).await;
-    let (ok, said) = network.line(&format!("put {NAME} {}", hex(FORGED))).await;
-    assert!(ok, "{said}");
-    assert!(
-        network.state.notices.newest_first().any(|notice| notice.what.said().contains("older one. This is forged"))
-    );
+
+    network.run_ok(&put_command(FORGED)).await;
+
+    let notices = notice_texts(&network.state);
+    assert!(notices.iter().any(|notice| notice.contains("older one. This is forged")), "{notices:?}");
 }
 
 #[tokio::test]
 async fn older_record_is_not_republished() {
-    let (_, mut holders) = node_among(&[SEQUENCE_8]).await;
-    let mut node = Watched::lonely(|config| config.republish = std::time::Duration::from_secs(1)).await;
-    let (_, said) = node.line(&format!("put {NAME} {}", hex(SEQUENCE_7))).await;
-    assert!(said.contains("kept here only"), "{said}");
+    let (_, mut holders) = start_node_and_holders(&[SEQUENCE_8]).await;
+    let mut node = Watched::lonely(|config| config.republish = Duration::from_secs(1)).await;
+    let (_, result) = node.line(&put_command(SEQUENCE_7)).await;
+    assert_contains(&result, "kept here only");
+
     node.line(&format!("dial {}", holders[0].address())).await;
-    let is_told = |said: String| said.contains("is not republished") && said.contains("sequence 8");
-    node.until_state(|state| state.notices.newest_first().any(|notice| is_told(notice.what.said()))).await;
-    let (_, said) = node.line(&format!("copies {NAME}")).await;
-    assert!(said.contains("sequence 7") && !said.contains("0x"), "{said}");
-    let (_, held) = holders[0].line(&format!("get {NAME}")).await;
-    assert!(held.contains("sequence 8"), "{held}");
+    let is_expected_warning = |notice: &String| notice.contains("is not republished") && notice.contains("sequence 8");
+    node.until_state(|state| notice_texts(state).iter().any(is_expected_warning)).await;
+
+    let (_, result) = node.line(&format!("copies {IPNS_NAME}")).await;
+    assert_contains(&result, "sequence 7");
+    assert_not_contains(&result, "0x");
+    assert_resolves_to_sequence_8(&mut holders[0]).await;
 }
 
 #[tokio::test]
 async fn copy_of_older_record_is_not_replicated() {
-    let (_, mut newer) = node_among(&[SEQUENCE_8]).await;
-    let mut holder = Watched::lonely(|config| config.republish = std::time::Duration::from_secs(1)).await;
+    let (_, mut holders) = start_node_and_holders(&[SEQUENCE_8]).await;
+    let newer_holder = &mut holders[0];
+    let mut older_holder = Watched::lonely(|config| config.republish = Duration::from_secs(1)).await;
     let mut publisher = Watched::lonely(|_| {}).await;
-    says(&mut publisher, &format!("dial {}", holder.address()), true, "connected").await;
+    publisher.assert_succeeds(&format!("dial {}", older_holder.address()), "connected").await;
     publisher.until_table(1).await;
-    says(&mut publisher, &format!("put {NAME} {}", hex(SEQUENCE_7)), true, "1 of 1").await;
-    says(&mut publisher, "put other value", true, "1 of 1").await;
-    says(&mut holder, &format!("dial {}", newer[0].address()), true, "connected").await;
+    publisher.assert_succeeds(&put_command(SEQUENCE_7), "1 of 1").await;
+    publisher.assert_succeeds("put other value", "1 of 1").await;
+
+    older_holder.assert_succeeds(&format!("dial {}", newer_holder.address()), "connected").await;
     for _ in 0..2 {
-        newer[0].until(|event| matches!(event, Event::Node(NodeEvent::RecordStored(_)))).await;
+        newer_holder.until(|event| matches!(event, Event::Node(NodeEvent::RecordStored(_)))).await;
     }
-    let records = &newer[0].state.records;
-    assert!(records.value_of(&key("other")).is_some(), "other values are replicated");
-    says(&mut newer[0], &format!("copies {NAME}"), true, "this node has another value: /ipfs/bafkreigh2").await;
-    assert!(newer[0].state.notices.last().is_some_and(|last| last.what.said().contains("the peers' value: /ipfs/")));
+
+    assert!(newer_holder.state.records.value_of(&key("other")).is_some(), "other values should be replicated");
+    let result = newer_holder.run_ok(&format!("copies {IPNS_NAME}")).await;
+    assert_contains(&result, "this node has another value: /ipfs/bafkreigh2");
+    assert_contains(&result, "the peers' value: /ipfs/");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn paused_script_continues_and_newer_record_stays() {
-    let (_node, mut holders) = node_among(&[SEQUENCE_7]).await;
-    let [newer, older] = [SEQUENCE_8, SEQUENCE_7].map(|record| format!("put {NAME} {}", hex(record)));
-    let mut run = tokio::process::Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    run.args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &holders[0].address().to_string()]);
-    run.args(["pause", &newer, "resume", &older].iter().flat_map(|line| ["-c", line])).env("KADSCOPE_CONFIG", "");
-    let output = run.output().await.expect("it starts");
-    let said = String::from_utf8([output.stdout, output.stderr].concat()).expect("is text");
-    assert!(said.contains("started, and paused") && said.contains("this node holds a newer record"), "{said}");
-    let (_, held) = holders[0].line(&format!("get {NAME}")).await;
-    assert!(held.contains("sequence 8"), "{held}");
+async fn paused_put_does_not_block_script_and_is_not_overwritten_by_older_record() {
+    let (_node, mut holders) = start_node_and_holders(&[SEQUENCE_7]).await;
+    let holder_address = holders[0].address().to_string();
+    let put_newer = put_command(SEQUENCE_8);
+    let put_older = put_command(SEQUENCE_7);
+
+    let output = Command::new(KADSCOPE_BIN)
+        .args(["run", "--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", &holder_address])
+        .args(command_args(&["pause", &put_newer, "resume", &put_older]))
+        .env("KADSCOPE_CONFIG", "")
+        .output()
+        .await
+        .expect("failed to run kadscope");
+
+    let output = stdout_text(&output) + &stderr_text(&output);
+    assert_contains(&output, "started, and paused");
+    assert_contains(&output, "this node holds a newer record");
+    assert_resolves_to_sequence_8(&mut holders[0]).await;
 }

@@ -1,123 +1,136 @@
-//! Results in a demo network that would be misleading without the truth: records that were dropped, replaced or lost.
+//! Tests that results in a demo network explain when records were dropped, replaced or lost. Without knowledge of the
+//! whole network, these results would be misleading.
 
-use kadscope_engine::{
-    dht::{Event, NodeEvent},
-    state::demo::{Holding, Life},
+use kadscope_engine::state::demo::{Holding, Life};
+
+use crate::common::{
+    Watched,
+    assertions::{assert_contains, assert_not_contains},
+    key,
 };
 
-use crate::common::{Watched, key};
-
-/// Runs a command. Returns its result, whether or not it is ok.
-async fn line(network: &mut Watched, line: &str) -> (bool, String) {
-    let ended = network.line(line).await;
-    if line.starts_with("be ") {
-        assert!(ended.0, "{}", ended.1);
-        network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
-    }
-    ended
+async fn start_network() -> Watched {
+    Watched::demo(60, |config| config.k = 4).await
 }
 
-async fn network() -> Watched {
-    Watched::demo(60, |node| node.k = 4).await
+/// Selects a node, and waits until it has reported its routing table.
+async fn select_node(network: &mut Watched, node_index: usize) {
+    network.run_ok(&format!("be n{node_index}")).await;
+    network.wait_for_routing_table().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn provider_beyond_the_maximum_is_told_that_none_kept_it() {
-    let mut network = network().await;
-    let (mut results, mut kept) = (Vec::new(), 0);
-    for number in 0..12 {
-        if number > 0 {
-            line(&mut network, &format!("be n{number}")).await;
+async fn provide_reports_when_all_peers_are_at_their_provider_limit() {
+    let mut network = start_network().await;
+
+    let mut results = Vec::new();
+    let mut accepted = 0;
+    for node_index in 0..12 {
+        if node_index > 0 {
+            select_node(&mut network, node_index).await;
         }
-        let (ok, said) = line(&mut network, "provide film").await;
-        kept += usize::from(ok);
-        results.push(said);
+        let (succeeded, result) = network.line("provide film").await;
+        if succeeded {
+            accepted += 1;
+        }
+        results.push(result);
     }
-    let last = results.last().expect("there are twelve");
-    assert!(last.contains("but none of them kept it: they have their maximum of 4 providers"), "{results:#?}");
-    assert!((4..8).contains(&kept), "each of the closest keeps four: {results:#?}");
-    line(&mut network, "be n20").await;
-    let (ok, said) = line(&mut network, "providers film").await;
-    assert!(ok && said.contains("There may be more"), "{said}");
+
+    assert_contains(&results[11], "but none of them kept it: they have their maximum of 4 providers");
+    assert!((4..8).contains(&accepted), "each of the closest peers should accept four providers: {results:#?}");
+
+    select_node(&mut network, 20).await;
+    network.assert_succeeds("providers film", "There may be more").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn two_publishers_of_one_key_are_named() {
-    let mut network = network().await;
-    for command in ["be n14", "put greeting old", "be n35"] {
-        line(&mut network, command).await;
-    }
-    let rivals = "n14 and n35 publish this key";
-    let (ok, said) = line(&mut network, "put greeting new").await;
-    assert!(ok && said.contains(rivals), "{said}");
-    let (ok, said) = line(&mut network, "get greeting").await;
-    assert!(ok && said.contains(rivals) && said.contains("`be n14`, then `remove greeting`"), "{said}");
-    line(&mut network, "be n14").await;
-    let (_, said) = line(&mut network, "copies greeting").await;
-    assert!(said.contains("held by 4 of the 4 closest; this node has another value: old"), "{said}");
-    assert!(line(&mut network, "remove greeting").await.0);
-    let (ok, said) = line(&mut network, "get greeting").await;
-    assert!(ok && said.contains("new") && !said.contains("publish this key"), "{said}");
+async fn competing_publishers_of_a_key_are_reported() {
+    let mut network = start_network().await;
+    select_node(&mut network, 14).await;
+    network.line("put greeting old").await;
+    select_node(&mut network, 35).await;
+
+    let conflict = "n14 and n35 publish this key";
+    network.assert_succeeds("put greeting new", conflict).await;
+    let result = network.run_ok("get greeting").await;
+    assert_contains(&result, conflict);
+    assert_contains(&result, "`be n14`, then `remove greeting`");
+
+    select_node(&mut network, 14).await;
+    let (_, result) = network.line("copies greeting").await;
+    assert_contains(&result, "held by 4 of the 4 closest; this node has another value: old");
+
+    network.run_ok("remove greeting").await;
+    let result = network.run_ok("get greeting").await;
+    assert_contains(&result, "new");
+    assert_not_contains(&result, "publish this key");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn restarted_provider_learns_that_it_is_the_only_one() {
-    let mut network = network().await;
-    for command in ["provide film", "be n1", "restart n0"] {
-        assert!(line(&mut network, command).await.0, "{command}");
-    }
+async fn restarted_provider_is_reported_as_the_only_provider() {
+    let mut network = start_network().await;
+    network.run_ok("provide film").await;
+
+    select_node(&mut network, 1).await;
+    network.run_ok("restart n0").await;
     network.until_demo(|demo| demo.nodes[0].life == Life::Alive && demo.nodes[0].table > 0).await;
-    line(&mut network, "be n0").await;
-    let (ok, said) = line(&mut network, "providers film").await;
-    assert!(ok && said.contains("is the only provider. 4 nodes know it"), "{said}");
+    select_node(&mut network, 0).await;
+
+    network.assert_succeeds("providers film", "is the only provider. 4 nodes know it").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn publisher_without_copies_learns_when_others_get_them() {
-    let mut network = network().await;
-    for command in ["put greeting hello", "kill holders:all"] {
-        assert!(line(&mut network, command).await.0, "{command}");
-    }
-    let (ok, said) = line(&mut network, "get greeting").await;
-    assert!(ok && said.contains("Others get it when this node republishes it (every 22h)"), "{said}");
+async fn get_mentions_republishing_when_only_the_publisher_holds_the_value() {
+    let mut network = start_network().await;
+    network.run_ok("put greeting hello").await;
+    network.run_ok("kill holders:all").await;
+
+    network.assert_succeeds("get greeting", "Others get it when this node republishes it (every 22h)").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn value_whose_holders_have_stopped_is_lost() {
-    let mut network = network().await;
-    for command in ["put greeting hello", "be n9", "kill n0 holders:all:greeting", "spawn 2"] {
-        let (ok, said) = line(&mut network, command).await;
-        assert!(ok, "{command}: {said}");
-    }
+async fn get_reports_that_all_holders_have_stopped() {
+    let mut network = start_network().await;
+    network.run_ok("put greeting hello").await;
+    select_node(&mut network, 9).await;
+    network.run_ok("kill n0 holders:all:greeting").await;
+    network.run_ok("spawn 2").await;
     network.until_demo(|demo| demo.living().count() == 57).await;
-    let (ok, said) = line(&mut network, "get greeting").await;
-    assert!(!ok && said.contains("All nodes that held it have stopped."), "{said}");
-    assert!(said.contains("republishes it (every 22h)"), "{said}");
+
+    let result = network.run_err("get greeting").await;
+
+    assert_contains(&result, "All nodes that held it have stopped.");
+    assert_contains(&result, "republishes it (every 22h)");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn publisher_whose_value_was_replaced_is_named() {
-    let mut network = network().await;
-    assert!(line(&mut network, "put greeting old").await.0);
-    let holder = network.demo.borrow().holders(Holding::Value, &key("greeting")).find(|number| *number != 0);
-    let holder = format!("n{}", holder.expect("others hold it"));
-    for command in [&*format!("be {holder}"), "put greeting new", "be n0", "put greeting old"] {
-        assert!(line(&mut network, command).await.0, "{command}");
-    }
-    let (ok, said) = line(&mut network, "get greeting").await;
-    let words = format!("n0 publishes this key, and has replaced the value that {holder} stored");
-    assert!(ok && said.contains("old") && said.contains(&words), "{said}");
+async fn get_reports_publisher_whose_value_was_replaced() {
+    let mut network = start_network().await;
+    network.run_ok("put greeting old").await;
+    let holder = network.demo.borrow().holders(Holding::Value, &key("greeting")).find(|node_index| *node_index != 0);
+    let holder = holder.expect("another node should hold the value");
+
+    select_node(&mut network, holder).await;
+    network.run_ok("put greeting new").await;
+    select_node(&mut network, 0).await;
+    network.run_ok("put greeting old").await;
+
+    let result = network.run_ok("get greeting").await;
+    assert_contains(&result, "old");
+    assert_contains(&result, &format!("n0 publishes this key, and has replaced the value that n{holder} stored"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn providers_that_have_stopped_are_reported() {
-    let mut network = network().await;
-    for command in ["provide film", "be n1", "provide film", "be n2", "kill n0"] {
-        assert!(line(&mut network, command).await.0, "{command}");
-    }
-    let (ok, said) = line(&mut network, "providers film").await;
-    assert!(ok && said.contains("1 of these providers have stopped"), "{said}");
-    assert!(line(&mut network, "kill n1").await.0);
-    let (ok, said) = line(&mut network, "providers film").await;
-    assert!(ok && said.contains("All of these providers have stopped"), "{said}");
+async fn stopped_providers_are_reported() {
+    let mut network = start_network().await;
+    network.run_ok("provide film").await;
+    select_node(&mut network, 1).await;
+    network.run_ok("provide film").await;
+    select_node(&mut network, 2).await;
+
+    network.run_ok("kill n0").await;
+    network.assert_succeeds("providers film", "1 of these providers have stopped").await;
+
+    network.run_ok("kill n1").await;
+    network.assert_succeeds("providers film", "All of these providers have stopped").await;
 }

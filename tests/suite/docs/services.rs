@@ -1,84 +1,122 @@
-//! The files for services in the manual: a unit, log rotation and alerts. The programs that read them check them here,
-//! where they are installed.
+//! Checks the systemd unit, the logrotate configuration and the Prometheus alerts in the manual. Each is validated with
+//! the real tool, if that is installed.
 
-use std::{fs, path::Path, process::Command};
+use std::{fmt::Write as _, fs, path::Path, process::Command};
 
-use super::pages;
-use crate::common::skip;
+use serde_json::Value;
 
-/// Returns the code block of the manual that contains these words.
-fn block(words: &str) -> String {
-    let pages = pages();
-    let blocks = pages.iter().flat_map(|page| page.text.split("\n```").skip(1).step_by(2));
-    let block = blocks.into_iter().find(|block| block.contains(words)).expect("it is in the manual");
-    block.split_once('\n').expect("the language is on a line of its own").1.to_owned()
+use super::load_pages;
+use crate::common::{
+    assertions::{assert_contains, assert_not_contains},
+    process::{KADSCOPE_BIN, combined_output},
+    skip,
+};
+
+/// Returns the first code block in the manual that contains `text`.
+fn find_code_block(text: &str) -> String {
+    let pages = load_pages();
+    let mut blocks = pages.iter().flat_map(|page| page.text.split("\n```").skip(1).step_by(2));
+    let block = blocks.find(|block| block.contains(text)).unwrap_or_else(|| panic!("no code block contains {text:?}"));
+    let (_language, code) = block.split_once('\n').expect("the opening fence should be on its own line");
+    code.to_owned()
 }
 
-/// Runs a program; `None` if there is none. Returns its output, after checking that it succeeded.
-fn run(program: &str, arguments: &[&str], folder: &Path) -> Option<String> {
-    let Ok(output) = Command::new(program).args(arguments).current_dir(folder).output() else {
+/// Returns the expressions in the manual's tables of alerts.
+fn alert_expressions() -> Vec<String> {
+    let mut expressions = Vec::new();
+    for page in load_pages() {
+        let Some((_, table)) = page.text.split_once("| alert if |") else { continue };
+        // Skip the rest of the header and the separator line.
+        for row in table.lines().skip(2).take_while(|line| line.starts_with("| `")) {
+            expressions.push(row.split('`').nth(1).expect("the row starts with inline code").to_owned());
+        }
+    }
+    expressions
+}
+
+/// Runs a tool in `dir`, asserts that it succeeds, and returns its output. Returns `None` if it is not installed.
+fn run_tool(program: &str, args: &[&str], dir: &Path) -> Option<String> {
+    let Ok(output) = Command::new(program).args(args).current_dir(dir).output() else {
         skip(&format!("there is no {program}"));
         return None;
     };
-    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    assert!(output.status.success(), "{program}: {said}");
-    Some(said)
+    let text = combined_output(&output);
+    assert!(output.status.success(), "{program} failed: {text}");
+    Some(text)
 }
 
 #[test]
-fn unit_is_valid_and_tries_again_later() {
-    let unit =
-        block("[Service]").replace("ExecStart=kadscope", &format!("ExecStart={}", env!("CARGO_BIN_EXE_kadscope")));
-    assert!(unit.contains("\nRestartSec="), "systemd gives up after five tries in a second");
-    let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("kadscope.service"), unit).expect("writes");
-    run("systemd-analyze", &["verify", "--man=no", "./kadscope.service"], folder.path());
+fn systemd_unit_is_valid_and_delays_restarts() {
+    let unit = find_code_block("[Service]").replace("ExecStart=kadscope", &format!("ExecStart={KADSCOPE_BIN}"));
+    // Without a delay, systemd would give up after five attempts within a second.
+    assert_contains(&unit, "\nRestartSec=");
+
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    fs::write(dir.path().join("kadscope.service"), unit).expect("failed to write the unit");
+    run_tool("systemd-analyze", &["verify", "--man=no", "./kadscope.service"], dir.path());
 }
 
 #[test]
-fn log_rotation_leaves_records_alone() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    let config = block("postrotate").replace("/var/lib/kadscope", &folder.path().display().to_string());
-    let recording = config.lines().find_map(|line| line.strip_suffix(" {")).expect("it names a file");
-    for file in [recording, &path("records.jsonl"), &path("identity")] {
-        fs::write(file, "a line\n").expect("writes");
+fn logrotate_rotates_the_recording_but_not_the_records() {
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    let config = find_code_block("postrotate").replace("/var/lib/kadscope", &dir.path().display().to_string());
+    let recording = config.lines().find_map(|line| line.strip_suffix(" {")).expect("the config should name a file");
+    for path in [Path::new(recording), &dir.path().join("records.jsonl"), &dir.path().join("identity")] {
+        fs::write(path, "a line\n").expect("failed to create the file");
     }
-    fs::write(folder.path().join("config"), &config).expect("writes");
-    let Some(said) = run("logrotate", &["--debug", "--force", "--state", "state", "config"], folder.path()) else {
+    fs::write(dir.path().join("config"), &config).expect("failed to write the config");
+
+    let Some(output) = run_tool("logrotate", &["--debug", "--force", "--state", "state", "config"], dir.path()) else {
         return;
     };
-    assert!(said.contains(&format!("considering log {recording}")) && !said.contains("records.jsonl"), "{said}");
+
+    assert_contains(&output, &format!("considering log {recording}"));
+    assert_not_contains(&output, "records.jsonl");
+}
+
+/// Formats a Prometheus rule file in which the alerts are named `A0`, `A1` and so on.
+fn format_rule_file(expressions: &[String]) -> String {
+    let alerts: Vec<String> = expressions
+        .iter()
+        .enumerate()
+        .map(|(index, expression)| format!("{{alert: A{index}, expr: {}}}", Value::from(expression.as_str())))
+        .collect();
+    format!("groups: [{{name: kadscope, rules: [\n  {}]}}]\n", alerts.join(",\n  "))
+}
+
+/// Formats a promtool test which expects an alert to fire if two thirds of all requests fail, but not if one third do.
+fn format_failure_rate_test(alert_index: usize) -> String {
+    let mut yaml = "rule_files: [rules.yml]\ntests:\n  - interval: 1m\n    input_series:\n".to_owned();
+    for (metric, instance, per_minute) in [
+        ("request_attempts_total", "a third", 30),
+        ("request_failures_total", "a third", 10),
+        ("request_attempts_total", "most", 30),
+        ("request_failures_total", "most", 20),
+    ] {
+        let series = format!("kadscope_{metric}{{instance=\"{instance}\"}}");
+        writeln!(yaml, "      - {{series: '{series}', values: '0+{per_minute}x30'}}")
+            .expect("writing to a String cannot fail");
+    }
+
+    let expected_alerts = "[{exp_labels: {instance: most}}]";
+    format!(
+        "{yaml}    alert_rule_test:\n      - {{eval_time: 20m, alertname: A{alert_index}, exp_alerts: {expected_alerts}}}\n"
+    )
 }
 
 #[test]
 fn alerts_are_valid_and_fire_if_most_requests_fail() {
-    let pages = pages();
-    let tables = pages.iter().filter_map(|page| page.text.split_once("| alert if |"));
-    let rows = tables.flat_map(|(_, rest)| rest.lines().skip(2).take_while(|line| line.starts_with("| `")));
-    let rules: Vec<&str> = rows.map(|row| row.split('`').nth(1).expect("a rule")).collect();
-    let failing =
-        rules.iter().position(|rule| rule.contains("request_failures_total")).expect("there is such an alert");
-    let alert =
-        |(number, rule): (usize, &str)| format!("{{alert: A{number}, expr: {}}}", serde_json::Value::from(rule));
-    let alerts = rules.iter().copied().enumerate().map(alert).collect::<Vec<_>>().join(",\n  ");
-    let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("rules.yml"), format!("groups: [{{name: kadscope, rules: [\n  {alerts}]}}]\n"))
-        .expect("writes");
-    let series = |name: &str, instance: &str, per_minute: u32| {
-        format!("      - {{series: 'kadscope_{name}{{instance=\"{instance}\"}}', values: '0+{per_minute}x30'}}\n")
-    };
-    let fires = "rule_files: [rules.yml]\ntests:\n  - interval: 1m\n    input_series:\n".to_owned()
-        + &series("request_attempts_total", "a third", 30)
-        + &series("request_failures_total", "a third", 10)
-        + &series("request_attempts_total", "most", 30)
-        + &series("request_failures_total", "most", 20)
-        + &format!(
-            "    alert_rule_test:\n      - {{eval_time: 20m, alertname: A{failing}, exp_alerts: [{{exp_labels: {{instance: \
-             most}}}}]}}\n"
-        );
-    fs::write(folder.path().join("test.yml"), fires).expect("writes");
-    if run("promtool", &["check", "rules", "rules.yml"], folder.path()).is_some() {
-        run("promtool", &["test", "rules", "test.yml"], folder.path());
+    let expressions = alert_expressions();
+    let failure_alert = expressions
+        .iter()
+        .position(|expression| expression.contains("request_failures_total"))
+        .expect("the manual should have an alert for failed requests");
+
+    let dir = tempfile::tempdir().expect("failed to create a temp dir");
+    fs::write(dir.path().join("rules.yml"), format_rule_file(&expressions)).expect("failed to write the rules");
+    fs::write(dir.path().join("test.yml"), format_failure_rate_test(failure_alert)).expect("failed to write the test");
+
+    if run_tool("promtool", &["check", "rules", "rules.yml"], dir.path()).is_some() {
+        run_tool("promtool", &["test", "rules", "test.yml"], dir.path());
     }
 }

@@ -1,25 +1,30 @@
-//! Tests that take as long as a dial or a copy may last.
+//! Tests that must wait for a dial to time out or for a record to expire.
 
 use std::net::TcpListener;
 
-use super::*;
+use super::{LOOPBACK_ARGS, result_lines, run};
+use crate::common::assertions::assert_contains;
 
 #[test]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 fn dial_to_silent_listener_times_out() {
-    let silent = TcpListener::bind("127.0.0.1:0").expect("a port");
-    let dial = format!("dial /ip4/127.0.0.1/tcp/{}", silent.local_addr().expect("is bound").port());
-    let output = run(&["--no-mdns", "--listen", "/ip4/127.0.0.1/tcp/0", "-c", &dial]);
-    assert_eq!(verdicts(&output), ["not ok: could not connect: timed out"]);
+    let listener = TcpListener::bind("127.0.0.1:0").expect("failed to bind a port");
+    let port = listener.local_addr().expect("the listener should have an address").port();
+
+    let output = run(&LOOPBACK_ARGS, &[&format!("dial /ip4/127.0.0.1/tcp/{port}")]);
+
+    assert_eq!(result_lines(&output), ["not ok: could not connect: timed out"]);
 }
 
-/// Here peers replicate each second, so some do it in a copy's last second. kad would send that as "never expires".
+/// Peers replicate every second here, so some do so in the last second of a copy's lifetime. libp2p-kad would send such
+/// a copy with a TTL that means "never expires".
 #[test]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 fn value_expires_once_its_publisher_is_gone() {
-    let network = ["--demo", "12", "--k", "4", "--record-ttl", "4s", "--republish", "1s", "--latency", "0"];
-    let lines = ["put a b", "be far:1:a", "kill n0", "wait 8s", "get a"];
-    let commands: Vec<&str> = lines.iter().flat_map(|line| ["-c", line]).collect();
-    let output = run(&[&network[..], &commands].concat());
-    assert!(verdicts(&output).last().is_some_and(|line| line.contains("not found")), "{}", text(&output.stdout));
+    let args = ["--demo", "12", "--k", "4", "--record-ttl", "4s", "--republish", "1s", "--latency", "0"];
+
+    let output = run(&args, &["put a b", "be far:1:a", "kill n0", "wait 8s", "get a"]);
+
+    let results = result_lines(&output);
+    assert_contains(results.last().expect("the commands should print results"), "not found");
 }
