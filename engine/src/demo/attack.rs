@@ -1,15 +1,22 @@
-//! Attacks, to show what they do: sybils that hide a key, and nodes that lie about all keys. Disjoint paths help against those.
+//! Demonstrates two attacks: sybils that hide one key, and nodes that lie about all keys. Disjoint paths defend against
+//! the latter.
 //!
-//! Both are refused if this network can reach another process, or be reached from there; `node/lies.rs` checks that again for
-//! each node. The private keys of sybils are random. Only the sybils themselves have them: they are neither kept here nor
-//! derived from the seed.
+//! Both attacks are refused if the network can reach another process or be reached from one, and `node/lies.rs` checks
+//! this again for each node. The private keys of sybils are random and known only to the sybils themselves. They are
+//! neither stored here nor derived from the seed.
 
 use std::sync::Arc;
 
 use libp2p::identity::Keypair;
 use tokio::task::yield_now;
 
-use super::{MAX_RUNNING, Network, choose::names, memory, perform::Done, sleeping::on_all_cores};
+use super::{
+    MAX_RUNNING, Network,
+    choose::format_node_names,
+    memory::{self, Footprint},
+    perform::CommandResult,
+    sleeping::map_in_parallel,
+};
 use crate::{
     command::{PlainKey, typed},
     dht::{Distance, Event, NodeRoles, Position, times},
@@ -20,20 +27,21 @@ use crate::{
     },
 };
 
-/// The most sybils that start at once: several times as many as can hide a key.
+/// Limit on the sybils that one command starts. It is several times the number needed to hide a key.
 const MAX_SYBILS: usize = 100;
-/// The largest product of nodes and sybils. On average, it takes 1.5 times as many keys until all sybils are close enough,
-/// at up to 0.1 ms each.
-const MAX_EFFORT: usize = 100_000;
-/// Keys tried at a time.
-const BATCH: usize = 1_024;
-/// How many more leading bits than log2(nodes) are enough, if an honest node is closer by chance.
-const MORE_BITS: u32 = 3;
+/// Limit on the product of nodes and sybils. Finding the sybils' keys takes about 1.5 times that many attempts, at up
+/// to 0.1 ms each.
+const MAX_SEARCH_EFFORT: usize = 100_000;
+/// The number of keys to try before yielding to other tasks.
+const KEYS_PER_BATCH: usize = 1_024;
+/// A position is close enough if its shared prefix with the target exceeds log2(nodes) by this many bits, even if an
+/// honest node happens to be closer.
+const EXTRA_PREFIX_BITS: u32 = 3;
 
 impl Network {
-    /// Returns why no node of this network may lie, if any could reach another process.
+    /// Checks that no node can reach another process or be reached from one. Nodes may only lie in such a network.
     fn check_isolation(&self) -> Result<(), String> {
-        if self.plan.alone(0).stays_inside() {
+        if self.plan.node_config(0).stays_inside() {
             return Ok(());
         }
         Err("refused: nodes may lie only in a network that nobody outside can reach. Start one without --tcp, --listen, \
@@ -41,154 +49,210 @@ impl Network {
             .to_owned())
     }
 
-    /// Starts nodes that are closer to a key than all others, and enters them into the routing tables.
-    pub(super) async fn start_sybils(&mut self, key: &PlainKey, count: Option<usize>) -> Done {
+    /// Starts nodes that are closer to a key than all others, and adds them to the routing tables.
+    pub(super) async fn start_sybils(&mut self, key: &PlainKey, count: Option<usize>) -> CommandResult {
         self.check_isolation()?;
-        let (count, nodes) = (count.unwrap_or(self.plan.config.node.k), self.living().len());
-        if count > MAX_SYBILS {
-            return Err(format!("start at most {MAX_SYBILS} at once: k of them hide a key"));
-        }
-        if count * nodes > MAX_EFFORT {
-            return Err(format!(
-                "it would take too long to find {} this close to a key among {nodes} nodes: use a network of at most {}",
-                times(count, "position"),
-                MAX_EFFORT / count
-            ));
-        }
-        memory::allows(count, memory::SETTLED, MAX_RUNNING)?;
-        let (key, to) = (typed(key.key()), key.key().position());
-        let (closest, nearest) = {
-            let demo = self.demo.borrow();
-            let closest = demo.closest(&to, 1, None).first().copied();
-            (closest, closest.map(|number| demo.nodes[number].position.distance(&to)))
-        };
-        let identities = close_identities(&to, nearest, nodes, count).await;
-        let first = self.plan.len();
-        let peers: Vec<_> = identities.iter().map(|identity| identity.public().to_peer_id()).collect();
-        self.plan.add(peers.iter().copied());
-        self.demo.send_modify(|demo| peers.into_iter().for_each(|peer| demo.push(peer)));
-        let numbers: Vec<usize> = (first..self.plan.len()).collect();
-        let mut roles = NodeRoles::clone(self.demo.borrow().roles());
-        roles.sybils.extend(&numbers);
-        self.set_roles(roles);
-        for (number, identity) in numbers.iter().zip(identities) {
-            self.start(*number, node::Config { identity, ..self.plan.alone(*number) });
-        }
-        for number in &numbers {
-            self.supervisor.table(*number).await; // it responds once it is ready
-        }
-        let with: Arc<[_]> = numbers.iter().map(|number| self.plan.entry(*number)).collect();
-        self.supervisor.reroute(&Arc::default(), |_| Arc::clone(&with)).await;
-        self.tell_roles();
-        let demo = self.demo.borrow();
-        let distance = |number: usize| demo.nodes[number].position.distance(&to);
-        let farthest = numbers.iter().map(|number| distance(*number)).max();
-        let names = names(&numbers);
-        Ok(match closest.filter(|closest| Some(distance(*closest)) < farthest) {
-            Some(closer) => format!(
+        let count = count.unwrap_or(self.plan.config.node.k);
+        let node_count = self.alive_nodes().len();
+        check_sybil_limits(count, node_count)?;
+
+        let target = key.key().position();
+        let closest_node = self.demo.borrow().closest(&target, 1, None).first().copied();
+        let closest_distance = closest_node.map(|node_index| self.distance_to(node_index, &target));
+        let identities = find_close_identities(&target, closest_distance, node_count, count).await;
+        let sybils = self.launch_sybils(identities).await;
+
+        let names = format_node_names(&sybils);
+        let key = typed(key.key());
+        let farthest_sybil_distance = sybils.iter().map(|sybil| self.distance_to(*sybil, &target)).max();
+        if let Some(closer) = closest_node
+            && closest_distance < farthest_sybil_distance
+        {
+            return Ok(format!(
                 "started {names} close to {key}, but n{closer} is closer by chance. It keeps a copy, so they cannot hide \
                  the key: try another"
-            ),
-            None => format!(
-                "started {names}, closer to {key} than all other nodes. They keep nothing, and name only each other"
-            ),
-        })
+            ));
+        }
+        Ok(format!(
+            "started {names}, closer to {key} than all other nodes. They keep nothing, and name only each other"
+        ))
+    }
+
+    fn distance_to(&self, node_index: usize, target: &Position) -> Distance {
+        self.demo.borrow().nodes[node_index].position.distance(target)
+    }
+
+    /// Starts a sybil for each identity, adds the sybils to the routing tables, and returns their indices.
+    async fn launch_sybils(&mut self, identities: Vec<Keypair>) -> Vec<usize> {
+        let first_index = self.plan.len();
+        let peers: Vec<_> = identities.iter().map(|identity| identity.public().to_peer_id()).collect();
+        self.plan.add_peers(peers.iter().copied());
+        self.demo.send_modify(|demo| {
+            for peer in peers {
+                demo.push(peer);
+            }
+        });
+
+        let sybils: Vec<usize> = (first_index..self.plan.len()).collect();
+        let mut roles = self.clone_roles();
+        roles.sybils.extend(&sybils);
+        self.set_roles(roles);
+
+        for (&sybil, identity) in sybils.iter().zip(identities) {
+            self.start_node(sybil, node::Config { identity, ..self.plan.node_config(sybil) });
+        }
+        for &sybil in &sybils {
+            // A node responds to this request only once it is ready.
+            self.supervisor.routing_table(sybil).await;
+        }
+
+        let entries: Arc<[_]> = sybils.iter().map(|sybil| self.plan.table_entry(*sybil)).collect();
+        self.supervisor.update_routing_tables(&Arc::default(), |_| Arc::clone(&entries)).await;
+        self.emit_roles();
+        sybils
     }
 
     /// Stops all sybils, and removes them from the routing tables.
-    pub(super) async fn end_sybils(&mut self) -> Done {
-        let sybils: Vec<usize> = self.demo.borrow().sybils().collect();
-        for number in &sybils {
-            self.stop(*number, Life::Dead).await;
+    pub(super) async fn stop_sybils(&mut self) -> CommandResult {
+        let running_sybils: Vec<usize> = self.demo.borrow().sybils().collect();
+        for &sybil in &running_sybils {
+            self.stop_node(sybil, Life::Dead).await;
         }
-        let roles = NodeRoles::clone(self.demo.borrow().roles());
-        let peers = Arc::new(roles.sybils.iter().map(|number| self.plan.peer(*number)).collect()); // also those killed
-        self.supervisor.reroute(&peers, |_| Arc::default()).await;
-        if sybils.is_empty() {
+
+        // The roles also list the sybils that were killed earlier, which may still be in routing tables.
+        let roles = self.clone_roles();
+        let peers = Arc::new(roles.sybils.iter().map(|sybil| self.plan.peer(*sybil)).collect());
+        self.supervisor.update_routing_tables(&peers, |_| Arc::default()).await;
+        if running_sybils.is_empty() {
             return Ok("no sybil is running, and no routing table has one".to_owned());
         }
+
         self.set_roles(roles);
-        self.tell_roles();
-        Ok(format!("stopped {}, and removed them from all routing tables", names(&sybils)))
+        self.emit_roles();
+        Ok(format!("stopped {}, and removed them from all routing tables", format_node_names(&running_sybils)))
     }
 
-    /// Lets this share of the nodes lie, chosen at random, and all others be honest.
-    pub(super) fn set_liars(&mut self, percent: u8) -> Done {
+    /// Turns a random percentage of the nodes into liars, and makes all other liars honest.
+    pub(super) fn set_liars(&mut self, percent: u8) -> CommandResult {
         self.check_isolation()?;
-        let (liars, all) = self.share(percent, |role| role != Role::Unreachable);
-        let (count, former) = (liars.len(), Arc::clone(self.demo.borrow().roles()));
-        self.set_roles(NodeRoles { liars, ..NodeRoles::clone(&former) });
-        self.tell_roles();
+        let sample = self.sample_nodes(percent, |role| role != Role::Unreachable);
+        let count = sample.chosen.len();
+        let total = sample.population;
+
+        self.set_roles(NodeRoles { liars: sample.chosen, ..self.clone_roles() });
+        self.emit_roles();
         Ok(match count {
             0 => "no node lies, except sybils".to_owned(),
-            _ => format!("{count} of {all} nodes lie about all keys: they keep nothing, and name only each other"),
+            _ => format!("{count} of {total} nodes lie about all keys: they keep nothing, and name only each other"),
         })
     }
 
-    /// Lets a node look up on disjoint paths. kad cannot change that, so the node starts anew with its routing table.
-    pub(super) async fn give_paths(&mut self, number: usize) -> Result<(), String> {
-        let anew = format!("--disjoint-paths starts n{number} anew");
-        if number == self.observed.number {
-            return Err(format!("{anew}: `be` another node first"));
+    /// Makes a node use disjoint paths for its lookups.
+    ///
+    /// `libp2p-kad` cannot change this setting at run time, so the node restarts with its current routing table.
+    pub(super) async fn enable_disjoint_paths(&mut self, node_index: usize) -> Result<(), String> {
+        let restart_note = format!("--disjoint-paths starts n{node_index} anew");
+        if node_index == self.observed.node_index {
+            return Err(format!("{restart_note}: `be` another node first"));
         }
-        if self.demo.borrow().nodes[number].holds > 0 {
-            return Err(format!("{anew}, so it would lose its records: choose a node that holds nothing"));
+        if self.demo.borrow().nodes[node_index].holds > 0 {
+            return Err(format!("{restart_note}, so it would lose its records: choose a node that holds nothing"));
         }
-        self.rouse(number);
-        let table = self.supervisor.table(number).await.filter(|_| !self.is_sybil(number));
-        let table = table.ok_or_else(|| format!("{anew}: choose a running node that is no sybil"))?;
-        let known: Vec<usize> = table.iter().filter_map(|peer| self.demo.borrow().number(peer)).collect();
-        let table = Some(known.into_iter().map(|at| self.plan.entry(at)).collect());
-        self.supervisor.kill(number).await;
-        self.plan.with_paths.insert(number);
-        self.start(number, node::Config { table, ..self.plan.alone(number) });
+
+        self.wake(node_index);
+        let peers = match self.supervisor.routing_table(node_index).await {
+            Some(peers) if !self.is_sybil(node_index) => peers,
+            _ => return Err(format!("{restart_note}: choose a running node that is no sybil")),
+        };
+        let table = peers
+            .iter()
+            .filter_map(|peer| self.demo.borrow().number(peer))
+            .map(|other| self.plan.table_entry(other))
+            .collect();
+
+        self.supervisor.kill(node_index).await;
+        self.plan.disjoint_path_nodes.insert(node_index);
+        self.start_node(node_index, node::Config { table: Some(table), ..self.plan.node_config(node_index) });
         Ok(())
     }
 
-    /// Sets what the nodes do from now on. Call [`tell_roles`](Self::tell_roles) once they run.
+    fn clone_roles(&self) -> NodeRoles {
+        NodeRoles::clone(self.demo.borrow().roles())
+    }
+
+    /// Assigns roles to the nodes. Call [`emit_roles`](Self::emit_roles) once those nodes are running.
     pub(super) fn set_roles(&self, roles: NodeRoles) {
         let roles = Arc::new(roles);
         self.demo.send_modify(|demo| demo.set_roles(&roles));
+
         let demo = self.demo.borrow();
-        let lying = roles.liars.iter().copied().chain(demo.sybils());
-        self.plot.set(lying.map(|number| self.plan.entry(number)));
+        let attackers = roles.liars.iter().copied().chain(demo.sybils());
+        self.plot.set(attackers.map(|node_index| self.plan.table_entry(node_index)));
     }
 
-    pub(super) fn tell_roles(&mut self) {
+    pub(super) fn emit_roles(&mut self) {
         let roles = Arc::clone(self.demo.borrow().roles());
-        self.say(Event::NodeRoles(roles));
+        self.emit(Event::NodeRoles(roles));
     }
 }
 
-/// Returns `count` keys of nodes that are closer to a position than `nearest`, or close enough among so many nodes.
-async fn close_identities(to: &Position, nearest: Option<Distance>, nodes: usize, count: usize) -> Vec<Keypair> {
-    let enough = nodes.next_power_of_two().ilog2() + MORE_BITS;
+/// Checks that starting `count` sybils among `node_count` nodes takes acceptable time and memory.
+fn check_sybil_limits(count: usize, node_count: usize) -> Result<(), String> {
+    if count > MAX_SYBILS {
+        return Err(format!("start at most {MAX_SYBILS} at once: k of them hide a key"));
+    }
+    if count * node_count > MAX_SEARCH_EFFORT {
+        return Err(format!(
+            "it would take too long to find {} this close to a key among {node_count} nodes: use a network of at most {}",
+            times(count, "position"),
+            MAX_SEARCH_EFFORT / count
+        ));
+    }
+    memory::check_available(count, Footprint::Settled, MAX_RUNNING)
+}
+
+/// Generates `count` identities that are closer to `target` than `closest_distance`, or close enough for a network of
+/// `node_count` nodes.
+async fn find_close_identities(
+    target: &Position,
+    closest_distance: Option<Distance>,
+    node_count: usize,
+    count: usize,
+) -> Vec<Keypair> {
+    let sufficient_prefix_bits = node_count.next_power_of_two().ilog2() + EXTRA_PREFIX_BITS;
     let is_close = |identity: &Keypair| {
-        let distance = Position::of_peer(&identity.public().to_peer_id()).distance(to);
-        u32::from(distance.leading_zeros()) >= enough || nearest.is_none_or(|nearest| distance < nearest)
+        let distance = Position::of_peer(&identity.public().to_peer_id()).distance(target);
+        u32::from(distance.leading_zeros()) >= sufficient_prefix_bits
+            || closest_distance.is_none_or(|closest| distance < closest)
     };
-    let mut found = Vec::new();
-    while found.len() < count {
-        found.extend(on_all_cores(0..BATCH, |part| {
-            part.map(|_| Keypair::generate_ed25519()).filter(is_close).collect()
-        }));
+
+    let mut identities = Vec::new();
+    while identities.len() < count {
+        let batch = map_in_parallel(0..KEYS_PER_BATCH, |attempts| {
+            attempts.map(|_| Keypair::generate_ed25519()).filter(is_close).collect()
+        });
+        identities.extend(batch);
         yield_now().await;
     }
-    found.truncate(count);
-    found
+    identities.truncate(count);
+    identities
 }
 
-/// Updates a routing table that was calculated, or kept for a node that slept. Unreachable nodes leave it, and so do sybils
-/// that have stopped. Those that run enter it, as far as its buckets of `k` places have room.
-pub(super) fn update_table(demo: &DemoNetwork, number: usize, k: usize, known: &mut Vec<usize>) {
+/// Brings the computed or saved routing table of a waking node up to date with the current roles.
+///
+/// This removes unreachable nodes and stopped sybils, and adds running sybils to buckets with fewer than `k` entries.
+pub(super) fn apply_roles_to_table(demo: &DemoNetwork, node_index: usize, k: usize, table: &mut Vec<usize>) {
     if **demo.roles() == NodeRoles::default() {
         return;
     }
-    known.retain(|other| !matches!(demo.nodes[*other].role, Role::Sybil | Role::Unreachable));
-    let cpl = |other: &usize| demo.nodes[*other].position.common_prefix(&demo.nodes[number].position);
+    table.retain(|other| !matches!(demo.nodes[*other].role, Role::Sybil | Role::Unreachable));
+
+    let bucket_of = |other: usize| demo.nodes[other].position.common_prefix(&demo.nodes[node_index].position);
     for sybil in demo.sybils() {
-        if known.iter().filter(|other| cpl(other) == cpl(&sybil)).count() < k {
-            known.push(sybil);
+        let bucket = bucket_of(sybil);
+        let bucket_size = table.iter().filter(|other| bucket_of(**other) == bucket).count();
+        if bucket_size < k {
+            table.push(sybil);
         }
     }
 }

@@ -1,179 +1,232 @@
-//! Resolves the nodes that a command names: by number, by range, at random, or by peer id.
+//! Resolves the node selectors of a command: names, ranges, peer IDs, random choices, and choices by key.
 
 use std::collections::HashSet;
 
-use super::Network;
+use super::{Network, oracle::Target};
 use crate::{
     command::{ByKey, Nodes, typed},
     dht::{Key, cut, tail},
     state::demo::{Holding, Life, Role},
 };
 
-/// Characters of a key that a refusal shows.
-const MAX_KEY: usize = 60;
+/// Limit on the part of a key that an error message quotes.
+const MAX_QUOTED_KEY_CHARS: usize = 60;
+/// Limit on the ranges in a list of node names. Further nodes are only counted.
+const MAX_LISTED_RANGES: usize = 6;
 
-/// Nodes to choose from at random, as sentences count them: in the singular, with the verb, and in the plural.
-type Pool = (&'static str, [&'static str; 2]);
+/// The words that describe a group of nodes in an error message, as in "only 2 other nodes are running".
+#[derive(Clone, Copy)]
+struct GroupDescription {
+    noun: &'static str,
+    singular_verb: &'static str,
+    plural_verb: &'static str,
+}
 
-const RUNNING: Pool = ("other node", ["is running", "are running"]);
-const STOPPED: Pool = ("node", ["is stopped", "are stopped"]);
+impl GroupDescription {
+    const RUNNING: Self = Self { noun: "other node", singular_verb: "is running", plural_verb: "are running" };
+    const STOPPED: Self = Self { noun: "node", singular_verb: "is stopped", plural_verb: "are stopped" };
+    const VALUE_HOLDERS: Self = Self { noun: "other node", singular_verb: "holds", plural_verb: "hold" };
+    const PROVIDER_HOLDERS: Self =
+        Self { noun: "other node", singular_verb: "knows a provider of", plural_verb: "know a provider of" };
+    const NON_HOLDERS: Self = Self { noun: "other running node", singular_verb: "lacks", plural_verb: "lack" };
+
+    /// Returns a message that says that the group has only `count` nodes.
+    fn format_shortage(self, count: usize) -> String {
+        let Self { noun, singular_verb, plural_verb } = self;
+        match count {
+            0 => format!("no {noun} {singular_verb}"),
+            1 => format!("only 1 {noun} {singular_verb}"),
+            _ => format!("only {count} {noun}s {plural_verb}"),
+        }
+    }
+
+    /// Like [`Self::format_shortage`], with `key` as the object of the verb.
+    fn format_shortage_for_key(self, count: usize, key: &Key) -> String {
+        format!("{} {}", self.format_shortage(count), cut(&typed(key), MAX_QUOTED_KEY_CHARS))
+    }
+}
+
+/// The nodes from which `random:` selects.
+struct Candidates {
+    node_indices: Vec<usize>,
+    description: GroupDescription,
+}
 
 impl Network {
-    /// Returns the numbers of the named nodes, each once, in the order of the line.
-    pub(super) fn named(&mut self, all: &[Nodes]) -> Result<Vec<usize>, String> {
-        let others = self.others();
-        self.named_of(all, &others, RUNNING)
+    /// Returns the indices of the selected nodes in the order of the selectors, without duplicates.
+    pub(super) fn resolve_nodes(&mut self, selectors: &[Nodes]) -> Result<Vec<usize>, String> {
+        let candidates = Candidates { node_indices: self.other_alive_nodes(), description: GroupDescription::RUNNING };
+        self.resolve_all(selectors, &candidates)
     }
 
-    /// Does the same, but chooses random nodes from the stopped ones.
-    pub(super) fn named_stopped(&mut self, all: &[Nodes]) -> Result<Vec<usize>, String> {
-        let stopped = self.those(|life| matches!(life, Life::Dead | Life::Silent));
-        self.named_of(all, &stopped, STOPPED)
+    /// Like [`Self::resolve_nodes`], but makes random choices among the stopped nodes.
+    pub(super) fn resolve_stopped_nodes(&mut self, selectors: &[Nodes]) -> Result<Vec<usize>, String> {
+        let node_indices = self.nodes_where(|life| matches!(life, Life::Dead | Life::Silent));
+        self.resolve_all(selectors, &Candidates { node_indices, description: GroupDescription::STOPPED })
     }
 
-    fn named_of(&mut self, all: &[Nodes], by_chance: &[usize], pool: Pool) -> Result<Vec<usize>, String> {
-        let (mut numbers, mut seen) = (Vec::new(), HashSet::new());
-        for nodes in all {
-            numbers.extend(self.one(nodes, by_chance, pool)?.into_iter().filter(|number| seen.insert(*number)));
+    fn resolve_all(&mut self, selectors: &[Nodes], candidates: &Candidates) -> Result<Vec<usize>, String> {
+        let mut selected = Vec::new();
+        let mut seen = HashSet::new();
+        for selector in selectors {
+            for node_index in self.resolve_selector(selector, candidates)? {
+                if seen.insert(node_index) {
+                    selected.push(node_index);
+                }
+            }
         }
-        Ok(numbers)
+        Ok(selected)
     }
 
-    fn one(&mut self, nodes: &Nodes, by_chance: &[usize], pool: Pool) -> Result<Vec<usize>, String> {
-        let last = self.plan.len() - 1;
-        match nodes {
-            Nodes::Range { last: beyond, .. } if *beyond > last => {
-                Err(format!("n{beyond} does not exist: this network has n0 to n{last}"))
+    fn resolve_selector(&mut self, selector: &Nodes, candidates: &Candidates) -> Result<Vec<usize>, String> {
+        let max_index = self.plan.len() - 1;
+        match selector {
+            Nodes::Range { last, .. } if *last > max_index => {
+                Err(format!("n{last} does not exist: this network has n0 to n{max_index}"))
             }
             Nodes::Range { first, last } => Ok((*first..=*last).collect()),
-            Nodes::Random(count) => {
-                let chosen = self.chance.choose_multiple(by_chance.to_vec(), *count);
-                if chosen.len() == *count { Ok(chosen) } else { Err(too_few(chosen.len(), pool)) }
-            }
-            Nodes::RandomHalf => self.one(&Nodes::Random(by_chance.len().div_ceil(2).max(1)), by_chance, pool),
+            Nodes::Random(count) => self.choose_random(candidates, *count),
+            Nodes::RandomHalf => self.choose_random(candidates, candidates.node_indices.len().div_ceil(2).max(1)),
             Nodes::ByKey { which, key } => {
-                let (what, key) = match key {
-                    Some(key) => (self.held_as(key), key.clone()),
-                    None => self.sought.lock().clone().ok_or_else(|| {
-                        format!("{nodes} selects nodes by the key of the last query: run a query first")
+                let Target { holding, key } = match key {
+                    Some(key) => Target { holding: self.infer_holding(key), key: key.clone() },
+                    None => self.last_target.lock().clone().ok_or_else(|| {
+                        format!("{selector} selects nodes by the key of the last query: run a query first")
                     })?,
                 };
                 match which {
-                    ByKey::Holders(count) => self.holders(what, &key, |_| *count),
-                    ByKey::HalfOfHolders => self.holders(what, &key, |all| all.div_ceil(2)),
-                    ByKey::AllHolders => self.holders(what, &key, |all| all),
-                    ByKey::Closest(count) => self.closest(&key, *count),
-                    ByKey::Far(count) => self.far(what, &key, *count),
+                    ByKey::Holders(count) => self.choose_holders(holding, &key, |_| *count),
+                    ByKey::HalfOfHolders => self.choose_holders(holding, &key, |total| total.div_ceil(2)),
+                    ByKey::AllHolders => self.choose_holders(holding, &key, |total| total),
+                    ByKey::Closest(count) => self.closest_nodes(&key, *count),
+                    ByKey::Far(count) => self.farthest_nodes(holding, &key, *count),
                 }
             }
             Nodes::Peer(peer) => match self.demo.borrow().number(peer) {
-                Some(number) => Ok(vec![number]),
+                Some(node_index) => Ok(vec![node_index]),
                 None => Err(format!("{} is not a node of this demo network", tail(peer))),
             },
         }
     }
 
-    /// Returns whether nodes hold a value or providers for a key.
-    fn held_as(&self, key: &Key) -> Holding {
-        let demo = self.demo.borrow();
-        let is_provided = demo.holders(Holding::Provider, key).next().is_some();
-        if is_provided && demo.holders(Holding::Value, key).next().is_none() {
-            Holding::Provider
-        } else {
-            Holding::Value
+    fn choose_random(&mut self, candidates: &Candidates, count: usize) -> Result<Vec<usize>, String> {
+        let chosen = self.rng.choose_multiple(candidates.node_indices.iter().copied(), count);
+        if chosen.len() < count {
+            return Err(candidates.description.format_shortage(chosen.len()));
         }
+        Ok(chosen)
     }
 
-    /// Returns random holders of a key, as many as `count` says for their number, without the observed node.
-    fn holders(&mut self, what: Holding, key: &Key, count: impl Fn(usize) -> usize) -> Result<Vec<usize>, String> {
-        let mut holders: Vec<usize> = self.demo.borrow().holders(what, key).collect();
-        holders.retain(|number| *number != self.observed.number);
-        let count = count(holders.len()).max(1); // no holders is an error
-        let chosen = self.chance.choose_multiple(holders, count);
-        if chosen.len() == count {
-            return Ok(chosen);
+    /// Returns which kind of record a key refers to. It refers to a value unless nodes hold only provider records.
+    fn infer_holding(&self, key: &Key) -> Holding {
+        let demo = self.demo.borrow();
+        let is_held_as = |holding| demo.holders(holding, key).next().is_some();
+        if is_held_as(Holding::Provider) && !is_held_as(Holding::Value) { Holding::Provider } else { Holding::Value }
+    }
+
+    /// Chooses random holders of a key, excluding the observed node. `count_for` maps their total to how many to
+    /// choose.
+    fn choose_holders(
+        &mut self,
+        holding: Holding,
+        key: &Key,
+        count_for: impl Fn(usize) -> usize,
+    ) -> Result<Vec<usize>, String> {
+        let mut holders: Vec<usize> = self.demo.borrow().holders(holding, key).collect();
+        holders.retain(|node_index| *node_index != self.observed.node_index);
+
+        // Requiring at least one node makes a key without holders an error.
+        let count = count_for(holders.len()).max(1);
+        let chosen = self.rng.choose_multiple(holders, count);
+        if chosen.len() < count {
+            let description = match holding {
+                Holding::Value => GroupDescription::VALUE_HOLDERS,
+                Holding::Provider => GroupDescription::PROVIDER_HOLDERS,
+            };
+            return Err(description.format_shortage_for_key(chosen.len(), key));
         }
-        let hold = match what {
-            Holding::Value => ["holds", "hold"],
-            Holding::Provider => ["knows a provider of", "know a provider of"],
+        Ok(chosen)
+    }
+
+    /// Returns the `count` running nodes closest to a key, excluding the observed node.
+    fn closest_nodes(&self, key: &Key, count: usize) -> Result<Vec<usize>, String> {
+        let demo = self.demo.borrow();
+        let observed_peer = &demo.nodes[self.observed.node_index].peer;
+        let closest = demo.closest(&key.position(), count, Some(observed_peer));
+        if closest.len() != count {
+            return Err(GroupDescription::RUNNING.format_shortage(closest.len()));
+        }
+        Ok(closest)
+    }
+
+    /// Returns the `count` running nodes farthest from a key, excluding its holders, sybils and the observed node.
+    fn farthest_nodes(&self, holding: Holding, key: &Key, count: usize) -> Result<Vec<usize>, String> {
+        let demo = self.demo.borrow();
+        let holders: HashSet<usize> = demo.holders(holding, key).collect();
+        let is_eligible = |node_index: &usize| {
+            let node = &demo.nodes[*node_index];
+            node.life == Life::Alive
+                && node.role != Role::Sybil
+                && *node_index != self.observed.node_index
+                && !holders.contains(node_index)
         };
-        Err(format!("{} {}", too_few(chosen.len(), ("other node", hold)), cut(&typed(key), MAX_KEY)))
-    }
 
-    /// Returns the `count` running nodes closest to a key, without the observed one.
-    fn closest(&self, key: &Key, count: usize) -> Result<Vec<usize>, String> {
-        let demo = self.demo.borrow();
-        let closest = demo.closest(&key.position(), count, Some(&demo.nodes[self.observed.number].peer));
-        if closest.len() == count { Ok(closest) } else { Err(too_few(closest.len(), RUNNING)) }
-    }
-
-    /// Returns the `count` nodes farthest from a key, without its holders and the observed node.
-    fn far(&self, what: Holding, key: &Key, count: usize) -> Result<Vec<usize>, String> {
-        let demo = self.demo.borrow();
-        let holders: HashSet<usize> = demo.holders(what, key).collect();
-        let is_one = |number: &usize| {
-            let node = &demo.nodes[*number];
-            let is_other = *number != self.observed.number && node.role != Role::Sybil;
-            node.life == Life::Alive && is_other && !holders.contains(number)
-        };
-        let far: Vec<usize> = demo.by_distance(key.position(), false, None).filter(is_one).take(count).collect();
-        if far.len() < count {
-            let lack = too_few(far.len(), ("other running node", ["lacks", "lack"]));
-            return Err(format!("{lack} {}", cut(&typed(key), MAX_KEY)));
+        let farthest: Vec<usize> =
+            demo.by_distance(key.position(), false, None).filter(is_eligible).take(count).collect();
+        if farthest.len() < count {
+            return Err(GroupDescription::NON_HOLDERS.format_shortage_for_key(farthest.len(), key));
         }
-        Ok(far)
+        Ok(farthest)
     }
 
-    /// Returns the running nodes.
-    pub(super) fn living(&self) -> Vec<usize> {
-        self.those(|life| life == Life::Alive)
+    /// Returns the nodes that are running or asleep, excluding sybils.
+    pub(super) fn alive_nodes(&self) -> Vec<usize> {
+        self.nodes_where(|life| life == Life::Alive)
     }
 
-    /// Returns the running nodes, without the observed one.
-    pub(super) fn others(&self) -> Vec<usize> {
-        self.others_that(|life| life == Life::Alive)
+    /// Returns the nodes that are running or asleep, excluding sybils and the observed node.
+    pub(super) fn other_alive_nodes(&self) -> Vec<usize> {
+        self.other_nodes_where(|life| life == Life::Alive)
     }
 
-    /// Returns the nodes in a state that `is_one` accepts, without the observed one.
-    pub(super) fn others_that(&self, is_one: impl Fn(Life) -> bool) -> Vec<usize> {
-        let mut numbers = self.those(is_one);
-        numbers.retain(|number| *number != self.observed.number);
-        numbers
+    /// Returns the nodes whose state matches `predicate`, excluding sybils and the observed node.
+    pub(super) fn other_nodes_where(&self, predicate: impl Fn(Life) -> bool) -> Vec<usize> {
+        let mut node_indices = self.nodes_where(predicate);
+        node_indices.retain(|node_index| *node_index != self.observed.node_index);
+        node_indices
     }
 
-    /// Returns the nodes in a state that `is_one` accepts, without sybils.
-    fn those(&self, is_one: impl Fn(Life) -> bool) -> Vec<usize> {
+    /// Returns the nodes whose state matches `predicate`, excluding sybils.
+    fn nodes_where(&self, predicate: impl Fn(Life) -> bool) -> Vec<usize> {
         let demo = self.demo.borrow();
-        let is_one = |number: &usize| is_one(demo.nodes[*number].life) && demo.nodes[*number].role != Role::Sybil;
-        (0..demo.nodes.len()).filter(is_one).collect()
+        demo.nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, node)| predicate(node.life) && node.role != Role::Sybil)
+            .map(|(node_index, _)| node_index)
+            .collect()
     }
 
-    pub(super) fn is_sybil(&self, number: usize) -> bool {
-        self.demo.borrow().nodes[number].role == Role::Sybil
+    pub(super) fn is_sybil(&self, node_index: usize) -> bool {
+        self.demo.borrow().nodes[node_index].role == Role::Sybil
     }
 
-    pub(super) fn life(&self, number: usize) -> Life {
-        self.demo.borrow().nodes[number].life
+    pub(super) fn life(&self, node_index: usize) -> Life {
+        self.demo.borrow().nodes[node_index].life
     }
 }
 
-/// Says that only this many nodes can be chosen.
-fn too_few(count: usize, (node, [does, they_do]): Pool) -> String {
-    match count {
-        0 => format!("no {node} {does}"),
-        1 => format!("only 1 {node} {does}"),
-        _ => format!("only {count} {node}s {they_do}"),
-    }
-}
-
-/// Lists nodes by name, consecutive ones as a range: `n3-n9, n12`. If there are many, shows only the first few.
-pub(super) fn names(numbers: &[usize]) -> String {
-    const SHOWN: usize = 6;
-    let mut sorted = numbers.to_vec();
+/// Lists nodes by name, and merges consecutive ones into ranges, as in `n3-n9, n12`. A long list is truncated.
+pub(super) fn format_node_names(node_indices: &[usize]) -> String {
+    let mut sorted = node_indices.to_vec();
     sorted.sort_unstable();
-    let runs: Vec<_> = sorted.chunk_by(|one, next| one + 1 == *next).collect();
-    let shown = runs.iter().take(SHOWN).map(|run| Nodes::Range { first: run[0], last: run[run.len() - 1] }.to_string());
-    let text = shown.collect::<Vec<_>>().join(", ");
-    let left: usize = runs.iter().skip(SHOWN).map(|run| run.len()).sum();
-    if left == 0 { text } else { format!("{text} and {left} more") }
+    let ranges: Vec<_> = sorted.chunk_by(|previous, next| previous + 1 == *next).collect();
+    let (listed, omitted) = ranges.split_at(ranges.len().min(MAX_LISTED_RANGES));
+
+    let names: Vec<_> =
+        listed.iter().map(|range| Nodes::Range { first: range[0], last: range[range.len() - 1] }.to_string()).collect();
+    let list = names.join(", ");
+
+    let omitted_count: usize = omitted.iter().map(|range| range.len()).sum();
+    if omitted_count == 0 { list } else { format!("{list} and {omitted_count} more") }
 }

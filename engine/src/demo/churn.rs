@@ -1,64 +1,70 @@
-//! Nodes that leave and join at random, as a Poisson process. The seed determines which nodes, and when.
+//! Schedules churn as a Poisson process. The seed determines which nodes leave and return, and when.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Stopped nodes that may come back. While there are fewer, new nodes join instead.
-const AWAY: usize = 20;
+/// The number of departed nodes from which a returning node is chosen. Until that many have left, new nodes join
+/// instead.
+const OFFLINE_POOL_SIZE: usize = 20;
 
 pub(super) struct Churn {
-    per_minute: u32,
-    chance: fastrand::Rng,
-    next: Instant,
-    away: Vec<usize>,
+    departures_per_minute: u32,
+    rng: fastrand::Rng,
+    next_departure: Instant,
+    /// The indices of the nodes that have left and may return.
+    offline: Vec<usize>,
 }
 
 impl Churn {
     pub(super) fn new(seed: u64) -> Self {
-        let chance = fastrand::Rng::with_seed(seed.rotate_left(31));
-        Self { per_minute: 0, chance, next: Instant::now(), away: Vec::new() }
+        let rng = fastrand::Rng::with_seed(seed.rotate_left(31));
+        Self { departures_per_minute: 0, rng, next_departure: Instant::now(), offline: Vec::new() }
     }
 
-    pub(super) fn is_on(&self) -> bool {
-        self.per_minute > 0
+    pub(super) fn is_enabled(&self) -> bool {
+        self.departures_per_minute > 0
     }
 
     /// Returns when the next node leaves and another joins.
-    pub(super) fn next(&self) -> Instant {
-        self.next
+    pub(super) fn next_departure(&self) -> Instant {
+        self.next_departure
     }
 
-    /// Sets how many nodes leave per minute; 0 ends it.
-    pub(super) fn set(&mut self, per_minute: u32) {
-        self.per_minute = per_minute;
-        self.next = Instant::now();
-        self.plan_next();
+    /// Sets how many nodes leave per minute on average. A rate of 0 disables churn.
+    pub(super) fn set_rate(&mut self, departures_per_minute: u32) {
+        self.departures_per_minute = departures_per_minute;
+        self.next_departure = Instant::now();
+        self.schedule_next();
     }
 
-    /// Plans the next departure, after an exponentially distributed time.
-    pub(super) fn plan_next(&mut self) {
-        if self.is_on() {
-            let minutes = -(1.0 - self.chance.f64()).ln() / f64::from(self.per_minute);
-            self.next += Duration::from_secs_f64(minutes * 60.0);
+    /// Schedules the next departure after an exponentially distributed delay.
+    pub(super) fn schedule_next(&mut self) {
+        if self.is_enabled() {
+            let minutes = -(1.0 - self.rng.f64()).ln() / f64::from(self.departures_per_minute);
+            self.next_departure += Duration::from_secs_f64(minutes * 60.0);
         }
     }
 
-    /// Returns which of these nodes leaves.
-    pub(super) fn leaver(&mut self, living: &[usize]) -> Option<usize> {
-        self.chance.choice(living).copied()
+    pub(super) fn choose_departing(&mut self, candidates: &[usize]) -> Option<usize> {
+        self.rng.choice(candidates).copied()
     }
 
-    /// Notes a stopped node. Returns the node that comes back in its place; none if a new one joins.
-    pub(super) fn left(&mut self, number: usize) -> Option<usize> {
-        let back = (self.away.len() >= AWAY).then(|| self.away.swap_remove(self.chance.usize(..self.away.len())));
-        self.away.push(number);
-        back
+    /// Marks a node as offline. Returns the node that comes back in its place, or `None` if a new node should join.
+    pub(super) fn on_departed(&mut self, node_index: usize) -> Option<usize> {
+        let returning = if self.offline.len() >= OFFLINE_POOL_SIZE {
+            let position = self.rng.usize(..self.offline.len());
+            Some(self.offline.swap_remove(position))
+        } else {
+            None
+        };
+        self.offline.push(node_index);
+        returning
     }
 
-    /// Notes that the user restarted a node.
-    pub(super) fn came_back(&mut self, number: usize) {
-        self.away.retain(|away| *away != number);
+    /// Removes a node that the user has restarted from the offline nodes.
+    pub(super) fn on_restarted(&mut self, node_index: usize) {
+        self.offline.retain(|offline| *offline != node_index);
     }
 }
 
@@ -66,33 +72,39 @@ impl Churn {
 mod tests {
     use super::*;
 
+    /// Returns how many seconds 2,000 departures take at 60 per minute.
+    fn seconds_for_departures(seed: u64) -> u64 {
+        let mut churn = Churn::new(seed);
+        churn.set_rate(60);
+        let start = churn.next_departure();
+        for _ in 0..2_000 {
+            churn.schedule_next();
+        }
+        (churn.next_departure() - start).as_secs()
+    }
+
     #[test]
-    fn churn_has_its_rate_and_follows_the_seed() {
-        let times = |seed| {
-            let mut churn = Churn::new(seed);
-            churn.set(60);
-            let start = churn.next();
-            (0..2_000).map(|_| churn.plan_next()).for_each(drop);
-            (churn.next() - start).as_secs()
-        };
-        assert!((1_850..2_150).contains(&times(1)), "2,000 changes at one per second took {} s", times(1));
-        assert_eq!(times(1), times(1));
-        assert_ne!(times(1), times(2));
+    fn departures_follow_rate_and_seed() {
+        let seconds = seconds_for_departures(1);
+        assert!((1_850..2_150).contains(&seconds), "2,000 departures at one per second took {seconds} s");
+        assert_eq!(seconds_for_departures(1), seconds);
+        assert_ne!(seconds_for_departures(2), seconds);
     }
 
     #[test]
     fn new_nodes_join_until_enough_can_return() {
         let mut churn = Churn::new(7);
-        for number in 0..AWAY {
-            assert_eq!(churn.left(number), None);
+        for node_index in 0..OFFLINE_POOL_SIZE {
+            assert_eq!(churn.on_departed(node_index), None);
         }
-        for number in AWAY..100 {
-            let back = churn.left(number).expect("enough are away");
-            assert!(back < number);
+        for node_index in OFFLINE_POOL_SIZE..100 {
+            let returning = churn.on_departed(node_index).expect("enough nodes are offline");
+            assert!(returning < node_index, "n{returning} returned in place of n{node_index}");
         }
-        assert_eq!(churn.away.len(), AWAY);
-        let back = churn.away[3];
-        churn.came_back(back);
-        assert!(!churn.away.contains(&back));
+        assert_eq!(churn.offline.len(), OFFLINE_POOL_SIZE);
+
+        let restarted = churn.offline[3];
+        churn.on_restarted(restarted);
+        assert!(!churn.offline.contains(&restarted), "n{restarted} is still offline");
     }
 }

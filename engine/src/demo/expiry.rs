@@ -1,4 +1,4 @@
-//! When the nodes' records expire. kad itself only notices that when it next checks a record.
+//! Tracks when the records of demo nodes expire. `libp2p-kad` only notices an expiry when it next accesses the record.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -6,58 +6,71 @@ use tokio::time::Instant;
 
 use crate::dht::{Key, PeerId};
 
-/// The time of expiry; the number tells records with the same time apart.
-type Expires = (Instant, u64);
-
-/// The records of running nodes, by expiry. Their stores bound the number.
-#[derive(Default)]
-pub(super) struct Expiry {
-    by_time: BTreeMap<Expires, Expiring>,
-    by_node: HashMap<usize, HashMap<(Option<PeerId>, Key), Expires>>,
-    count: u64,
+/// A position in the queue.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Deadline {
+    time: Instant,
+    /// Distinguishes records that expire at the same time.
+    sequence: u64,
 }
 
-/// A record of one node.
-#[derive(PartialEq, Eq, Debug)]
-pub(super) struct Expiring {
-    pub(super) number: usize,
-    /// None for a value.
+/// A record in the store of one node.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct HeldRecord {
+    pub(super) node_index: usize,
+    /// The provider of a provider record, or `None` for a value.
     pub(super) provider: Option<PeerId>,
     pub(super) key: Key,
 }
 
-impl Expiry {
-    /// Sets when a record expires, replacing an earlier time; none if it is gone, or never expires.
-    pub(super) fn set(&mut self, at: Option<Instant>, number: usize, provider: Option<PeerId>, key: &Key) {
-        if let Some(before) = self.by_node.get_mut(&number).and_then(|held| held.remove(&(provider, key.clone()))) {
-            self.by_time.remove(&before);
+/// The records of running nodes, ordered by expiry. The limits of the nodes' stores bound its size.
+#[derive(Default)]
+pub(super) struct ExpiryQueue {
+    by_deadline: BTreeMap<Deadline, HeldRecord>,
+    by_node: HashMap<usize, HashMap<HeldRecord, Deadline>>,
+    last_sequence: u64,
+}
+
+impl ExpiryQueue {
+    /// Sets when a record expires, replacing any previous time.
+    pub(super) fn insert(&mut self, record: HeldRecord, time: Instant) {
+        self.remove(&record);
+
+        self.last_sequence += 1;
+        let deadline = Deadline { time, sequence: self.last_sequence };
+        self.by_node.entry(record.node_index).or_default().insert(record.clone(), deadline);
+        self.by_deadline.insert(deadline, record);
+    }
+
+    /// Removes a record that is gone or never expires.
+    pub(super) fn remove(&mut self, record: &HeldRecord) {
+        if let Some(records) = self.by_node.get_mut(&record.node_index)
+            && let Some(deadline) = records.remove(record)
+        {
+            self.by_deadline.remove(&deadline);
         }
-        let Some(at) = at else { return };
-        self.count += 1;
-        self.by_node.entry(number).or_default().insert((provider, key.clone()), (at, self.count));
-        self.by_time.insert((at, self.count), Expiring { number, provider, key: key.clone() });
     }
 
     /// Removes all records of a node.
-    pub(super) fn forget(&mut self, number: usize) {
-        for when in self.by_node.remove(&number).unwrap_or_default().into_values() {
-            self.by_time.remove(&when);
+    pub(super) fn remove_node(&mut self, node_index: usize) {
+        let Some(records) = self.by_node.remove(&node_index) else { return };
+        for deadline in records.values() {
+            self.by_deadline.remove(deadline);
         }
     }
 
-    /// Returns when the next record expires.
-    pub(super) fn next(&self) -> Option<Instant> {
-        self.by_time.first_key_value().map(|((at, _), _)| *at)
+    pub(super) fn next_expiry(&self) -> Option<Instant> {
+        self.by_deadline.first_key_value().map(|(deadline, _)| deadline.time)
     }
 
-    /// Removes and returns the records that have expired.
-    pub(super) fn take(&mut self, now: Instant) -> Vec<Expiring> {
-        let later = self.by_time.split_off(&(now, u64::MAX));
-        let gone: Vec<Expiring> = std::mem::replace(&mut self.by_time, later).into_values().collect();
-        for held in &gone {
-            self.set(None, held.number, held.provider, &held.key);
+    /// Removes and returns the records that have expired by `now`.
+    pub(super) fn take_expired(&mut self, now: Instant) -> Vec<HeldRecord> {
+        let unexpired = self.by_deadline.split_off(&Deadline { time: now, sequence: u64::MAX });
+        let expired: Vec<_> = std::mem::replace(&mut self.by_deadline, unexpired).into_values().collect();
+        for record in &expired {
+            self.remove(record);
         }
-        gone
+        expired
     }
 }
 
@@ -68,20 +81,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn latest_expiry_counts() {
-        let (mut expiry, start, key) = (Expiry::default(), Instant::now(), Key::new("a"));
-        let provider = Some(PeerId::random());
-        let at = |seconds| start + Duration::from_secs(seconds);
-        expiry.set(Some(at(5)), 1, None, &key);
-        expiry.set(Some(at(9)), 1, None, &key);
-        expiry.set(Some(at(2)), 1, provider, &key);
-        expiry.set(Some(at(3)), 2, None, &key);
-        expiry.set(Some(at(4)), 3, None, &key);
-        expiry.set(None, 2, None, &key);
-        expiry.forget(3);
-        assert_eq!(expiry.next(), Some(at(2)));
-        assert_eq!(expiry.take(at(8)), [Expiring { number: 1, provider, key: key.clone() }]);
-        assert_eq!(expiry.take(at(9)), [Expiring { number: 1, provider: None, key }]);
-        assert_eq!(expiry.next(), None);
+    fn later_updates_replace_earlier_ones() {
+        let start = Instant::now();
+        let after = |seconds| start + Duration::from_secs(seconds);
+        let value = |node_index| HeldRecord { node_index, provider: None, key: Key::new("a") };
+        let provider_record = HeldRecord { provider: Some(PeerId::random()), ..value(1) };
+
+        let mut queue = ExpiryQueue::default();
+        queue.insert(value(1), after(5));
+        queue.insert(value(1), after(9));
+        queue.insert(provider_record.clone(), after(2));
+        queue.insert(value(2), after(3));
+        queue.insert(value(3), after(4));
+        queue.remove(&value(2));
+        queue.remove_node(3);
+
+        assert_eq!(queue.next_expiry(), Some(after(2)));
+        assert_eq!(queue.take_expired(after(8)), [provider_record]);
+        assert_eq!(queue.take_expired(after(9)), [value(1)]);
+        assert_eq!(queue.next_expiry(), None);
     }
 }

@@ -1,5 +1,5 @@
-//! The state of a node that is not observed, requested once per second while its page is open. The requests do not
-//! affect the node.
+//! Inspects a node other than the observed one, by requesting a snapshot once per second while its page is open. The
+//! requests do not affect the node.
 
 use std::{sync::Arc, time::Duration};
 
@@ -15,83 +15,92 @@ use crate::{
     state::State,
 };
 
-const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+const SNAPSHOT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The inspected node, when it is asked next, and its pending snapshot.
 pub(super) struct InspectedNode {
-    pub(super) number: Option<usize>,
-    due: Instant,
-    report: Option<oneshot::Receiver<Vec<Event>>>,
-    /// Its state so far: differences between snapshots have happened in between.
+    /// The index of the node, or `None` if no node is being inspected.
+    pub(super) node_index: Option<usize>,
+    next_request_at: Instant,
+    pending_snapshot: Option<oneshot::Receiver<Vec<Event>>>,
+    /// The state that all snapshots so far were applied to. A difference between two snapshots shows up as a change.
     state: Option<State>,
 }
 
-pub(super) enum Inside {
-    /// The next snapshot is due.
-    Due,
-    /// A snapshot arrived; none if the node has ended.
-    Reported(Option<Vec<Event>>),
+pub(super) enum InspectionEvent {
+    /// It is time to request the next snapshot.
+    RequestDue,
+    /// A request has completed. The snapshot is `None` if the node has stopped.
+    Snapshot(Option<Vec<Event>>),
 }
 
 impl InspectedNode {
-    pub(super) fn nobody() -> Self {
-        Self { number: None, due: Instant::now(), report: None, state: None }
+    pub(super) fn new(node_index: Option<usize>) -> Self {
+        Self { node_index, next_request_at: Instant::now(), pending_snapshot: None, state: None }
     }
 
-    /// Waits until a snapshot is due or has arrived; pends forever if no node is inspected.
-    pub(super) async fn next(&mut self) -> Inside {
-        match (&mut self.report, self.number) {
-            (Some(report), _) => Inside::Reported(report.await.ok()),
-            (None, Some(_)) => {
-                sleep_until(self.due).await;
-                Inside::Due
-            }
-            (None, None) => std::future::pending().await,
+    /// Waits until a snapshot is due or has arrived. Never completes if no node is being inspected.
+    pub(super) async fn next_event(&mut self) -> InspectionEvent {
+        if let Some(snapshot) = &mut self.pending_snapshot {
+            return InspectionEvent::Snapshot(snapshot.await.ok());
         }
+        if self.node_index.is_none() {
+            return std::future::pending().await;
+        }
+        sleep_until(self.next_request_at).await;
+        InspectionEvent::RequestDue
     }
 }
 
 impl Network {
-    /// Starts to inspect a node, or stops.
-    pub(super) fn look_into(&mut self, peer: Option<PeerId>) {
-        let number = peer.and_then(|peer| self.demo.borrow().number(&peer)).filter(|number| !self.is_sybil(*number));
-        if let Some(number) = number {
-            self.rouse(number);
+    /// Starts to inspect a node, or stops inspecting if `peer` is `None`. Sybils cannot be inspected.
+    pub(super) fn inspect(&mut self, peer: Option<PeerId>) {
+        let node_index = peer.and_then(|peer| self.demo.borrow().number(&peer)).filter(|index| !self.is_sybil(*index));
+        if let Some(node_index) = node_index {
+            self.wake(node_index);
         }
-        self.looked_into = InspectedNode { number, ..InspectedNode::nobody() };
-        self.shows_inside(None);
+        self.inspected = InspectedNode::new(node_index);
+        self.publish_inspected_state(None);
     }
 
-    /// Requests a snapshot, or shows the one that arrived. Nothing blocks in between.
-    pub(super) fn on_inside(&mut self, inside: Inside) {
-        let Some(number) = self.looked_into.number else { return };
-        match inside {
-            Inside::Due => {
-                self.looked_into.due = Instant::now() + REPORT_INTERVAL;
-                self.looked_into.report = self.supervisor.ask(number, NodeOrder::Describe);
-                if self.looked_into.report.is_none() {
-                    self.shows_inside(None);
-                }
-            }
-            Inside::Reported(report) => {
-                self.looked_into.report = None;
-                let now = self.observers.now();
-                let session = self.plan.alone(number).session();
-                let state = self.looked_into.state.get_or_insert_with(|| State::new(session));
-                for event in report.iter().flatten() {
-                    state.apply(event, now);
-                }
-                let state = report.map(|_| Arc::new(state.clone()));
-                self.shows_inside(state);
-            }
+    /// Requests a snapshot, or publishes the one that has arrived. The network keeps running in between.
+    pub(super) fn on_inspection_event(&mut self, event: InspectionEvent) {
+        let Some(node_index) = self.inspected.node_index else { return };
+        match event {
+            InspectionEvent::RequestDue => self.request_snapshot(node_index),
+            InspectionEvent::Snapshot(snapshot) => self.on_snapshot(node_index, snapshot),
         }
     }
 
-    fn shows_inside(&mut self, state: Option<Arc<State>>) {
+    fn request_snapshot(&mut self, node_index: usize) {
+        self.inspected.next_request_at = Instant::now() + SNAPSHOT_INTERVAL;
+        self.inspected.pending_snapshot = self.supervisor.request(node_index, NodeOrder::Describe);
+        if self.inspected.pending_snapshot.is_none() {
+            self.publish_inspected_state(None);
+        }
+    }
+
+    fn on_snapshot(&mut self, node_index: usize, snapshot: Option<Vec<Event>>) {
+        self.inspected.pending_snapshot = None;
+        let now = self.observers.now();
+        let session = self.plan.node_config(node_index).session();
+        let state = self.inspected.state.get_or_insert_with(|| State::new(session));
+
+        let Some(events) = snapshot else {
+            self.publish_inspected_state(None);
+            return;
+        };
+        for event in &events {
+            state.apply(event, now);
+        }
+        let state = Arc::new(state.clone());
+        self.publish_inspected_state(Some(state));
+    }
+
+    fn publish_inspected_state(&mut self, state: Option<Arc<State>>) {
         self.demo.send_if_modified(|demo| {
-            let differs = state.is_some() || demo.inside.is_some();
+            let is_modified = state.is_some() || demo.inside.is_some();
             demo.inside = state;
-            differs
+            is_modified
         });
     }
 }

@@ -1,4 +1,4 @@
-//! The keys of demo nodes. Anyone who knows the seed can derive them.
+//! Derives the keys of demo nodes from the seed. Anyone who knows the seed knows the private keys.
 
 use std::{array, ops::Range, sync::LazyLock};
 
@@ -8,38 +8,44 @@ use sha2::{Digest as _, Sha512};
 
 use crate::dht::{PeerId, Position};
 
-/// What stands before an Ed25519 public key in its peer ID: the identity multihash, and the protobuf of a key.
-const PEER_ID: [u8; 6] = [0, 36, 8, 1, 18, 32];
+/// The bytes that precede an Ed25519 public key in a peer ID: the headers of an identity multihash and a protobuf key.
+const PEER_ID_PREFIX: [u8; 6] = [0, 36, 8, 1, 18, 32];
 
-/// For each byte of a scalar, the 256 multiples of the base point that it can stand for.
-static MULTIPLES: LazyLock<[Vec<EdwardsPoint>; 32]> = LazyLock::new(|| {
-    let mut unit = ED25519_BASEPOINT_POINT;
+/// A table for fast scalar multiplication. Entry `[i][byte]` is the base point multiplied by `byte * 256^i`.
+static BASE_POINT_MULTIPLES: LazyLock<[Vec<EdwardsPoint>; 32]> = LazyLock::new(|| {
+    let mut step = ED25519_BASEPOINT_POINT;
     array::from_fn(|_| {
-        let row: Vec<_> =
-            std::iter::successors(Some(EdwardsPoint::default()), |last| Some(last + unit)).take(256).collect();
-        unit += row[255];
+        let multiples = std::iter::successors(Some(EdwardsPoint::default()), |previous| Some(previous + step));
+        let row: Vec<_> = multiples.take(256).collect();
+        step += row[255];
         row
     })
 });
 
-fn secret(seed: u64, number: usize) -> [u8; 32] {
-    *Position::of(format!("kadscope practice node {seed} {number}").as_bytes()).bytes()
+fn secret_key(seed: u64, node_index: usize) -> [u8; 32] {
+    *Position::of(format!("kadscope practice node {seed} {node_index}").as_bytes()).bytes()
 }
 
-pub(super) fn identity(seed: u64, number: usize) -> Keypair {
-    Keypair::ed25519_from_bytes(secret(seed, number)).expect("32 bytes are an ed25519 secret key")
+pub(super) fn identity(seed: u64, node_index: usize) -> Keypair {
+    Keypair::ed25519_from_bytes(secret_key(seed, node_index)).expect("32 bytes are an ed25519 secret key")
 }
 
-/// Returns the peer IDs of many nodes, in a third of the time that their identities take (RFC 8032, 5.1.5). The time depends
-/// on the secrets, so this is only for keys that are no secret.
-pub(super) fn peers(seed: u64, numbers: Range<usize>) -> impl Iterator<Item = PeerId> {
-    let public = |number| {
-        let hash = Sha512::digest(secret(seed, number));
-        let scalar = clamp_integer(array::from_fn(|at| hash[at]));
-        MULTIPLES.iter().zip(scalar).map(|(row, byte)| &row[usize::from(byte)]).sum()
-    };
-    let keys = EdwardsPoint::compress_batch_alloc(&numbers.map(public).collect::<Vec<_>>());
-    keys.into_iter().map(|key| PeerId::from_bytes(&[&PEER_ID, &key.0[..]].concat()).expect("it is a multihash"))
+/// Returns the peer IDs of many nodes, in a third of the time that [`identity`] would take.
+///
+/// The running time depends on the secret keys, so this must only be used for keys that need not stay secret.
+pub(super) fn peer_ids(seed: u64, node_indices: Range<usize>) -> impl Iterator<Item = PeerId> {
+    let points: Vec<_> = node_indices.map(|node_index| public_point(secret_key(seed, node_index))).collect();
+    EdwardsPoint::compress_batch_alloc(&points).into_iter().map(|public_key| {
+        let bytes = [&PEER_ID_PREFIX, &public_key.0[..]].concat();
+        PeerId::from_bytes(&bytes).expect("the prefix and a key form a valid multihash")
+    })
+}
+
+/// Derives the curve point of a public key, as in section 5.1.5 of RFC 8032.
+fn public_point(secret_key: [u8; 32]) -> EdwardsPoint {
+    let hash = Sha512::digest(secret_key);
+    let scalar = clamp_integer(array::from_fn(|index| hash[index]));
+    BASE_POINT_MULTIPLES.iter().zip(scalar).map(|(row, byte)| &row[usize::from(byte)]).sum()
 }
 
 #[cfg(test)]
@@ -47,10 +53,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn peer_ids_are_those_of_identities() {
-        for (seed, numbers) in [(7, 0..500), (u64::MAX, 999_990..1_000_000), (0, 3..3)] {
-            let slow = numbers.clone().map(|number| identity(seed, number).public().to_peer_id());
-            assert!(peers(seed, numbers).eq(slow));
+    fn batch_derivation_matches_identities() {
+        for (seed, node_indices) in [(7, 0..500), (u64::MAX, 999_990..1_000_000), (0, 3..3)] {
+            let expected: Vec<_> =
+                node_indices.clone().map(|index| identity(seed, index).public().to_peer_id()).collect();
+            let actual: Vec<_> = peer_ids(seed, node_indices).collect();
+            assert_eq!(actual, expected, "seed {seed}");
         }
     }
 }

@@ -1,114 +1,196 @@
-//! The memory of demo nodes: the allocator that keeps them small, and whether this machine, or the container, has enough
-//! for more nodes.
+//! Selects the allocator that keeps demo nodes small, and checks whether the machine or container has enough memory for
+//! more nodes.
 
 use std::{fs, path::Path};
 
 use crate::dht::times;
 
-/// kad reserves 256 buckets of 8 KB per node, and writes to few of them. jemalloc leaves the others to the system.
+/// `libp2p-kad` reserves 256 buckets of 8 KB per node, and writes to few of them. With jemalloc, the untouched buckets
+/// take no physical memory.
 #[cfg(all(feature = "jemalloc", not(target_env = "msvc")))]
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
-/// Bytes that the reserved buckets take: the system's allocator writes to one page of each.
-const RESERVED: u64 = if cfg!(all(feature = "jemalloc", not(target_env = "msvc"))) { 0 } else { 1_050_000 };
-/// Bytes per node that joins by bootstrap. It opens connections to a good part of the network, many at a time (`cargo
-/// bench --bench demo`: 0.3 MB at rest, nearly five while it joins).
-pub(super) const JOINING: u64 = 5_000_000 + RESERVED;
-/// Bytes per node that starts with its routing table, including the connections of a few queries.
-pub(super) const SETTLED: u64 = 350_000 + RESERVED;
-/// Bytes per node that sleeps.
-pub(super) const ASLEEP: u64 = 1_000;
+const USES_JEMALLOC: bool = cfg!(all(feature = "jemalloc", not(target_env = "msvc")));
 
-/// How to have smaller nodes.
-const SMALLER: &str = if RESERVED == 0 || cfg!(target_env = "msvc") {
+/// The memory that a node's reserved buckets take. The system allocator touches one page of each.
+const RESERVED_BUCKET_BYTES: u64 = if USES_JEMALLOC { 0 } else { 1_050_000 };
+/// The memory of a process, without its nodes.
+const BASE_PROCESS_BYTES: u64 = 30_000_000;
+/// The number of sleeping nodes that a few lookups wake.
+const NODES_WOKEN_BY_LOOKUPS: u64 = 500;
+
+/// The advice that ends an error message if jemalloc is available but not enabled.
+const JEMALLOC_HINT: &str = if USES_JEMALLOC || cfg!(target_env = "msvc") {
     ""
 } else {
     ". Nodes take a quarter of that if kadscope is built with `--features jemalloc`"
 };
 
-/// Where a control group reports its memory, in versions 2 and 1: the folder of the groups, the limit, the usage, and
-/// the part of the usage that is only cached.
-const GROUPS: [[&str; 4]; 2] = [
-    ["sys/fs/cgroup", "memory.max", "memory.current", "inactive_file"],
-    ["sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"],
-];
-
-/// Refuses `count` nodes of `each` bytes if there is not enough free memory, or no `room` for that many.
-pub(super) fn allows(count: usize, each: u64, room: usize) -> Result<(), String> {
-    decide(count, each, room, free(Path::new("/")))
+/// How a node starts, which determines the resources that it needs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Footprint {
+    /// The node joins by bootstrapping, which connects it to much of the network at once.
+    Joining,
+    /// The node starts with a full routing table.
+    Settled,
+    Asleep,
 }
 
-/// Returns for how many networks of this size there is memory, each in a process that makes a few lookups.
-pub fn room_for_networks(nodes: usize, do_all_run: bool) -> usize {
-    /// Bytes of a process, and the nodes that its lookups start.
-    const PROCESS: u64 = 30_000_000;
-    const STARTED: u64 = 500;
-    let nodes = nodes as u64;
-    let each = PROCESS + if do_all_run { nodes * JOINING } else { nodes * ASLEEP + nodes.min(STARTED) * SETTLED };
-    free(Path::new("/")).and_then(|free| usize::try_from(free / each).ok()).unwrap_or(usize::MAX)
-}
-
-fn decide(count: usize, each: u64, room: usize, free: Option<u64>) -> Result<(), String> {
-    let needed = each.saturating_mul(count as u64);
-    let fits = free.map_or(usize::MAX, |free| usize::try_from(free / each).unwrap_or(usize::MAX));
-    let most = room.min(fits);
-    if count <= most {
-        return Ok(());
+impl Footprint {
+    /// Returns the estimated peak memory of one node.
+    fn bytes(self) -> u64 {
+        match self {
+            // `cargo bench --bench demo` measures 0.3 MB at rest, and nearly 5 MB while a node joins.
+            Self::Joining => 5_000_000 + RESERVED_BUCKET_BYTES,
+            // This includes the connections of a few queries.
+            Self::Settled => 350_000 + RESERVED_BUCKET_BYTES,
+            Self::Asleep => 1_000,
+        }
     }
-    if room < fits && count <= fits {
-        return Err(match room {
+}
+
+/// Where a version of Linux control groups reports memory.
+struct CgroupLayout {
+    /// The directory of the root group, relative to the root of the file system.
+    mount_point: &'static str,
+    limit_file: &'static str,
+    usage_file: &'static str,
+    /// The field of `memory.stat` with the part of the usage that is reclaimable cache.
+    cache_field: &'static str,
+}
+
+impl CgroupLayout {
+    const V1: Self = Self {
+        mount_point: "sys/fs/cgroup/memory",
+        limit_file: "memory.limit_in_bytes",
+        usage_file: "memory.usage_in_bytes",
+        cache_field: "total_inactive_file",
+    };
+    const V2: Self = Self {
+        mount_point: "sys/fs/cgroup",
+        limit_file: "memory.max",
+        usage_file: "memory.current",
+        cache_field: "inactive_file",
+    };
+
+    /// Returns the bytes left below the limit of one group, or `None` if it has no limit.
+    fn headroom(&self, group_dir: &Path) -> Option<u64> {
+        let read = |file| fs::read_to_string(group_dir.join(file)).ok();
+
+        // A group without a limit reports `max`, which fails to parse.
+        let limit: u64 = read(self.limit_file)?.trim().parse().ok()?;
+        let usage: u64 = read(self.usage_file)?.trim().parse().ok()?;
+        let cache = read("memory.stat").and_then(|stat| parse_field(&stat, self.cache_field)).unwrap_or(0);
+        Some(limit.saturating_sub(usage.saturating_sub(cache)))
+    }
+}
+
+/// Checks that `count` more nodes fit into the available memory, and that `count` does not exceed `max_count`.
+pub(super) fn check_available(count: usize, footprint: Footprint, max_count: usize) -> Result<(), String> {
+    check_against_limits(count, footprint, max_count, available_memory(Path::new("/")))
+}
+
+/// Returns how many networks of this size fit into memory, if each runs in its own process and makes a few lookups.
+pub fn room_for_networks(node_count: usize, all_nodes_run: bool) -> usize {
+    let node_count = node_count as u64;
+    let node_bytes = if all_nodes_run {
+        node_count * Footprint::Joining.bytes()
+    } else {
+        node_count * Footprint::Asleep.bytes() + node_count.min(NODES_WOKEN_BY_LOOKUPS) * Footprint::Settled.bytes()
+    };
+    count_fitting(available_memory(Path::new("/")), BASE_PROCESS_BYTES + node_bytes)
+}
+
+/// Returns how many items fit into the available memory. There is no limit if that amount is unknown.
+fn count_fitting(available_bytes: Option<u64>, bytes_per_item: u64) -> usize {
+    available_bytes.and_then(|bytes| usize::try_from(bytes / bytes_per_item).ok()).unwrap_or(usize::MAX)
+}
+
+fn check_against_limits(
+    count: usize,
+    footprint: Footprint,
+    max_count: usize,
+    available_bytes: Option<u64>,
+) -> Result<(), String> {
+    let fitting_count = count_fitting(available_bytes, footprint.bytes());
+    if count > fitting_count {
+        return Err(format_memory_error(count, footprint, max_count.min(fitting_count), available_bytes));
+    }
+    if count > max_count {
+        return Err(match max_count {
             0 => "this demo network has no room for more nodes".to_owned(),
-            _ => format!("this demo network has room for only {}", times(room, "more node")),
+            _ => format!("this demo network has room for only {}", times(max_count, "more node")),
         });
     }
-    let then = if each == JOINING { " while their connections are open" } else { "" };
-    let free = free.map_or_else(String::new, |free| format!(", and {} is free", bytes(free)));
-    let start = if most == 0 { "None can start now".to_owned() } else { format!("At most {most} can start now") };
-    let (nodes, needed) = (times(count, "more node"), bytes(needed));
-    Err(format!("not enough memory: {nodes} would need about {needed}{then}{free}. {start}{SMALLER}"))
+    Ok(())
 }
 
-fn bytes(count: u64) -> String {
-    match count / 1_000_000 {
+fn format_memory_error(
+    count: usize,
+    footprint: Footprint,
+    allowed_count: usize,
+    available_bytes: Option<u64>,
+) -> String {
+    let nodes = times(count, "more node");
+    let needed = format_bytes(footprint.bytes().saturating_mul(count as u64));
+    let when = if footprint == Footprint::Joining { " while their connections are open" } else { "" };
+    let free = available_bytes.map(|bytes| format!(", and {} is free", format_bytes(bytes))).unwrap_or_default();
+    let advice = match allowed_count {
+        0 => "None can start now".to_owned(),
+        _ => format!("At most {allowed_count} can start now"),
+    };
+    format!("not enough memory: {nodes} would need about {needed}{when}{free}. {advice}{JEMALLOC_HINT}")
+}
+
+fn format_bytes(bytes: u64) -> String {
+    match bytes / 1_000_000 {
         megabytes @ 0..1_000 => format!("{megabytes} MB"),
         megabytes => format!("{} GB", megabytes / 1_000),
     }
 }
 
-/// Returns the bytes available without swapping; none if the system does not report them below `root`, as Linux does.
-fn free(root: &Path) -> Option<u64> {
-    let here = fs::read_to_string(root.join("proc/meminfo")).ok().and_then(|text| number(&text, "MemAvailable:"));
-    let groups = fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
-    here.map(|kilobytes| kilobytes * 1024).into_iter().chain(groups.lines().filter_map(|line| left(root, line))).min()
+/// Returns the bytes that are available without swapping, according to the Linux files below `root`.
+///
+/// Returns `None` on systems that lack these files.
+fn available_memory(root: &Path) -> Option<u64> {
+    let meminfo = fs::read_to_string(root.join("proc/meminfo")).unwrap_or_default();
+    let system_bytes = parse_field(&meminfo, "MemAvailable:").map(|kilobytes| kilobytes * 1024);
+
+    let cgroups = fs::read_to_string(root.join("proc/self/cgroup")).unwrap_or_default();
+    let cgroup_bytes = cgroups.lines().filter_map(|line| cgroup_headroom(root, line));
+    cgroup_bytes.chain(system_bytes).min()
 }
 
-/// Returns the bytes that a control group and its parents leave to this process. A line reads `ID:CONTROLLERS:PATH`,
-/// without controllers in version 2. In a container the path may be the host's, and the container's own group is at the
-/// top.
-fn left(root: &Path, line: &str) -> Option<u64> {
-    let (controllers, path) = line.split_once(':')?.1.split_once(':')?;
-    let [folder, limit, used, cached] = match controllers {
-        "" => GROUPS[0],
-        some if some.split(',').any(|name| name == "memory") => GROUPS[1],
-        _ => return None,
+/// Returns the bytes that a control group and its ancestors still allow this process to use.
+///
+/// `line` has the form `ID:CONTROLLERS:PATH`, with no controllers in version 2. Inside a container, the path may be
+/// that of the host, in which case the container's own group is the root group.
+fn cgroup_headroom(root: &Path, line: &str) -> Option<u64> {
+    let (_id, rest) = line.split_once(':')?;
+    let (controllers, path) = rest.split_once(':')?;
+    let layout = if controllers.is_empty() {
+        CgroupLayout::V2
+    } else if controllers.split(',').any(|controller| controller == "memory") {
+        CgroupLayout::V1
+    } else {
+        return None;
     };
-    let top = root.join(folder);
-    let group = top.join(path.trim_start_matches('/'));
-    let left = |group: &Path| {
-        let read = |file| fs::read_to_string(group.join(file)).ok();
-        let limit: u64 = read(limit)?.trim().parse().ok()?; // `max` means no limit
-        let used: u64 = read(used)?.trim().parse().ok()?;
-        let cached = read("memory.stat").and_then(|text| number(&text, cached)).unwrap_or(0);
-        Some(limit.saturating_sub(used.saturating_sub(cached)))
-    };
-    group.ancestors().take_while(|group| group.starts_with(&top)).filter_map(left).min()
+
+    let mount_point = root.join(layout.mount_point);
+    let group_dir = mount_point.join(path.trim_start_matches('/'));
+    group_dir.ancestors().take_while(|dir| dir.starts_with(&mount_point)).filter_map(|dir| layout.headroom(dir)).min()
 }
 
-/// Returns the number in the line that starts with `name`.
-fn number(text: &str, name: &str) -> Option<u64> {
-    let mut lines = text.lines().map(str::split_whitespace);
-    lines.find_map(|mut words| (words.next() == Some(name)).then(|| words.next()?.parse().ok())?)
+/// Returns the number that follows `name` at the start of a line.
+fn parse_field(text: &str, name: &str) -> Option<u64> {
+    text.lines().find_map(|line| {
+        let mut words = line.split_whitespace();
+        if words.next()? != name {
+            return None;
+        }
+        words.next()?.parse().ok()
+    })
 }
 
 #[cfg(test)]
@@ -117,37 +199,49 @@ mod tests {
 
     #[test]
     fn refusal_reports_needed_and_free_memory() {
-        let free = Some(1_600 * JOINING);
-        assert_eq!(decide(100, JOINING, 5_000, free), Ok(()));
-        let refused = |count, most, needed: String, free: String| {
+        let memory_for = |node_count: u64| node_count * Footprint::Joining.bytes();
+        let check_joining = |count, max_count, fitting_count| {
+            check_against_limits(count, Footprint::Joining, max_count, Some(memory_for(fitting_count)))
+        };
+        let refusal = |count, fitting_count| {
+            let needed = format_bytes(memory_for(count));
+            let free = format_bytes(memory_for(fitting_count));
             Err(format!(
                 "not enough memory: {count} more nodes would need about {needed} while their connections are open, and \
-                 {free} is free. At most {most} can start now{SMALLER}"
+                 {free} is free. At most {fitting_count} can start now{JEMALLOC_HINT}"
             ))
         };
-        let size = |nodes: u64| bytes(nodes * JOINING);
-        assert_eq!(decide(1_000_000, JOINING, 9_800, free), refused(1_000_000, 1_600, size(1_000_000), size(1_600)));
-        let free = Some(20 * JOINING);
-        assert_eq!(decide(200, JOINING, 9_800, free), refused(200, 20, size(200), size(20)));
-        assert_eq!(decide(1, JOINING, 0, None), Err("this demo network has no room for more nodes".to_owned()));
-        assert_eq!(decide(20, SETTLED, 9_800, free), Ok(()));
+
+        assert_eq!(check_joining(100, 5_000, 1_600), Ok(()));
+        assert_eq!(check_joining(1_000_000, 9_800, 1_600), refusal(1_000_000, 1_600));
+        assert_eq!(check_joining(200, 9_800, 20), refusal(200, 20));
+        assert_eq!(
+            check_against_limits(1, Footprint::Joining, 0, None),
+            Err("this demo network has no room for more nodes".to_owned())
+        );
+        assert_eq!(check_against_limits(20, Footprint::Settled, 9_800, Some(memory_for(20))), Ok(()));
     }
 
-    /// Creates the files in which Linux reports its memory.
-    fn system(files: &[(&str, &str)]) -> tempfile::TempDir {
-        let root = tempfile::tempdir().expect("a folder");
-        for (path, text) in [&[("proc/meminfo", "MemTotal: 9000 kB\nMemAvailable:    8000 kB\n")], files].concat() {
+    /// Returns the available memory of a fake Linux system with 8,000 kB available and these additional files.
+    fn available_memory_with(files: &[(&str, &str)]) -> Option<u64> {
+        let root = tempfile::tempdir().expect("a temporary directory");
+        let meminfo = ("proc/meminfo", "MemTotal: 9000 kB\nMemAvailable:    8000 kB\n");
+        for (path, contents) in std::iter::once(&meminfo).chain(files) {
             let path = root.path().join(path);
-            fs::create_dir_all(path.parent().expect("it is in the folder")).expect("a folder");
-            fs::write(path, text).expect("can be written");
+            fs::create_dir_all(path.parent().expect("the path has a parent")).expect("the directory is created");
+            fs::write(path, contents).expect("the file is written");
         }
-        root
+        available_memory(root.path())
     }
 
     #[test]
-    fn smallest_free_memory_counts() {
-        assert_eq!(free(system(&[]).path()), Some(8_192_000), "without control groups");
-        let nested = [
+    fn system_memory_applies_without_cgroups() {
+        assert_eq!(available_memory_with(&[]), Some(8_192_000));
+    }
+
+    #[test]
+    fn cgroup_v2_limit_of_parent_applies_and_cache_counts_as_free() {
+        let files = [
             ("proc/self/cgroup", "0::/user/app\n"),
             ("sys/fs/cgroup/user/memory.max", "5000000\n"),
             ("sys/fs/cgroup/user/memory.current", "3000000\n"),
@@ -155,16 +249,16 @@ mod tests {
             ("sys/fs/cgroup/user/app/memory.max", "max\n"),
             ("sys/fs/cgroup/user/app/memory.current", "3000000\n"),
         ];
-        assert_eq!(
-            free(system(&nested).path()),
-            Some(4_000_000),
-            "version 2, limited above, what is cached counts as free"
-        );
-        let container = [
+        assert_eq!(available_memory_with(&files), Some(4_000_000));
+    }
+
+    #[test]
+    fn cgroup_v1_limit_applies_in_container_with_host_path() {
+        let files = [
             ("proc/self/cgroup", "5:cpu:/docker/1\n4:hugetlb,memory:/docker/1\n0::/docker/1\n"),
             ("sys/fs/cgroup/memory/memory.limit_in_bytes", "2000000\n"),
             ("sys/fs/cgroup/memory/memory.usage_in_bytes", "500000\n"),
         ];
-        assert_eq!(free(system(&container).path()), Some(1_500_000), "version 1, the path is the host's");
+        assert_eq!(available_memory_with(&files), Some(1_500_000));
     }
 }

@@ -1,12 +1,12 @@
-//! The demo network: many complete nodes in this process, each a [`node::run`] of its own.
+//! The demo network, which runs many complete nodes in this process, each in its own [`node::run`] task.
 //!
 //! ```text
 //!   DemoOrder::Node ────────────────► the observed node ──► Event ──► its State
 //!   DemoOrder::Network ──► perform ──► supervisor: start, kill        Statistic ──► DemoNetwork
 //! ```
 //!
-//! All nodes are normal libp2p nodes. One is observed: it runs the commands and reports events. The others report only
-//! the statistics that `DemoNetwork` shows.
+//! All nodes are ordinary libp2p nodes. One of them is observed, which means that it runs the user's commands and emits
+//! events. The others report only the statistics that `DemoNetwork` holds.
 
 mod attack;
 mod choose;
@@ -46,52 +46,52 @@ use crate::{
 };
 use churn::Churn;
 use inside::InspectedNode;
-use oracle::ObservedNode;
+use memory::Footprint;
+use oracle::{LastTarget, ObservedNode};
 use plan::Plan;
-use sleeping::Sleeping;
-use statistics::{Refresh, Statistics};
-use supervisor::Supervisor;
+use sleeping::SleepState;
+use statistics::{RefreshTimer, StatisticsCollector};
+use supervisor::{NodeFailure, Supervisor};
 
-/// The most nodes in a demo network. Even while they sleep, more would take gigabytes.
+/// Limit on the size of a demo network. More nodes would take gigabytes even while they sleep.
 pub const MAX_NODES: usize = 1_000_000;
-/// The most nodes in a network where all of them run. More would take many gigabytes, and minutes to start.
+/// Limit on the size of a network in which no node sleeps. More nodes would take many gigabytes, and minutes to start.
 pub const MAX_RUNNING: usize = 10_000;
-/// The most nodes with libp2p's defaults. For a while nearly all are connected to all, at 35 kB per end.
+/// Limit on the size of a network with libp2p's default settings. For a while, nearly every node is connected to every
+/// other, at 35 kB for each end of a connection.
 pub const MAX_PLAIN: usize = 300;
-/// Nodes started at a time. This bounds the routing tables in memory, and shows progress.
-const BATCH: usize = 64;
-/// The pause between nodes that join by bootstrap. Many at once set off storms of dials, because a full bucket dials
-/// its oldest entry for every newcomer.
-const JOIN_PACE: Duration = Duration::from_millis(20);
-/// Nodes that a joining node knows: as many as programs are usually given to bootstrap from.
-const JOINED_BY: usize = 3;
-/// How long `be` waits for a node that is joining: as long as the 500 nodes before it need.
+/// The number of settled nodes that start at a time. Batching bounds the routing tables in memory, and shows progress.
+const START_BATCH_SIZE: usize = 64;
+/// The time between two nodes that join by bootstrapping. Many simultaneous joins cause storms of dials, because a full
+/// bucket dials its oldest entry for every newcomer.
+const JOIN_INTERVAL: Duration = Duration::from_millis(20);
+/// The number of bootstrap peers that a joining node gets, which is typical of real deployments.
+const BOOTSTRAP_PEER_COUNT: usize = 3;
+/// How long `be` waits for a node to join. This is enough for 500 nodes ahead of it in the queue.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
-/// The shortest time between two updates of the screen with the nodes' statistics.
-const NEWS_REST: Duration = Duration::from_millis(100);
 
 /// The configuration of a demo network.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// The number of nodes, including n0; at least 1.
+    /// The number of nodes, including n0. Must be at least 1.
     pub nodes: usize,
-    /// Determines all keys, routing tables and random choices.
+    /// The seed that determines all keys, routing tables and random choices.
     pub seed: u64,
-    /// Whether the user chose the seed; then others may know it.
+    /// Whether the user chose the seed, in which case others may know it.
     pub seeded: bool,
-    /// Whether nodes join by bootstrap one after another, although they could start settled.
+    /// Whether nodes join one by one through bootstrapping, even if they could start with full routing tables.
     pub join: bool,
     /// The one-way latency between two nodes.
     pub latency: Duration,
-    /// The IP address where its nodes listen on TCP, so that other machines can join. Without it they use memory
-    /// transport.
+    /// The IP address on which the nodes listen for TCP, so that other machines can join. With `None`, they use the
+    /// memory transport.
     pub tcp: Option<IpAddr>,
-    /// The configuration of n0, except its identity. The other nodes take its Kademlia settings.
+    /// The configuration of n0, apart from its identity. The other nodes share its Kademlia settings.
     pub node: node::Config,
 }
 
 impl Config {
-    /// Returns a settled network of `nodes` demo nodes, without latency.
+    /// Creates the configuration of a network without latency whose nodes start with full routing tables.
     pub fn new(nodes: usize, seed: u64, node: node::Config) -> Self {
         let node = node::Config { policy: Policy::DEMO, records: node::RecordRules::Any, ..node };
         Self { nodes, seed, seeded: false, join: false, latency: Duration::ZERO, tcp: None, node }
@@ -103,7 +103,7 @@ impl Config {
     }
 
     /// Returns how many nodes may run at a time.
-    fn most(&self) -> usize {
+    fn max_nodes(&self) -> usize {
         match self.node.policy {
             Policy::PLAIN => MAX_PLAIN,
             _ if self.may_sleep() => MAX_NODES,
@@ -111,7 +111,8 @@ impl Config {
         }
     }
 
-    /// Returns whether nodes start only when they are needed: not if they join, or others can dial them over TCP.
+    /// Returns whether nodes start only when they are needed. That is impossible if they join by bootstrapping, or if
+    /// other processes can dial them over TCP.
     fn may_sleep(&self) -> bool {
         !self.forms_by_bootstrap() && self.tcp.is_none()
     }
@@ -122,29 +123,30 @@ impl Config {
         node::Config { identity, nodes: self.nodes, ..self.node.clone() }.session()
     }
 
-    /// Returns the peer id of a node, which need not exist yet.
-    pub fn peer(&self, number: usize) -> PeerId {
-        keys::identity(self.seed, number).public().to_peer_id()
+    /// Returns the peer ID of a node, which need not exist yet.
+    pub fn peer(&self, node_index: usize) -> PeerId {
+        keys::identity(self.seed, node_index).public().to_peer_id()
     }
 }
 
-/// An order to a demo network.
+/// A request to a demo network.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DemoOrder {
-    /// The observed node runs this command.
+    /// A command for the observed node.
     Node(GivenCommand),
-    /// The network runs this command.
+    /// A command for the network as a whole.
     Network {
-        /// The command's number in the session.
+        /// The ID of the command.
         n: u64,
         /// The line as typed.
         line: String,
         command: DemoCommand,
     },
-    /// Inspect this node while its page is open; with none, stop.
+    /// Inspects a node while its page is open. `None` stops the inspection.
     LookInto(Option<PeerId>),
 }
 
+/// The reason why a demo network could not start.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error(transparent)]
@@ -152,6 +154,7 @@ pub enum Error {
     /// No port is free for a node.
     #[error("no TCP port for a demo node: {}. --tcp needs an address of this machine", system(.0))]
     Port(io::Error),
+    /// The machine has too little memory or allows too few open files.
     #[error("{0}")]
     TooLarge(String),
     #[error("a demo node stopped before it was ready")]
@@ -167,10 +170,10 @@ pub trait Observers: Send {
     fn now(&self) -> Timestamp;
 }
 
-/// Builds a demo network and runs it until `orders` is closed. One of its nodes is observed.
+/// Builds a demo network and runs it until `orders` is closed.
 ///
 /// # Errors
-/// Returns which node could not start, and why.
+/// Returns an error if the network is too large for this machine, or if a node cannot start.
 pub async fn run(
     config: Config,
     demo: watch::Sender<DemoNetwork>,
@@ -179,199 +182,214 @@ pub async fn run(
 ) -> Result<(), Error> {
     let mut network = Network::new(&config, demo, observers);
     network.build().await?;
+
     loop {
         tokio::select! {
-            order = orders.recv(), if network.expected.is_none() => {
+            order = orders.recv(), if network.pending_switch.is_none() => {
                 let Some(order) = order else {
-                    network.tell_news();
+                    network.flush_events();
                     return Ok(());
                 };
-                network.perform(order).await;
+                network.on_order(order).await;
             }
-            () = network.refresh.come() => network.refresh.show(),
-            Some(event) = network.news.recv() => network.observed.say(event),
-            news = network.sleeping.next() => network.on_sleeping(news).await,
-            ended = network.supervisor.ended() => network.ended(ended).await,
-            () = sleep_until(network.churn.next()), if network.churn.is_on() => network.turn_over().await,
-            inside = network.looked_into.next() => network.on_inside(inside),
-            () = ExpectedNode::joined(&mut network.expected) => network.switch_to_expected().await,
-            () = sleep_until(network.join_due), if !network.joining.is_empty() => network.join_next(),
+            () = network.refresh.wait() => network.refresh.publish(),
+            Some(event) = network.pending_events.recv() => network.observed.emit(event),
+            event = network.sleep.next_event() => network.on_sleep_event(event).await,
+            failure = network.supervisor.next_failure() => network.on_node_failure(failure).await,
+            () = sleep_until(network.churn.next_departure()), if network.churn.is_enabled() => {
+                network.replace_random_node().await;
+            }
+            event = network.inspected.next_event() => network.on_inspection_event(event),
+            () = PendingSwitch::wait(network.pending_switch.as_mut()) => network.complete_pending_switch().await,
+            () = sleep_until(network.next_join_at), if !network.join_queue.is_empty() => network.join_next(),
         }
     }
 }
 
-/// A node that `be` selects once it has joined. Other orders wait until then, because they are meant for that node.
-struct ExpectedNode {
-    number: usize,
-    /// The number of the command, and its line.
-    n: u64,
+/// A `be` command that waits for its node to join. Later orders are held back, because they are meant for that node.
+struct PendingSwitch {
+    node_index: usize,
+    command_id: u64,
     line: String,
-    /// When it gives up.
-    until: Instant,
+    deadline: Instant,
     demo: watch::Receiver<DemoNetwork>,
 }
 
-impl ExpectedNode {
-    /// Completes when the node no longer waits to join, or has taken too long; never if none is expected.
-    async fn joined(expected: &mut Option<Self>) {
-        let Some(Self { number, until, demo, .. }) = expected else { return std::future::pending().await };
-        let is_decided = |demo: &DemoNetwork| demo.nodes[*number].life != Life::Waiting;
-        let _ = timeout_at(*until, demo.wait_for(is_decided)).await;
+impl PendingSwitch {
+    /// Waits until the node is no longer joining, or the deadline has passed. Never completes for `None`.
+    async fn wait(switch: Option<&mut Self>) {
+        let Some(Self { node_index, deadline, demo, .. }) = switch else { return std::future::pending().await };
+        let is_done_joining = |demo: &DemoNetwork| demo.nodes[*node_index].life != Life::Waiting;
+        let _ = timeout_at(*deadline, demo.wait_for(is_done_joining)).await;
     }
 }
 
+/// The state of a running demo network. Nodes are identified by their index, which is the number in names like `n7`.
 struct Network {
     plan: Plan,
     demo: watch::Sender<DemoNetwork>,
-    statistics: Statistics,
-    /// Nodes that started, and guests that joined or left.
-    news: mpsc::UnboundedReceiver<Event>,
-    refresh: Refresh,
+    statistics: StatisticsCollector,
+    /// Events about started nodes and about guests, which have yet to be emitted.
+    pending_events: mpsc::UnboundedReceiver<Event>,
+    refresh: RefreshTimer,
     supervisor: Supervisor,
     observers: Box<dyn Observers>,
     observed: ObservedNode,
-    expected: Option<ExpectedNode>,
-    looked_into: InspectedNode,
-    sought: oracle::Sought,
+    pending_switch: Option<PendingSwitch>,
+    inspected: InspectedNode,
+    last_target: LastTarget,
     churn: Churn,
     /// The nodes that lie.
     plot: Plot,
-    chance: fastrand::Rng,
-    /// Nodes waiting to join, and when the next one does.
-    joining: VecDeque<usize>,
-    join_due: Instant,
-    sleeping: Sleeping,
+    rng: fastrand::Rng,
+    /// The indices of the nodes that are waiting to join.
+    join_queue: VecDeque<usize>,
+    next_join_at: Instant,
+    sleep: SleepState,
 }
 
 impl Network {
     fn new(config: &Config, demo: watch::Sender<DemoNetwork>, mut observers: Box<dyn Observers>) -> Self {
         let plan = Plan::new(config);
         let observed = ObservedNode::new(0, observers.observer_of(&config.session()));
-        let (told, news) = mpsc::unbounded_channel();
-        let statistics = Statistics::new(demo.clone(), told, plan.paths.clone());
+        let (events_tx, pending_events) = mpsc::unbounded_channel();
+        let statistics = StatisticsCollector::new(demo.clone(), events_tx, plan.paths.clone());
         let plot = Plot::default();
+
         Self {
             supervisor: Supervisor::new(statistics.clone(), plot.clone()),
             plot,
-            refresh: Refresh::of(statistics.clone()),
+            refresh: RefreshTimer::new(statistics.clone()),
             statistics,
-            news,
-            sought: oracle::Sought::default(),
+            pending_events,
+            last_target: LastTarget::default(),
             churn: Churn::new(config.seed),
-            chance: fastrand::Rng::with_seed(config.seed.rotate_left(17)),
-            joining: VecDeque::new(),
-            join_due: Instant::now(),
-            sleeping: Sleeping::nobody(),
+            rng: fastrand::Rng::with_seed(config.seed.rotate_left(17)),
+            join_queue: VecDeque::new(),
+            next_join_at: Instant::now(),
+            sleep: SleepState::disabled(),
             plan,
             demo,
             observers,
             observed,
-            expected: None,
-            looked_into: InspectedNode::nobody(),
+            pending_switch: None,
+            inspected: InspectedNode::new(None),
         }
     }
 
-    /// Forms the network. If it is settled and in memory, its nodes only start when they are needed. Otherwise all start:
-    /// settled, or only the first, which the others join one after another.
+    /// Forms the network, and starts to observe n0.
     async fn build(&mut self) -> Result<(), Error> {
-        let nodes = self.plan.config.nodes;
+        let node_count = self.plan.config.nodes;
         if self.plan.config.may_sleep() {
-            self.settle_asleep(nodes).await?;
-            self.observe().await;
-            return Ok(());
-        }
-        let forms_by_bootstrap = self.plan.config.forms_by_bootstrap();
-        let each = if forms_by_bootstrap { memory::JOINING } else { memory::SETTLED };
-        self.allows(nodes, each, MAX_RUNNING).map_err(Error::TooLarge)?;
-        for _ in 0..nodes {
-            self.another().map_err(Error::Port)?;
-        }
-        self.set_latency(self.plan.config.latency);
-        if forms_by_bootstrap {
-            self.start(0, self.plan.alone(0));
-            self.supervisor.ready(1).await?;
-            self.demo.send_modify(|demo| demo.started = 1);
-            self.joining.extend(1..nodes);
+            self.build_asleep(node_count).await?;
+        } else if self.plan.config.forms_by_bootstrap() {
+            self.build_by_bootstrap(node_count).await?;
         } else {
-            self.settle(nodes).await?;
+            self.build_settled(node_count).await?;
         }
-        self.observe().await;
+
+        self.attach_observer().await;
         Ok(())
     }
 
-    /// Refuses more nodes if this machine lacks memory for them (`each` in bytes) or open files.
-    fn allows(&self, count: usize, each: u64, room: usize) -> Result<(), String> {
-        memory::allows(count, each, room)?;
-        if self.plan.config.tcp.is_some() {
-            open_files::allows(count, self.plan.len(), each == memory::JOINING)?;
-        }
+    /// Starts n0, and queues the other nodes to join one by one.
+    async fn build_by_bootstrap(&mut self, node_count: usize) -> Result<(), Error> {
+        self.add_initial_nodes(node_count, Footprint::Joining)?;
+
+        self.start_node(0, self.plan.node_config(0));
+        self.supervisor.wait_until_ready(1).await?;
+        self.demo.send_modify(|demo| demo.started = 1);
+        self.join_queue.extend(1..node_count);
         Ok(())
     }
 
-    async fn settle(&mut self, nodes: usize) -> Result<(), Error> {
-        let positions = (0..nodes).map(|number| Position::of_peer(&self.plan.peer(number))).collect();
+    /// Starts all nodes with full routing tables.
+    async fn build_settled(&mut self, node_count: usize) -> Result<(), Error> {
+        self.add_initial_nodes(node_count, Footprint::Settled)?;
+
+        let positions = (0..node_count).map(|node_index| Position::of_peer(&self.plan.peer(node_index))).collect();
         let tables = Tables::new(positions, self.plan.config.seed);
         let k = self.plan.config.node.k;
-        for first in (0..nodes).step_by(BATCH) {
-            let last = (first + BATCH).min(nodes);
-            for number in first..last {
-                let table = tables.of(number, k).map(|at| self.plan.entry(at)).collect();
-                self.start(number, node::Config { table: Some(table), ..self.plan.alone(number) });
+
+        for batch_start in (0..node_count).step_by(START_BATCH_SIZE) {
+            let batch_end = (batch_start + START_BATCH_SIZE).min(node_count);
+            for node_index in batch_start..batch_end {
+                let table = tables.of(node_index, k).map(|other| self.plan.table_entry(other)).collect();
+                self.start_node(node_index, node::Config { table: Some(table), ..self.plan.node_config(node_index) });
             }
-            self.supervisor.ready(last - first).await?;
-            self.demo.send_modify(|demo| demo.started = last);
+            self.supervisor.wait_until_ready(batch_end - batch_start).await?;
+            self.demo.send_modify(|demo| demo.started = batch_end);
         }
         Ok(())
     }
 
-    /// Plans another node. Returns its number.
-    fn another(&mut self) -> io::Result<usize> {
-        let number = self.plan.another()?;
+    /// Adds the nodes of a network in which none sleeps, without starting them, and applies the configured latency.
+    fn add_initial_nodes(&mut self, node_count: usize, footprint: Footprint) -> Result<(), Error> {
+        self.check_resources(node_count, footprint, MAX_RUNNING).map_err(Error::TooLarge)?;
+        for _ in 0..node_count {
+            self.add_node().map_err(Error::Port)?;
+        }
+        self.set_latency(self.plan.config.latency);
+        Ok(())
+    }
+
+    /// Checks that `count` more nodes fit within `max_count`, the free memory, and the limit on open files.
+    fn check_resources(&self, count: usize, footprint: Footprint, max_count: usize) -> Result<(), String> {
+        memory::check_available(count, footprint, max_count)?;
+        if self.plan.config.tcp.is_some() {
+            open_files::check_available(count, self.plan.len(), footprint)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a node without starting it, and returns its index.
+    fn add_node(&mut self) -> io::Result<usize> {
+        let node_index = self.plan.add_node()?;
         self.demo.send_if_modified(|demo| {
-            demo.push(self.plan.peer(number));
-            false // it is only waiting: nothing to show
+            demo.push(self.plan.peer(node_index));
+            // A waiting node does not change the screen.
+            false
         });
-        Ok(number)
+        Ok(node_index)
     }
 
-    fn start(&mut self, number: usize, config: node::Config) {
-        let link = Some(self.plan.paths.end(&self.plan.address(number)));
-        let is_hidden = self.demo.borrow().nodes[number].role == Role::Unreachable;
-        let mode = if is_hidden { ModeChoice::Client } else { config.mode };
-        self.supervisor.start(number, node::Config { mode, link, ..config });
+    fn start_node(&mut self, node_index: usize, config: node::Config) {
+        let link = Some(self.plan.paths.end(&self.plan.address(node_index)));
+        let is_unreachable = self.demo.borrow().nodes[node_index].role == Role::Unreachable;
+        let mode = if is_unreachable { ModeChoice::Client } else { config.mode };
+        self.supervisor.start(node_index, node::Config { mode, link, ..config });
     }
 
-    /// Starts the next waiting node, like any newcomer: it knows a few nodes, and bootstraps.
+    /// Starts the next queued node. Like any newcomer, it knows a few peers and bootstraps from them.
     fn join_next(&mut self) {
-        self.join_due = Instant::now() + JOIN_PACE;
-        if let Some(number) = self.joining.pop_front() {
-            self.join(number);
-            self.demo.send_modify(|demo| demo.started = demo.started.max((number + 1).min(demo.wanted)));
+        self.next_join_at = Instant::now() + JOIN_INTERVAL;
+        let Some(node_index) = self.join_queue.pop_front() else { return };
+
+        let bootstrap_nodes = self.rng.choose_multiple(self.honest_servers(), BOOTSTRAP_PEER_COUNT);
+        let peers = bootstrap_nodes.into_iter().map(|other| self.plan.dial_address(other)).collect();
+        self.start_node(node_index, node::Config { peers, ..self.plan.node_config(node_index) });
+
+        self.demo.send_modify(|demo| {
+            let started = (node_index + 1).min(demo.wanted);
+            demo.started = demo.started.max(started);
+        });
+    }
+
+    /// Emits an event after all pending ones, which happened earlier.
+    fn emit(&mut self, event: Event) {
+        self.flush_events();
+        self.observed.emit(event);
+    }
+
+    fn flush_events(&mut self) {
+        while let Ok(event) = self.pending_events.try_recv() {
+            self.observed.emit(event);
         }
     }
 
-    fn join(&mut self, number: usize) {
-        let peers =
-            self.chance.choose_multiple(self.servers(), JOINED_BY).into_iter().map(|at| self.plan.dialed(at)).collect();
-        self.start(number, node::Config { peers, ..self.plan.alone(number) });
-    }
-
-    /// Reports an event, after all that happened before it.
-    fn say(&mut self, event: Event) {
-        self.tell_news();
-        self.observed.say(event);
-    }
-
-    /// Reports all pending news.
-    fn tell_news(&mut self) {
-        while let Ok(earlier) = self.news.try_recv() {
-            self.observed.say(earlier);
-        }
-    }
-
-    /// Handles a node whose task ended by itself.
-    async fn ended(&mut self, (number, reason): (usize, Option<String>)) {
-        self.say(Event::Notice { warning: Warning::NodeFailed { number, reason } });
-        self.stop(number, Life::Dead).await;
+    async fn on_node_failure(&mut self, failure: NodeFailure) {
+        let NodeFailure { node_index, reason } = failure;
+        self.emit(Event::Notice { warning: Warning::NodeFailed { number: node_index, reason } });
+        self.stop_node(node_index, Life::Dead).await;
     }
 }

@@ -1,38 +1,45 @@
-//! Checks whether this program may open enough files for more nodes over TCP. Each node has a socket, and each connection
-//! has one at both ends, in the same process.
+//! Checks whether this process may open enough files for more TCP nodes.
+//!
+//! Each node has a listening socket, and each connection takes two more, because both of its ends are in this process.
 
+use super::memory::Footprint;
 use crate::{dht::times, node::open_files};
 
-/// Open files per node that joins by bootstrap, as measured while 120 of them joined.
-const JOINING: u64 = 30;
-/// Open files for the lookups and the crawl of one node, per node that it may contact, and at most.
-const PER_CONTACT: u64 = 4;
-const MOST_CONTACTS: u64 = 100;
-/// Files that the program opens for itself.
-const OWN: u64 = 20;
+/// The files that a node opens while it joins by bootstrapping, as measured with 120 joining nodes.
+const FILES_PER_JOINING_NODE: u64 = 30;
+/// The files that the lookups and the crawl of one node open for each node that they may contact.
+const FILES_PER_CONTACT: u64 = 4;
+/// Limit on the contacts that the estimate counts.
+const MAX_CONTACTS: u64 = 100;
+/// The files that the program opens for itself.
+const BASE_FILES: u64 = 20;
 
-/// Refuses `count` nodes if they need more files than this program may open, besides those of the running nodes.
-pub(super) fn allows(count: usize, running: usize, is_joining: bool) -> Result<(), String> {
-    decide(count, running, is_joining, open_files::limit())
+/// Checks that this process may open enough files for `count` more nodes, in addition to the existing ones.
+pub(super) fn check_available(count: usize, existing_count: usize, footprint: Footprint) -> Result<(), String> {
+    check_against_limit(count, existing_count, footprint, open_files::limit())
 }
 
-fn decide(count: usize, running: usize, is_joining: bool, limit: u64) -> Result<(), String> {
-    let needed = |count: usize| {
-        let (count, all) = (count as u64, (running + count) as u64);
-        let joining = if is_joining { count * JOINING } else { 0 };
-        OWN + all + joining + all.min(MOST_CONTACTS) * PER_CONTACT
-    };
-    if needed(count) <= limit {
+fn check_against_limit(count: usize, existing_count: usize, footprint: Footprint, limit: u64) -> Result<(), String> {
+    let needed_for = |count| estimate_files(count, existing_count, footprint);
+    let needed = needed_for(count);
+    if needed <= limit {
         return Ok(());
     }
-    let most = (0..count).take_while(|count| needed(*count) <= limit).last().unwrap_or_default();
+
+    let max_count = (0..count).take_while(|count| needed_for(*count) <= limit).last().unwrap_or(0);
+    let advice = if max_count == 0 { "Start without --tcp".to_owned() } else { format!("Start at most {max_count}") };
+    let nodes = times(count, "more node");
     Err(format!(
-        "not enough open files: {} over TCP would need about {}, and this system allows {limit}. {}, or raise the limit \
-         (`ulimit -n`)",
-        times(count, "more node"),
-        needed(count),
-        if most == 0 { "Start without --tcp".to_owned() } else { format!("Start at most {most}") }
+        "not enough open files: {nodes} over TCP would need about {needed}, and this system allows {limit}. {advice}, or \
+         raise the limit (`ulimit -n`)"
     ))
+}
+
+fn estimate_files(count: usize, existing_count: usize, footprint: Footprint) -> u64 {
+    let total_count = (existing_count + count) as u64;
+    let for_joining = if footprint == Footprint::Joining { count as u64 * FILES_PER_JOINING_NODE } else { 0 };
+    let for_queries = total_count.min(MAX_CONTACTS) * FILES_PER_CONTACT;
+    BASE_FILES + total_count + for_joining + for_queries
 }
 
 #[cfg(test)]
@@ -41,18 +48,28 @@ mod tests {
 
     #[test]
     fn refusal_reports_needed_and_allowed_files() {
-        assert_eq!(decide(200, 0, false, 1_024), Ok(()));
-        for (refused, needed, advice) in [
+        assert_eq!(check_against_limit(200, 0, Footprint::Settled, 1_024), Ok(()));
+
+        for (result, needed, advice) in [
             (
-                decide(200, 0, false, 256),
+                check_against_limit(200, 0, Footprint::Settled, 256),
                 "200 more nodes over TCP would need about 620",
                 "allows 256. Start at most 47, ",
             ),
-            (decide(200, 0, true, 1_024), "would need about 6620", "allows 1024. Start at most 28, "),
-            (decide(1, 300, true, 256), "1 more node over TCP would need about 751", "Start without --tcp, "),
+            (
+                check_against_limit(200, 0, Footprint::Joining, 1_024),
+                "would need about 6620",
+                "allows 1024. Start at most 28, ",
+            ),
+            (
+                check_against_limit(1, 300, Footprint::Joining, 256),
+                "1 more node over TCP would need about 751",
+                "Start without --tcp, ",
+            ),
         ] {
-            let text = refused.expect_err(needed);
-            assert!(text.contains(needed) && text.contains(advice), "{text}");
+            let message = result.expect_err(needed);
+            assert!(message.contains(needed), "{needed:?} is missing from {message:?}");
+            assert!(message.contains(advice), "{advice:?} is missing from {message:?}");
         }
     }
 }

@@ -1,5 +1,7 @@
-//! The ground truth. All nodes run in this process, so it is known which are closest to a key, and which really hold a
-//! record. Of guests only their ids are known.
+//! Adds the ground truth to the results of queries.
+//!
+//! All nodes run in this process, so the network knows which of them are closest to a key and which hold a record. For
+//! guests, it knows only their peer IDs.
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -23,187 +25,248 @@ use crate::{
     },
 };
 
-/// How long to wait for an `ADD_PROVIDER` to arrive, in addition to the latency both ways. A node that stores no more
-/// providers, or is cut off, never notes it.
+/// How long to wait for an `ADD_PROVIDER` to arrive, in addition to the round-trip latency. A node that is partitioned,
+/// or whose provider store is full, never records it.
 const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often its arrival is checked.
+/// How often to check whether an `ADD_PROVIDER` has arrived.
 const ARRIVAL_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
-/// The target of the last lookup by command, from any node.
-pub(super) type Sought = Arc<Mutex<Option<(Holding, Key)>>>;
+/// The key of a query, and the kind of record that the query is about.
+#[derive(Clone)]
+pub(super) struct Target {
+    pub(super) holding: Holding,
+    pub(super) key: Key,
+}
 
-/// The observed node. The node and the network around it share its observer.
+/// The target of the last query that a command started on any node. Automatic queries do not change it.
+pub(super) type LastTarget = Arc<Mutex<Option<Target>>>;
+
+/// A handle to the observed node's observer, which the node and the network share.
 #[derive(Clone)]
 pub(super) struct ObservedNode {
-    pub(super) number: usize,
+    pub(super) node_index: usize,
     observer: Arc<Mutex<Box<dyn Observer>>>,
-    /// Finished queries that are reported once their `ADD_PROVIDER`s have arrived.
-    ends: Arc<Mutex<JoinSet<()>>>,
-    /// Whether they are reported at once, because the user is switching to another node.
-    are_ends_due: Arc<AtomicBool>,
+    /// The tasks that each hold back the result of a query until its `ADD_PROVIDER` messages have arrived.
+    delayed_results: Arc<Mutex<JoinSet<()>>>,
+    /// Whether those tasks must stop waiting, because the user is switching to another node.
+    is_flushing: Arc<AtomicBool>,
 }
 
 impl ObservedNode {
-    pub(super) fn new(number: usize, observer: Box<dyn Observer>) -> Self {
-        Self { number, observer: Arc::new(Mutex::new(observer)), ends: Arc::default(), are_ends_due: Arc::default() }
+    pub(super) fn new(node_index: usize, observer: Box<dyn Observer>) -> Self {
+        Self {
+            node_index,
+            observer: Arc::new(Mutex::new(observer)),
+            delayed_results: Arc::default(),
+            is_flushing: Arc::default(),
+        }
     }
 
-    pub(super) fn say(&self, event: Event) {
+    pub(super) fn emit(&self, event: Event) {
         self.observer.lock().observe(event);
     }
 
-    /// Reports the waiting queries now, and returns when that is done: later reports would mix with the next node's
-    /// events.
-    pub(super) async fn report_ends(&self) {
-        self.are_ends_due.store(true, Ordering::Release);
-        let tasks = std::mem::take(&mut *self.ends.lock());
+    /// Emits all delayed results now, so that they cannot mix with the next node's events.
+    pub(super) async fn flush_delayed_results(&self) {
+        self.is_flushing.store(true, Ordering::Release);
+        let tasks = std::mem::take(&mut *self.delayed_results.lock());
         tasks.join_all().await;
     }
 }
 
 impl Network {
-    /// Sets the observer of the observed node, and adds the ground truth to its events.
-    pub(super) async fn observe(&mut self) {
-        let (observed, demo, sought) = (self.observed.clone(), self.demo.clone(), Arc::clone(&self.sought));
-        let (me, k) = (self.plan.peer(observed.number), self.plan.config.node.k);
-        let scored = Scored { observed, demo, sought, me, k, running: HashMap::new() };
-        self.supervisor.observe(self.observed.number, Box::new(scored)).await;
+    /// Connects the observed node to its observer, through a wrapper that adds the ground truth.
+    pub(super) async fn attach_observer(&mut self) {
+        let node_index = self.observed.node_index;
+        let observer = GroundTruthObserver {
+            observed: self.observed.clone(),
+            demo: self.demo.clone(),
+            last_target: Arc::clone(&self.last_target),
+            local_peer: self.plan.peer(node_index),
+            k: self.plan.config.node.k,
+            queries: HashMap::new(),
+        };
+        self.supervisor.set_observer(node_index, Box::new(observer)).await;
     }
 }
 
-/// Passes on a node's events, and adds the ground truth before the end of each query. `sought` is set by commands, not
-/// by kad's automatic queries.
-struct Scored {
+/// Forwards a node's events, and inserts the ground truth before the end of each query.
+struct GroundTruthObserver {
     observed: ObservedNode,
     demo: watch::Sender<DemoNetwork>,
-    sought: Sought,
-    me: PeerId,
+    last_target: LastTarget,
+    local_peer: PeerId,
     k: usize,
-    running: HashMap<QueryId, Running>,
+    queries: HashMap<QueryId, TrackedQuery>,
 }
 
-struct Running {
-    kind: Kind,
-    key: Key,
-    /// Peers that were sent its `ADD_PROVIDER`.
-    announced_to: Vec<PeerId>,
-    /// Peers that responded.
-    responded: Vec<PeerId>,
-}
-
-impl Scored {
-    /// Reports the end of a query, after its ground truth. An `ADD_PROVIDER` has no acknowledgement, so the end is
-    /// reported when the running nodes have stored it.
-    fn ends(&self, query: QueryId, running: Running, end: Event) {
-        let (observer, demo, me, k) = (Arc::clone(&self.observed.observer), self.demo.clone(), self.me, self.k);
-        let now = demo.clone();
-        let tell = move |running: &Running, end: Event| {
-            let truth = running.truth(&now.borrow(), me, k);
-            observer.lock().observe(Event::Truth { query, truth });
-            observer.lock().observe(end);
+impl GroundTruthObserver {
+    /// Emits the ground truth of a query, followed by the event that finishes it.
+    ///
+    /// Peers do not acknowledge `ADD_PROVIDER`, so both events are delayed until the running recipients have stored it.
+    fn on_query_finished(&self, query_id: QueryId, query: TrackedQuery, finished: Event) {
+        let local_peer = self.local_peer;
+        let k = self.k;
+        let emit_result = {
+            let observer = Arc::clone(&self.observed.observer);
+            let demo = self.demo.clone();
+            move |query: &TrackedQuery| {
+                let truth = query.ground_truth(&demo.borrow(), local_peer, k);
+                observer.lock().observe(Event::Truth { query: query_id, truth });
+                observer.lock().observe(finished);
+            }
         };
-        if running.has_arrived(&demo.borrow(), &me) {
-            return tell(&running, end);
+
+        if query.announcements_arrived(&self.demo.borrow(), &local_peer) {
+            emit_result(&query);
+            return;
         }
-        let time_limit = ARRIVAL_TIMEOUT + 2 * demo.borrow().conditions.latency;
-        let are_due = Arc::clone(&self.observed.are_ends_due);
-        let mut tasks = self.observed.ends.lock();
-        while tasks.try_join_next().is_some() {} // removes finished tasks
+
+        // The timeout is counted in checks, because nothing can arrive while this process is suspended.
+        let timeout = ARRIVAL_TIMEOUT + 2 * self.demo.borrow().conditions.latency;
+        let max_checks = timeout.as_millis() / ARRIVAL_CHECK_INTERVAL.as_millis();
+        let demo = self.demo.clone();
+        let is_flushing = Arc::clone(&self.observed.is_flushing);
+
+        let mut tasks = self.observed.delayed_results.lock();
+        // Reap the tasks that have finished.
+        while tasks.try_join_next().is_some() {}
         tasks.spawn(async move {
-            // counts checks instead of time: while this program does not run, nothing arrives
-            for _ in 0..time_limit.as_millis() / ARRIVAL_CHECK_INTERVAL.as_millis() {
-                if are_due.load(Ordering::Acquire) || running.has_arrived(&demo.borrow(), &me) {
+            for _ in 0..max_checks {
+                if is_flushing.load(Ordering::Acquire) || query.announcements_arrived(&demo.borrow(), &local_peer) {
                     break;
                 }
                 sleep(ARRIVAL_CHECK_INTERVAL).await;
             }
-            tell(&running, end);
+            emit_result(&query);
         });
     }
 }
 
-impl Running {
-    /// Returns the actual state of its key, and which peers lied to it.
-    fn truth(&self, demo: &DemoNetwork, me: PeerId, k: usize) -> Truth {
-        let with = |role: Role| {
-            let is_one = |peer: &&PeerId| demo.number(peer).is_some_and(|number| demo.nodes[number].role == role);
-            let peers: BTreeSet<PeerId> = self.responded.iter().filter(is_one).copied().collect();
-            peers.into_iter().collect()
-        };
-        let lying = LyingPeers { sybils: with(Role::Sybil), liars: with(Role::Liar) };
-        let lying = (lying != LyingPeers::default()).then(|| lying.into());
-        Truth { lying, ..truth(demo, me, self.kind, &self.key, k) }
-    }
-
-    /// Returns whether all running nodes that were sent the announcement know this provider. Guests are not waited for.
-    fn has_arrived(&self, demo: &DemoNetwork, me: &PeerId) -> bool {
-        if self.announced_to.is_empty() {
-            return true; // acknowledged messages have arrived
-        }
-        let holders: HashSet<usize> = demo.knowing(&self.key, me).collect();
-        let numbers = self.announced_to.iter().filter_map(|peer| demo.number(peer));
-        numbers.filter(|number| demo.nodes[*number].life == Life::Alive).all(|number| holders.contains(&number))
-    }
-}
-
-impl Observer for Scored {
+impl Observer for GroundTruthObserver {
     fn observe(&mut self, event: Event) {
         match &event {
             Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, .. }) if *kind != Kind::Bootstrap => {
                 if matches!(cause, Cause::Command(_)) {
-                    *self.sought.lock() = Some((Holding::of(*kind), key.clone()));
+                    *self.last_target.lock() = Some(Target { holding: Holding::of(*kind), key: key.clone() });
                 }
-                let running =
-                    Running { kind: *kind, key: key.clone(), announced_to: Vec::new(), responded: Vec::new() };
-                self.running.insert(*query, running);
+                self.queries.insert(*query, TrackedQuery::new(*kind, key.clone()));
             }
-            Event::Node(NodeEvent::Rpc(Rpc { kind, phase, peer, query: Some(query), .. })) => {
-                match (self.running.get_mut(query), kind, phase) {
-                    (Some(running), RpcKind::AddProvider, Phase::Asked { .. }) => running.announced_to.push(*peer),
-                    (Some(running), _, Phase::Answered { .. }) => running.responded.push(*peer),
-                    _ => {}
+            Event::Node(NodeEvent::Rpc(rpc @ Rpc { query: Some(query_id), .. })) => {
+                if let Some(query) = self.queries.get_mut(query_id) {
+                    query.on_rpc(rpc);
                 }
             }
-            Event::Node(NodeEvent::QueryFinished { query, .. }) => {
-                if let Some(running) = self.running.remove(query) {
-                    let query = *query;
-                    return self.ends(query, running, event);
+            &Event::Node(NodeEvent::QueryFinished { query: query_id, .. }) => {
+                if let Some(query) = self.queries.remove(&query_id) {
+                    self.on_query_finished(query_id, query, event);
+                    return;
                 }
             }
-            _ => {} // no other event starts or ends a query
+            _ => {}
         }
-        self.observed.say(event);
+        self.observed.emit(event);
     }
 }
 
-/// Returns the peers closest to a key and its current holders, as `asker` could find them.
-fn truth(demo: &DemoNetwork, asker: PeerId, kind: Kind, key: &Key, k: usize) -> Truth {
-    let (position, what) = (key.position(), Holding::of(kind));
-    let peer = |number: usize| demo.nodes[number].peer;
-    let closest: Vec<PeerId> = demo.closest(&position, k, Some(&asker)).into_iter().map(peer).collect();
-    let mut holders: Vec<_> =
-        demo.holders(what, key).map(|number| (demo.nodes[number].position.distance(&position), peer(number))).collect();
-    holders.sort_unstable_by_key(|(distance, _)| *distance);
-    let guests = demo.guests.servers().copied().collect();
-    let is_later = |peer: &&PeerId| demo.number(peer).is_some_and(|number| demo.began_later(number, what, key));
-    let later = if kind.asks_each() { closest.iter().filter(is_later).copied().collect() } else { Vec::new() };
-    let knowing = (what == Holding::Provider).then(|| demo.knowing(key, &asker).map(peer).collect());
-    let publishers = if what == Holding::Value { demo.publishers(key) } else { &[] };
-    let publishers = if publishers.len() > 1 { publishers } else { &[] };
-    let replaced = if what == Holding::Value { demo.replaced(key) } else { None };
-    let mut stopped: Vec<_> = if kind == Kind::Providers { demo.stopped_providers(key).collect() } else { Vec::new() };
-    stopped.sort_unstable();
-    Truth {
-        closest,
-        holders: holders.into_iter().map(|(_, peer)| peer).collect(),
-        guests,
-        later,
-        knowing,
-        publishers: publishers.iter().map(|number| format!("n{number}")).collect(),
-        replaced: replaced.map(|(publisher, former)| (format!("n{publisher}"), format!("n{former}"))),
-        stopped,
-        is_lost: demo.is_lost(what, key),
-        unreachable: u32::try_from(demo.roles().unreachable.len()).unwrap_or(u32::MAX),
-        ..Truth::default()
+/// A running query of the observed node.
+struct TrackedQuery {
+    kind: Kind,
+    key: Key,
+    /// The peers that were sent an `ADD_PROVIDER`.
+    announced_to: Vec<PeerId>,
+    responders: Vec<PeerId>,
+}
+
+impl TrackedQuery {
+    fn new(kind: Kind, key: Key) -> Self {
+        Self { kind, key, announced_to: Vec::new(), responders: Vec::new() }
     }
+
+    fn on_rpc(&mut self, rpc: &Rpc) {
+        match rpc.phase {
+            Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => self.announced_to.push(rpc.peer),
+            Phase::Answered { .. } => self.responders.push(rpc.peer),
+            _ => {}
+        }
+    }
+
+    /// Returns whether all running nodes that were sent an `ADD_PROVIDER` have stored it. Guests are not waited for.
+    fn announcements_arrived(&self, demo: &DemoNetwork, provider: &PeerId) -> bool {
+        // Other queries need no waiting, because their requests are acknowledged.
+        if self.announced_to.is_empty() {
+            return true;
+        }
+
+        let holders: HashSet<usize> = demo.knowing(&self.key, provider).collect();
+        self.announced_to
+            .iter()
+            .filter_map(|peer| demo.number(peer))
+            .filter(|node_index| demo.nodes[*node_index].life == Life::Alive)
+            .all(|node_index| holders.contains(&node_index))
+    }
+
+    /// Returns the actual state of the query's key, as `local_peer` could find it, and which responders lied.
+    fn ground_truth(&self, demo: &DemoNetwork, local_peer: PeerId, k: usize) -> Truth {
+        let key = &self.key;
+        let holding = Holding::of(self.kind);
+        let peer_of = |node_index: usize| demo.nodes[node_index].peer;
+
+        let mut truth = Truth {
+            closest: demo.closest(&key.position(), k, Some(&local_peer)).into_iter().map(peer_of).collect(),
+            holders: holders_by_distance(demo, holding, key),
+            guests: demo.guests.servers().copied().collect(),
+            is_lost: demo.is_lost(holding, key),
+            unreachable: u32::try_from(demo.roles().unreachable.len()).unwrap_or(u32::MAX),
+            ..Truth::default()
+        };
+
+        if self.kind.asks_each() {
+            let joined_later =
+                |peer: &PeerId| demo.number(peer).is_some_and(|node_index| demo.began_later(node_index, holding, key));
+            truth.later = truth.closest.iter().copied().filter(joined_later).collect();
+        }
+
+        match holding {
+            Holding::Provider => truth.knowing = Some(demo.knowing(key, &local_peer).map(peer_of).collect()),
+            Holding::Value => {
+                // Publishers are only worth listing if they compete for the key.
+                let publishers = demo.publishers(key);
+                if publishers.len() > 1 {
+                    truth.publishers = publishers.iter().map(|publisher| format!("n{publisher}")).collect();
+                }
+                truth.replaced =
+                    demo.replaced(key).map(|(current, previous)| (format!("n{current}"), format!("n{previous}")));
+            }
+        }
+
+        if self.kind == Kind::Providers {
+            truth.stopped = demo.stopped_providers(key).collect();
+            truth.stopped.sort_unstable();
+        }
+
+        let lying = LyingPeers {
+            sybils: self.responders_with_role(demo, Role::Sybil),
+            liars: self.responders_with_role(demo, Role::Liar),
+        };
+        if lying != LyingPeers::default() {
+            truth.lying = Some(lying.into());
+        }
+        truth
+    }
+
+    /// Returns the responders that have this role, sorted and without duplicates.
+    fn responders_with_role(&self, demo: &DemoNetwork, role: Role) -> Vec<PeerId> {
+        let has_role = |peer: &PeerId| demo.number(peer).is_some_and(|node_index| demo.nodes[node_index].role == role);
+        let peers: BTreeSet<PeerId> = self.responders.iter().copied().filter(has_role).collect();
+        peers.into_iter().collect()
+    }
+}
+
+/// Returns the nodes that hold a record for `key`, closest first.
+fn holders_by_distance(demo: &DemoNetwork, holding: Holding, key: &Key) -> Vec<PeerId> {
+    let target = key.position();
+    let mut holders: Vec<_> = demo.holders(holding, key).map(|node_index| &demo.nodes[node_index]).collect();
+    holders.sort_by_cached_key(|node| node.position.distance(&target));
+    holders.into_iter().map(|node| node.peer).collect()
 }

@@ -4,7 +4,10 @@ use std::{collections::HashSet, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{DemoOrder, ExpectedNode, JOIN_TIMEOUT, MAX_NODES, Network, choose::names, memory, oracle::ObservedNode};
+use super::{
+    DemoOrder, JOIN_TIMEOUT, MAX_NODES, Network, PendingSwitch, choose::format_node_names, memory::Footprint,
+    oracle::ObservedNode,
+};
 use crate::{
     command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, Nodes},
     dht::{Answer, Detail, Event, in_words},
@@ -12,226 +15,274 @@ use crate::{
     state::demo::Life,
 };
 
-/// The result of a command, or why it was refused.
-pub(super) type Done = Result<String, String>;
+/// The message that reports a command's success, or the message that explains its refusal.
+pub(super) type CommandResult = Result<String, String>;
 
-/// Returns a function that begins a refusal with the command.
-fn refused(what: &str) -> impl Fn(String) -> String + '_ {
-    move |why| format!("{what}: {why}")
+/// Returns a function that prefixes an error message with the name of a command.
+fn with_prefix(command: &str) -> impl Fn(String) -> String + '_ {
+    move |message| format!("{command}: {message}")
 }
 
 impl Network {
-    pub(super) async fn perform(&mut self, order: DemoOrder) {
+    pub(super) async fn on_order(&mut self, order: DemoOrder) {
         match order {
-            DemoOrder::Node(request) => {
-                let request = self.with_address(request).await;
-                self.pass_on(request);
+            DemoOrder::Node(mut request) => {
+                self.prepare_direct_query(&mut request.command).await;
+                self.forward_to_observed_node(request);
             }
-            DemoOrder::LookInto(peer) => self.look_into(peer),
-            DemoOrder::Network { n, line, command } => {
-                self.say(Event::Command { n, line });
-                // `be` reports its own end before it switches, because later events go to another state
-                if let Some(done) = self.carry_out(n, command).await {
-                    self.say(Event::CommandFinished { n, answer: done.into() });
-                }
+            DemoOrder::LookInto(peer) => self.inspect(peer),
+            DemoOrder::Network { n: command_id, line, command } => {
+                self.emit(Event::Command { n: command_id, line });
+                self.run_command(command_id, command).await;
             }
         }
     }
 
-    /// Adds the address of a demo node to a direct query, so that the requester need not know it; and reports the
-    /// node's true routing table, if the query reads it.
-    async fn with_address(&mut self, mut request: node::GivenCommand) -> node::GivenCommand {
-        let NodeCommand::Ask { target, query } = &mut request.command else { return request };
-        let Some((peer, number)) = target.peer().and_then(|peer| Some((peer, self.demo.borrow().number(&peer)?)))
-        else {
-            return request;
-        };
+    /// Fills in the address if a direct query targets a demo node, so that the observed node need not know it.
+    ///
+    /// If the query reads the target's routing table, this also emits the true table for comparison.
+    async fn prepare_direct_query(&mut self, command: &mut NodeCommand) {
+        let NodeCommand::Ask { target, query } = command else { return };
+        let Some(peer) = target.peer() else { return };
+        let Some(node_index) = self.demo.borrow().number(&peer) else { return };
+
         if matches!(target, DialTarget::Peer(_)) {
-            *target = DialTarget::Address(self.plan.dialed(number));
+            *target = DialTarget::Address(self.plan.dial_address(node_index));
         }
-        if *query == DirectQuery::Table && number != self.observed.number {
-            self.rouse(number);
-            if let Some(entries) = self.supervisor.table(number).await {
-                self.say(Event::TrueTable { peer, entries });
+        if *query == DirectQuery::Table && node_index != self.observed.node_index {
+            self.wake(node_index);
+            if let Some(entries) = self.supervisor.routing_table(node_index).await {
+                self.emit(Event::TrueTable { peer, entries });
             }
         }
-        request
     }
 
-    fn pass_on(&mut self, request: node::GivenCommand) {
-        let (n, line) = (request.n, request.line.clone());
-        if !self.supervisor.tell(self.observed.number, node::NodeOrder::Perform(request)) {
-            let me = self.observed.number;
-            let answer = match self.life(me) {
-                Life::Alive => format!("n{me} is busy and did not run this command: {line}"),
-                Life::Waiting | Life::Silent | Life::Dead => {
-                    format!("n{me} has stopped: run `restart n{me}`, or switch to another node with `be`")
-                }
-            };
-            self.say(Event::CommandFinished { n, answer: Answer::failed(answer) });
+    fn forward_to_observed_node(&mut self, request: node::GivenCommand) {
+        let node_index = self.observed.node_index;
+        let command_id = request.n;
+        let line = request.line.clone();
+        if self.supervisor.try_send(node_index, node::NodeOrder::Perform(request)) {
+            return;
         }
+
+        let message = match self.life(node_index) {
+            Life::Alive => format!("n{node_index} is busy and did not run this command: {line}"),
+            Life::Waiting | Life::Silent | Life::Dead => {
+                format!("n{node_index} has stopped: run `restart n{node_index}`, or switch to another node with `be`")
+            }
+        };
+        self.finish_command(command_id, Answer::failed(message));
     }
 
-    /// Runs a command. Returns its result; none if that was already reported.
-    async fn carry_out(&mut self, n: u64, command: DemoCommand) -> Option<Done> {
-        Some(match command {
-            DemoCommand::Be { node, has_paths } => return self.be(n, &node, has_paths).await,
+    async fn run_command(&mut self, command_id: u64, command: DemoCommand) {
+        let result = match command {
+            DemoCommand::Be { node, has_paths } => match self.request_switch(command_id, &node, has_paths).await {
+                // A successful `be` emits its own result before it switches, because later events go to another state.
+                Ok(()) => return,
+                Err(message) => Err(message),
+            },
             DemoCommand::Spawn { count } => self.spawn(count),
-            DemoCommand::Kill { silent, nodes } => self.kill(silent, &nodes).await,
+            DemoCommand::Kill { silent, nodes } => {
+                self.kill(&nodes, if silent { Life::Silent } else { Life::Dead }).await
+            }
             DemoCommand::Restart { nodes } => self.restart(&nodes).await,
             DemoCommand::Churn { per_minute } => Ok(self.set_churn(per_minute)),
             DemoCommand::Latency { one_way } => Ok(self.set_latency(one_way)),
             DemoCommand::Loss { percent } => Ok(self.set_loss(percent)),
             DemoCommand::Partition { nodes } => self.partition(&nodes),
             DemoCommand::Heal => self.heal(),
-            DemoCommand::Sybils { key, count } => self.start_sybils(&key, count).await.map_err(refused("sybils")),
-            DemoCommand::EndSybils => self.end_sybils().await.map_err(refused("sybils")),
-            DemoCommand::Liars { percent } => self.set_liars(percent).map_err(refused("liars")),
-            DemoCommand::Unreachable { percent } => self.set_unreachable(percent).await.map_err(refused("unreachable")),
-        })
-    }
-
-    async fn be(&mut self, n: u64, node: &Nodes, has_paths: bool) -> Option<Done> {
-        let number = match self.named(std::slice::from_ref(node)) {
-            Ok(numbers) => numbers[0],
-            Err(why) => return Some(Err(refused("be")(why))),
-        };
-        let line = format!("be {node}");
-        if has_paths && let Err(why) = self.give_paths(number).await {
-            return Some(Err(refused(&line)(why)));
-        }
-        if self.life(number) == Life::Waiting {
-            let until = Instant::now() + JOIN_TIMEOUT;
-            self.expected = Some(ExpectedNode { number, n, line, until, demo: self.demo.subscribe() });
-            return None;
-        }
-        self.switch_to(n, number, &line).await
-    }
-
-    /// Selects the node that has joined.
-    pub(super) async fn switch_to_expected(&mut self) {
-        let Some(ExpectedNode { number, n, line, .. }) = self.expected.take() else { return };
-        if let Some(done) = self.switch_to(n, number, &line).await {
-            self.say(Event::CommandFinished { n, answer: done.into() });
-        }
-    }
-
-    /// Selects a running node. Returns why this was refused, if it was.
-    async fn switch_to(&mut self, n: u64, number: usize, line: &str) -> Option<Done> {
-        let refusal = match self.life(number) {
-            _ if number == self.observed.number => Some(format!("n{number} is already selected")),
-            _ if self.is_sybil(number) => Some(format!("n{number} is a sybil: it runs no commands")),
-            Life::Alive => None,
-            Life::Dead | Life::Silent => Some(format!("n{number} is not running: run `restart n{number}` first")),
-            Life::Waiting => Some(format!("n{number} is still joining: wait a moment")),
-        };
-        if let Some(why) = refusal {
-            return Some(Err(refused(line)(why)));
-        }
-        self.rouse(number);
-        self.sleeping.visited.insert(number);
-        let how = if self.plan.with_paths.contains(&number) { ", with disjoint paths" } else { "" };
-        let answer = Answer { detail: Some(Detail::Be(number)), ..Answer::ok(format!("switched to n{number}{how}")) };
-        self.say(Event::CommandFinished { n, answer });
-        self.supervisor.unobserve(self.observed.number).await;
-        self.observed.report_ends().await;
-        let observer = self.observers.observer_of(&self.plan.alone(number).session());
-        self.observed = ObservedNode::new(number, observer); // what still has the former observer reports only to that
-        self.say(Event::Looking { name: format!("n{number}"), peer: self.plan.peer(number) });
-        self.observe().await;
-        None
-    }
-
-    fn spawn(&mut self, count: usize) -> Done {
-        let room = self.plan.config.most().saturating_sub(self.others().len() + 1 + self.joining.len());
-        self.allows(count, memory::JOINING, room).map_err(refused("spawn"))?;
-        let mut numbers = Vec::new();
-        for _ in 0..count {
-            let no_port = |error| format!("spawn: no free port for another node: {}", in_words(&error));
-            let number = self.another().map_err(no_port)?;
-            self.joining.push_back(number);
-            numbers.push(number);
-        }
-        Ok(match numbers[..] {
-            [one] => format!("starting n{one}, which joins by bootstrapping"),
-            _ => format!("starting {}, which join by bootstrapping, 50 per second", names(&numbers)),
-        })
-    }
-
-    async fn kill(&mut self, silent: bool, nodes: &[Nodes]) -> Done {
-        let numbers = self.named(nodes).map_err(refused("kill"))?;
-        if numbers.contains(&self.observed.number) {
-            return Err(refused("kill")(self.is_selected()));
-        }
-        self.joining.retain(|joining| !numbers.contains(joining));
-        self.demo.send_modify(|demo| numbers.iter().for_each(|number| demo.cancel_start(*number)));
-        let (living, gone): (Vec<usize>, Vec<_>) =
-            numbers.iter().partition(|number| self.life(**number) == Life::Alive);
-        if living.is_empty() {
-            let are = if gone.len() == 1 { "is" } else { "are" };
-            return Err(format!("kill: {} {are} not running", names(&gone)));
-        }
-        for number in &living {
-            self.stop(*number, if silent { Life::Silent } else { Life::Dead }).await;
-        }
-        let text = match (living.len(), silent) {
-            (1, true) => format!("{} no longer responds, but keeps its connections open", names(&living)),
-            (_, true) => format!("{} no longer respond, but keep their connections open", names(&living)),
-            (_, false) => format!("stopped {}", names(&living)),
-        };
-        Ok(match gone.len() {
-            0 => text,
-            1 => format!("{text}; {} was not running", names(&gone)),
-            _ => format!("{text}; {} were not running", names(&gone)),
-        })
-    }
-
-    /// Says that a command does not apply to the selected node.
-    fn is_selected(&self) -> String {
-        format!("n{} is selected: switch to another node first, with `be`", self.observed.number)
-    }
-
-    /// Stops a node, or notes that it stopped by itself.
-    pub(super) async fn stop(&mut self, number: usize, how: Life) {
-        if how == Life::Silent {
-            self.plan.paths.mute(&self.plan.address(number));
-        }
-        self.demo.send_modify(|demo| demo.set_life(number, how));
-        self.statistics.expiry.lock().forget(number);
-        self.supervisor.kill(number).await;
-        self.forget_sleeper(number);
-        self.say(Event::NodeStopped { name: format!("n{number}"), peer: self.plan.peer(number) });
-    }
-
-    async fn restart(&mut self, nodes: &[Nodes]) -> Done {
-        let numbers = self.named_stopped(nodes).map_err(refused("restart"))?;
-        if numbers.contains(&self.observed.number) && self.life(self.observed.number) == Life::Alive {
-            return Err(refused("restart")(self.is_selected()));
-        }
-        if let Some(number) = numbers.iter().find(|number| self.life(**number) == Life::Waiting) {
-            return Err(format!("restart: n{number} has not joined the network"));
-        }
-        if let Some(number) = numbers.iter().find(|number| self.is_sybil(**number)) {
-            return Err(format!("restart: n{number} was a sybil: `sybils KEY` starts new ones"));
-        }
-        self.allows(numbers.len(), memory::JOINING, MAX_NODES).map_err(refused("restart"))?;
-        for &number in &numbers {
-            if self.life(number) == Life::Alive {
-                self.stop(number, Life::Dead).await;
+            DemoCommand::Sybils { key, count } => self.start_sybils(&key, count).await.map_err(with_prefix("sybils")),
+            DemoCommand::EndSybils => self.stop_sybils().await.map_err(with_prefix("sybils")),
+            DemoCommand::Liars { percent } => self.set_liars(percent).map_err(with_prefix("liars")),
+            DemoCommand::Unreachable { percent } => {
+                self.set_unreachable(percent).await.map_err(with_prefix("unreachable"))
             }
-            self.churn.came_back(number);
-            self.demo.send_modify(|demo| demo.set_life(number, Life::Waiting));
+        };
+        self.finish_command(command_id, result.into());
+    }
+
+    fn finish_command(&mut self, command_id: u64, answer: Answer) {
+        self.emit(Event::CommandFinished { n: command_id, answer });
+    }
+
+    /// Runs `be`. If the node is still joining, the switch is deferred until it has joined.
+    async fn request_switch(
+        &mut self,
+        command_id: u64,
+        selector: &Nodes,
+        use_disjoint_paths: bool,
+    ) -> Result<(), String> {
+        let node_indices = self.resolve_nodes(std::slice::from_ref(selector)).map_err(with_prefix("be"))?;
+        let node_index = node_indices[0];
+        let line = format!("be {selector}");
+        if use_disjoint_paths {
+            self.enable_disjoint_paths(node_index).await.map_err(with_prefix(&line))?;
         }
-        self.joining.extend(&numbers);
-        Ok(match numbers[..] {
-            [one] => format!("restarting n{one} with an empty store; it joins by bootstrapping"),
-            _ => format!("restarting {} with empty stores; they join by bootstrapping", names(&numbers)),
+
+        if self.life(node_index) == Life::Waiting {
+            let deadline = Instant::now() + JOIN_TIMEOUT;
+            let demo = self.demo.subscribe();
+            self.pending_switch = Some(PendingSwitch { node_index, command_id, line, deadline, demo });
+            return Ok(());
+        }
+        self.switch_to(node_index, command_id).await.map_err(with_prefix(&line))
+    }
+
+    /// Finishes a `be` command that waited for its node to join.
+    pub(super) async fn complete_pending_switch(&mut self) {
+        let Some(PendingSwitch { node_index, command_id, line, .. }) = self.pending_switch.take() else { return };
+        let result = self.switch_to(node_index, command_id).await.map_err(with_prefix(&line));
+        if let Err(message) = result {
+            self.finish_command(command_id, Err(message).into());
+        }
+    }
+
+    /// Makes a node the observed one. On success, this also emits the result of the command.
+    async fn switch_to(&mut self, node_index: usize, command_id: u64) -> Result<(), String> {
+        self.check_selectable(node_index)?;
+        self.wake(node_index);
+        self.sleep.keep_awake(node_index);
+
+        let suffix = if self.plan.disjoint_path_nodes.contains(&node_index) { ", with disjoint paths" } else { "" };
+        let message = format!("switched to n{node_index}{suffix}");
+        self.finish_command(command_id, Answer { detail: Some(Detail::Be(node_index)), ..Answer::ok(message) });
+
+        self.supervisor.remove_observer(self.observed.node_index).await;
+        self.observed.flush_delayed_results().await;
+
+        // Any task that still holds the previous observer keeps reporting to the previous node's state.
+        let observer = self.observers.observer_of(&self.plan.node_config(node_index).session());
+        self.observed = ObservedNode::new(node_index, observer);
+        self.emit(Event::Looking { name: format!("n{node_index}"), peer: self.plan.peer(node_index) });
+        self.attach_observer().await;
+        Ok(())
+    }
+
+    fn check_selectable(&self, node_index: usize) -> Result<(), String> {
+        if node_index == self.observed.node_index {
+            return Err(format!("n{node_index} is already selected"));
+        }
+        if self.is_sybil(node_index) {
+            return Err(format!("n{node_index} is a sybil: it runs no commands"));
+        }
+        match self.life(node_index) {
+            Life::Alive => Ok(()),
+            Life::Dead | Life::Silent => {
+                Err(format!("n{node_index} is not running: run `restart n{node_index}` first"))
+            }
+            Life::Waiting => Err(format!("n{node_index} is still joining: wait a moment")),
+        }
+    }
+
+    fn spawn(&mut self, count: usize) -> CommandResult {
+        let current_count = self.other_alive_nodes().len() + 1 + self.join_queue.len();
+        let max_count = self.plan.config.max_nodes().saturating_sub(current_count);
+        self.check_resources(count, Footprint::Joining, max_count).map_err(with_prefix("spawn"))?;
+
+        let mut node_indices = Vec::new();
+        for _ in 0..count {
+            let node_index = self
+                .add_node()
+                .map_err(|error| format!("spawn: no free port for another node: {}", in_words(&error)))?;
+            self.join_queue.push_back(node_index);
+            node_indices.push(node_index);
+        }
+
+        Ok(match node_indices[..] {
+            [node_index] => format!("starting n{node_index}, which joins by bootstrapping"),
+            _ => format!("starting {}, which join by bootstrapping, 50 per second", format_node_names(&node_indices)),
+        })
+    }
+
+    /// Runs `kill`. The nodes become [`Life::Silent`] or [`Life::Dead`], as `new_life` says.
+    async fn kill(&mut self, selectors: &[Nodes], new_life: Life) -> CommandResult {
+        let node_indices = self.resolve_nodes(selectors).map_err(with_prefix("kill"))?;
+        if node_indices.contains(&self.observed.node_index) {
+            return Err(self.selected_node_error("kill"));
+        }
+
+        self.join_queue.retain(|queued| !node_indices.contains(queued));
+        self.demo.send_modify(|demo| {
+            for &node_index in &node_indices {
+                demo.cancel_start(node_index);
+            }
+        });
+
+        let (alive, not_alive): (Vec<usize>, Vec<usize>) =
+            node_indices.iter().partition(|node_index| self.life(**node_index) == Life::Alive);
+        let skipped = format_node_names(&not_alive);
+        if alive.is_empty() {
+            let verb = if not_alive.len() == 1 { "is" } else { "are" };
+            return Err(format!("kill: {skipped} {verb} not running"));
+        }
+        for &node_index in &alive {
+            self.stop_node(node_index, new_life).await;
+        }
+
+        let killed = format_node_names(&alive);
+        let message = match (new_life, alive.len()) {
+            (Life::Silent, 1) => format!("{killed} no longer responds, but keeps its connections open"),
+            (Life::Silent, _) => format!("{killed} no longer respond, but keep their connections open"),
+            _ => format!("stopped {killed}"),
+        };
+        Ok(match not_alive.len() {
+            0 => message,
+            1 => format!("{message}; {skipped} was not running"),
+            _ => format!("{message}; {skipped} were not running"),
+        })
+    }
+
+    /// Returns the error message for a command that cannot be applied to the observed node.
+    fn selected_node_error(&self, command: &str) -> String {
+        format!("{command}: n{} is selected: switch to another node first, with `be`", self.observed.node_index)
+    }
+
+    /// Stops a node, or cleans up after one that has failed.
+    pub(super) async fn stop_node(&mut self, node_index: usize, new_life: Life) {
+        if new_life == Life::Silent {
+            self.plan.paths.mute(&self.plan.address(node_index));
+        }
+        self.demo.send_modify(|demo| demo.set_life(node_index, new_life));
+        self.statistics.expiry.lock().remove_node(node_index);
+        self.supervisor.kill(node_index).await;
+        self.discard_saved_state(node_index);
+        self.emit(Event::NodeStopped { name: format!("n{node_index}"), peer: self.plan.peer(node_index) });
+    }
+
+    async fn restart(&mut self, selectors: &[Nodes]) -> CommandResult {
+        let node_indices = self.resolve_stopped_nodes(selectors).map_err(with_prefix("restart"))?;
+        let observed = self.observed.node_index;
+        if node_indices.contains(&observed) && self.life(observed) == Life::Alive {
+            return Err(self.selected_node_error("restart"));
+        }
+        if let Some(waiting) = node_indices.iter().find(|node_index| self.life(**node_index) == Life::Waiting) {
+            return Err(format!("restart: n{waiting} has not joined the network"));
+        }
+        if let Some(sybil) = node_indices.iter().find(|node_index| self.is_sybil(**node_index)) {
+            return Err(format!("restart: n{sybil} was a sybil: `sybils KEY` starts new ones"));
+        }
+        self.check_resources(node_indices.len(), Footprint::Joining, MAX_NODES).map_err(with_prefix("restart"))?;
+
+        for &node_index in &node_indices {
+            if self.life(node_index) == Life::Alive {
+                self.stop_node(node_index, Life::Dead).await;
+            }
+            self.churn.on_restarted(node_index);
+            self.demo.send_modify(|demo| demo.set_life(node_index, Life::Waiting));
+        }
+        self.join_queue.extend(&node_indices);
+
+        Ok(match node_indices[..] {
+            [node_index] => format!("restarting n{node_index} with an empty store; it joins by bootstrapping"),
+            _ => {
+                format!("restarting {} with empty stores; they join by bootstrapping", format_node_names(&node_indices))
+            }
         })
     }
 
     fn set_churn(&mut self, per_minute: Option<u32>) -> String {
         let rate = per_minute.unwrap_or(0);
-        self.churn.set(rate);
+        self.churn.set_rate(rate);
         self.demo.send_modify(|demo| demo.conditions.churn = rate);
         match rate {
             0 => "churn is off".to_owned(),
@@ -240,26 +291,26 @@ impl Network {
         }
     }
 
-    /// Lets one node leave and another join.
-    pub(super) async fn turn_over(&mut self) {
-        self.churn.plan_next();
-        // joining nodes count too; otherwise the choice would depend on the speed of this machine
-        let members = self.others_that(|life| matches!(life, Life::Alive | Life::Waiting));
-        let Some(leaver) = self.churn.leaver(&members) else { return };
-        self.joining.retain(|number| *number != leaver);
-        self.stop(leaver, Life::Dead).await;
-        let joiner = if let Some(back) = self.churn.left(leaver) {
-            self.demo.send_modify(|demo| demo.set_life(back, Life::Waiting));
-            back
-        } else if let Ok(new) = self.another() {
-            new
-        } else {
-            return; // no free port: one node fewer
-        };
-        self.joining.push_back(joiner);
+    /// Performs one step of churn: stops a random node, and lets another one join.
+    pub(super) async fn replace_random_node(&mut self) {
+        self.churn.schedule_next();
+
+        // Joining nodes are candidates too, or else the choice would depend on the speed of this machine.
+        let candidates = self.other_nodes_where(|life| matches!(life, Life::Alive | Life::Waiting));
+        let Some(departing) = self.churn.choose_departing(&candidates) else { return };
+        self.join_queue.retain(|queued| *queued != departing);
+        self.stop_node(departing, Life::Dead).await;
+
+        // If no port is free for a new node, the network shrinks by one.
+        if let Some(returning) = self.churn.on_departed(departing) {
+            self.demo.send_modify(|demo| demo.set_life(returning, Life::Waiting));
+            self.join_queue.push_back(returning);
+        } else if let Ok(newcomer) = self.add_node() {
+            self.join_queue.push_back(newcomer);
+        }
     }
 
-    /// Sets the one-way latency.
+    /// Sets the one-way latency between nodes, and returns a message for the user.
     pub(super) fn set_latency(&mut self, one_way: Duration) -> String {
         self.plan.paths.set_latency(one_way);
         self.demo.send_modify(|demo| demo.conditions.latency = one_way);
@@ -279,33 +330,39 @@ impl Network {
         }
     }
 
-    fn partition(&mut self, nodes: &[Nodes]) -> Done {
-        let numbers = self.named(nodes).map_err(refused("partition"))?;
-        let named: HashSet<usize> = numbers.iter().copied().collect();
-        if self.living().iter().all(|number| named.contains(number)) {
+    fn partition(&mut self, selectors: &[Nodes]) -> CommandResult {
+        let node_indices = self.resolve_nodes(selectors).map_err(with_prefix("partition"))?;
+        let selected: HashSet<usize> = node_indices.iter().copied().collect();
+        if self.alive_nodes().iter().all(|node_index| selected.contains(node_index)) {
             return Err("partition: this selects every node: leave at least one on the other side".to_owned());
         }
-        let addresses: Vec<_> = numbers.iter().map(|number| self.plan.address(*number)).collect();
+
+        let addresses: Vec<_> = node_indices.iter().map(|node_index| self.plan.address(*node_index)).collect();
         self.plan.paths.partition(&addresses);
         self.demo.send_modify(|demo| {
-            let side = 1 + demo.nodes.iter().map(|node| node.side).max().unwrap_or(0);
-            for number in &numbers {
-                demo.nodes[*number].side = side;
+            let new_side = 1 + demo.nodes.iter().map(|node| node.side).max().unwrap_or(0);
+            for &node_index in &node_indices {
+                demo.nodes[node_index].side = new_side;
             }
             demo.count_sides();
         });
-        let are = if numbers.len() == 1 { "is" } else { "are" };
-        Ok(format!("{} {are} cut off from all other nodes: `heal` reconnects them", names(&numbers)))
+
+        let names = format_node_names(&node_indices);
+        let verb = if node_indices.len() == 1 { "is" } else { "are" };
+        Ok(format!("{names} {verb} cut off from all other nodes: `heal` reconnects them"))
     }
 
-    fn heal(&mut self) -> Done {
+    fn heal(&mut self) -> CommandResult {
         if self.demo.borrow().conditions.sides == 0 {
             return Err("heal: the network is not partitioned".to_owned());
         }
+
         self.plan.paths.heal();
         self.demo.send_modify(|demo| {
             demo.conditions.sides = 0;
-            demo.nodes.iter_mut().for_each(|node| node.side = 0);
+            for node in demo.nodes.iter_mut() {
+                node.side = 0;
+            }
         });
         Ok("the partition has ended: delayed messages are delivered now".to_owned())
     }

@@ -1,4 +1,4 @@
-//! The addresses and configurations of the nodes in a demo network.
+//! Assigns addresses and configurations to the nodes of a demo network.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -17,148 +17,170 @@ use crate::{
     node::{self, link::Paths},
 };
 
-/// TCP ports for nodes. They are below the range from which systems assign ports, so that none is taken before its node
+/// The TCP ports for nodes. They lie below the ephemeral range, so that the system cannot hand one out before its node
 /// starts.
-const PORTS: Range<u16> = 10_000..32_768;
-/// Ports per block. A network claims a block with a UDP socket on its first port, so that other networks skip it.
-const BLOCK: u16 = 100;
+const TCP_PORTS: Range<u16> = 10_000..32_768;
+/// The size of a block of TCP ports. A network claims a block by binding a UDP socket to its first port, so that other
+/// networks skip it.
+const PORTS_PER_BLOCK: u16 = 100;
 
-/// Memory ports of a network: more than it ever has nodes.
-const MEMORY_PORTS: u64 = 1 << 24;
-/// The whole process shares its memory ports; two demo networks must not use the same.
-static NEXT_PORT: AtomicU64 = AtomicU64::new(1);
+/// The number of memory ports that each network reserves, which exceeds the number of nodes that it can ever have.
+const MEMORY_PORTS_PER_NETWORK: u64 = 1 << 24;
+/// The first unreserved memory port. Memory ports are global to the process, and two networks must not share any.
+static NEXT_MEMORY_PORT: AtomicU64 = AtomicU64::new(1);
 
-/// The nodes planned so far.
+/// The identities and addresses of all nodes that have been added, whether or not they are running.
 pub(super) struct Plan {
     pub(super) config: Config,
     pub(super) paths: Paths,
-    /// The nodes that look up on disjoint paths, although the others do not.
-    pub(super) with_paths: HashSet<usize>,
+    /// The nodes that use disjoint paths regardless of the network's configuration.
+    pub(super) disjoint_path_nodes: HashSet<usize>,
     peers: Vec<PeerId>,
-    /// The memory port of n0. Those of the others follow it.
-    first_port: u64,
-    /// The TCP ports of the nodes, if they listen on TCP.
+    /// The memory port of n0. The ports of the other nodes follow consecutively.
+    first_memory_port: u64,
+    /// The TCP port of each node. This is empty if the nodes use the memory transport.
     tcp_ports: Vec<u16>,
     /// The first TCP port to try for the next node.
-    next_port: u16,
-    /// The sockets that claim blocks, by port.
-    claims: HashMap<u16, UdpSocket>,
+    next_tcp_port: u16,
+    /// The sockets that claim blocks of TCP ports, by the first port of the block.
+    claimed_blocks: HashMap<u16, UdpSocket>,
 }
 
 impl Plan {
-    /// Starts without any nodes.
+    /// Creates a plan without any nodes.
     pub(super) fn new(config: &Config) -> Self {
-        let next_port = fastrand::u16(PORTS); // not from the seed: the same network may run twice
-        let first_port = NEXT_PORT.fetch_add(MEMORY_PORTS, Ordering::Relaxed);
-        let (paths, config) = (Paths::new(config.seed), config.clone());
         Self {
-            config,
-            paths,
-            with_paths: HashSet::new(),
+            config: config.clone(),
+            paths: Paths::new(config.seed),
+            disjoint_path_nodes: HashSet::new(),
             peers: Vec::new(),
-            first_port,
+            first_memory_port: NEXT_MEMORY_PORT.fetch_add(MEMORY_PORTS_PER_NETWORK, Ordering::Relaxed),
             tcp_ports: Vec::new(),
-            next_port,
-            claims: HashMap::new(),
+            // This does not follow from the seed, because the same network may run twice on one machine.
+            next_tcp_port: fastrand::u16(TCP_PORTS),
+            claimed_blocks: HashMap::new(),
         }
     }
 
-    /// Plans another node. Returns its number, or why it has no port.
-    pub(super) fn another(&mut self) -> io::Result<usize> {
-        let number = self.peers.len();
+    /// Adds a node and returns its index. Fails if the node needs a TCP port and none is available.
+    pub(super) fn add_node(&mut self) -> io::Result<usize> {
+        let node_index = self.peers.len();
         if let Some(ip) = self.config.tcp {
-            let port = self.free_port(ip)?;
+            let port = self.allocate_tcp_port(ip)?;
             self.tcp_ports.push(port);
         }
-        self.peers.push(self.config.peer(number));
-        Ok(number)
+        self.peers.push(self.config.peer(node_index));
+        Ok(node_index)
     }
 
-    /// Plans the next nodes of a network in memory. These must be their peer IDs.
-    pub(super) fn add(&mut self, peers: impl Iterator<Item = PeerId>) {
+    /// Adds nodes whose peer IDs are already known. The network must use the memory transport.
+    pub(super) fn add_peers(&mut self, peers: impl Iterator<Item = PeerId>) {
         self.peers.extend(peers);
     }
 
     pub(super) fn memory_ports(&self) -> Range<u64> {
-        self.first_port..self.first_port + MEMORY_PORTS
+        self.first_memory_port..self.first_memory_port + MEMORY_PORTS_PER_NETWORK
     }
 
-    /// Returns a TCP port that no program uses and no node was given. Routing tables contain the ports before the nodes
-    /// listen, so the system cannot assign them later.
-    fn free_port(&mut self, ip: IpAddr) -> io::Result<u16> {
-        for _ in PORTS {
-            let port = self.next_port;
-            self.next_port = if port + 1 == PORTS.end { PORTS.start } else { port + 1 };
-            let first = port - port % BLOCK;
-            if port == first {
-                self.claims.extend(UdpSocket::bind((ip, port)).map(|claim| (port, claim)));
+    /// Returns a TCP port that is neither in use nor assigned to another node.
+    ///
+    /// Nodes cannot let the system choose their ports, because routing tables contain the ports before the nodes
+    /// listen.
+    fn allocate_tcp_port(&mut self, ip: IpAddr) -> io::Result<u16> {
+        for _ in TCP_PORTS {
+            let port = self.next_tcp_port;
+            self.next_tcp_port = if port + 1 == TCP_PORTS.end { TCP_PORTS.start } else { port + 1 };
+
+            let block_start = port - port % PORTS_PER_BLOCK;
+            if port == block_start
+                && let Ok(socket) = UdpSocket::bind((ip, port))
+            {
+                self.claimed_blocks.insert(block_start, socket);
             }
-            if self.claims.contains_key(&first) && TcpListener::bind((ip, port)).is_ok() {
+            if self.claimed_blocks.contains_key(&block_start) && TcpListener::bind((ip, port)).is_ok() {
                 return Ok(port);
             }
         }
-        TcpListener::bind((ip, 0))?.local_addr().map(|address| address.port())
+
+        // As a last resort, take an ephemeral port.
+        let listener = TcpListener::bind((ip, 0))?;
+        Ok(listener.local_addr()?.port())
     }
 
-    /// Returns the number of planned nodes.
+    /// Returns the number of nodes that have been added.
     pub(super) fn len(&self) -> usize {
         self.peers.len()
     }
 
-    pub(super) fn peer(&self, number: usize) -> PeerId {
-        self.peers[number]
+    pub(super) fn peer(&self, node_index: usize) -> PeerId {
+        self.peers[node_index]
     }
 
-    pub(super) fn address(&self, number: usize) -> Multiaddr {
+    pub(super) fn address(&self, node_index: usize) -> Multiaddr {
         match self.config.tcp {
-            Some(ip) => Multiaddr::from(ip).with(Protocol::Tcp(self.tcp_ports[number])),
-            None => Multiaddr::empty().with(Protocol::Memory(self.first_port + number as u64)),
+            Some(ip) => Multiaddr::from(ip).with(Protocol::Tcp(self.tcp_ports[node_index])),
+            None => Multiaddr::empty().with(Protocol::Memory(self.first_memory_port + node_index as u64)),
         }
     }
 
     /// Returns a node as an entry of a routing table.
-    pub(super) fn entry(&self, number: usize) -> (PeerId, Multiaddr) {
-        (self.peer(number), self.address(number))
+    pub(super) fn table_entry(&self, node_index: usize) -> (PeerId, Multiaddr) {
+        (self.peer(node_index), self.address(node_index))
     }
 
-    /// Returns a node's address with its peer id, for dials that must reach this very node.
-    pub(super) fn dialed(&self, number: usize) -> Multiaddr {
-        self.address(number).with(Protocol::P2p(self.peer(number)))
+    /// Returns a node's address with its peer ID appended, so that a dial can only reach this node.
+    pub(super) fn dial_address(&self, node_index: usize) -> Multiaddr {
+        self.address(node_index).with(Protocol::P2p(self.peer(node_index)))
     }
 
-    /// Returns the configuration of a node that knows no peers.
-    pub(super) fn alone(&self, number: usize) -> node::Config {
-        let (identity, address) = (identity(self.config.seed, number), self.address(number));
-        let Config { node, nodes, .. } = &self.config;
-        let is_exposed = self.config.tcp.is_some() || (number == 0 && !node.listen.is_empty());
-        let policy = if is_exposed { node.policy.exposed() } else { node.policy };
-        let disjoint_paths = node.disjoint_paths || self.with_paths.contains(&number);
-        let ours = node::Config { disjoint_paths, identity, nodes: *nodes, policy, ..node.clone() };
-        if number == 0 {
-            let listen = std::iter::once(address).chain(node.listen.clone()).collect();
-            return node::Config { listen, ..ours };
+    /// Returns the configuration of a node, without a routing table or bootstrap peers from the demo network.
+    pub(super) fn node_config(&self, node_index: usize) -> node::Config {
+        let template = &self.config.node;
+        let is_first = node_index == 0;
+        let is_exposed = self.config.tcp.is_some() || (is_first && !template.listen.is_empty());
+
+        let mut config = node::Config {
+            identity: identity(self.config.seed, node_index),
+            nodes: self.config.nodes,
+            policy: if is_exposed { template.policy.exposed() } else { template.policy },
+            disjoint_paths: template.disjoint_paths || self.disjoint_path_nodes.contains(&node_index),
+            ..template.clone()
+        };
+
+        // The user's network settings apply only to n0.
+        let address = self.address(node_index);
+        if is_first {
+            config.listen.insert(0, address);
+        } else {
+            config.listen = vec![address];
+            config.peers = Vec::new();
+            config.external = Vec::new();
+            config.mdns = false;
+            config.mode = ModeChoice::Server;
         }
-        let (listen, peers, external) = (vec![address], Vec::new(), Vec::new());
-        node::Config { listen, peers, external, mdns: false, mode: ModeChoice::Server, ..ours }
+        config
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::collections::HashSet;
-
     use super::*;
 
     #[test]
-    fn each_node_has_its_own_port_also_if_two_networks_start_at_once() {
+    fn concurrent_networks_assign_distinct_ports() {
         let node = node::Config::new(identity(0, 0));
         let config = Config { tcp: Some([127, 0, 0, 1].into()), ..Config::new(500, 7, node) };
-        let mut plans = [(); 2].map(|()| Plan { next_port: PORTS.start, ..Plan::new(&config) });
+        let new_plan = || Plan { next_tcp_port: TCP_PORTS.start, ..Plan::new(&config) };
+        let mut plans = [new_plan(), new_plan()];
+
         let mut addresses = HashSet::new();
-        for which in [0, 1].repeat(500) {
-            let number = plans[which].another().expect("a free port");
-            addresses.insert(plans[which].address(number));
+        for _ in 0..500 {
+            for plan in &mut plans {
+                let node_index = plan.add_node().expect("a port is free");
+                addresses.insert(plan.address(node_index));
+            }
         }
+
         assert_eq!(addresses.len(), 1_000);
     }
 }

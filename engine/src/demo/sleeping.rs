@@ -1,6 +1,8 @@
-//! Nodes of a settled network that sleep until somebody needs them. Nothing happens at a node that no other contacts, and
-//! all about it follows from the seed: its key, and its routing table. So it counts as running, but only starts when it is
-//! dialed, selected or inspected. Later it sleeps again, and keeps only what it has learned.
+//! Lets the nodes of a settled network sleep until they are needed.
+//!
+//! Nothing happens at a node that no other node contacts, and its key and routing table follow from the seed. Such a
+//! node therefore counts as running, but its task only starts when it is dialed, selected or inspected. Once it is
+//! idle, it goes back to sleep and retains only what it has learned.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -17,228 +19,324 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::{Error, Network, Tables, attack::update_table, keys, memory};
+use super::{
+    Error, Network, Tables,
+    attack::apply_roles_to_table,
+    keys,
+    memory::{self, Footprint},
+};
 use crate::{
     dht::{Event, Multiaddr, PeerId, StartedNodes, Warning},
     node::{self, NodeOrder, Slept},
     state::demo::{DemoNode, Life, Role},
 };
 
-/// Keys derived at a time. This shows progress, and lets the screen be drawn in between.
-const BATCH: usize = 8 * 1024;
-/// For how many nodes memory must be free, so that half as many may start.
-const ROOM: usize = 32;
-/// How often to look for nodes that nobody needs. They sleep if they were idle at the look before, too.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The number of peer IDs that are derived at a time. Between batches, the screen can be redrawn to show progress.
+const KEY_BATCH_SIZE: usize = 8 * 1024;
+/// The number of nodes for which memory must be free. After each check, half as many may wake before the next one.
+const MEMORY_HEADROOM_NODES: usize = 32;
+/// How often to look for idle nodes. A node falls asleep if it is idle at two consecutive checks.
+const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// What sleeping nodes start with.
-pub(super) struct Sleeping {
-    /// The routing tables at the start of the network.
-    tables: Tables,
-    /// When that was.
-    since: Instant,
-    /// What nodes keep that have run since then.
-    kept: HashMap<usize, Kept>,
-    /// Receives the numbers of nodes that are dialed.
-    wanted: mpsc::UnboundedReceiver<usize>,
-    /// Dialed nodes that wait for memory, and how many may start before it is measured again.
-    postponed: Vec<usize>,
-    room: usize,
-    /// Nodes that the user has selected never sleep, because their queries are still shown.
-    pub(super) visited: HashSet<usize>,
-    /// The nodes that were idle at the last look, and when the next one is due.
+/// The state that is needed to wake nodes and to put them back to sleep.
+pub(super) struct SleepState {
+    /// The routing tables of nodes that have learned nothing since the network started.
+    initial_tables: Tables,
+    network_start: Instant,
+    /// The saved state of each node that has run before.
+    saved: HashMap<usize, SavedNode>,
+    /// Receives the indices of sleeping nodes that are dialed.
+    dialed_rx: mpsc::UnboundedReceiver<usize>,
+    /// The dialed nodes that are waiting for free memory.
+    pending_wakeups: Vec<usize>,
+    /// How many nodes may wake before free memory is checked again.
+    wakeup_budget: usize,
+    /// The nodes that the user has selected. They never sleep, because their queries are still shown.
+    pinned: HashSet<usize>,
+    /// The nodes that were idle at the last check.
     idle: HashSet<usize>,
-    due: Instant,
+    next_idle_check: Instant,
 }
 
-/// What a node keeps while it sleeps.
+/// What a node retains while it sleeps.
 #[derive(Default)]
-struct Kept {
+struct SavedNode {
     slept: Slept,
-    /// None if it is the table of the start.
-    table: Option<LearnedTable>,
+    /// The routing table, or `None` if it is still the initial one.
+    table: Option<SavedTable>,
 }
 
-/// The demo nodes in a routing table, and the peers from outside.
-type LearnedTable = (Box<[u32]>, Vec<(PeerId, Multiaddr)>);
-
-pub(super) enum SleepNews {
-    /// A node that sleeps was dialed.
-    Wanted(usize),
-    /// It is time to look for idle nodes.
-    Due,
+/// A routing table in compact form.
+struct SavedTable {
+    /// The indices of the demo nodes in the table.
+    nodes: Box<[u32]>,
+    /// The peers from outside the demo network.
+    guests: Vec<(PeerId, Multiaddr)>,
 }
 
-impl Sleeping {
-    pub(super) fn nobody() -> Self {
-        Self::of(Tables::new(Vec::new(), 0), mpsc::unbounded_channel().1)
+pub(super) enum SleepEvent {
+    /// The sleeping node with this index was dialed.
+    Dialed(usize),
+    IdleCheckDue,
+}
+
+impl SleepState {
+    /// Creates the state of a network in which no node sleeps.
+    pub(super) fn disabled() -> Self {
+        let (_, dialed_rx) = mpsc::unbounded_channel();
+        Self::new(Tables::new(Vec::new(), 0), dialed_rx)
     }
 
-    fn of(tables: Tables, wanted: mpsc::UnboundedReceiver<usize>) -> Self {
-        let (since, (kept, visited, idle)) = (Instant::now(), Default::default());
-        Self { tables, since, kept, wanted, postponed: Vec::new(), room: 0, visited, idle, due: since + CHECK_INTERVAL }
-    }
-
-    /// Replaces the routing tables that nodes start with, if any sleep.
-    pub(super) fn replace_tables(&mut self, tables: Tables) {
-        if self.tables.len() > 0 {
-            self.tables = tables;
-            self.kept.values_mut().for_each(|kept| kept.table = None);
+    fn new(initial_tables: Tables, dialed_rx: mpsc::UnboundedReceiver<usize>) -> Self {
+        let now = Instant::now();
+        Self {
+            initial_tables,
+            network_start: now,
+            saved: HashMap::new(),
+            dialed_rx,
+            pending_wakeups: Vec::new(),
+            wakeup_budget: 0,
+            pinned: HashSet::new(),
+            idle: HashSet::new(),
+            next_idle_check: now + IDLE_CHECK_INTERVAL,
         }
     }
 
-    /// Waits until a node is dialed, or may sleep; pends forever if no node ever sleeps.
-    pub(super) async fn next(&mut self) -> SleepNews {
+    fn is_enabled(&self) -> bool {
+        self.initial_tables.node_count() > 0
+    }
+
+    /// Prevents a node from falling asleep from now on.
+    pub(super) fn keep_awake(&mut self, node_index: usize) {
+        self.pinned.insert(node_index);
+    }
+
+    /// Replaces the routing tables that nodes wake up with, including the saved ones.
+    pub(super) fn replace_tables(&mut self, tables: Tables) {
+        if !self.is_enabled() {
+            return;
+        }
+        self.initial_tables = tables;
+        for saved in self.saved.values_mut() {
+            saved.table = None;
+        }
+    }
+
+    /// Waits until a sleeping node is dialed or an idle check is due. Never completes if sleeping is disabled.
+    pub(super) async fn next_event(&mut self) -> SleepEvent {
+        let is_enabled = self.is_enabled();
         tokio::select! {
-            Some(number) = self.wanted.recv() => SleepNews::Wanted(number),
-            () = sleep_until(self.due), if self.tables.len() > 0 => SleepNews::Due,
+            Some(node_index) = self.dialed_rx.recv() => SleepEvent::Dialed(node_index),
+            () = sleep_until(self.next_idle_check), if is_enabled => SleepEvent::IdleCheckDue,
             else => std::future::pending().await,
         }
+    }
+
+    /// Returns whether there is enough memory to wake another node, and if so, counts that node.
+    fn try_reserve_memory(&mut self) -> bool {
+        if self.wakeup_budget > 0 {
+            self.wakeup_budget -= 1;
+            return true;
+        }
+        if memory::check_available(MEMORY_HEADROOM_NODES, Footprint::Settled, usize::MAX).is_err() {
+            return false;
+        }
+        self.wakeup_budget = MEMORY_HEADROOM_NODES / 2;
+        true
     }
 }
 
 impl Network {
-    /// Plans all nodes, and starts the first.
-    pub(super) async fn settle_asleep(&mut self, nodes: usize) -> Result<(), Error> {
-        memory::allows(nodes, memory::ASLEEP, usize::MAX).map_err(Error::TooLarge)?;
-        for first in (0..nodes).step_by(BATCH) {
-            let last = (first + BATCH).min(nodes);
-            let seed = self.plan.config.seed;
-            let rows = on_all_cores(first..last, |part| keys::peers(seed, part).map(DemoNode::of).collect());
-            self.plan.add(rows.iter().map(|node| node.peer));
+    /// Adds all nodes asleep, with full routing tables, and wakes n0.
+    pub(super) async fn build_asleep(&mut self, node_count: usize) -> Result<(), Error> {
+        memory::check_available(node_count, Footprint::Asleep, usize::MAX).map_err(Error::TooLarge)?;
+        let seed = self.plan.config.seed;
+
+        for batch_start in (0..node_count).step_by(KEY_BATCH_SIZE) {
+            let batch_end = (batch_start + KEY_BATCH_SIZE).min(node_count);
+            let nodes = map_in_parallel(batch_start..batch_end, |chunk| {
+                keys::peer_ids(seed, chunk).map(DemoNode::of).collect()
+            });
+            self.plan.add_peers(nodes.iter().map(|node| node.peer));
             self.demo.send_modify(|demo| {
-                demo.extend(rows);
-                demo.started = last.min(nodes - 1); // the last one counts when n0 is ready
+                demo.extend(nodes);
+                // The count is only complete once n0 is ready.
+                demo.started = batch_end.min(node_count - 1);
             });
             yield_now().await;
         }
+
         let positions = self.demo.borrow().nodes.iter().map(|node| node.position).collect();
-        let (wants, wanted) = mpsc::unbounded_channel();
-        self.plan.paths.let_sleep(self.plan.memory_ports(), wants);
-        self.sleeping = Sleeping::of(Tables::new(positions, self.plan.config.seed), wanted);
-        let sizes = self.sleeping.tables.sizes(self.plan.config.node.k);
+        let (dialed_tx, dialed_rx) = mpsc::unbounded_channel();
+        self.plan.paths.let_sleep(self.plan.memory_ports(), dialed_tx);
+        self.sleep = SleepState::new(Tables::new(positions, seed), dialed_rx);
+
+        let table_sizes = self.sleep.initial_tables.sizes(self.plan.config.node.k);
         self.set_latency(self.plan.config.latency);
         self.demo.send_modify(|demo| {
-            for (number, size) in sizes.into_iter().enumerate() {
-                demo.nodes[number].table = size;
-                demo.set_life(number, Life::Alive);
+            for (node_index, size) in table_sizes.into_iter().enumerate() {
+                demo.nodes[node_index].table = size;
+                demo.set_life(node_index, Life::Alive);
             }
         });
-        let peers = (0..nodes).map(|number| self.plan.peer(number)).collect();
-        self.observed.say(Event::NetworkStarted(Arc::new(StartedNodes { first: 0, peers })));
-        self.rouse(0);
-        self.supervisor.ready(1).await?;
-        self.demo.send_modify(|demo| demo.started = nodes);
+        let peers = (0..node_count).map(|node_index| self.plan.peer(node_index)).collect();
+        self.observed.emit(Event::NetworkStarted(Arc::new(StartedNodes { first: 0, peers })));
+
+        self.wake(0);
+        self.supervisor.wait_until_ready(1).await?;
+        self.demo.send_modify(|demo| demo.started = node_count);
         Ok(())
     }
 
-    /// Starts the nodes that were dialed, as far as the memory goes.
-    pub(super) async fn on_sleeping(&mut self, news: SleepNews) {
-        let has_warned = !self.sleeping.postponed.is_empty();
-        match news {
-            SleepNews::Wanted(number) => self.sleeping.postponed.push(number),
-            SleepNews::Due => self.lull().await,
+    /// Handles the event, then wakes as many of the dialed nodes as memory allows.
+    pub(super) async fn on_sleep_event(&mut self, event: SleepEvent) {
+        let has_warned = !self.sleep.pending_wakeups.is_empty();
+        match event {
+            SleepEvent::Dialed(node_index) => self.sleep.pending_wakeups.push(node_index),
+            SleepEvent::IdleCheckDue => self.put_idle_nodes_to_sleep().await,
         }
-        while let Some(&number) = self.sleeping.postponed.last() {
-            if self.sleeping.room == 0 && memory::allows(ROOM, memory::SETTLED, usize::MAX).is_err() {
+
+        while let Some(&node_index) = self.sleep.pending_wakeups.last() {
+            if !self.sleep.try_reserve_memory() {
                 if !has_warned {
-                    self.say(Event::Notice { warning: Warning::LowMemory });
+                    self.emit(Event::Notice { warning: Warning::LowMemory });
                 }
                 return;
             }
-            self.sleeping.room = self.sleeping.room.checked_sub(1).unwrap_or(ROOM / 2);
-            self.sleeping.postponed.pop();
-            self.rouse(number);
+            self.sleep.pending_wakeups.pop();
+            self.wake(node_index);
         }
     }
 
-    /// Starts a node if it sleeps.
-    pub(super) fn rouse(&mut self, number: usize) {
-        if self.supervisor.runs(number) {
+    /// Starts a node's task if the node is asleep.
+    pub(super) fn wake(&mut self, node_index: usize) {
+        if self.supervisor.is_running(node_index) {
             return;
         }
-        let is_alive = self.demo.borrow().nodes.get(number).is_some_and(|node| node.life == Life::Alive);
-        let kept = self.sleeping.kept.get_mut(&number);
-        if !is_alive || (kept.is_none() && number >= self.sleeping.tables.len()) {
-            return self.plan.paths.admit_dials(number); // its port refuses them
-        }
-        let first = Slept { since: self.sleeping.since, ..Slept::default() };
-        let (slept, table) = kept.map_or((first, None), |kept| (std::mem::take(&mut kept.slept), kept.table.as_ref()));
-        let of_start = || self.sleeping.tables.of(number, self.plan.config.node.k).collect();
-        let mut known: Vec<usize> =
-            table.map_or_else(of_start, |(known, _)| known.iter().map(|number| *number as usize).collect());
-        update_table(&self.demo.borrow(), number, self.plan.config.node.k, &mut known);
-        let guests = table.into_iter().flat_map(|(_, guests)| guests.iter().cloned());
-        let table = known.into_iter().map(|at| self.plan.entry(at)).chain(guests).collect();
-        self.start(number, node::Config { table: Some(table), slept: Some(slept), ..self.plan.alone(number) });
-    }
 
-    /// Lets nodes sleep that nobody has needed for a while.
-    async fn lull(&mut self) {
-        self.sleeping.due = Instant::now() + CHECK_INTERVAL;
-        let idle: HashSet<usize> = {
-            let (demo, sleeping, inspected) = (self.demo.borrow(), &self.sleeping, self.looked_into.number);
-            let is_idle = |number: &usize| {
-                let node = &demo.nodes[*number];
-                let is_seen = *number == 0 || Some(*number) == inspected || sleeping.visited.contains(number);
-                let is_idle = node.connections == 0 && node.holds == 0 && node.role != Role::Sybil;
-                node.life == Life::Alive && is_idle && !is_seen
-            };
-            self.supervisor.running().filter(is_idle).collect()
+        let is_alive = self.demo.borrow().nodes.get(node_index).is_some_and(|node| node.life == Life::Alive);
+        let has_table =
+            self.sleep.saved.contains_key(&node_index) || node_index < self.sleep.initial_tables.node_count();
+        if !is_alive || !has_table {
+            // Nothing listens on the node's port, so waiting dials are refused.
+            self.plan.paths.admit_dials(node_index);
+            return;
+        }
+
+        let slept = match self.sleep.saved.get_mut(&node_index) {
+            Some(saved) => std::mem::take(&mut saved.slept),
+            None => Slept { since: self.sleep.network_start, ..Slept::default() },
         };
-        let paths = self.plan.paths.clone();
-        let tired =
-            idle.iter().copied().filter(|number| self.sleeping.idle.contains(number) && paths.hold_dials(*number));
-        let asked: Vec<_> = tired.map(|number| (number, self.supervisor.ask(number, NodeOrder::Sleep))).collect();
-        self.sleeping.idle = idle;
+        let table = self.restore_table(node_index);
+        let config = node::Config { table: Some(table), slept: Some(slept), ..self.plan.node_config(node_index) };
+        self.start_node(node_index, config);
+    }
+
+    /// Returns the routing table that a node wakes up with.
+    fn restore_table(&self, node_index: usize) -> Vec<(PeerId, Multiaddr)> {
+        let k = self.plan.config.node.k;
+        let saved_table = self.sleep.saved.get(&node_index).and_then(|saved| saved.table.as_ref());
+
+        let mut nodes: Vec<usize> = match saved_table {
+            Some(table) => table.nodes.iter().map(|other| *other as usize).collect(),
+            None => self.sleep.initial_tables.of(node_index, k).collect(),
+        };
+        apply_roles_to_table(&self.demo.borrow(), node_index, k, &mut nodes);
+
+        let mut entries: Vec<_> = nodes.into_iter().map(|other| self.plan.table_entry(other)).collect();
+        if let Some(table) = saved_table {
+            entries.extend_from_slice(&table.guests);
+        }
+        entries
+    }
+
+    /// Puts the nodes to sleep that are idle now and were also idle at the previous check.
+    async fn put_idle_nodes_to_sleep(&mut self) {
+        self.sleep.next_idle_check = Instant::now() + IDLE_CHECK_INTERVAL;
+        let idle = self.idle_nodes();
+
+        let mut requests = Vec::new();
+        for &node_index in &idle {
+            if self.sleep.idle.contains(&node_index) && self.plan.paths.hold_dials(node_index) {
+                requests.push((node_index, self.supervisor.request(node_index, NodeOrder::Sleep)));
+            }
+        }
+        self.sleep.idle = idle;
+
         let mut asleep = Vec::new();
-        for (number, answer) in asked {
-            let slept = if let Some(answer) = answer { answer.await.ok().flatten() } else { None };
+        for (node_index, response) in requests {
+            let slept = match response {
+                Some(response) => response.await.ok().flatten(),
+                None => None,
+            };
             match slept {
-                Some(slept) => asleep.push((number, slept)),
-                None => paths.admit_dials(number),
+                Some(slept) => asleep.push((node_index, slept)),
+                None => self.plan.paths.admit_dials(node_index),
             }
         }
-        self.supervisor.kill_all(asleep.iter().map(|(number, _)| *number)).await; // they have ended; this frees their ports
-        for (number, slept) in asleep {
-            self.keep(number, slept);
-            paths.fell_asleep(number);
+
+        // These tasks are already exiting. Killing them waits until their ports are free.
+        self.supervisor.kill_all(asleep.iter().map(|(node_index, _)| *node_index)).await;
+        for (node_index, slept) in asleep {
+            self.save_state(node_index, slept);
+            self.plan.paths.fell_asleep(node_index);
         }
     }
 
-    /// Forgets what a node kept, because it has stopped. Dials to it are refused.
-    pub(super) fn forget_sleeper(&mut self, number: usize) {
-        self.sleeping.kept.remove(&number);
-        self.plan.paths.admit_dials(number);
+    /// Returns the running nodes that have no connections or records, and that the user is not looking at.
+    fn idle_nodes(&self) -> HashSet<usize> {
+        let demo = self.demo.borrow();
+        let is_idle = |node_index: &usize| {
+            let node = &demo.nodes[*node_index];
+            let must_stay_awake = *node_index == 0
+                || self.inspected.node_index == Some(*node_index)
+                || self.sleep.pinned.contains(node_index)
+                || node.role == Role::Sybil;
+            node.life == Life::Alive && node.connections == 0 && node.holds == 0 && !must_stay_awake
+        };
+        self.supervisor.running_nodes().filter(is_idle).collect()
     }
 
-    /// Keeps what a node needs when it starts again.
-    fn keep(&mut self, number: usize, mut slept: Slept) {
-        let learned = slept.table.take();
-        let kept = self.sleeping.kept.entry(number).or_default();
-        kept.slept = slept;
-        if let Some(learned) = learned {
-            let demo = self.demo.borrow();
-            let (mut known, mut guests) = (Vec::new(), Vec::new());
-            for (peer, address) in learned {
-                match demo.number(&peer).map(u32::try_from) {
-                    Some(Ok(number)) => known.push(number),
-                    _ => guests.push((peer, address)),
-                }
+    /// Discards the saved state of a stopped node. Dials to the node are refused from now on.
+    pub(super) fn discard_saved_state(&mut self, node_index: usize) {
+        self.sleep.saved.remove(&node_index);
+        self.plan.paths.admit_dials(node_index);
+    }
+
+    /// Saves what a node needs when it wakes up.
+    fn save_state(&mut self, node_index: usize, mut slept: Slept) {
+        let changed_table = slept.table.take();
+        let saved = self.sleep.saved.entry(node_index).or_default();
+        saved.slept = slept;
+        let Some(entries) = changed_table else { return };
+
+        let demo = self.demo.borrow();
+        let mut nodes = Vec::new();
+        let mut guests = Vec::new();
+        for (peer, address) in entries {
+            match demo.number(&peer).map(u32::try_from) {
+                Some(Ok(other)) => nodes.push(other),
+                _ => guests.push((peer, address)),
             }
-            known.dedup(); // a node may have several addresses
-            kept.table = Some((known.into(), guests));
         }
+        // A node has one entry for each of its addresses.
+        nodes.dedup();
+        saved.table = Some(SavedTable { nodes: nodes.into(), guests });
     }
 }
 
-/// Computes the values for a part of the numbers on each core.
-pub(super) fn on_all_cores<T: Send>(numbers: Range<usize>, compute: impl Fn(Range<usize>) -> Vec<T> + Sync) -> Vec<T> {
-    let cores = thread::available_parallelism().map_or(1, NonZero::get);
-    let (each, compute) = (numbers.len().div_ceil(cores).max(1), &compute);
+/// Splits `range` into one chunk per core, calls `compute` on the chunks in parallel, and concatenates the results.
+pub(super) fn map_in_parallel<T: Send>(range: Range<usize>, compute: impl Fn(Range<usize>) -> Vec<T> + Sync) -> Vec<T> {
+    let core_count = thread::available_parallelism().map_or(1, NonZero::get);
+    let chunk_size = range.len().div_ceil(core_count).max(1);
+    let compute = &compute;
+
     thread::scope(|scope| {
-        let parts = numbers.clone().step_by(each).map(|from| from..numbers.end.min(from + each));
-        let threads: Vec<_> = parts.map(|part| scope.spawn(move || compute(part))).collect();
+        let mut threads = Vec::new();
+        for start in range.clone().step_by(chunk_size) {
+            let end = range.end.min(start + chunk_size);
+            threads.push(scope.spawn(move || compute(start..end)));
+        }
         threads.into_iter().flat_map(|thread| thread.join().expect("keys are derived without a panic")).collect()
     })
 }

@@ -1,9 +1,14 @@
-//! Notes the nodes' statistics in `DemoNetwork` at once, so that it is always current, and updates the screen a few times per
-//! second.
+//! Collects the statistics of demo nodes.
+//!
+//! Each statistic is applied to `DemoNetwork` immediately, so that it is always current. Its receivers are notified
+//! only a few times per second.
 
-use std::sync::{
-    Arc,
-    atomic::{AtomicBool, Ordering},
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
 };
 
 use parking_lot::Mutex;
@@ -12,9 +17,9 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use super::{NEWS_REST, expiry::Expiry};
+use super::expiry::{ExpiryQueue, HeldRecord};
 use crate::{
-    dht::{Event, Mode, NodeEvent, RemovalReason, without_peer},
+    dht::{Event, Key, Mode, NodeEvent, RemovalReason, without_peer},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{
         DemoNetwork,
@@ -22,158 +27,189 @@ use crate::{
     },
 };
 
+/// The minimum time between two screen updates that new statistics cause.
+const REFRESH_INTERVAL: Duration = Duration::from_millis(100);
+
 #[derive(Clone)]
-pub(super) struct Statistics {
+pub(super) struct StatisticsCollector {
     demo: watch::Sender<DemoNetwork>,
-    /// Receives started nodes, and guests that join or leave.
-    news: mpsc::UnboundedSender<Event>,
-    fresh: Arc<Notify>,
-    pub(super) expiry: Arc<Mutex<Expiry>>,
+    /// Carries events about started nodes, and about guests that join or leave.
+    events_tx: mpsc::UnboundedSender<Event>,
+    /// Notified whenever a statistic arrives.
+    changed: Arc<Notify>,
+    pub(super) expiry: Arc<Mutex<ExpiryQueue>>,
     paths: Paths,
 }
 
-/// One run of a node. Statistics that it reports after the end are ignored.
+/// Identifies one run of a node. Once the token is revoked, the statistics of that run are ignored.
 #[derive(Clone, Default)]
-pub(super) struct Span(Arc<AtomicBool>);
+pub(super) struct RunToken(Arc<AtomicBool>);
 
-impl Span {
-    pub(super) fn end(&self) {
+impl RunToken {
+    pub(super) fn revoke(&self) {
         self.0.store(true, Ordering::Release);
     }
 
-    pub(super) fn is_over(&self) -> bool {
+    fn is_revoked(&self) -> bool {
         self.0.load(Ordering::Acquire)
     }
 }
 
-impl Statistics {
-    pub(super) fn new(demo: watch::Sender<DemoNetwork>, news: mpsc::UnboundedSender<Event>, paths: Paths) -> Self {
-        Self { demo, news, fresh: Arc::default(), expiry: Arc::default(), paths }
+impl StatisticsCollector {
+    pub(super) fn new(demo: watch::Sender<DemoNetwork>, events_tx: mpsc::UnboundedSender<Event>, paths: Paths) -> Self {
+        Self { demo, events_tx, changed: Arc::default(), expiry: Arc::default(), paths }
     }
 
-    /// Returns the sink for a node's statistics. `ready` is signaled when the node is ready.
-    pub(super) fn statistics(&self, number: usize, span: Span, ready: mpsc::UnboundedSender<()>) -> StatisticsSink {
-        let statistics = self.clone();
+    /// Creates the sink for a node's statistics. The sink sends a message on `ready_tx` when the node is ready.
+    pub(super) fn new_sink(
+        &self,
+        node_index: usize,
+        token: RunToken,
+        ready_tx: mpsc::UnboundedSender<()>,
+    ) -> StatisticsSink {
+        let collector = self.clone();
         StatisticsSink::new(move |statistic| {
             let is_ready = statistic == Statistic::Ready;
-            statistics.note(number, &span, statistic);
+            collector.on_statistic(node_index, &token, statistic);
             if is_ready {
-                statistics.paths.admit_dials(number);
-                let _ = ready.send(());
+                collector.paths.admit_dials(node_index);
+                let _ = ready_tx.send(());
             }
         })
     }
 
-    fn note(&self, number: usize, span: &Span, statistic: Statistic) {
+    fn on_statistic(&self, node_index: usize, token: &RunToken, statistic: Statistic) {
         self.demo.send_if_modified(|demo| {
-            if !span.is_over()
-                && let Some(event) = note(demo, &self.expiry, number, statistic)
+            if !token.is_revoked()
+                && let Some(event) = apply_statistic(demo, &self.expiry, node_index, statistic)
             {
-                let _ = self.news.send(event); // nothing listens when the network ends
+                // The receiver is gone while the network shuts down.
+                let _ = self.events_tx.send(event);
             }
-            false // the screen is updated later
+            // `RefreshTimer` notifies the receivers later.
+            false
         });
-        self.fresh.notify_one();
+        self.changed.notify_one();
     }
 }
 
-/// When the screen is updated next.
-pub(super) struct Refresh {
-    statistics: Statistics,
-    /// Kept here, because the future that waits may be dropped.
-    due: Option<Instant>,
+/// Schedules screen updates after statistics arrive or records expire.
+pub(super) struct RefreshTimer {
+    statistics: StatisticsCollector,
+    /// The time of the next update. Storing it here makes [`Self::wait`] cancel safe.
+    deadline: Option<Instant>,
 }
 
-impl Refresh {
-    pub(super) fn of(statistics: Statistics) -> Self {
-        Self { statistics, due: None }
+impl RefreshTimer {
+    pub(super) fn new(statistics: StatisticsCollector) -> Self {
+        Self { statistics, deadline: None }
     }
 
     /// Waits until an update is due.
-    pub(super) async fn come(&mut self) {
-        while self.due.is_none() {
-            let expires = self.statistics.expiry.lock().next();
+    pub(super) async fn wait(&mut self) {
+        while self.deadline.is_none() {
+            let next_expiry = self.statistics.expiry.lock().next_expiry();
             tokio::select! {
-                () = self.statistics.fresh.notified() => self.due = Some(Instant::now() + NEWS_REST),
-                () = sleep_until(expires.unwrap_or_else(Instant::now)), if expires.is_some() => self.due = expires,
+                () = self.statistics.changed.notified() => self.deadline = Some(Instant::now() + REFRESH_INTERVAL),
+                () = sleep_until(next_expiry.unwrap_or_else(Instant::now)), if next_expiry.is_some() => {
+                    self.deadline = next_expiry;
+                }
             }
         }
-        if let Some(due) = self.due {
-            sleep_until(due).await;
+        if let Some(deadline) = self.deadline {
+            sleep_until(deadline).await;
         }
     }
 
-    /// Updates the screen.
-    pub(super) fn show(&mut self) {
-        self.due = None;
-        let expired = self.statistics.expiry.lock().take(Instant::now());
+    /// Removes expired records from `DemoNetwork`, and notifies its receivers.
+    pub(super) fn publish(&mut self) {
+        self.deadline = None;
+        let expired = self.statistics.expiry.lock().take_expired(Instant::now());
         self.statistics.demo.send_modify(|demo| {
-            for gone in expired {
-                match gone.provider {
-                    Some(provider) => demo.knows_provider(gone.number, &gone.key, provider, false),
-                    None => demo.holds(gone.number, Holding::Value, &gone.key, false),
+            for HeldRecord { node_index, provider, key } in expired {
+                match provider {
+                    Some(provider) => demo.knows_provider(node_index, &key, provider, false),
+                    None => demo.holds(node_index, Holding::Value, &key, false),
                 }
             }
         });
     }
 }
 
-/// Notes a statistic. Returns an event if it is worth reporting.
-fn note(demo: &mut DemoNetwork, expiry: &Mutex<Expiry>, number: usize, statistic: Statistic) -> Option<Event> {
+/// Applies a statistic to `demo`. Returns an event if a node has started, or a guest has joined or left.
+fn apply_statistic(
+    demo: &mut DemoNetwork,
+    expiry: &Mutex<ExpiryQueue>,
+    node_index: usize,
+    statistic: Statistic,
+) -> Option<Event> {
     match statistic {
-        Statistic::Ready if demo.nodes[number].life == Life::Alive => {} // it slept
+        // A node that wakes up already counted as running.
+        Statistic::Ready if demo.nodes[node_index].life == Life::Alive => {}
         Statistic::Ready => {
-            demo.set_life(number, Life::Alive);
-            return Some(Event::NodeStarted { name: format!("n{number}"), peer: demo.nodes[number].peer });
+            demo.set_life(node_index, Life::Alive);
+            return Some(Event::NodeStarted { name: format!("n{node_index}"), peer: demo.nodes[node_index].peer });
         }
-        Statistic::Mode(mode) => demo.nodes[number].is_client = mode == Mode::Client,
-        Statistic::Connections(count) => demo.nodes[number].connections = count,
-        Statistic::Table(entries) => demo.nodes[number].table = entries,
-        Statistic::Served => demo.nodes[number].served += 1,
-        Statistic::Store(event) => note_store(demo, &mut expiry.lock(), number, &event),
+        Statistic::Mode(mode) => demo.nodes[node_index].is_client = mode == Mode::Client,
+        Statistic::Connections(count) => demo.nodes[node_index].connections = count,
+        Statistic::Table(entries) => demo.nodes[node_index].table = entries,
+        Statistic::Served => demo.nodes[node_index].served += 1,
+        Statistic::Store(event) => apply_store_event(demo, &mut expiry.lock(), node_index, &event),
         Statistic::Met { peer, address } => {
             let address = without_peer(address);
-            let joins = demo.number(&peer).is_none() && demo.guests.met(number, peer, address.clone());
-            return joins.then_some(Event::GuestJoined { peer, address });
+            let is_guest = demo.number(&peer).is_none();
+            if is_guest && demo.guests.met(node_index, peer, address.clone()) {
+                return Some(Event::GuestJoined { peer, address });
+            }
         }
         Statistic::Identified { peer, agent, address, is_server } => {
             demo.guests.identified(&peer, agent, address.map(without_peer), is_server);
         }
         Statistic::Asks(asker) => demo.guests.leave_out(asker),
-        Statistic::Parted(peer) => demo.guests.parted(number, &peer),
+        Statistic::Parted(peer) => demo.guests.parted(node_index, &peer),
         Statistic::Unreached { peer, failure } => {
-            return demo.guests.unreached(&peer).then_some(Event::GuestLeft { peer, failure });
+            if demo.guests.unreached(&peer) {
+                return Some(Event::GuestLeft { peer, failure });
+            }
         }
     }
     None
 }
 
-/// Notes what a node holds after a change in its store, and until when.
-fn note_store(demo: &mut DemoNetwork, expiry: &mut Expiry, number: usize, event: &NodeEvent) {
-    let (key, provider, expires_in) = match event {
+/// Updates which records a node holds, and when they expire, after a change in its store.
+fn apply_store_event(demo: &mut DemoNetwork, expiry: &mut ExpiryQueue, node_index: usize, event: &NodeEvent) {
+    let mut update_expiry = |key: &Key, provider, expires_in: Option<Duration>| {
+        let record = HeldRecord { node_index, provider, key: key.clone() };
+        match expires_in {
+            Some(remaining) => expiry.insert(record, Instant::now() + remaining),
+            None => expiry.remove(&record),
+        }
+    };
+
+    match event {
         NodeEvent::RecordStored(record) => {
-            let is_published = record.publisher == Some(demo.nodes[number].peer);
-            demo.holds(number, Holding::Value, &record.key, true);
-            if !is_published && demo.publishers(&record.key).contains(&number) {
-                demo.gives_way(number, &record.key);
+            let is_publisher = record.publisher == Some(demo.nodes[node_index].peer);
+            demo.holds(node_index, Holding::Value, &record.key, true);
+            if !is_publisher && demo.publishers(&record.key).contains(&node_index) {
+                demo.gives_way(node_index, &record.key);
             }
-            demo.publishes(number, &record.key, is_published);
-            (&record.key, None, record.expires_in)
+            demo.publishes(node_index, &record.key, is_publisher);
+            update_expiry(&record.key, None, record.expires_in);
         }
         NodeEvent::RecordExpired { key, why } if *why != Some(RemovalReason::Replaced) => {
-            demo.holds(number, Holding::Value, key, false);
-            demo.publishes(number, key, false);
-            (key, None, None)
+            demo.holds(node_index, Holding::Value, key, false);
+            demo.publishes(node_index, key, false);
+            update_expiry(key, None, None);
         }
         NodeEvent::ProviderAdded(record) => {
-            demo.knows_provider(number, &record.key, record.peer, true);
-            (&record.key, Some(record.peer), record.expires_in)
+            demo.knows_provider(node_index, &record.key, record.peer, true);
+            update_expiry(&record.key, Some(record.peer), record.expires_in);
         }
         NodeEvent::ProviderExpired { key, peer, .. } => {
-            demo.knows_provider(number, key, *peer, false);
-            (key, Some(*peer), None)
+            demo.knows_provider(node_index, key, *peer, false);
+            update_expiry(key, Some(*peer), None);
         }
-        _ => return, // it refused a record, or is about to hold another value
-    };
-    expiry.set(expires_in.map(|left| Instant::now() + left), number, provider, key);
+        // The node refused a record, or is about to store a replacement.
+        _ => {}
+    }
 }

@@ -1,4 +1,4 @@
-//! The nodes' tasks: starts them, sends them orders, kills them, and notices when one ends by itself.
+//! Manages the tasks of demo nodes: starts them, sends them orders, kills them, and detects when one fails.
 
 use std::{
     collections::{HashMap, HashSet, VecDeque},
@@ -13,172 +13,209 @@ use tokio::{
 
 use super::{
     Error,
-    statistics::{Span, Statistics},
+    statistics::{RunToken, StatisticsCollector},
 };
 use crate::{
     dht::{Multiaddr, PeerId},
     node::{self, NodeOrder, Observer, Plot},
 };
 
-/// The most orders that wait for a node: as many as for the whole network, because one node runs all typed commands.
-const INBOX: usize = 4_096;
+/// Limit on the orders queued for a node. It equals the limit for the whole network, because one node runs all typed
+/// commands.
+const ORDER_QUEUE_CAPACITY: usize = 4_096;
 
-/// The running nodes. They end when this is dropped.
+/// Owns the tasks of the running nodes. Dropping it aborts them.
 pub(super) struct Supervisor {
     tasks: JoinSet<Result<(), node::Error>>,
-    numbers: HashMap<Id, usize>,
-    living: HashMap<usize, RunningNode>,
-    /// Nodes that ended by themselves and have not been reported, with the reason.
-    lost: VecDeque<(usize, Option<String>)>,
-    statistics: Statistics,
+    /// The index of the node that each unfinished task runs.
+    node_by_task: HashMap<Id, usize>,
+    running: HashMap<usize, RunningNode>,
+    /// The failures that have not been reported yet.
+    failures: VecDeque<NodeFailure>,
+    statistics: StatisticsCollector,
     plot: Plot,
-    started: mpsc::UnboundedSender<()>,
-    starts: mpsc::UnboundedReceiver<()>,
+    /// Each node sends one message on this channel when it is ready.
+    ready_tx: mpsc::UnboundedSender<()>,
+    ready_rx: mpsc::UnboundedReceiver<()>,
 }
 
 struct RunningNode {
     orders: mpsc::Sender<NodeOrder>,
     task: AbortHandle,
-    span: Span,
+    token: RunToken,
+}
+
+/// A node whose task ended although it was not killed.
+pub(super) struct NodeFailure {
+    pub(super) node_index: usize,
+    /// The error or panic message, if there was one.
+    pub(super) reason: Option<String>,
 }
 
 impl Supervisor {
-    pub(super) fn new(statistics: Statistics, plot: Plot) -> Self {
-        let (started, starts) = mpsc::unbounded_channel();
-        let (tasks, numbers, living, lost) = Default::default();
-        Self { tasks, numbers, living, lost, statistics, plot, started, starts }
+    pub(super) fn new(statistics: StatisticsCollector, plot: Plot) -> Self {
+        let (ready_tx, ready_rx) = mpsc::unbounded_channel();
+        Self {
+            tasks: JoinSet::new(),
+            node_by_task: HashMap::new(),
+            running: HashMap::new(),
+            failures: VecDeque::new(),
+            statistics,
+            plot,
+            ready_tx,
+            ready_rx,
+        }
     }
 
-    pub(super) fn start(&mut self, number: usize, config: node::Config) {
-        let (orders, inbox) = mpsc::channel(INBOX);
-        let span = Span::default();
-        let statistics = self.statistics.statistics(number, span.clone(), self.started.clone());
-        let config = node::Config { statistics: Some(statistics), ..config };
+    pub(super) fn start(&mut self, node_index: usize, config: node::Config) {
+        let (orders, inbox) = mpsc::channel(ORDER_QUEUE_CAPACITY);
+        let token = RunToken::default();
+        let sink = self.statistics.new_sink(node_index, token.clone(), self.ready_tx.clone());
+        let config = node::Config { statistics: Some(sink), ..config };
+
         let task = self.tasks.spawn(node::run_with_plot(config, inbox, self.plot.clone()));
-        self.numbers.insert(task.id(), number);
-        self.living.insert(number, RunningNode { orders, task, span });
+        self.node_by_task.insert(task.id(), node_index);
+        self.running.insert(node_index, RunningNode { orders, task, token });
     }
 
-    pub(super) fn runs(&self, number: usize) -> bool {
-        self.living.contains_key(&number)
+    pub(super) fn is_running(&self, node_index: usize) -> bool {
+        self.running.contains_key(&node_index)
     }
 
-    /// Returns the numbers of the nodes that run.
-    pub(super) fn running(&self) -> impl Iterator<Item = usize> {
-        self.living.keys().copied()
+    /// Returns the indices of the nodes that have a task, which excludes sleeping nodes.
+    pub(super) fn running_nodes(&self) -> impl Iterator<Item = usize> {
+        self.running.keys().copied()
     }
 
-    /// Waits until `count` more nodes are ready.
-    pub(super) async fn ready(&mut self, count: usize) -> Result<(), Error> {
+    /// Waits until `count` more nodes are ready. Fails if any node exits in the meantime.
+    pub(super) async fn wait_until_ready(&mut self, count: usize) -> Result<(), Error> {
         for _ in 0..count {
             tokio::select! {
-                _started = self.starts.recv() => {}
-                Some(ended) = self.tasks.join_next() => {
-                    return Err(if let Ok(Err(error)) = ended { error.into() } else { Error::Lost });
+                _ = self.ready_rx.recv() => {}
+                Some(result) = self.tasks.join_next() => {
+                    return match result {
+                        Ok(Err(error)) => Err(error.into()),
+                        Ok(Ok(())) | Err(_) => Err(Error::Lost),
+                    };
                 }
             }
         }
         Ok(())
     }
 
-    /// Sends an order to a node, if it runs and its inbox has capacity.
-    pub(super) fn tell(&self, number: usize, order: NodeOrder) -> bool {
-        self.living.get(&number).is_some_and(|node| node.orders.try_send(order).is_ok())
+    /// Sends an order to a node. Returns `false` if the node is not running or its inbox is full.
+    pub(super) fn try_send(&self, node_index: usize, order: NodeOrder) -> bool {
+        self.running.get(&node_index).is_some_and(|node| node.orders.try_send(order).is_ok())
     }
 
-    /// Sets a node's observer. This waits for capacity in the inbox, because without an observer nothing would be
-    /// shown.
-    pub(super) async fn observe(&self, number: usize, observer: Box<dyn Observer>) {
-        if let Some(node) = self.living.get(&number) {
-            let _ = node.orders.send(NodeOrder::Observe(observer)).await; // a node that just ended is reported anyway
-        }
-    }
-
-    /// Removes a node's observer, and waits until that is done: later events would mix with the next node's.
-    pub(super) async fn unobserve(&self, number: usize) {
-        let Some(node) = self.living.get(&number) else { return };
-        let (left, has_left) = oneshot::channel();
-        if node.orders.send(NodeOrder::Unobserve(left)).await.is_ok() {
-            let _ = has_left.await; // the end of its task also answers this
-        }
-    }
-
-    /// Returns the peers in a node's routing table; none if the node does not run, or is too busy.
-    pub(super) async fn table(&self, number: usize) -> Option<Vec<PeerId>> {
-        self.ask(number, NodeOrder::ReadTable)?.await.ok()
-    }
-
-    /// Removes peers from the routing tables of all nodes that run, and adds others where buckets have room. `with` returns
-    /// them for the number of a node. Wait for the answers: then it is done.
-    pub(super) fn reroute(
+    /// Sends an order that expects a response. Returns `None` if the node is not running or its inbox is full.
+    pub(super) fn request<T>(
         &self,
-        without: &Arc<HashSet<PeerId>>,
-        with: impl Fn(usize) -> Arc<[(PeerId, Multiaddr)]>,
-    ) -> JoinAll<oneshot::Receiver<Vec<PeerId>>> {
-        let ask = |number| {
-            let (without, with) = (Arc::clone(without), with(number));
-            self.ask(number, |table| NodeOrder::Reroute { without, with, table })
-        };
-        join_all(self.running().filter_map(ask))
-    }
-
-    /// Sends an order that has an answer; none if the node does not run, or its inbox is full.
-    pub(super) fn ask<T>(
-        &self,
-        number: usize,
-        order: impl FnOnce(oneshot::Sender<T>) -> NodeOrder,
+        node_index: usize,
+        make_order: impl FnOnce(oneshot::Sender<T>) -> NodeOrder,
     ) -> Option<oneshot::Receiver<T>> {
-        let (tell, told) = oneshot::channel();
-        self.tell(number, order(tell)).then_some(told)
+        let (response_tx, response_rx) = oneshot::channel();
+        let is_sent = self.try_send(node_index, make_order(response_tx));
+        is_sent.then_some(response_rx)
     }
 
-    /// Ends a node at once: its later statistics are ignored, and its connections are closed.
-    pub(super) async fn kill(&mut self, number: usize) {
-        self.kill_all([number]).await;
+    /// Sets a node's observer. This waits for room in the inbox, because nothing would be shown without an observer.
+    pub(super) async fn set_observer(&self, node_index: usize, observer: Box<dyn Observer>) {
+        if let Some(node) = self.running.get(&node_index) {
+            // If the node has just exited, `next_failure` reports that.
+            let _ = node.orders.send(NodeOrder::Observe(observer)).await;
+        }
     }
 
-    /// Does the same with several nodes. None of them counts as ended by itself.
-    pub(super) async fn kill_all(&mut self, numbers: impl IntoIterator<Item = usize>) {
-        let killed: Vec<_> = numbers.into_iter().filter_map(|number| self.living.remove(&number)).collect();
+    /// Removes a node's observer and waits for confirmation, so that its events cannot mix with the next node's.
+    pub(super) async fn remove_observer(&self, node_index: usize) {
+        let Some(node) = self.running.get(&node_index) else { return };
+        let (done_tx, done_rx) = oneshot::channel();
+        if node.orders.send(NodeOrder::Unobserve(done_tx)).await.is_ok() {
+            // An error means that the node has exited, which removes the observer too.
+            let _ = done_rx.await;
+        }
+    }
+
+    /// Returns the peers in a node's routing table, or `None` if the node is not running or is too busy.
+    pub(super) async fn routing_table(&self, node_index: usize) -> Option<Vec<PeerId>> {
+        self.request(node_index, NodeOrder::ReadTable)?.await.ok()
+    }
+
+    /// Removes peers from the routing tables of all running nodes, and adds others where buckets have room.
+    ///
+    /// `added_for` returns the entries to add for a node index. The returned future completes when all nodes are done.
+    pub(super) fn update_routing_tables(
+        &self,
+        removed: &Arc<HashSet<PeerId>>,
+        added_for: impl Fn(usize) -> Arc<[(PeerId, Multiaddr)]>,
+    ) -> JoinAll<oneshot::Receiver<Vec<PeerId>>> {
+        let mut responses = Vec::new();
+        for node_index in self.running_nodes() {
+            let added = added_for(node_index);
+            let make_order = |table| NodeOrder::Reroute { without: Arc::clone(removed), with: added, table };
+            if let Some(response) = self.request(node_index, make_order) {
+                responses.push(response);
+            }
+        }
+        join_all(responses)
+    }
+
+    /// Aborts a node's task, which closes its connections. Any statistics that it still reports are ignored.
+    pub(super) async fn kill(&mut self, node_index: usize) {
+        self.kill_all([node_index]).await;
+    }
+
+    /// Kills several nodes. None of them is reported as a failure, even if its task has already ended.
+    pub(super) async fn kill_all(&mut self, node_indices: impl IntoIterator<Item = usize>) {
+        let mut killed = Vec::new();
+        for node_index in node_indices {
+            if let Some(node) = self.running.remove(&node_index) {
+                killed.push(node);
+            }
+        }
         for node in &killed {
-            node.span.end();
+            node.token.revoke();
             node.task.abort();
         }
+
+        // A node's memory port is only free again once its task has ended.
         for node in killed {
-            // its memory port is free again when its task has ended
-            while self.numbers.contains_key(&node.task.id()) {
-                let Some(ended) = self.tasks.join_next_with_id().await else { return };
-                self.note_end(ended);
+            while self.node_by_task.contains_key(&node.task.id()) {
+                let Some(result) = self.tasks.join_next_with_id().await else { return };
+                self.on_task_finished(result);
             }
         }
     }
 
-    /// Waits until a node ends by itself, which happens only if something is wrong. Returns its number, and the reason.
-    pub(super) async fn ended(&mut self) -> (usize, Option<String>) {
-        while self.starts.try_recv().is_ok() {} // joining nodes signal their start too, but nothing waits for it
+    /// Waits until a node exits without being killed, which only happens if something is wrong.
+    pub(super) async fn next_failure(&mut self) -> NodeFailure {
+        // Joining nodes also signal that they are ready, but nothing waits for those messages.
+        while self.ready_rx.try_recv().is_ok() {}
+
         loop {
-            if let Some(lost) = self.lost.pop_front() {
-                return lost;
+            if let Some(failure) = self.failures.pop_front() {
+                return failure;
             }
             match self.tasks.join_next_with_id().await {
-                Some(ended) => self.note_end(ended),
+                Some(result) => self.on_task_finished(result),
                 None => std::future::pending().await,
             }
         }
     }
 
-    /// Notes a finished task, with the reason if it ended by itself.
-    fn note_end(&mut self, ended: Result<(Id, Result<(), node::Error>), JoinError>) {
-        let (id, reason) = match ended {
-            Ok((id, Ok(()))) => (id, None),
-            Ok((id, Err(error))) => (id, Some(error.to_string())),
+    /// Forgets a finished task, and queues a failure if its node should still be running.
+    fn on_task_finished(&mut self, result: Result<(Id, Result<(), node::Error>), JoinError>) {
+        let (task_id, reason) = match result {
+            Ok((task_id, Ok(()))) => (task_id, None),
+            Ok((task_id, Err(error))) => (task_id, Some(error.to_string())),
             Err(error) => (error.id(), Some(error.to_string())),
         };
-        if let Some(number) = self.numbers.remove(&id)
-            && self.living.get(&number).is_some_and(|node| node.task.id() == id)
-        {
-            self.living.remove(&number);
-            self.lost.push_back((number, reason));
+
+        let Some(node_index) = self.node_by_task.remove(&task_id) else { return };
+        if self.running.get(&node_index).is_some_and(|node| node.task.id() == task_id) {
+            self.running.remove(&node_index);
+            self.failures.push_back(NodeFailure { node_index, reason });
         }
     }
 }
@@ -191,18 +228,20 @@ mod tests {
     use crate::{node::link::Paths, state::DemoNetwork};
 
     #[tokio::test]
-    async fn observing_waits_for_inbox_capacity() {
-        let demo = watch::channel(DemoNetwork::of(1)).0;
-        let mut supervisor =
-            Supervisor::new(Statistics::new(demo, mpsc::unbounded_channel().0, Paths::new(0)), Plot::default());
+    async fn set_observer_waits_for_inbox_capacity() {
+        let (demo, _) = watch::channel(DemoNetwork::of(1));
+        let (events_tx, _) = mpsc::unbounded_channel();
+        let statistics = StatisticsCollector::new(demo, events_tx, Paths::new(0));
+        let mut supervisor = Supervisor::new(statistics, Plot::default());
         let (orders, mut inbox) = mpsc::channel(1);
         let task = tokio::spawn(std::future::pending::<()>()).abort_handle();
-        supervisor.living.insert(0, RunningNode { orders, task, span: Span::default() });
-        supervisor.observe(0, Box::new(|_| {})).await;
-        let (first, ()) = tokio::join!(inbox.recv(), supervisor.observe(0, Box::new(|_| {})));
-        assert!(
-            matches!((first, inbox.try_recv()), (Some(NodeOrder::Observe(_)), Ok(NodeOrder::Observe(_)))),
-            "no order is lost"
-        );
+        supervisor.running.insert(0, RunningNode { orders, task, token: RunToken::default() });
+
+        // The first order fills the inbox.
+        supervisor.set_observer(0, Box::new(|_| {})).await;
+        let (first, ()) = tokio::join!(inbox.recv(), supervisor.set_observer(0, Box::new(|_| {})));
+
+        assert!(matches!(first, Some(NodeOrder::Observe(_))), "the first order was lost");
+        assert!(matches!(inbox.try_recv(), Ok(NodeOrder::Observe(_))), "the second order was lost");
     }
 }

@@ -1,7 +1,7 @@
-//! The routing tables of a settled network: for each node and bucket, at most k peers that belong there.
+//! Computes the routing tables of a settled network, in which each bucket holds up to k of the peers that belong there.
 //!
-//! The positions are sorted once. The peers of one bucket share a prefix with the node and differ in the next bit, so
-//! they are adjacent. Binary search finds each bucket, without comparing pairs of nodes.
+//! The positions are sorted once. The peers of one bucket share a prefix with the node and differ from it in the next
+//! bit, so they are adjacent. A binary search finds each bucket without comparing pairs of nodes.
 //!
 //! ```text
 //!   sorted:   0001  0010 │ 0110  0111 ║ 1000  1011  1101      node 0110
@@ -15,130 +15,178 @@ use crate::{
     state::demo::ByPosition,
 };
 
+/// Spreads consecutive node indices over all 64 bits of a seed. This is 2^64 divided by the golden ratio.
+const SEED_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// The routing tables of all nodes, which are computed on demand.
 pub struct Tables {
+    /// The position of each node, by index.
     positions: Vec<Position>,
-    all: ByPosition,
-    /// Those that are in tables.
-    sorted: ByPosition,
+    all_nodes: ByPosition,
+    /// The nodes that may appear in routing tables.
+    routable: ByPosition,
     seed: u64,
 }
 
+/// The nodes whose positions share a prefix.
+struct Subtree {
+    /// The range of the nodes in [`Tables::all_nodes`].
+    nodes: Range<usize>,
+    /// The range of the nodes in [`Tables::routable`].
+    routable: Range<usize>,
+    prefix_len: u16,
+    /// The number of entries that each of the nodes has for peers outside the subtree.
+    outside_entries: usize,
+}
+
 impl Tables {
-    /// Sorts the positions of nodes 0, 1, ….
+    /// Creates the tables from the positions of all nodes, in the order of their indices.
     pub fn new(positions: Vec<Position>, seed: u64) -> Self {
-        let mut sorted = ByPosition::default();
-        sorted.extend(positions.iter().copied().zip(0..));
-        Self { positions, all: sorted.clone(), sorted, seed }
+        let mut all_nodes = ByPosition::default();
+        all_nodes.extend(positions.iter().copied().zip(0..));
+        Self { positions, routable: all_nodes.clone(), all_nodes, seed }
     }
 
-    /// Leaves these nodes out of all tables from now on, and no others. They still have tables of their own.
-    pub(super) fn leave_out(&mut self, nodes: &HashSet<usize>) {
-        self.sorted = ByPosition::default();
-        let others = self.positions.iter().copied().zip(0..).filter(|(_, number)| !nodes.contains(number));
-        self.sorted.extend(others);
+    /// Sets the nodes that appear in no routing table. They still have tables of their own.
+    pub(super) fn set_excluded(&mut self, excluded: &HashSet<usize>) {
+        let included = self.positions.iter().copied().zip(0..).filter(|(_, node_index)| !excluded.contains(node_index));
+        self.routable = ByPosition::default();
+        self.routable.extend(included);
     }
 
-    /// Returns the number of nodes.
-    #[expect(clippy::len_without_is_empty, reason = "a network has nodes")]
-    pub fn len(&self) -> usize {
+    pub(super) fn node_count(&self) -> usize {
         self.positions.len()
     }
 
     /// Returns the size of each node's routing table.
-    pub fn sizes(&self, k: usize) -> Vec<usize> {
-        let mut sizes = vec![0; self.len()];
-        // nodes that share the first bits, those of them that are in tables, and their entries so far
-        let mut open = vec![(self.all.all(), self.sorted.all(), 0, 0)];
-        while let Some((near, listed, bit, size)) = open.pop() {
-            if near.len() <= 1 || listed.is_empty() || bit == KEY_BITS {
-                near.for_each(|place| sizes[self.all.number(place)] = size);
+    pub(super) fn sizes(&self, k: usize) -> Vec<usize> {
+        let mut sizes = vec![0; self.node_count()];
+        let root =
+            Subtree { nodes: self.all_nodes.all(), routable: self.routable.all(), prefix_len: 0, outside_entries: 0 };
+        let mut stack = vec![root];
+
+        while let Some(Subtree { nodes, routable, prefix_len, outside_entries }) = stack.pop() {
+            if nodes.len() <= 1 || routable.is_empty() || prefix_len == KEY_BITS {
+                for rank in nodes {
+                    sizes[self.all_nodes.number(rank)] = outside_entries;
+                }
                 continue;
             }
-            let ([near_zeros, near_ones], [zeros, ones]) =
-                (self.all.halves(near, bit), self.sorted.halves(listed, bit));
-            open.push((near_zeros, zeros.clone(), bit + 1, size + ones.len().min(k)));
-            open.push((near_ones, ones, bit + 1, size + zeros.len().min(k)));
+
+            // Each half of the subtree is one bucket for the nodes in the other half.
+            let [left_nodes, right_nodes] = self.all_nodes.halves(nodes, prefix_len);
+            let [left_routable, right_routable] = self.routable.halves(routable, prefix_len);
+            let left_entries = outside_entries + right_routable.len().min(k);
+            let right_entries = outside_entries + left_routable.len().min(k);
+            let prefix_len = prefix_len + 1;
+            stack.push(Subtree {
+                nodes: left_nodes,
+                routable: left_routable,
+                prefix_len,
+                outside_entries: left_entries,
+            });
+            stack.push(Subtree {
+                nodes: right_nodes,
+                routable: right_routable,
+                prefix_len,
+                outside_entries: right_entries,
+            });
         }
         sizes
     }
 
-    /// Returns the numbers of the nodes in a node's routing table, farthest bucket first. The seed determines which k
-    /// nodes of a larger bucket are chosen.
-    pub fn of(&self, number: usize, k: usize) -> impl Iterator<Item = usize> {
-        let me = self.positions[number];
-        let mut chance = fastrand::Rng::with_seed(self.seed ^ (number as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let mut chosen = Vec::new();
-        let mut near = self.sorted.all(); // nodes that share all bits checked so far
+    /// Returns the indices of the nodes in a node's routing table, farthest bucket first.
+    ///
+    /// If more than `k` nodes belong in a bucket, the seed determines which of them are chosen.
+    pub fn of(&self, node_index: usize, k: usize) -> impl Iterator<Item = usize> {
+        let position = self.positions[node_index];
+        let mut rng = fastrand::Rng::with_seed(self.seed ^ (node_index as u64).wrapping_mul(SEED_MULTIPLIER));
+        let mut entries = Vec::new();
+
+        // These are the nodes that share all bits before `bit` with this node.
+        let mut same_prefix = self.routable.all();
         for bit in 0..KEY_BITS {
-            if near.clone().all(|place| self.sorted.number(place) == number) {
-                break; // only this node is left, or none
+            let has_other_nodes = same_prefix.clone().any(|rank| self.routable.number(rank) != node_index);
+            if !has_other_nodes {
+                break;
             }
-            let [mine, bucket] = self.sorted.nearer_half(near, bit, &me);
-            chosen.extend(some_of(bucket, k, &mut chance).map(|place| self.sorted.number(place)));
-            near = mine;
+            let [own_half, bucket] = self.routable.nearer_half(same_prefix, bit, &position);
+            entries.extend(sample_range(bucket, k, &mut rng).into_iter().map(|rank| self.routable.number(rank)));
+            same_prefix = own_half;
         }
-        chosen.into_iter()
+        entries.into_iter()
     }
 }
 
-/// Returns at most `k` different values of a range at random. The cost depends on `k`, not on the length of the range,
-/// which `choose_multiple` walks to its end: two seconds more for ten thousand nodes.
-fn some_of(range: Range<usize>, k: usize, chance: &mut fastrand::Rng) -> impl Iterator<Item = usize> {
-    let mut chosen: Vec<usize> = Vec::with_capacity(k);
-    if range.len() <= k {
-        chosen.extend(range);
-    } else {
-        while chosen.len() < k {
-            let at = chance.usize(range.clone());
-            if !chosen.contains(&at) {
-                chosen.push(at);
-            }
+/// Returns up to `count` distinct random values from a range.
+///
+/// The cost depends only on `count`. `Rng::choose_multiple` would walk the whole range, which adds two seconds for ten
+/// thousand nodes.
+fn sample_range(range: Range<usize>, count: usize, rng: &mut fastrand::Rng) -> Vec<usize> {
+    if range.len() <= count {
+        return range.collect();
+    }
+
+    let mut chosen = Vec::with_capacity(count);
+    while chosen.len() < count {
+        let value = rng.usize(range.clone());
+        if !chosen.contains(&value) {
+            chosen.push(value);
         }
     }
-    chosen.into_iter()
+    chosen
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn positions(n: usize) -> Vec<Position> {
-        (0..n).map(|number| Position::of(&number.to_be_bytes())).collect()
+    fn test_positions(count: usize) -> Vec<Position> {
+        (0..count).map(|node_index| Position::of(&node_index.to_be_bytes())).collect()
+    }
+
+    /// Returns the size of each routing table by computing its entries.
+    fn count_entries(tables: &Tables, k: usize) -> Vec<usize> {
+        (0..tables.node_count()).map(|node_index| tables.of(node_index, k).count()).collect()
     }
 
     #[test]
     fn buckets_hold_matching_peers_up_to_k() {
-        let all = positions(500);
-        let tables = Tables::new(all.clone(), 7);
-        let sizes = tables.sizes(20);
-        assert!((0..500).all(|number| tables.of(number, 20).count() == sizes[number]));
-        for number in [0, 1, 250, 499] {
-            let table: Vec<usize> = tables.of(number, 20).collect();
+        let positions = test_positions(500);
+        let tables = Tables::new(positions.clone(), 7);
+        assert_eq!(tables.sizes(20), count_entries(&tables, 20));
+
+        for node_index in [0, 1, 250, 499] {
+            let table: Vec<usize> = tables.of(node_index, 20).collect();
+            assert!(!table.contains(&node_index), "n{node_index} is in its own table");
+
             for cpl in 0..KEY_BITS {
-                let belongs = |other: &usize| *other != number && all[number].common_prefix(&all[*other]) == cpl;
-                let there = (0..500).filter(belongs).count();
-                assert_eq!(table.iter().filter(|other| belongs(other)).count(), there.min(20), "n{number}, cpl {cpl}");
+                let is_in_bucket = |other: &usize| {
+                    *other != node_index && positions[node_index].common_prefix(&positions[*other]) == cpl
+                };
+                let candidate_count = (0..500).filter(is_in_bucket).count();
+                let entry_count = table.iter().copied().filter(is_in_bucket).count();
+                assert_eq!(entry_count, candidate_count.min(20), "n{node_index}, cpl {cpl}");
             }
-            assert!(!table.contains(&number));
         }
     }
 
     #[test]
-    fn sizes_leave_out_absent_nodes() {
-        let mut tables = Tables::new(positions(300), 7);
-        tables.leave_out(&(0..270).collect());
-        assert_eq!(tables.sizes(4), (0..300).map(|number| tables.of(number, 4).count()).collect::<Vec<_>>());
+    fn sizes_omit_excluded_nodes() {
+        let mut tables = Tables::new(test_positions(300), 7);
+        tables.set_excluded(&(0..270).collect());
+        assert_eq!(tables.sizes(4), count_entries(&tables, 4));
     }
 
     #[test]
     fn same_seed_gives_same_tables() {
-        let of = |seed| Tables::new(positions(300), seed).of(17, 4).collect::<Vec<_>>();
-        assert_eq!(of(1), of(1));
-        assert_ne!(of(1), of(2));
+        let table_for_seed = |seed| Tables::new(test_positions(300), seed).of(17, 4).collect::<Vec<_>>();
+        assert_eq!(table_for_seed(1), table_for_seed(1));
+        assert_ne!(table_for_seed(1), table_for_seed(2));
     }
 
     #[test]
-    fn lonely_node_has_empty_table() {
-        assert_eq!(Tables::new(positions(1), 1).of(0, 20).count(), 0);
+    fn single_node_has_empty_table() {
+        assert_eq!(Tables::new(test_positions(1), 1).of(0, 20).count(), 0);
     }
 }

@@ -1,9 +1,10 @@
-//! Nodes that cannot be dialed, as behind a router. They are clients: they ask, store and provide, but no routing table has
-//! them.
+//! Simulates nodes that cannot be dialed, as if they were behind a NAT.
+//!
+//! Such nodes run in client mode. They can query, store and provide, but they appear in no routing table.
 
 use std::{collections::HashSet, sync::Arc};
 
-use super::{Network, Tables, perform::Done};
+use super::{Network, Tables, perform::CommandResult};
 use crate::{
     command::ModeChoice,
     dht::{NodeRoles, PeerId},
@@ -11,76 +12,124 @@ use crate::{
     state::demo::{Life, Role},
 };
 
+/// A random selection of nodes.
+pub(super) struct NodeSample {
+    /// The indices of the chosen nodes, in ascending order.
+    pub(super) chosen: Vec<usize>,
+    /// The number of nodes that the percentage refers to, including the observed one.
+    pub(super) population: usize,
+}
+
 impl Network {
-    /// Makes this share of the nodes unreachable, chosen at random, and all others reachable.
-    pub(super) async fn set_unreachable(&mut self, percent: u8) -> Done {
+    /// Makes a random percentage of the nodes unreachable, and all others reachable.
+    pub(super) async fn set_unreachable(&mut self, percent: u8) -> CommandResult {
         if self.plan.config.tcp.is_some() {
             return Err(
                 "these nodes listen on TCP, so others can dial them. Start the network without --tcp".to_owned()
             );
         }
-        let (chosen, all) = self.share(percent, |_| true);
-        let former = Arc::clone(self.demo.borrow().roles());
-        let is_chosen: HashSet<usize> = chosen.iter().copied().collect();
-        let liars: Vec<_> = former.liars.iter().copied().filter(|number| !is_chosen.contains(number)).collect();
-        let (count, quiet) = (chosen.len(), former.liars.len() - liars.len());
-        let quiet = if quiet > 0 { format!(". {quiet} of them lied, and no longer can") } else { String::new() };
-        self.plan.paths.hide(chosen.iter().map(|number| self.plan.address(*number)).collect());
-        let gone: Arc<HashSet<PeerId>> = Arc::new(chosen.iter().map(|number| self.plan.peer(*number)).collect());
-        self.set_roles(NodeRoles { sybils: former.sybils.clone(), liars, unreachable: chosen });
-        for number in former.unreachable.iter().filter(|number| !is_chosen.contains(number)) {
-            self.supervisor.tell(*number, NodeOrder::BecomeMode(ModeChoice::Server)); // if it sleeps, it starts as one
+
+        let NodeSample { chosen, population } = self.sample_nodes(percent, |_| true);
+        let unreachable: HashSet<usize> = chosen.iter().copied().collect();
+        let count = chosen.len();
+        self.plan.paths.hide(chosen.iter().map(|node_index| self.plan.address(*node_index)).collect());
+
+        // An unreachable node receives no requests, so it stops being a liar.
+        let previous = Arc::clone(self.demo.borrow().roles());
+        let liars: Vec<_> = previous.liars.iter().copied().filter(|liar| !unreachable.contains(liar)).collect();
+        let silenced_count = previous.liars.len() - liars.len();
+        self.set_roles(NodeRoles { sybils: previous.sybils.clone(), liars, unreachable: chosen });
+
+        // A sleeping node misses these orders, but wakes up in the mode that its role implies.
+        for &node_index in &previous.unreachable {
+            if !unreachable.contains(&node_index) {
+                self.supervisor.try_send(node_index, NodeOrder::BecomeMode(ModeChoice::Server));
+            }
         }
-        for number in &is_chosen {
-            self.supervisor.tell(*number, NodeOrder::BecomeMode(ModeChoice::Client));
+        for &node_index in &unreachable {
+            self.supervisor.try_send(node_index, NodeOrder::BecomeMode(ModeChoice::Client));
         }
-        let (tables, plan) = (self.tables_without(is_chosen), &self.plan);
-        let table_of = |number| tables.of(number, plan.config.node.k).map(|at| plan.entry(at)).collect();
-        self.supervisor.reroute(&gone, table_of).await;
+
+        self.rebuild_routing_tables(unreachable).await;
+        self.emit_roles();
+
+        if count == 0 {
+            return Ok("every node can be dialed".to_owned());
+        }
+        let liars_note = if silenced_count > 0 {
+            format!(". {silenced_count} of them lied, and no longer can")
+        } else {
+            String::new()
+        };
+        Ok(format!(
+            "{count} of {population} nodes cannot be dialed, as behind a router. They are clients: no table has \
+             them{liars_note}"
+        ))
+    }
+
+    /// Removes the unreachable nodes from the routing tables of running and sleeping nodes, and refills the buckets.
+    async fn rebuild_routing_tables(&mut self, unreachable: HashSet<usize>) {
+        let plan = &self.plan;
+        let k = plan.config.node.k;
+        let removed: Arc<HashSet<PeerId>> =
+            Arc::new(unreachable.iter().map(|node_index| plan.peer(*node_index)).collect());
+        let tables = self.compute_tables_without(unreachable);
+
+        let entries_for = |node_index| tables.of(node_index, k).map(|other| plan.table_entry(other)).collect();
+        self.supervisor.update_routing_tables(&removed, entries_for).await;
+
+        // Running nodes report the sizes of their tables themselves.
         self.demo.send_modify(|demo| {
-            for (number, size) in tables.sizes(plan.config.node.k).into_iter().enumerate() {
-                if demo.nodes[number].life == Life::Alive && !self.supervisor.runs(number) {
-                    demo.nodes[number].table = size;
+            for (node_index, size) in tables.sizes(k).into_iter().enumerate() {
+                let is_asleep = demo.nodes[node_index].life == Life::Alive && !self.supervisor.is_running(node_index);
+                if is_asleep {
+                    demo.nodes[node_index].table = size;
                 }
             }
         });
-        self.sleeping.replace_tables(tables);
-        self.tell_roles();
-        Ok(match count {
-            0 => "every node can be dialed".to_owned(),
-            _ => format!(
-                "{count} of {all} nodes cannot be dialed, as behind a router. They are clients: no table has them{quiet}"
-            ),
-        })
+        self.sleep.replace_tables(tables);
     }
 
-    /// Calculates all routing tables anew. Stopped nodes stay in them only if they were there from the start.
-    fn tables_without(&self, mut absent: HashSet<usize>) -> Tables {
-        let nodes = &self.demo.borrow().nodes;
-        let later = self.plan.config.nodes..nodes.len();
-        absent.extend(later.filter(|at| nodes[*at].life != Life::Alive || nodes[*at].role == Role::Sybil));
-        let mut tables = Tables::new(nodes.iter().map(|node| node.position).collect(), self.plan.config.seed);
-        tables.leave_out(&absent);
+    /// Computes routing tables without the `excluded` nodes and without sybils.
+    ///
+    /// Stopped nodes remain in the tables only if they belong to the initial network.
+    fn compute_tables_without(&self, mut excluded: HashSet<usize>) -> Tables {
+        let demo = self.demo.borrow();
+        let initial_count = self.plan.config.nodes;
+        for (node_index, node) in demo.nodes.iter().enumerate().skip(initial_count) {
+            if node.life != Life::Alive || node.role == Role::Sybil {
+                excluded.insert(node_index);
+            }
+        }
+
+        let positions = demo.nodes.iter().map(|node| node.position).collect();
+        let mut tables = Tables::new(positions, self.plan.config.seed);
+        tables.set_excluded(&excluded);
         tables
     }
 
-    /// Chooses this share of the nodes at random, among those whose role `is_one` accepts, without the observed one and
-    /// sybils. Returns their numbers in order, and how many nodes there are to choose from, with the observed one.
-    pub(super) fn share(&mut self, percent: u8, is_one: impl Fn(Role) -> bool) -> (Vec<usize>, usize) {
-        let mut others = self.others();
+    /// Chooses a random percentage of the running nodes whose role is eligible. Never chooses sybils or the observed
+    /// node.
+    pub(super) fn sample_nodes(&mut self, percent: u8, is_eligible: impl Fn(Role) -> bool) -> NodeSample {
+        let mut candidates = self.other_alive_nodes();
         let demo = self.demo.borrow();
-        others.retain(|number| is_one(demo.nodes[*number].role));
-        let all = others.len() + 1;
-        let count = (all * usize::from(percent)).div_ceil(100).min(others.len());
-        let mut chosen = self.chance.choose_multiple(others, count);
+        candidates.retain(|node_index| is_eligible(demo.nodes[*node_index].role));
+
+        let population = candidates.len() + 1;
+        let count = (population * usize::from(percent)).div_ceil(100).min(candidates.len());
+        let mut chosen = self.rng.choose_multiple(candidates, count);
         chosen.sort_unstable();
-        (chosen, all)
+        NodeSample { chosen, population }
     }
 
-    /// Returns the running nodes that a newcomer can join by.
-    pub(super) fn servers(&self) -> Vec<usize> {
+    /// Returns the running nodes that a newcomer can bootstrap from.
+    pub(super) fn honest_servers(&self) -> Vec<usize> {
         let demo = self.demo.borrow();
-        let is_one = |number: &usize| demo.nodes[*number].life == Life::Alive && demo.nodes[*number].is_honest_server();
-        (0..demo.nodes.len()).filter(is_one).collect()
+        demo.nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, node)| node.life == Life::Alive && node.is_honest_server())
+            .map(|(node_index, _)| node_index)
+            .collect()
     }
 }

@@ -1,4 +1,4 @@
-//! Which nodes really run. Nothing outside of the network can tell.
+//! Tests which nodes have a running task, which cannot be observed from outside the network.
 
 use libp2p::identity::Keypair;
 use tokio::{sync::watch, time::timeout};
@@ -7,19 +7,21 @@ use super::*;
 use crate::{
     command::{Command, NameMatch, parse},
     demo::{Config, DemoOrder, Observers},
-    dht::{NodeEvent, SessionInfo, Timestamp},
+    dht::{Failure, NodeEvent, SessionInfo, Timestamp},
     node::{GivenCommand, Observer},
     state::DemoNetwork,
 };
 
-const TIME_LIMIT: Duration = Duration::from_secs(180);
+const TEST_TIMEOUT: Duration = Duration::from_secs(180);
 
-struct Reporter(mpsc::UnboundedSender<Event>);
+struct EventForwarder(mpsc::UnboundedSender<Event>);
 
-impl Observers for Reporter {
+impl Observers for EventForwarder {
     fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
         let events = self.0.clone();
-        Box::new(move |event| _ = events.send(event))
+        Box::new(move |event| {
+            let _ = events.send(event);
+        })
     }
 
     fn now(&self) -> Timestamp {
@@ -27,134 +29,157 @@ impl Observers for Reporter {
     }
 }
 
-struct Case {
+struct Fixture {
     network: Network,
     events: mpsc::UnboundedReceiver<Event>,
+    /// The events since the last command.
     seen: Vec<Event>,
 }
 
-impl Case {
+impl Fixture {
     /// Starts a network whose connections close, and whose records expire, after a few seconds.
     async fn new(nodes: usize) -> Self {
         let node =
             node::Config { k: 4, record_ttl: Duration::from_secs(3), ..node::Config::new(Keypair::generate_ed25519()) };
         let mut config = Config::new(nodes, 7, node);
         config.node.policy.idle = Duration::from_secs(2);
-        let (report, events) = mpsc::unbounded_channel();
-        let mut network = Network::new(&config, watch::channel(DemoNetwork::of(nodes)).0, Box::new(Reporter(report)));
-        network.build().await.expect("it starts");
+
+        let (events_tx, events) = mpsc::unbounded_channel();
+        let (demo, _) = watch::channel(DemoNetwork::of(nodes));
+        let mut network = Network::new(&config, demo, Box::new(EventForwarder(events_tx)));
+        network.build().await.expect("the network starts");
         Self { network, events, seen: Vec::new() }
     }
 
-    async fn type_line(&mut self, line: &str) {
-        let find = |name: &str| self.network.demo.borrow().node(name).map_or(NameMatch::None, NameMatch::One);
-        let (n, command, line) = (1, parse(line, &find), line.to_owned());
-        let order = match command {
-            Ok(Command::Node(command)) => DemoOrder::Node(GivenCommand { n, line, command }),
-            Ok(Command::Demo(command)) => DemoOrder::Network { n, line, command },
+    async fn submit(&mut self, line: &str) {
+        let resolve_name = |name: &str| self.network.demo.borrow().node(name).map_or(NameMatch::None, NameMatch::One);
+        let order = match parse(line, &resolve_name) {
+            Ok(Command::Node(command)) => DemoOrder::Node(GivenCommand { n: 1, line: line.to_owned(), command }),
+            Ok(Command::Demo(command)) => DemoOrder::Network { n: 1, line: line.to_owned(), command },
             other => panic!("{other:?}"),
         };
         self.seen.clear();
-        self.network.perform(order).await;
+        self.network.on_order(order).await;
     }
 
-    async fn until(&mut self, is_so: impl Fn(&Self) -> bool) {
+    /// Drives the network until `condition` holds.
+    async fn run_until(&mut self, condition: impl Fn(&Self) -> bool) {
         let run = async {
-            while !is_so(self) {
+            while !condition(self) {
                 let network = &mut self.network;
                 tokio::select! {
                     Some(event) = self.events.recv() => self.seen.push(event),
-                    news = network.sleeping.next() => network.on_sleeping(news).await,
-                    () = network.refresh.come() => network.refresh.show(),
-                    () = sleep_until(network.join_due), if !network.joining.is_empty() => network.join_next(),
+                    event = network.sleep.next_event() => network.on_sleep_event(event).await,
+                    () = network.refresh.wait() => network.refresh.publish(),
+                    () = sleep_until(network.next_join_at), if !network.join_queue.is_empty() => network.join_next(),
                 }
             }
         };
-        timeout(TIME_LIMIT, run).await.expect("in time");
+        timeout(TEST_TIMEOUT, run).await.expect("the condition holds before the timeout");
     }
 
-    async fn query(&mut self, line: &str) {
-        self.type_line(line).await;
-        self.until(|case| case.seen.iter().any(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))))
-            .await;
+    async fn run_query(&mut self, line: &str) {
+        self.submit(line).await;
+        let is_query_finished = |event: &Event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }));
+        self.run_until(|fixture| fixture.seen.iter().any(is_query_finished)).await;
     }
 
-    fn running(&self) -> usize {
-        self.network.supervisor.running().count()
+    fn running_count(&self) -> usize {
+        self.network.supervisor.running_nodes().count()
     }
 
-    /// Returns the entries that a node really has.
-    async fn table(&mut self, number: usize) -> HashSet<PeerId> {
-        self.network.rouse(number);
-        self.network.supervisor.table(number).await.expect("it runs").into_iter().collect()
+    /// Wakes a node, and returns its actual routing table.
+    async fn routing_table(&mut self, node_index: usize) -> HashSet<PeerId> {
+        self.network.wake(node_index);
+        self.network.supervisor.routing_table(node_index).await.expect("the node is running").into_iter().collect()
+    }
+
+    /// Returns the uptime that a newly selected node has reported.
+    fn reported_uptime(&self) -> Option<Duration> {
+        self.seen.iter().find_map(|event| match event {
+            Event::Node(NodeEvent::Session(session)) => session.up,
+            _ => None,
+        })
+    }
+
+    fn reported_failure(&self) -> Option<Failure> {
+        self.seen.iter().find_map(|event| match event {
+            Event::CommandFinished { answer, .. } => answer.failure.clone(),
+            _ => None,
+        })
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_run_only_while_they_are_needed() {
-    let mut case = Case::new(2_000).await;
+    let mut fixture = Fixture::new(2_000).await;
     let start = Instant::now();
-    assert_eq!(case.running(), 1);
-    case.query("put a b").await;
-    case.query("provide c").await;
-    assert!((8..100).contains(&case.running()), "{}", case.running());
-    case.until(|case| case.running() == 1).await; // also those whose records have expired
-    let slept = start.elapsed();
-    case.type_line("be n1999").await;
-    let up = |case: &Case| {
-        case.seen
-            .iter()
-            .find_map(|event| if let Event::Node(NodeEvent::Session(session)) = event { session.up } else { None })
-    };
-    case.until(|case| up(case).is_some()).await;
-    assert!(up(&case) >= Some(slept), "it has been up since the network started");
+    assert_eq!(fixture.running_count(), 1);
+
+    fixture.run_query("put a b").await;
+    fixture.run_query("provide c").await;
+    let running_count = fixture.running_count();
+    assert!((8..100).contains(&running_count), "{running_count} nodes are running");
+
+    // The holders fall asleep too, once their records have expired.
+    fixture.run_until(|fixture| fixture.running_count() == 1).await;
+    let elapsed = start.elapsed();
+
+    fixture.submit("be n1999").await;
+    fixture.run_until(|fixture| fixture.reported_uptime().is_some()).await;
+    let uptime = fixture.reported_uptime();
+    assert!(uptime >= Some(elapsed), "the uptime is {uptime:?}, but the network started over {elapsed:?} ago");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn newcomer_and_those_that_know_it_keep_their_tables_while_they_sleep() {
-    let mut case = Case::new(4).await;
-    case.type_line("spawn 1").await;
-    case.until(|case| case.network.demo.borrow().nodes.iter().all(|node| node.table == 4)).await;
-    case.until(|case| case.running() == 1).await;
-    assert!(case.table(2).await.contains(&case.network.plan.peer(4)));
-    assert_eq!(case.table(4).await.len(), 4);
+async fn routing_tables_with_newcomer_survive_sleep() {
+    let mut fixture = Fixture::new(4).await;
+    fixture.submit("spawn 1").await;
+    fixture.run_until(|fixture| fixture.network.demo.borrow().nodes.iter().all(|node| node.table == 4)).await;
+    fixture.run_until(|fixture| fixture.running_count() == 1).await;
+
+    let newcomer = fixture.network.plan.peer(4);
+    let table = fixture.routing_table(2).await;
+    assert!(table.contains(&newcomer), "{newcomer} is missing from {table:?}");
+    assert_eq!(fixture.routing_table(4).await.len(), 4);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn dial_that_cannot_arrive_starts_nothing() {
-    let mut case = Case::new(4).await;
-    case.type_line("partition n1").await;
-    case.type_line("kill --silent n2").await;
-    case.query("closest a").await;
-    assert!(!case.network.supervisor.runs(1) && !case.network.supervisor.runs(2));
-    assert_eq!(case.network.demo.borrow().nodes.iter().map(|node| node.served).collect::<Vec<_>>(), [0, 0, 0, 1]);
+async fn dial_that_cannot_arrive_wakes_no_node() {
+    let mut fixture = Fixture::new(4).await;
+    fixture.submit("partition n1").await;
+    fixture.submit("kill --silent n2").await;
+    fixture.run_query("closest a").await;
+
+    assert!(!fixture.network.supervisor.is_running(1), "the partitioned node woke up");
+    assert!(!fixture.network.supervisor.is_running(2), "the silent node woke up");
+    let served: Vec<_> = fixture.network.demo.borrow().nodes.iter().map(|node| node.served).collect();
+    assert_eq!(served, [0, 0, 0, 1]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn waiting_dial_is_refused_when_its_node_is_killed() {
-    let mut case = Case::new(4).await;
-    case.type_line("dial n1").await;
-    let wanted = timeout(TIME_LIMIT, case.network.sleeping.wanted.recv()).await;
-    assert_eq!(wanted, Ok(Some(1)));
-    case.type_line("kill n1").await;
-    let failure = |case: &Case| {
-        case.seen.iter().find_map(|event| {
-            if let Event::CommandFinished { answer, .. } = event { answer.failure.clone() } else { None }
-        })
-    };
-    case.until(|case| failure(case).is_some()).await;
-    assert_eq!(failure(&case), Some(crate::dht::Failure::NoListener));
+    let mut fixture = Fixture::new(4).await;
+    fixture.submit("dial n1").await;
+    let dialed = timeout(TEST_TIMEOUT, fixture.network.sleep.dialed_rx.recv()).await;
+    assert_eq!(dialed, Ok(Some(1)));
+
+    fixture.submit("kill n1").await;
+    fixture.run_until(|fixture| fixture.reported_failure().is_some()).await;
+    assert_eq!(fixture.reported_failure(), Some(Failure::NoListener));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn sleeping_nodes_become_unreachable_and_reachable_again() {
-    let mut case = Case::new(100).await;
-    case.query("closest a").await;
-    case.type_line("unreachable 90").await;
-    let sleeper = (1..100).find(|number| !case.network.supervisor.runs(*number)).expect("most sleep");
-    let shown = case.network.demo.borrow().nodes[sleeper].table;
-    assert_eq!(shown, case.table(sleeper).await.len());
-    case.until(|case| case.running() == 1).await;
-    case.type_line("unreachable off").await;
-    assert!(case.network.demo.borrow().nodes.iter().all(DemoNode::is_honest_server));
+    let mut fixture = Fixture::new(100).await;
+    fixture.run_query("closest a").await;
+
+    fixture.submit("unreachable 90").await;
+    let sleeper = (1..100).find(|index| !fixture.network.supervisor.is_running(*index)).expect("most nodes are asleep");
+    let displayed_size = fixture.network.demo.borrow().nodes[sleeper].table;
+    assert_eq!(displayed_size, fixture.routing_table(sleeper).await.len());
+    fixture.run_until(|fixture| fixture.running_count() == 1).await;
+
+    fixture.submit("unreachable off").await;
+    assert!(fixture.network.demo.borrow().nodes.iter().all(DemoNode::is_honest_server));
 }
