@@ -1,27 +1,33 @@
-//! Parses addresses and peer IDs.
+//! Parses addresses and peer IDs from untrusted input.
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Error};
 
-/// Characters of the longest hash to parse. Decoding base58 takes quadratic time, and no hash in use is half as long.
-const MAX_HASH: usize = 200;
+/// The longest encoded hash that is parsed, in characters. Decoding base58 takes quadratic time, and no hash in use is
+/// even half this long.
+const MAX_HASH_LEN: usize = 200;
 
-/// Parses an address. A hash longer than any in use is refused without decoding it.
+/// Parses a multiaddr. An address with an oversized hash is rejected without being decoded.
 ///
 /// # Errors
-/// Returns why the address is invalid.
+/// Returns an error if the address is invalid.
 pub fn parse_address(text: &str) -> Result<Multiaddr, Error> {
-    let parts = text.split('/');
-    let has_long_hash = parts
-        .clone()
-        .zip(parts.skip(1))
-        .any(|(name, value)| value.len() > MAX_HASH && matches!(name, "p2p" | "ipfs" | "certhash"));
-    if has_long_hash { Err(Error::InvalidMultiaddr) } else { text.parse() }
+    let protocols = text.split('/');
+    let values = text.split('/').skip(1);
+    for (protocol, value) in protocols.zip(values) {
+        if value.len() > MAX_HASH_LEN && matches!(protocol, "p2p" | "ipfs" | "certhash") {
+            return Err(Error::InvalidMultiaddr);
+        }
+    }
+    text.parse()
 }
 
-/// Parses a peer ID. One longer than any in use is refused without decoding it.
+/// Parses a peer ID. An oversized ID is rejected without being decoded.
 #[must_use]
 pub fn parse_peer_id(text: &str) -> Option<PeerId> {
-    if text.len() > MAX_HASH { None } else { text.parse().ok() }
+    if text.len() > MAX_HASH_LEN {
+        return None;
+    }
+    text.parse().ok()
 }
 
 #[cfg(test)]
@@ -29,17 +35,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn overlong_hash_is_refused_without_decoding() {
-        let long = "z".repeat(4 << 20); // minutes to decode
-        assert_eq!(parse_peer_id(&long), None);
-        for name in ["p2p", "ipfs", "certhash"] {
-            assert!(parse_address(&format!("/ip4/127.0.0.1/tcp/1/{name}/{long}")).is_err(), "{name}");
+    fn oversized_hash_is_rejected_without_decoding() {
+        // Decoding this would take minutes.
+        let hash = "z".repeat(4 << 20);
+        assert_eq!(parse_peer_id(&hash), None);
+        for protocol in ["p2p", "ipfs", "certhash"] {
+            let address = format!("/ip4/127.0.0.1/tcp/1/{protocol}/{hash}");
+            assert!(parse_address(&address).is_err(), "an oversized /{protocol} hash was accepted");
         }
-        let name = format!("/dns4/{}/tcp/1", "a".repeat(1_000));
-        assert_eq!(
-            parse_address(&name).map(|address| address.to_string()).ok(),
-            Some(name),
-            "a DNS name contains no hash"
-        );
+    }
+
+    #[test]
+    fn long_dns_name_is_accepted() {
+        let text = format!("/dns4/{}/tcp/1", "a".repeat(1_000));
+        let address = parse_address(&text).expect("the limit should only apply to hashes");
+        assert_eq!(address.to_string(), text);
     }
 }

@@ -1,7 +1,9 @@
-//! kad's methods that start queries, with the line of the program that calls them. A method of `Tap` is found before the
-//! one of kad that it derefs to, so the program stays as it is.
+//! Wraps the methods of kad that start a query, in order to record where the program calls them.
+//!
+//! Method resolution prefers these inherent methods to the ones reached through `Deref`, so the program does not need
+//! to change its calls.
 
-use std::{num::NonZeroUsize, panic::Location};
+use std::num::NonZeroUsize;
 
 use libp2p::{
     PeerId,
@@ -14,80 +16,88 @@ use libp2p::{
 use crate::Tap;
 
 impl<S: RecordStore + Send + 'static> Tap<S> {
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::get_closest_peers`] and records the call site.
     #[track_caller]
     pub fn get_closest_peers<K>(&mut self, key: K) -> QueryId
     where
         K: Into<KBucketKey<K>> + Into<Vec<u8>> + Clone,
     {
         let id = self.kad.get_closest_peers(key);
-        self.called(id, None, Location::caller())
+        self.record_call_site(id, None);
+        id
     }
 
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::get_n_closest_peers`] and records the call site.
     #[track_caller]
     pub fn get_n_closest_peers<K>(&mut self, key: K, num_results: NonZeroUsize) -> QueryId
     where
         K: Into<KBucketKey<K>> + Into<Vec<u8>> + Clone,
     {
         let id = self.kad.get_n_closest_peers(key, num_results);
-        self.called(id, None, Location::caller())
+        self.record_call_site(id, None);
+        id
     }
 
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::get_record`] and records the call site.
     #[track_caller]
     pub fn get_record(&mut self, key: RecordKey) -> QueryId {
         if let Some(reporter) = &mut self.reporter {
-            reporter.before_get(self.kad.store_mut(), &key);
+            reporter.report_if_expired(self.kad.store_mut(), &key);
         }
         let id = self.kad.get_record(key);
-        self.called(id, None, Location::caller())
+        self.record_call_site(id, None);
+        id
     }
 
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::put_record`] and records the call site.
     ///
     /// # Errors
-    /// Returns why the store refuses the record.
+    /// Returns an error if the local store rejects the record.
     #[track_caller]
     pub fn put_record(&mut self, record: Record, quorum: Quorum) -> Result<QueryId, store::Error> {
         let id = self.kad.put_record(record, quorum)?;
-        Ok(self.called(id, Some(quorum), Location::caller()))
+        self.record_call_site(id, Some(quorum));
+        Ok(id)
     }
 
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::put_record_to`] and records the call site.
     #[track_caller]
     pub fn put_record_to<I>(&mut self, record: Record, peers: I, quorum: Quorum) -> QueryId
     where
         I: ExactSizeIterator<Item = PeerId>,
     {
         let id = self.kad.put_record_to(record, peers, quorum);
-        self.called(id, Some(quorum), Location::caller())
+        self.record_call_site(id, Some(quorum));
+        id
     }
 
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::bootstrap`] and records the call site.
     ///
     /// # Errors
     /// Returns an error if the routing table is empty.
     #[track_caller]
     pub fn bootstrap(&mut self) -> Result<QueryId, NoKnownPeers> {
         let id = self.kad.bootstrap()?;
-        Ok(self.called(id, None, Location::caller()))
+        self.record_call_site(id, None);
+        Ok(id)
     }
 
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::start_providing`] and records the call site.
     ///
     /// # Errors
-    /// Returns why the store refuses the provider record.
+    /// Returns an error if the local store rejects the provider record.
     #[track_caller]
     pub fn start_providing(&mut self, key: RecordKey) -> Result<QueryId, store::Error> {
         let id = self.kad.start_providing(key)?;
-        Ok(self.called(id, None, Location::caller()))
+        self.record_call_site(id, None);
+        Ok(id)
     }
 
-    /// As in kad.
+    /// Calls [`libp2p::kad::Behaviour::get_providers`] and records the call site.
     #[track_caller]
     pub fn get_providers(&mut self, key: RecordKey) -> QueryId {
         let id = self.kad.get_providers(key);
-        self.called(id, None, Location::caller())
+        self.record_call_site(id, None);
+        id
     }
 }

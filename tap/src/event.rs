@@ -1,5 +1,7 @@
-//! What any Kademlia node does, whichever program it is part of: the events, from whose types serde derives the lines.
-//! A line has the fields of its event in the order of their definition. Fields that older recordings lack need a default.
+//! The events that any Kademlia node can report, regardless of which program runs it.
+//!
+//! The recording format is derived from these types. Fields are written in the order in which they are declared, and a
+//! field that older recordings do not have needs a default.
 
 use std::time::Duration;
 
@@ -9,35 +11,38 @@ use serde::{Deserialize, Serialize};
 use super::{
     Bucket, Cause, EarlierChange, Failure, Key, Kind, Mode, Obstacle, Outcome, QueryCall, QueryId, QueryReturn,
     RemovalReason, Requests, RoutingChange, Rpc, SessionInfo, StoredProvider, StoredRecord,
-    field::{self, is_default, known, millis, seconds},
+    field::{self, deserialize_if_known, is_default, millis, seconds},
 };
 
-/// Microseconds since the session's start. The caller keeps the time, so replays and tests have their own.
+/// A point in time, in microseconds since the start of the session.
+///
+/// Timestamps are always supplied by the caller, so that replays and tests can use their own clock.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug, Default)]
 pub struct Timestamp(pub u64);
 
 impl Timestamp {
-    /// Returns the time since an earlier moment, or zero if it is not earlier.
+    /// Returns the time that has passed since `earlier`, or zero if `earlier` is actually later.
     #[must_use]
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_micros(self.0.saturating_sub(earlier.0))
     }
 
-    /// Returns the moment this long before, or the start if that is later.
+    /// Subtracts `duration`, saturating at the start of the session.
     #[must_use]
-    pub fn before(self, by: Duration) -> Self {
-        Self(self.0.saturating_sub(Self::from(by).0))
+    pub fn before(self, duration: Duration) -> Self {
+        Self(self.0.saturating_sub(Self::from(duration).0))
     }
 
-    /// Returns the time since the last full second.
+    /// Returns the fractional part of the timestamp, which is less than one second.
     #[must_use]
     pub fn subsecond(self) -> Duration {
         Duration::from_micros(self.0 % 1_000_000)
     }
 
+    /// Adds `duration`, saturating on overflow.
     #[must_use]
-    pub fn after(self, by: Duration) -> Self {
-        Self(self.0.saturating_add(Self::from(by).0))
+    pub fn after(self, duration: Duration) -> Self {
+        Self(self.0.saturating_add(Self::from(duration).0))
     }
 }
 
@@ -48,16 +53,17 @@ impl From<Duration> for Timestamp {
 }
 
 crate::enum_with_words! {
-    /// How this node learned of a peer, the most informative way first.
+    /// How this node discovered a peer. The variants are ordered from most to least informative.
     pub enum Via(code, word) as "a way to discover peers" {
+        /// The peer announced itself on the local network.
         Mdns = "mdns" => "mDNS",
-        /// It runs in the same process.
+        /// The peer runs in the same process.
         SameProcess = "practice" => "practice",
-        /// The program was given its address.
+        /// The program was given the peer's address.
         Dial = "dial" => "dial",
-        /// Another peer returned it, or kad added it to the routing table.
+        /// Another peer returned this one in a response, or kad added it to the routing table.
         Kad = "kad" => "kad",
-        /// It identified itself when it connected, as every peer does.
+        /// The peer identified itself after connecting, as every peer does.
         Identify = "identify" => "identify",
     }
 }
@@ -78,26 +84,28 @@ crate::enum_with_words! {
 pub enum NodeEvent {
     /// The node started.
     Session(SessionInfo),
+    /// The node started listening on an address.
     Listening {
         #[serde(with = "field")]
         address: Multiaddr,
     },
+    /// The node stopped listening on an address.
     NotListening {
         #[serde(with = "field")]
         address: Multiaddr,
     },
-    ModeChanged {
-        mode: Mode,
-    },
-    /// This node learned of a peer, or learned of it in another way.
+    /// The node switched between client and server mode.
+    ModeChanged { mode: Mode },
+    /// The node discovered a new peer, or discovered a known peer in a new way.
     PeerDiscovered {
         #[serde(with = "field")]
         peer: PeerId,
         via: Via,
-        /// Addresses that can be dialed.
+        /// The addresses at which the peer can be dialed.
         #[serde(default, with = "field")]
         addresses: Vec<Multiaddr>,
     },
+    /// The first connection to a peer was established.
     Connected {
         #[serde(with = "field")]
         peer: PeerId,
@@ -114,24 +122,26 @@ pub enum NodeEvent {
         #[serde(flatten)]
         failure: Failure,
     },
-    /// A dial failed. The peer counts as unreachable until it is heard of again.
+    /// A dial failed. The peer counts as unreachable until it is seen again.
     DialFailed {
         #[serde(with = "field")]
         peer: PeerId,
         #[serde(flatten)]
         failure: Failure,
     },
+    /// A peer described itself through the identify protocol.
     Identified {
         #[serde(with = "field")]
         peer: PeerId,
-        /// The program and its version, as reported by the peer.
+        /// The name and version of the peer's implementation, as reported by the peer.
         agent: String,
         #[serde(default)]
         protocols: Vec<String>,
-        /// Its listen addresses, as reported by the peer.
+        /// The addresses that the peer says it is listening on.
         #[serde(default, with = "field")]
         addresses: Vec<Multiaddr>,
     },
+    /// A ping measured the round-trip time to a peer.
     Rtt {
         #[serde(with = "field")]
         peer: PeerId,
@@ -143,13 +153,15 @@ pub enum NodeEvent {
         #[serde(with = "field")]
         peer: PeerId,
     },
-    /// The whole routing table.
+    /// The current contents of the whole routing table.
     RoutingTable {
-        /// Buckets that are not empty, by common prefix length.
+        /// The non-empty buckets, ordered by common prefix length.
         #[serde(default)]
         buckets: Vec<Bucket>,
     },
+    /// A single entry of the routing table changed.
     RoutingChanged(Box<RoutingChange>),
+    /// A query started.
     QueryStarted {
         query: QueryId,
         kind: Kind,
@@ -157,28 +169,29 @@ pub enum NodeEvent {
         key: Key,
         #[serde(flatten)]
         cause: Cause,
-        /// The closest peers in this node's routing table, closest first: at most k.
+        /// Up to k peers from this node's routing table that the lookup starts from, closest first.
         #[serde(default, with = "field")]
         known: Vec<PeerId>,
     },
     /// A Kademlia message was sent or received, or failed.
     Rpc(Rpc),
-    /// A peer, or this node's store, has a value.
+    /// A query found a value, either at a peer or in this node's store.
     RecordFound {
         query: QueryId,
-        /// `None` is this node's store.
+        /// The peer that returned the value, or `None` if it came from this node's store.
         #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
         peer: Option<PeerId>,
         #[serde(with = "field")]
         value: Vec<u8>,
     },
-    /// A peer returned a provider.
+    /// A query found a provider.
     ProviderFound {
         query: QueryId,
-        /// May be this node.
+        /// The provider, which can be this node itself.
         #[serde(with = "field")]
         peer: PeerId,
     },
+    /// A query ended.
     QueryFinished {
         query: QueryId,
         /// The number of requests, as counted by kad.
@@ -190,32 +203,32 @@ pub enum NodeEvent {
         #[serde(flatten)]
         outcome: Outcome,
     },
-    /// This node's store has a value.
+    /// A value is now in this node's store.
     RecordStored(Box<StoredRecord>),
-    /// A value left this node's store.
+    /// A value expired or was otherwise removed from this node's store.
     RecordExpired {
         key: Key,
-        /// Older recordings lack it.
-        #[serde(default, deserialize_with = "known", skip_serializing_if = "Option::is_none")]
+        /// Older recordings do not have this field.
+        #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
         why: Option<RemovalReason>,
     },
     /// This node's store refused a value.
     RecordRefused {
         key: Key,
-        /// The sender.
+        /// The peer that sent the value.
         #[serde(with = "field")]
         from: PeerId,
         #[serde(flatten)]
         failure: Failure,
     },
-    /// This node's store has a provider record.
+    /// A provider record is now in this node's store.
     ProviderAdded(Box<StoredProvider>),
-    /// A provider record left this node's store.
+    /// A provider record expired or was otherwise removed from this node's store.
     ProviderExpired {
         key: Key,
         #[serde(with = "field")]
         peer: PeerId,
-        #[serde(default, deserialize_with = "known", skip_serializing_if = "Option::is_none")]
+        #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
         why: Option<RemovalReason>,
     },
     /// This node's store refused a provider record.
@@ -227,9 +240,9 @@ pub enum NodeEvent {
         #[serde(flatten)]
         failure: Failure,
     },
-    /// The requests that the node has sent and received so far. Times say how long ago each arrived.
+    /// A summary of the requests so far. The time of each listed request is how long ago it arrived.
     Requests(Box<Requests<Duration>>),
-    /// The addresses at which other machines reach this node, as far as the program has confirmed them.
+    /// The addresses at which the program has confirmed that other machines can reach this node.
     ExternalAddresses {
         #[serde(default, with = "field")]
         addresses: Vec<Multiaddr>,
@@ -238,34 +251,35 @@ pub enum NodeEvent {
     Serving {
         #[serde(with = "field")]
         peer: PeerId,
-        /// Why it is not in the routing table, if kad says so.
-        #[serde(default, deserialize_with = "known", skip_serializing_if = "Option::is_none")]
+        /// The reason why the peer is not in the routing table, if kad gave one.
+        #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
         obstacle: Option<Obstacle>,
     },
+    /// The program started a query by calling kad.
     QueryCalled(Box<QueryCall>),
-    /// Comes before the end of the query.
+    /// The program received the final result of a query. This event precedes [`NodeEvent::QueryFinished`].
     QueryReturned(Box<QueryReturn>),
-    /// The last changes of the routing table before a snapshot, oldest first.
+    /// The most recent changes to the routing table before a snapshot, oldest first.
     EarlierChanges {
         #[serde(default)]
         changes: Vec<EarlierChange>,
     },
-    /// The store has more than the records in a snapshot.
+    /// A snapshot does not include the complete store.
     StoreUnread {
-        /// How many values there are beside them, at least.
+        /// A lower bound on the number of values that were left out.
         #[serde(default, skip_serializing_if = "is_default")]
         more: usize,
         /// Whether the store was not read at all, because the program has not allowed it.
         #[serde(default, skip_serializing_if = "is_default")]
         closed: bool,
     },
-    /// The program has not polled its swarm, so nothing happens.
+    /// The program has stopped polling its swarm, so the node makes no progress.
     NotPolled {
-        /// For how long. Zero: it does again.
+        /// The time since the last poll. Zero means that polling has resumed.
         #[serde(with = "seconds")]
         silence: Duration,
     },
-    /// The program's own copy of a value has expired, perhaps before the lines began.
+    /// The program's own copy of a value has expired, possibly before the recording began.
     CopyExpired {
         key: Key,
         #[serde(with = "seconds")]

@@ -1,5 +1,6 @@
-//! Why a request or dial failed, or a connection closed. `reason` derives it from libp2p's errors, `fields` from the
-//! text in old recordings.
+//! The reasons why a request, dial or connection can fail.
+//!
+//! [`reason`](crate::reason) derives a [`Failure`] from libp2p's errors, and [`fields`] reads one from a recording.
 
 mod fields;
 
@@ -7,76 +8,86 @@ use std::{fmt, time::Duration};
 
 use libp2p::PeerId;
 
-use crate::{Way, text::quoted};
+use crate::{Way, text::sanitize_message};
 
-pub use fields::failure_if;
+pub use fields::deserialize_optional_failure;
 
-/// Why a request or dial failed, or a connection closed. The order matters: of two equally frequent failures, a verdict
-/// reports the first. It is the alphabetical order of the texts in old recordings, with `Other` last.
+/// The reason why a request or dial failed, or why a connection closed.
+///
+/// The order of the variants matters: if two failures are equally frequent, a query's result reports the first one. The
+/// variants follow the alphabetical order of their messages in old recordings, with `Other` last.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Failure {
     /// The connection limit was reached.
     Denied,
-    /// This other peer responds at the address.
+    /// The given peer responded at the address instead of the expected one.
     WrongIdentity(PeerId),
-    /// The response was not of the requested kind.
+    /// The kind of the response did not match the request.
     WrongMessage,
-    /// The connection closed after this time without traffic.
+    /// The connection was closed after being idle for the given time.
     Idle(Duration),
+    /// This node closed the connection.
     ClosedHere,
-    /// The remote peer closed the stream without a response, as stores do that refuse a record.
+    /// The remote peer closed the stream without responding. Peers do this when their store rejects a record.
     Reset,
-    /// No program listens at the address.
+    /// Nothing is listening at the address.
     Refused,
-    /// It is already connected, or being dialed.
+    /// The peer is already connected or being dialed.
     AlreadyDialed,
+    /// No address is known for the peer.
     NoAddress,
-    /// Its only addresses are DNS names, or more local than the peer that returned them.
+    /// The peer was not dialed, because all of its addresses are DNS names or are more local than the peer that
+    /// returned them.
     NotFollowed,
-    /// No demo node listens at this memory port.
+    /// No demo node is listening on the memory port.
     NoListener,
-    /// No transport of this node supports any of its addresses. Lists each way to reach it once. `Way::Spoken` means
-    /// that only this node lacks the transport: demo nodes use TCP and QUIC only if they listen there.
+    /// This node has no transport for any of the peer's addresses. The list names each way to reach the peer once.
+    ///
+    /// [`Way::Spoken`] means that kadscope supports the transport, but this node does not have it. Demo nodes dial over
+    /// TCP and QUIC only if they also listen on them.
     NoTransport(Vec<Way>),
-    /// Its only address is link-local: valid on one network interface, which libp2p cannot select.
+    /// The peer's only address is link-local. It is valid on just one network interface, which libp2p cannot select.
     LinkLocal,
-    /// The DNS name does not exist, or has no address.
+    /// The DNS name does not exist or has no address.
     NoSuchName,
     /// No DNS server responded, or none could resolve the name.
     NameServers,
-    /// Not a libp2p node, or one that accepts only WebSocket or belongs to a private network.
+    /// The remote end is not a libp2p node, accepts only WebSocket, or belongs to a private network.
     NotLibp2p,
-    /// A libp2p node that supports none of this node's handshakes.
+    /// The remote end is a libp2p node, but supports none of this node's handshake protocols.
     NoNoise,
-    /// This machine does not allow it: a firewall rule, or a broadcast address.
+    /// This machine blocked the dial, because of a firewall rule or because the address is a broadcast address.
     NotAllowed,
-    /// There is no route to the other machine.
+    /// There is no route to the remote host.
     Unreachable,
     /// The remote peer does not support the protocol.
     NoProtocol,
+    /// The target of the dial is this node itself.
     Ourselves,
-    /// The remote peer has this node's peer ID.
+    /// The remote peer has the same peer ID as this node.
     Twin,
     /// The attempt was canceled.
     GivenUp,
     /// The connection closed before a response arrived.
     Closed,
-    /// The remote peer closed the connection, or it was lost.
+    /// The remote peer closed the connection, or the connection was lost.
     ClosedThere,
+    /// The store has reached its maximum number of records.
     StoreFull,
     /// The value is larger than the store accepts.
     TooLarge,
-    /// The store has the maximum number of providers for the key, and keeps those.
+    /// The store already has the maximum number of providers for the key, and keeps the existing ones.
     TooManyProviders,
-    /// This program has opened as many files as the system allows, which is this number. Each TCP connection is one.
+    /// The process has reached the given limit on open files. Each TCP connection counts as one file.
     OpenFiles(u64),
+    /// The remote peer did not respond in time.
     TimedOut,
-    /// Another reason, in the words of its source.
+    /// Any other failure, with its original message.
     Other(String),
 }
 
 impl Failure {
-    /// Returns its code in the line format, which never changes.
+    /// Returns the code that identifies this failure in recordings. Codes never change.
     #[must_use]
     pub fn code(&self) -> &'static str {
         match self {
@@ -114,15 +125,17 @@ impl Failure {
         }
     }
 
-    /// Returns whether a peer that failed like this may have stored a record all the same: it closed the stream, did
-    /// not respond (rust-libp2p with a full store), or returned a response without the record (py-libp2p before 0.8).
+    /// Returns whether a peer may have stored a record even though the request failed in this way.
+    ///
+    /// This is the case if the peer closed the stream, did not respond (like rust-libp2p with a full store), or
+    /// responded without echoing the record (like py-libp2p before 0.8).
     #[must_use]
     pub fn is_inconclusive(&self) -> bool {
         matches!(self, Self::Reset | Self::Closed | Self::TimedOut | Self::WrongMessage)
     }
 
-    /// Returns whether a dial that failed like this reached out to an address of the peer, and did not fail on this
-    /// machine or for lack of an address.
+    /// Returns whether the dial actually tried one of the peer's addresses, as opposed to failing locally or for lack
+    /// of an address.
     #[must_use]
     pub fn was_tried(&self) -> bool {
         !matches!(
@@ -142,10 +155,10 @@ impl Failure {
         )
     }
 
-    /// Returns one of each, for tests and tables.
+    /// Returns an example of each variant, for use in tests and documentation tables.
     ///
     /// # Panics
-    /// Never: the peer ID is a constant.
+    /// This function never panics, because the only value that it parses is a valid constant.
     #[must_use]
     pub fn samples() -> [Self; 31] {
         [
@@ -159,7 +172,7 @@ impl Failure {
             Self::ClosedHere,
             Self::Idle(Duration::from_secs(10)),
             Self::NoProtocol,
-            Self::WrongIdentity(PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash")),
+            Self::WrongIdentity(PeerId::from_bytes(&[0, 1, 7]).expect("the bytes are a valid identity multihash")),
             Self::WrongMessage,
             Self::NoAddress,
             Self::NotFollowed,
@@ -186,7 +199,7 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let said = match self {
+        let message = match self {
             Self::TimedOut => "timed out",
             Self::Refused => "connection refused",
             Self::NotFollowed => "not dialed: only private or DNS addresses, sent by a peer on a wider network",
@@ -196,12 +209,14 @@ impl fmt::Display for Failure {
             Self::Closed => "connection closed",
             Self::ClosedThere => "closed by the remote peer, or connection lost",
             Self::ClosedHere => "closed by this node",
-            Self::Idle(rest) => return write!(f, "closed after {} without traffic", humantime::format_duration(*rest)),
+            Self::Idle(timeout) => {
+                return write!(f, "closed after {} without traffic", humantime::format_duration(*timeout));
+            }
             Self::NoProtocol => "protocol not supported",
             Self::WrongIdentity(other) => return write!(f, "unexpected peer ID at this address: {other}"),
             Self::WrongMessage => "unexpected response",
             Self::NoAddress => "no known address",
-            Self::NoTransport(ways) => return f.write_str(&no_transport(ways)),
+            Self::NoTransport(ways) => return f.write_str(&describe_missing_transport(ways)),
             Self::LinkLocal => {
                 "the address is link-local: it is valid on only one network interface, and libp2p cannot select an \
                  interface. Dial another address of this peer"
@@ -222,18 +237,18 @@ impl fmt::Display for Failure {
             Self::StoreFull => "the store is full",
             Self::TooLarge => "the value is too large",
             Self::TooManyProviders => "provider limit reached for this key: existing providers are kept",
-            Self::OpenFiles(most) => {
-                return write!(f, "only {most} open files are allowed (`ulimit -n`), and each connection is one");
+            Self::OpenFiles(limit) => {
+                return write!(f, "only {limit} open files are allowed (`ulimit -n`), and each connection is one");
             }
-            Self::Other(words) if words.is_empty() => "no reason given",
-            Self::Other(words) => return f.write_str(&quoted(words)),
+            Self::Other(message) if message.is_empty() => "no reason given",
+            Self::Other(message) => return f.write_str(&sanitize_message(message)),
         };
-        f.write_str(said)
+        f.write_str(message)
     }
 }
 
-/// Says why an address, or every address of a peer, cannot be dialed.
-fn no_transport(ways: &[Way]) -> String {
+/// Explains why a peer that is reachable only in these `ways` cannot be dialed.
+fn describe_missing_transport(ways: &[Way]) -> String {
     match ways {
         [Way::NoPlace] => "the address has no host and port (example: /ip4/127.0.0.1/tcp/4001)".to_owned(),
         [Way::Extra] => {
@@ -245,9 +260,10 @@ fn no_transport(ways: &[Way]) -> String {
         }
         [] => "unsupported type of address: kadscope uses TCP, QUIC and WebSocket".to_owned(),
         ways => {
-            let mut ways: Vec<_> = ways.iter().map(|at| (*at).to_string()).collect();
-            ways.dedup();
-            format!("reachable only {}, which this node does not use", ways.join(" or "))
+            // Different ways can share a description.
+            let mut descriptions: Vec<_> = ways.iter().map(Way::to_string).collect();
+            descriptions.dedup();
+            format!("reachable only {}, which this node does not use", descriptions.join(" or "))
         }
     }
 }

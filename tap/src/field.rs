@@ -1,7 +1,7 @@
-//! Reads and writes the fields of events whose types serde does not support, writes differently, or parses too slowly.
+//! Serde adapters for event fields whose types serde does not support, formats differently, or parses too slowly.
 //!
-//! `#[serde(with = "field")]` is for peer IDs, addresses and bytes, also in an `Option` or `Vec`; `seconds` and `millis`
-//! are for durations. Words and keys need neither.
+//! Use `#[serde(with = "field")]` for peer IDs, addresses and bytes, and [`seconds`] or [`millis`] for durations. All
+//! three also work for an `Option` or `Vec` of those types. Keys and string-coded enums need no adapter.
 
 #![expect(clippy::missing_errors_doc, reason = "serde calls these functions, and reports their errors")]
 
@@ -22,125 +22,154 @@ use serde::{
     ser::SerializeStruct as _,
 };
 
+#[doc(hidden)]
+pub use crate::compat::{failure_if, known, place, shown, wrong};
+pub use crate::failure::deserialize_optional_failure;
 use crate::{Multiaddr, PeerId, Position, TAIL, name, parse_address, parse_peer_id};
 
-pub use crate::failure::failure_if;
+/// Each direction of the peer ID cache is cleared when it reaches this many entries.
+const MAX_CACHED_PEERS: usize = 20_000;
+/// The number of characters of an invalid value that an error message quotes.
+const MAX_EXCERPT_CHARS: usize = 60;
 
-/// Peers whose text form is cached: base58 is slow, and the same few peers occur again and again.
-const MAX_NAMES: usize = 20_000;
-
-/// The text forms of peers, for both directions.
+/// Caches the conversion between peer IDs and text. Base58 is slow, and the same few peers appear over and over.
 #[derive(Default)]
-struct Names {
-    texts: HashMap<PeerId, Box<str>, foldhash::fast::RandomState>,
-    peers: HashMap<Box<str>, PeerId, foldhash::fast::RandomState>,
+struct PeerIdCache {
+    formatted: HashMap<PeerId, Box<str>, foldhash::fast::RandomState>,
+    parsed: HashMap<Box<str>, PeerId, foldhash::fast::RandomState>,
 }
 
 thread_local! {
-    static NAMES: RefCell<Names> = RefCell::default();
+    static PEER_ID_CACHE: RefCell<PeerIdCache> = RefCell::default();
 }
 
-/// The value of a field. Durations can have several units.
+impl PeerIdCache {
+    fn format(&mut self, peer: &PeerId) -> &str {
+        if self.formatted.len() >= MAX_CACHED_PEERS && !self.formatted.contains_key(peer) {
+            self.formatted.clear();
+        }
+        self.formatted.entry(*peer).or_insert_with(|| match name::full_name(peer) {
+            Some(name) => name.into(),
+            None => peer.to_base58().into(),
+        })
+    }
+
+    fn parse(&mut self, text: &str) -> Option<PeerId> {
+        if let Some(peer) = self.parsed.get(text) {
+            return Some(*peer);
+        }
+
+        let peer = name::parse_peer(text)?;
+        if self.parsed.len() >= MAX_CACHED_PEERS {
+            self.parsed.clear();
+        }
+        self.parsed.insert(text.into(), peer);
+        Some(peer)
+    }
+}
+
+/// A type with a custom representation in events. `Unit` selects among several representations, as durations have.
 pub trait Field<Unit = ()>: Sized {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error>;
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error>;
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error>;
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error>;
 }
 
-pub fn serialize<T: Field, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
-    value.write(to)
+pub fn serialize<T: Field, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
+    value.write(serializer)
 }
 
-pub fn deserialize<'de, T: Field, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
-    T::read(from)
+pub fn deserialize<'de, T: Field, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
+    T::read(deserializer)
 }
 
 impl Field for PeerId {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        NAMES.with_borrow_mut(|Names { texts, .. }| {
-            if texts.len() >= MAX_NAMES && !texts.contains_key(self) {
-                texts.clear();
-            }
-            let text = || name::whole_name(self).map_or_else(|| self.to_base58(), str::to_owned).into();
-            to.serialize_str(texts.entry(*self).or_insert_with(text))
-        })
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        PEER_ID_CACHE.with_borrow_mut(|cache| serializer.serialize_str(cache.format(self)))
     }
 
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        parse(from, "a peer ID", |text| {
-            NAMES.with_borrow_mut(|Names { peers, .. }| {
-                if let Some(peer) = peers.get(text) {
-                    return Some(*peer);
-                }
-                let peer = name::peer_of(text)?;
-                if peers.len() >= MAX_NAMES {
-                    peers.clear();
-                }
-                peers.insert(text.into(), peer);
-                Some(peer)
-            })
-        })
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        parse(deserializer, "a peer ID", |text| PEER_ID_CACHE.with_borrow_mut(|cache| cache.parse(text)))
     }
 }
 
-impl Field for Multiaddr {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(self)
+/// Registers the position of a peer that has a [custom name](name).
+///
+/// # Errors
+/// Returns a message if `peer_name` is a real peer ID, if the peer was already read with a different position, or if
+/// too many positions are registered.
+pub fn register_position(peer_name: &str, position: &Position) -> Result<(), &'static str> {
+    if peer_name.len() > TAIL && parse_peer_id(peer_name).is_some() {
+        return Err("a libp2p peer ID, whose position is its hash");
     }
 
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        parse(from, "a multiaddr", |text| parse_address(text).ok())
+    PEER_ID_CACHE.with_borrow_mut(|cache| {
+        let previous_id = cache.parsed.get(peer_name).copied();
+        let peer = name::register_position(peer_name, position, previous_id)?;
+        // Caching the ID keeps it valid on this thread even if another reader clears the positions.
+        cache.parsed.insert(peer_name.into(), peer);
+        Ok(())
+    })
+}
+
+impl Field for Multiaddr {
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        parse(deserializer, "a multiaddr", |text| parse_address(text).ok())
     }
 }
 
 impl Field for IpAddr {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(self)
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
     }
 
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        parse(from, "an IP address", |text| text.parse().ok())
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        parse(deserializer, "an IP address", |text| text.parse().ok())
     }
 }
 
-/// Notes the position of a peer with a name of its own.
-///
-/// # Errors
-/// Returns what is wrong, if it cannot be noted.
-pub fn place(peer: &str, position: &Position) -> Result<(), &'static str> {
-    if parse_peer_id(peer).is_some_and(|_| peer.len() > TAIL) {
-        return Err("a libp2p peer ID, whose position is its hash");
-    }
-    let before = NAMES.with_borrow(|names| names.peers.get(peer).copied());
-    let placed = name::place(peer, position, before)?;
-    NAMES.with_borrow_mut(|names| _ = names.peers.insert(peer.into(), placed)); // another reader may forget the places
-    Ok(())
-}
-
-/// A time of day, in RFC 3339, UTC, in whole milliseconds.
+/// Wall-clock times are written in RFC 3339 format, in UTC and with millisecond precision.
 impl Field for SystemTime {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(&humantime::format_rfc3339_millis(*self))
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(&humantime::format_rfc3339_millis(*self))
     }
 
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        parse(from, "a time (RFC 3339)", time)
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        parse(deserializer, "a time (RFC 3339)", parse_time)
     }
 }
 
-/// Parses a time of day as programs write it: in UTC, also without a zone, or with an offset such as `+02:00`.
-pub(crate) fn time(text: &str) -> Option<SystemTime> {
-    const DATE: usize = "2026-12-23".len(); // it has hyphens, too
-    let parse = |time: &str| humantime::parse_rfc3339_weak(time).ok();
-    let Some(at) = text.get(DATE..)?.find(['+', '-']).map(|at| DATE + at) else { return parse(text) };
-    let digits = text[at + 1..].replace(':', "");
-    let (hours, minutes) = digits.split_at_checked(2).filter(|_| digits.len() <= 4)?;
-    let minutes = if minutes.is_empty() { 0 } else { minutes.parse().ok()? };
-    let offset = Duration::from_secs(hours.parse::<u64>().ok()? * 3_600 + minutes * 60);
-    let time = parse(&text[..at])?;
-    if text[at..].starts_with('+') { time.checked_sub(offset) } else { time.checked_add(offset) }
+/// Parses an RFC 3339 time. It may end in an offset such as `+02:00`, and is taken as UTC if it has no time zone.
+pub(crate) fn parse_time(text: &str) -> Option<SystemTime> {
+    // The date contains hyphens too, so the search for the offset's sign starts after it.
+    const DATE_LEN: usize = "2026-12-23".len();
+    let Some(time_len) = text.get(DATE_LEN..)?.find(['+', '-']) else {
+        return humantime::parse_rfc3339_weak(text).ok();
+    };
+
+    let (local_text, zone) = text.split_at(DATE_LEN + time_len);
+    let local_time = humantime::parse_rfc3339_weak(local_text).ok()?;
+    let offset = parse_utc_offset(&zone[1..])?;
+    if zone.starts_with('+') { local_time.checked_sub(offset) } else { local_time.checked_add(offset) }
 }
 
-/// Bytes as text, or as hex digits if they are not text.
+/// Parses an unsigned offset in the form `HH`, `HHMM` or `HH:MM`.
+fn parse_utc_offset(text: &str) -> Option<Duration> {
+    let digits = text.replace(':', "");
+    if digits.len() > 4 {
+        return None;
+    }
+
+    let (hours, minutes) = digits.split_at_checked(2)?;
+    let hours: u64 = hours.parse().ok()?;
+    let minutes: u64 = if minutes.is_empty() { 0 } else { minutes.parse().ok()? };
+    Some(Duration::from_secs(hours * 3_600 + minutes * 60))
+}
+
+/// The serialized form of a byte string. It uses `text` if the bytes are valid UTF-8, and `hex` otherwise.
 #[derive(Serialize, Deserialize)]
 struct Bytes<'a> {
     #[serde(borrow, skip_serializing_if = "Option::is_none")]
@@ -150,24 +179,25 @@ struct Bytes<'a> {
 }
 
 impl Field for Vec<u8> {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        match std::str::from_utf8(self) {
-            Ok(text) => Bytes { text: Some(text.into()), hex: None }.serialize(to),
-            Err(_) => Bytes { text: None, hex: Some(HEXLOWER.encode(self).into()) }.serialize(to),
-        }
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let bytes = match std::str::from_utf8(self) {
+            Ok(text) => Bytes { text: Some(text.into()), hex: None },
+            Err(_) => Bytes { text: None, hex: Some(HEXLOWER.encode(self).into()) },
+        };
+        bytes.serialize(serializer)
     }
 
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let Bytes { text, hex } = Bytes::deserialize(from)?;
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let Bytes { text, hex } = Bytes::deserialize(deserializer)?;
         if let Some(text) = text {
             return Ok(text.into_owned().into_bytes());
         }
         let hex = hex.ok_or_else(|| D::Error::missing_field("hex"))?;
-        HEXLOWER_PERMISSIVE.decode(hex.as_bytes()).map_err(|_| wrong(&hex, "pairs of hex digits"))
+        HEXLOWER_PERMISSIVE.decode(hex.as_bytes()).map_err(|_| invalid_value(&hex, "pairs of hex digits"))
     }
 }
 
-/// Lets serde write and read a value that is in a list or an option.
+/// Implements the serde traits for a [`Field`], so that it can be used inside containers.
 pub struct As<T, Unit = ()>(pub T, PhantomData<Unit>);
 
 impl<T, Unit> As<T, Unit> {
@@ -177,96 +207,121 @@ impl<T, Unit> As<T, Unit> {
 }
 
 impl<T: Field<Unit>, Unit> Serialize for As<&T, Unit> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        self.0.write(to)
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.0.write(serializer)
     }
 }
 
 impl<'de, T: Field<Unit>, Unit> Deserialize<'de> for As<T, Unit> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        T::read(from).map(Self::new)
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        T::read(deserializer).map(Self::new)
     }
 }
 
 impl<T: Field<Unit>, Unit> Field<Unit> for Vec<T> {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_seq(self.iter().map(As::<_, Unit>::new))
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(self.iter().map(As::<_, Unit>::new))
     }
 
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Ok(Vec::<As<T, Unit>>::deserialize(from)?.into_iter().map(|item| item.0).collect())
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let items = Vec::<As<T, Unit>>::deserialize(deserializer)?;
+        Ok(items.into_iter().map(|item| item.0).collect())
     }
 }
 
 impl<T: Field<Unit>, Unit> Field<Unit> for Option<T> {
-    fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        self.as_ref().map(As::<_, Unit>::new).serialize(to)
+    fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.as_ref().map(As::<_, Unit>::new).serialize(serializer)
     }
 
-    fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Ok(Option::<As<T, Unit>>::deserialize(from)?.map(|item| item.0))
+    fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let item = Option::<As<T, Unit>>::deserialize(deserializer)?;
+        Ok(item.map(|item| item.0))
     }
 }
 
-/// Writes durations as decimal numbers of a unit, and reads them.
-macro_rules! unit {
-    ($module:ident, $nanos:literal) => {
+/// Defines a module for `#[serde(with = "…")]` that represents durations as a decimal number of some unit.
+macro_rules! duration_adapter {
+    ($(#[$meta:meta])* $module:ident, $nanos_per_unit:literal) => {
+        $(#[$meta])*
         pub mod $module {
             use super::*;
 
+            /// Selects this module's implementation of [`Field`].
             pub struct Unit;
 
             impl Field<Unit> for Duration {
-                fn write<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-                    #[expect(clippy::cast_precision_loss, reason = "exact up to 100 days")]
-                    to.serialize_f64(self.as_nanos() as f64 / $nanos)
+                fn write<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                    #[expect(clippy::cast_precision_loss, reason = "the cast is exact for up to 100 days")]
+                    serializer.serialize_f64(self.as_nanos() as f64 / $nanos_per_unit)
                 }
 
-                fn read<'de, D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                    let number = f64::deserialize(from)? * $nanos;
-                    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the nearest time")]
-                    let nanos = number.round() as u64;
-                    let step = if number < 1e15 { 1 } else { 1_000_000 }; // beyond 11 days, nanoseconds would drift
-                    Ok(Duration::from_nanos(nanos.saturating_add(step / 2) / step * step))
+                fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                    let units = f64::deserialize(deserializer)?;
+                    Ok(round_to_duration(units * $nanos_per_unit))
                 }
             }
 
-            pub fn serialize<T: Field<Unit>, S: Serializer>(value: &T, to: S) -> Result<S::Ok, S::Error> {
-                value.write(to)
+            pub fn serialize<T: Field<Unit>, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
+                value.write(serializer)
             }
 
-            pub fn deserialize<'de, T: Field<Unit>, D: Deserializer<'de>>(from: D) -> Result<T, D::Error> {
-                T::read(from)
+            pub fn deserialize<'de, T: Field<Unit>, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
+                T::read(deserializer)
             }
         }
     };
 }
 
-unit!(seconds, 1e9);
-unit!(millis, 1e6);
-
-/// Reads a word. Those of later versions become `None`.
-pub fn known<'de, T: Deserialize<'de>, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
-    let word: Option<Cow<str>> = Option::deserialize(from)?;
-    Ok(word.and_then(|word| T::deserialize(StrDeserializer::<D::Error>::new(&word)).ok()))
+duration_adapter! {
+    /// Represents durations in seconds.
+    seconds, 1e9
 }
 
+duration_adapter! {
+    /// Represents durations in milliseconds.
+    millis, 1e6
+}
+
+/// Converts a number of nanoseconds to the nearest duration.
+///
+/// Beyond about 11 days, the nanoseconds would drift on every round trip through `f64`, so the result is rounded to
+/// whole milliseconds.
+fn round_to_duration(nanos: f64) -> Duration {
+    let precision = if nanos < 1e15 { 1 } else { 1_000_000 };
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "values out of range should saturate")]
+    let whole_nanos = nanos.round() as u64;
+    Duration::from_nanos(whole_nanos.saturating_add(precision / 2) / precision * precision)
+}
+
+/// Deserializes an optional string code. An unknown code, such as one from a later version, becomes `None`.
+pub fn deserialize_if_known<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    let code: Option<Cow<str>> = Option::deserialize(deserializer)?;
+    Ok(code.and_then(|code| T::deserialize(StrDeserializer::<D::Error>::new(&code)).ok()))
+}
+
+/// A predicate for `#[serde(skip_serializing_if = "is_default")]`.
 pub fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// Parses a text without copying it. `wanted` completes "… is not".
+/// Deserializes a string and passes it to `parser` without copying it.
 ///
 /// # Errors
-/// Returns what is wrong with the text.
+/// Returns an [`invalid_value`] error that mentions `expected` if `parser` returns `None`.
 pub fn parse<'de, T, D: Deserializer<'de>>(
-    from: D,
-    wanted: &'static str,
-    parse: impl FnOnce(&str) -> Option<T>,
+    deserializer: D,
+    expected: &'static str,
+    parser: impl FnOnce(&str) -> Option<T>,
 ) -> Result<T, D::Error> {
-    struct Parse<F>(F, &'static str);
+    struct ParseVisitor<F> {
+        parser: F,
+        expected: &'static str,
+    }
 
-    impl<T, F: FnOnce(&str) -> Option<T>> Visitor<'_> for Parse<F> {
+    impl<T, F: FnOnce(&str) -> Option<T>> Visitor<'_> for ParseVisitor<F> {
         type Value = T;
 
         fn expecting(&self, f: &mut fmt::Formatter) -> fmt::Result {
@@ -274,36 +329,37 @@ pub fn parse<'de, T, D: Deserializer<'de>>(
         }
 
         fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
-            (self.0)(text).ok_or_else(|| wrong(text, self.1))
+            (self.parser)(text).ok_or_else(|| invalid_value(text, self.expected))
         }
     }
 
-    from.deserialize_str(Parse(parse, wanted))
+    deserializer.deserialize_str(ParseVisitor { parser, expected })
 }
 
-/// Writes a word as a field, and as another field the value that some words have.
+/// Serializes an enum variant as one field for its code, and a second field for its payload if it has one.
 pub fn write_word<S: Serializer>(
-    to: S,
-    [name, more]: [&'static str; 2],
-    word: &str,
-    value: Option<impl Serialize>,
+    serializer: S,
+    [code_field, payload_field]: [&'static str; 2],
+    code: &str,
+    payload: Option<impl Serialize>,
 ) -> Result<S::Ok, S::Error> {
-    let mut fields = to.serialize_struct(name, 1 + usize::from(value.is_some()))?;
-    fields.serialize_field(name, word)?;
-    if let Some(value) = value {
-        fields.serialize_field(more, &value)?;
+    let field_count = if payload.is_some() { 2 } else { 1 };
+    let mut fields = serializer.serialize_struct(code_field, field_count)?;
+    fields.serialize_field(code_field, code)?;
+    if let Some(payload) = payload {
+        fields.serialize_field(payload_field, &payload)?;
     }
     fields.end()
 }
 
-/// Returns the error for an invalid text. `LineFault` adds the name of the field.
+/// Builds the error "`text` is not `expected`". kadscope adds the name of the field when it reports the error.
 #[must_use]
-pub fn wrong<E: de::Error>(text: &str, wanted: &str) -> E {
-    E::custom(format_args!("{} is not {wanted}", shown(text)))
+pub fn invalid_value<E: de::Error>(text: &str, expected: &str) -> E {
+    E::custom(format_args!("{} is not {expected}", excerpt(text)))
 }
 
-/// Returns the start of a text, without control characters.
+/// Returns the start of `text` for use in an error message, with control characters replaced.
 #[must_use]
-pub fn shown(text: &str) -> String {
-    text.chars().take(60).map(|c| if c.is_control() { '�' } else { c }).collect()
+pub fn excerpt(text: &str) -> String {
+    text.chars().take(MAX_EXCERPT_CHARS).map(|c| if c.is_control() { char::REPLACEMENT_CHARACTER } else { c }).collect()
 }

@@ -1,4 +1,4 @@
-//! The file to which a node's lines are appended.
+//! The recording file, with locking and size-based rotation.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -7,46 +7,66 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::instances::beside;
+use crate::instances::instance_paths;
 
-/// A file that is renamed to `PATH.1` when it has half of a limit. The next one begins with a snapshot.
-pub(crate) struct Recording<F> {
+/// An append-only file that is renamed to `PATH.1` when it reaches half of its size limit.
+///
+/// Each file must start with a snapshot to be readable on its own. A full file therefore calls `on_full` to request a
+/// snapshot, and keeps growing until that snapshot arrives.
+pub(crate) struct RotatingFile<F> {
     file: File,
     path: PathBuf,
-    half: u64,
-    /// Bytes until it is full; `None` while it waits for the snapshot.
-    room: Option<u64>,
-    ask_for_snapshot: F,
+    /// The size at which a single file is full, in bytes.
+    max_file_size: u64,
+    /// The number of bytes left until the file is full, or `None` while it waits for a snapshot.
+    remaining: Option<u64>,
+    on_full: F,
 }
 
-impl<F> Recording<F> {
-    pub(crate) fn open(path: &Path, max_bytes: u64, ask_for_snapshot: F) -> io::Result<Self> {
-        let (file, path) = append(path)?;
-        let half = if file.metadata()?.is_file() { max_bytes / 2 } else { u64::MAX };
-        Ok(Self { room: Some(half.saturating_sub(file.metadata()?.len())), file, path, half, ask_for_snapshot })
+impl<F> RotatingFile<F> {
+    /// Opens a recording. `max_bytes` limits the combined size of the current and the previous file.
+    pub(crate) fn open(path: &Path, max_bytes: u64, on_full: F) -> io::Result<Self> {
+        let (file, path) = open_for_append(path)?;
+        let metadata = file.metadata()?;
+
+        // Pipes and devices are never rotated.
+        let max_file_size = if metadata.is_file() { max_bytes / 2 } else { u64::MAX };
+        let remaining = Some(max_file_size.saturating_sub(metadata.len()));
+        Ok(Self { file, path, max_file_size, remaining, on_full })
+    }
+
+    /// Moves the file to `PATH.1` and opens a new one. If the file cannot be moved, it stays in use.
+    fn rotate(&mut self) -> io::Result<()> {
+        let mut rotated_path = self.path.clone().into_os_string();
+        rotated_path.push(".1");
+
+        let was_renamed = fs::rename(&self.path, rotated_path).is_ok();
+        if was_renamed || !self.path.exists() {
+            (self.file, self.path) = open_for_append(&self.path)?;
+        }
+        Ok(())
     }
 }
 
-impl<F: Fn()> Write for Recording<F> {
-    /// Takes whole lines, and a snapshot as a whole.
-    fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
-        let length = lines.len() as u64;
-        if self.room.is_none() && lines.split(|byte| *byte == b',').nth(1) == Some(br#""event":"session""#) {
-            let mut older = self.path.clone().into_os_string();
-            older.push(".1");
-            if fs::rename(&self.path, older).is_ok() || !self.path.exists() {
-                (self.file, self.path) = append(&self.path)?;
-            }
-            self.room = Some(self.half.max(2 * length)); // a snapshot alone must not fill it
+impl<F: Fn()> Write for RotatingFile<F> {
+    /// Writes a chunk of complete lines. A snapshot must be passed in a single call.
+    fn write(&mut self, chunk: &[u8]) -> io::Result<usize> {
+        let chunk_size = chunk.len() as u64;
+        if self.remaining.is_none() && is_snapshot(chunk) {
+            self.rotate()?;
+            // The snapshot alone must not fill the new file, or every snapshot would trigger another rotation.
+            self.remaining = Some(self.max_file_size.max(2 * chunk_size));
         }
-        self.file.write_all(lines)?;
-        if let Some(room) = self.room {
-            self.room = room.checked_sub(length);
-            if self.room.is_none() {
-                (self.ask_for_snapshot)();
+
+        self.file.write_all(chunk)?;
+
+        if let Some(remaining) = self.remaining {
+            self.remaining = remaining.checked_sub(chunk_size);
+            if self.remaining.is_none() {
+                (self.on_full)();
             }
         }
-        Ok(lines.len())
+        Ok(chunk.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -54,42 +74,67 @@ impl<F: Fn()> Write for Recording<F> {
     }
 }
 
-/// Opens a file to write after its content, on a line of its own. If another node writes to it, opens one beside it.
-fn append(path: &Path) -> io::Result<(File, PathBuf)> {
-    let free =
-        iter::once(path.to_owned()).chain(beside(path)).find_map(|path| Some((open_alone(&path).transpose()?, path)));
-    let (file, path) = free.ok_or_else(|| io::Error::other("there is no free name"))?;
-    let mut file = file?;
-    if file.metadata()?.is_file() && file.seek(SeekFrom::End(0))? > 0 {
-        file.seek(SeekFrom::End(-1))?;
-        let mut last = [0];
-        file.read_exact(&mut last)?;
-        if last != *b"\n" {
-            file.write_all(b"\n")?;
+/// Returns whether a chunk starts with a `session` event. The event name is always the second field of a line.
+fn is_snapshot(chunk: &[u8]) -> bool {
+    let second_field = chunk.split(|byte| *byte == b',').nth(1);
+    second_field == Some(br#""event":"session""#)
+}
+
+/// Opens `path` for appending, or the first free instance path if another node is writing to it. Returns the file and
+/// the path that was used.
+fn open_for_append(path: &Path) -> io::Result<(File, PathBuf)> {
+    for candidate in iter::once(path.to_owned()).chain(instance_paths(path)) {
+        if let Some(mut file) = open_exclusive(&candidate)? {
+            terminate_last_line(&mut file)?;
+            return Ok((file, candidate));
         }
     }
-    Ok((file, path))
+    Err(io::Error::other("there is no free name"))
 }
 
-/// Opens a file that no other node writes to; `None` if one does. Some network drives have no locks: there, each node
-/// begins a new file.
+/// Appends a newline if the file ends in the middle of a line.
+fn terminate_last_line(file: &mut File) -> io::Result<()> {
+    if !file.metadata()?.is_file() || file.seek(SeekFrom::End(0))? == 0 {
+        return Ok(());
+    }
+
+    let mut last_byte = [0];
+    file.seek(SeekFrom::End(-1))?;
+    file.read_exact(&mut last_byte)?;
+    if last_byte != *b"\n" {
+        file.write_all(b"\n")?;
+    }
+    Ok(())
+}
+
+/// Opens and locks a file. Returns `None` if another node is writing to it.
 #[cfg(unix)]
-fn open_alone(path: &Path) -> io::Result<Option<File>> {
+fn open_exclusive(path: &Path) -> io::Result<Option<File>> {
     use std::os::unix::fs::OpenOptionsExt as _;
 
-    let open =
-        |is_new| OpenOptions::new().mode(0o600).create_new(is_new).create(true).read(true).append(true).open(path);
-    let (file, is_new) = match open(true) {
-        Ok(file) => (file, true),
-        Err(_) => (open(false)?, false),
+    let mut options = OpenOptions::new();
+    options.mode(0o600).create(true).read(true).append(true);
+    let (file, origin) = match options.clone().create_new(true).open(path) {
+        Ok(file) => (file, FileOrigin::Created),
+        Err(_) => (options.open(path)?, FileOrigin::Existing),
     };
-    let is_free = !file.metadata()?.is_file() || lock(&file, is_new);
-    Ok(is_free.then_some(file))
+
+    if file.metadata()?.is_file() && !try_claim(&file, origin) {
+        return Ok(None);
+    }
+    Ok(Some(file))
 }
 
-/// Locks a file. Returns whether this node may write to it.
 #[cfg(unix)]
-fn lock(file: &File, is_new: bool) -> bool {
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum FileOrigin {
+    Created,
+    Existing,
+}
+
+/// Tries to lock a file, and returns whether this node may write to it.
+#[cfg(unix)]
+fn try_claim(file: &File, origin: FileOrigin) -> bool {
     use rustix::{
         fs::{FlockOperation, flock},
         io::Errno,
@@ -97,42 +142,52 @@ fn lock(file: &File, is_new: bool) -> bool {
 
     match flock(file, FlockOperation::NonBlockingLockExclusive) {
         Ok(()) => true,
-        Err(Errno::WOULDBLOCK) => false, // another node may open a new file, and lock it first
-        Err(_) => is_new,
+        // Even if this node created the file, another node may have opened and locked it first.
+        Err(Errno::WOULDBLOCK) => false,
+        // Some network drives do not support locks. There, each node writes only to a file that it created.
+        Err(_) => origin == FileOrigin::Created,
     }
 }
 
-/// Opens a file that no other node writes to; `None` if one does.
+/// Opens a file without sharing write access. Returns `None` if another node is writing to it.
 #[cfg(windows)]
-fn open_alone(path: &Path) -> io::Result<Option<File>> {
+fn open_exclusive(path: &Path) -> io::Result<Option<File>> {
     use std::os::windows::fs::OpenOptionsExt as _;
 
-    /// Others may read, rename and delete the file.
-    const READ_AND_DELETE: u32 = 1 | 4;
-    const SHARING_VIOLATION: i32 = 32;
+    const FILE_SHARE_READ: u32 = 1;
+    /// This flag also allows renaming.
+    const FILE_SHARE_DELETE: u32 = 4;
+    const ERROR_SHARING_VIOLATION: i32 = 32;
 
-    match OpenOptions::new().create(true).read(true).append(true).share_mode(READ_AND_DELETE).open(path) {
-        Err(error) if error.raw_os_error() == Some(SHARING_VIOLATION) => Ok(None),
-        file => file.map(Some),
+    let share_mode = FILE_SHARE_READ | FILE_SHARE_DELETE;
+    match OpenOptions::new().create(true).read(true).append(true).share_mode(share_mode).open(path) {
+        Ok(file) => Ok(Some(file)),
+        Err(error) if error.raw_os_error() == Some(ERROR_SHARING_VIOLATION) => Ok(None),
+        Err(error) => Err(error),
     }
 }
 
-/// Opens a file.
+/// Opens a file. Other platforms offer no way to detect a second writer.
 #[cfg(not(any(unix, windows)))]
-fn open_alone(path: &Path) -> io::Result<Option<File>> {
+fn open_exclusive(path: &Path) -> io::Result<Option<File>> {
     OpenOptions::new().create(true).read(true).append(true).open(path).map(Some)
 }
 
 #[cfg(all(test, unix))]
 mod tests {
+    use std::{env, process};
+
     use super::*;
 
     #[test]
-    fn new_file_that_another_node_has_locked_is_taken() {
-        let path = std::env::temp_dir().join(format!("kadscope-tap-{}.jsonl", std::process::id()));
-        let _first = append(&path).expect("can be opened");
-        let is_free = lock(&File::open(&path).expect("exists"), true);
-        std::fs::remove_file(&path).expect("exists");
-        assert!(!is_free);
+    fn created_file_cannot_be_claimed_if_another_node_locked_it_first() {
+        let path = env::temp_dir().join(format!("kadscope-tap-{}.jsonl", process::id()));
+        let _lock_holder = open_for_append(&path).expect("failed to create the file");
+
+        let file = File::open(&path).expect("failed to reopen the file");
+        let was_claimed = try_claim(&file, FileOrigin::Created);
+
+        fs::remove_file(&path).expect("failed to remove the file");
+        assert!(!was_claimed, "a locked file was claimed a second time");
     }
 }

@@ -1,5 +1,7 @@
-//! kad's connection handler, which also notes the protocols of its peer. They tell a client from a server of another DHT;
-//! kad only says whether its own is among them.
+//! Wraps kad's connection handler in order to observe which protocols the remote peer supports.
+//!
+//! kad only reports whether its own protocol is among them. The full list is needed to tell a client from a server of
+//! another DHT.
 
 use std::{
     collections::HashMap,
@@ -12,28 +14,57 @@ use libp2p::{
     kad::{self, store::MemoryStore},
     swarm::{
         ConnectionHandler, ConnectionHandlerEvent, SubstreamProtocol, SupportedProtocols, THandler,
-        handler::ConnectionEvent,
+        handler::{ConnectionEvent, ProtocolsChange},
     },
 };
 
-use crate::watch::locked;
+use crate::lock;
 
-pub(crate) type Inner = THandler<kad::Behaviour<MemoryStore>>;
-/// The peers whose protocols have changed since the tap was last polled.
-pub(crate) type NewProtocols = Arc<Mutex<HashMap<PeerId, Vec<String>>>>;
+/// kad's own handler. Its type is the same for every store.
+pub(crate) type InnerHandler = THandler<kad::Behaviour<MemoryStore>>;
 
-/// The connection handler of the tap.
+/// The protocols of each peer whose protocols have changed since the tap was last polled.
+pub(crate) type ProtocolUpdates = Arc<Mutex<HashMap<PeerId, Vec<String>>>>;
+
+/// Follows the protocols of the peer on one connection, and passes changes on to the tap.
+pub(crate) struct ProtocolTracker {
+    peer: PeerId,
+    protocols: SupportedProtocols,
+    updates: ProtocolUpdates,
+}
+
+impl ProtocolTracker {
+    pub(crate) fn new(peer: PeerId, updates: ProtocolUpdates) -> Self {
+        Self { peer, protocols: SupportedProtocols::default(), updates }
+    }
+
+    fn on_protocols_change(&mut self, change: ProtocolsChange<'_>) {
+        let has_changed = self.protocols.on_protocols_change(change);
+        if has_changed {
+            let names = self.protocols.iter().map(ToString::to_string).collect();
+            lock(&self.updates).insert(self.peer, names);
+        }
+    }
+}
+
+/// The connection handler of [`Tap`](crate::Tap). It delegates everything to kad's handler.
 pub struct KadHandler {
-    pub(crate) inner: Inner,
-    /// None if the tap has neither a file nor a socket.
-    pub(crate) watched: Option<(PeerId, SupportedProtocols, NewProtocols)>,
+    inner: InnerHandler,
+    /// This is `None` unless the tap records to a file or serves a socket.
+    protocol_tracker: Option<ProtocolTracker>,
+}
+
+impl KadHandler {
+    pub(crate) fn new(inner: InnerHandler, protocol_tracker: Option<ProtocolTracker>) -> Self {
+        Self { inner, protocol_tracker }
+    }
 }
 
 impl ConnectionHandler for KadHandler {
-    type FromBehaviour = <Inner as ConnectionHandler>::FromBehaviour;
-    type ToBehaviour = <Inner as ConnectionHandler>::ToBehaviour;
-    type InboundProtocol = <Inner as ConnectionHandler>::InboundProtocol;
-    type OutboundProtocol = <Inner as ConnectionHandler>::OutboundProtocol;
+    type FromBehaviour = <InnerHandler as ConnectionHandler>::FromBehaviour;
+    type ToBehaviour = <InnerHandler as ConnectionHandler>::ToBehaviour;
+    type InboundProtocol = <InnerHandler as ConnectionHandler>::InboundProtocol;
+    type OutboundProtocol = <InnerHandler as ConnectionHandler>::OutboundProtocol;
     type InboundOpenInfo = ();
     type OutboundOpenInfo = ();
 
@@ -61,11 +92,10 @@ impl ConnectionHandler for KadHandler {
     }
 
     fn on_connection_event(&mut self, event: ConnectionEvent<'_, Self::InboundProtocol, Self::OutboundProtocol>) {
-        if let (ConnectionEvent::RemoteProtocolsChange(change), Some((peer, protocols, new))) =
-            (&event, &mut self.watched)
-            && protocols.on_protocols_change(change.clone())
+        if let Some(tracker) = &mut self.protocol_tracker
+            && let ConnectionEvent::RemoteProtocolsChange(change) = &event
         {
-            locked(new).insert(*peer, protocols.iter().map(ToString::to_string).collect());
+            tracker.on_protocols_change(change.clone());
         }
         self.inner.on_connection_event(event);
     }

@@ -1,11 +1,13 @@
-//! Keys and peer IDs as positions in the 256-bit keyspace, XOR distances, common prefix lengths.
+//! Keys, their positions in the 256-bit keyspace, and the XOR distance between positions.
 //!
 //! ```text
 //!   key bytes ──SHA-256──► position ──XOR another position──► distance
-//!   common prefix length (cpl) = leading zero bits of the distance; kad's own bucket index = 255 − cpl
 //! ```
+//!
+//! The common prefix length (CPL) of two positions is the number of leading zero bits in their distance. kad numbers
+//! its buckets in the opposite direction: its bucket index is 255 − CPL.
 
-use std::fmt;
+use std::{array, fmt};
 
 use data_encoding::HEXLOWER_PERMISSIVE;
 use libp2p::{PeerId, kad::KBucketKey};
@@ -17,33 +19,38 @@ use super::{
     text::{hex, is_plain},
 };
 
-/// Trailing characters of a peer ID to show. The first characters are the same for all Ed25519 peers.
+/// The number of trailing characters that [`short_id`] keeps. The leading characters would be useless, because they
+/// are the same for all Ed25519 peers.
 pub const TAIL: usize = 6;
+
+/// The multicodec code of sha2-256, followed by the length of its digest.
+const SHA256_MULTIHASH_PREFIX: [u8; 2] = [0x12, 0x20];
 
 /// The key of a record or provider record.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Key {
     bytes: Vec<u8>,
-    /// Its position, if a program has reported another than the hash.
-    placed: Option<Box<Position>>,
+    /// Overrides the hash for programs that report their own position for the key.
+    custom_position: Option<Box<Position>>,
 }
 
 impl Key {
     pub fn new(bytes: impl Into<Vec<u8>>) -> Self {
-        Self { bytes: bytes.into(), placed: None }
+        Self { bytes: bytes.into(), custom_position: None }
     }
 
-    /// Returns the same key at another position than that of its hash.
+    /// Places the key at `position` rather than at its hash.
     #[must_use]
-    pub fn placed_at(self, position: Position) -> Self {
-        Self { placed: Some(Box::new(position)), ..self }
+    pub fn with_position(self, position: Position) -> Self {
+        Self { custom_position: Some(Box::new(position)), ..self }
     }
 
-    /// Returns the sha2-256 multihash of a text: 34 bytes, as Go and JavaScript peers expect of provider keys.
+    /// Creates a key from the sha2-256 multihash of `text`. Go and JavaScript peers expect provider keys in this
+    /// 34-byte form.
     #[must_use]
-    pub fn hash_of(text: &str) -> Self {
-        let mut bytes = vec![0x12, 0x20]; // multicodec: sha2-256, 32 bytes long
-        bytes.extend_from_slice(Position::of(text.as_bytes()).bytes());
+    pub fn sha256_multihash(text: &str) -> Self {
+        let mut bytes = SHA256_MULTIHASH_PREFIX.to_vec();
+        bytes.extend_from_slice(Position::from_preimage(text.as_bytes()).bytes());
         Self::new(bytes)
     }
 
@@ -54,23 +61,27 @@ impl Key {
 
     #[must_use]
     pub fn position(&self) -> Position {
-        self.placed.as_deref().copied().unwrap_or_else(|| Position::of(&self.bytes))
+        match &self.custom_position {
+            Some(position) => **position,
+            None => Position::from_preimage(&self.bytes),
+        }
     }
 }
 
 impl Serialize for Key {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        field::serialize(&self.bytes, to)
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        field::serialize(&self.bytes, serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Key {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        field::deserialize(from).map(|bytes: Vec<u8>| Self::new(bytes))
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let bytes: Vec<u8> = field::deserialize(deserializer)?;
+        Ok(Self::new(bytes))
     }
 }
 
-/// Plain text unchanged, other bytes as `0x` and hex digits.
+/// Shows the key as text if it is [plain](is_plain), and in hex otherwise.
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match std::str::from_utf8(&self.bytes) {
@@ -86,52 +97,60 @@ impl fmt::Debug for Key {
     }
 }
 
-/// Returns the last [`TAIL`] characters of a peer ID, or of the peer's own name.
+/// Returns the last [`TAIL`] characters of a peer ID, or of the peer's custom name if it has one.
 #[must_use]
-pub fn tail(peer: &PeerId) -> String {
+pub fn short_id(peer: &PeerId) -> String {
     if let Some(name) = own_name(peer) {
-        let from = name.char_indices().rev().nth(TAIL - 1).map_or(0, |(at, _)| at);
-        return name[from..].to_owned();
+        let start = name.char_indices().rev().nth(TAIL - 1).map_or(0, |(index, _)| index);
+        return name[start..].to_owned();
     }
-    let text = peer.to_base58();
-    text[text.len().saturating_sub(TAIL)..].to_owned() // base58 is ASCII
+
+    // Base58 is ASCII, so every index is a character boundary.
+    let base58 = peer.to_base58();
+    base58[base58.len().saturating_sub(TAIL)..].to_owned()
 }
 
-/// A position in the 256-bit keyspace: the SHA-256 hash of a key or peer ID (libp2p kad-dht specification).
+/// A position in the 256-bit keyspace. The libp2p kad-dht specification defines it as the SHA-256 hash of a key or
+/// peer ID.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
 pub struct Position([u8; 32]);
 
 impl Position {
-    /// Hashes these bytes.
+    /// Computes a position by hashing `bytes`.
     #[must_use]
-    pub fn of(bytes: &[u8]) -> Self {
+    pub fn from_preimage(bytes: &[u8]) -> Self {
         let key = KBucketKey::new(bytes);
         let mut position = [0; 32];
         position.copy_from_slice(key.hashed_bytes());
         Self(position)
     }
 
+    /// Returns the position of a peer. It is the hash of the peer ID, unless the peer has a [custom name](name).
     #[must_use]
-    pub fn of_peer(peer: &PeerId) -> Self {
-        name::position(peer).unwrap_or_else(|| Self::of(&peer.to_bytes()))
+    pub fn from_peer(peer: &PeerId) -> Self {
+        name::position(peer).unwrap_or_else(|| Self::from_preimage(&peer.to_bytes()))
     }
 
-    /// Returns the position with these hex digits: two (8 bits) to 64. The bits after them are zero.
+    /// Parses 2 to 64 hex digits as the leading bits of a position. The remaining bits are zero.
     #[must_use]
-    pub fn of_hex(digits: &str) -> Option<Self> {
+    pub fn from_hex(digits: &str) -> Option<Self> {
         let digits = digits.strip_prefix("0x").unwrap_or(digits);
-        let bytes = HEXLOWER_PERMISSIVE.decode(format!("{digits:0<64}").as_bytes()).ok()?;
-        (digits.len() >= 2 && bytes.len() == 32).then(|| Self::from_start(&bytes))
+        let padded = format!("{digits:0<64}");
+        let bytes = HEXLOWER_PERMISSIVE.decode(padded.as_bytes()).ok()?;
+        if digits.len() < 2 || bytes.len() != 32 {
+            return None;
+        }
+        Some(Self::from_prefix(&bytes))
     }
 
-    /// Returns the position with these first bytes, at most 32.
-    pub(crate) fn from_start(bytes: &[u8]) -> Self {
+    /// Pads `prefix`, which must not be longer than 32 bytes, with zeros.
+    pub(crate) fn from_prefix(prefix: &[u8]) -> Self {
         let mut position = [0; 32];
-        position[..bytes.len()].copy_from_slice(bytes);
+        position[..prefix.len()].copy_from_slice(prefix);
         Self(position)
     }
 
-    /// Returns the 32 bytes, most significant first.
+    /// Returns the position in big-endian byte order.
     #[must_use]
     pub fn bytes(&self) -> &[u8; 32] {
         &self.0
@@ -139,20 +158,19 @@ impl Position {
 
     #[must_use]
     pub fn distance(&self, other: &Self) -> Distance {
-        let words = |position: &Self| -> [u64; 4] {
-            std::array::from_fn(|at| position.0[8 * at..].first_chunk().map_or(0, |word| u64::from_be_bytes(*word)))
-        };
-        let (a, b) = (words(self), words(other));
-        Distance(std::array::from_fn(|at| a[at] ^ b[at]))
+        let left = self.to_words();
+        let right = other.to_words();
+        Distance(array::from_fn(|index| left[index] ^ right[index]))
     }
 
-    /// Returns the position at this distance.
+    /// Returns the position that is exactly `distance` away. With the XOR metric, there is only one.
     #[must_use]
-    pub fn at(&self, distance: &Distance) -> Self {
-        Self(self.distance(&Self(distance.bytes())).bytes())
+    pub fn at_distance(&self, distance: &Distance) -> Self {
+        let xor = self.distance(&Self(distance.bytes()));
+        Self(xor.bytes())
     }
 
-    /// Returns the position that differs in this bit only, so that both share exactly `bit` leading bits.
+    /// Returns a copy with one bit inverted, so that the two positions share exactly `bit` leading bits.
     #[must_use]
     pub fn flipped(&self, bit: u16) -> Self {
         let mut bytes = self.0;
@@ -162,46 +180,56 @@ impl Position {
         Self(bytes)
     }
 
-    /// Returns the first `bits` bits, at most 16, as a number.
+    /// Returns the first `count` bits as a number. `count` is capped at 16.
     #[must_use]
-    pub fn leading(&self, bits: u16) -> u16 {
-        let [first, second, ..] = self.0;
-        u16::from_be_bytes([first, second]).checked_shr(u32::from(16 - bits.min(16))).unwrap_or(0)
+    pub fn leading_bits(&self, count: u16) -> u16 {
+        let prefix = u16::from_be_bytes([self.0[0], self.0[1]]);
+        let unused_bits = 16 - count.min(16);
+        prefix.checked_shr(u32::from(unused_bits)).unwrap_or(0)
     }
 
-    /// Returns how many leading bits both positions share: 0 to 256.
+    /// Returns the number of leading bits that the two positions share, from 0 to 256.
     #[must_use]
     pub fn common_prefix(&self, other: &Self) -> u16 {
         self.distance(other).leading_zeros()
     }
+
+    /// Splits the position into 64-bit words, most significant first.
+    fn to_words(self) -> [u64; 4] {
+        array::from_fn(|index| self.0[8 * index..].first_chunk().map_or(0, |word| u64::from_be_bytes(*word)))
+    }
 }
 
-/// An XOR distance, ordered as a 256-bit number. The most significant 64 bits come first.
+/// An XOR distance. The most significant word comes first, so distances compare like 256-bit numbers.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
 pub struct Distance([u64; 4]);
 
 impl Distance {
-    /// Returns the 32 bytes, most significant first.
+    /// Returns the distance in big-endian byte order.
     #[must_use]
     pub fn bytes(&self) -> [u8; 32] {
-        std::array::from_fn(|at| self.0[at / 8].to_be_bytes()[at % 8])
+        array::from_fn(|index| self.0[index / 8].to_be_bytes()[index % 8])
     }
 
-    /// Returns the distance as a fraction of the keyspace, 0 to 1.
+    /// Returns the distance as a fraction of the keyspace, from 0 to 1.
     #[must_use]
-    pub fn share(&self) -> f64 {
-        let words = self.0.map(|word| u32::try_from(word >> 32).unwrap_or(0));
-        let low = u32::try_from(self.0[0] & u64::from(u32::MAX)).unwrap_or(0);
-        let unit = (-32.0_f64).exp2();
-        (f64::from(words[0]) + (f64::from(low) + f64::from(words[1]) * unit) * unit) * unit
+    pub fn as_fraction(&self) -> f64 {
+        // Only the top 96 bits are used. They are split into 32-bit digits, which convert to `f64` exactly.
+        let digit = |bits: u64| f64::from(u32::try_from(bits).unwrap_or(0));
+        let high = digit(self.0[0] >> 32);
+        let middle = digit(self.0[0] & u64::from(u32::MAX));
+        let low = digit(self.0[1] >> 32);
+
+        let scale = (-32.0_f64).exp2();
+        (high + (middle + low * scale) * scale) * scale
     }
 
-    /// Returns the number of leading zero bits, 0 to 256: the common prefix length of the two positions.
+    /// Returns the number of leading zero bits, from 0 to 256. This is the common prefix length of the two positions.
     #[must_use]
     pub fn leading_zeros(&self) -> u16 {
-        let words = self.0.iter().take_while(|word| **word == 0).count();
-        let bits = self.0.get(words).map_or(0, |word| word.leading_zeros());
-        u16::try_from(words * 64).unwrap_or(256) + u16::try_from(bits).unwrap_or(0)
+        let zero_words = self.0.iter().take_while(|word| **word == 0).count();
+        let extra_bits = self.0.get(zero_words).map_or(0, |word| word.leading_zeros());
+        u16::try_from(zero_words * 64).unwrap_or(256) + u16::try_from(extra_bits).unwrap_or(0)
     }
 }
 
@@ -212,29 +240,37 @@ mod tests {
     #[test]
     fn common_prefix_matches_kad_bucket_index() {
         for _ in 0..200 {
-            let (a, b) = (PeerId::random(), PeerId::random());
-            let kad = KBucketKey::from(a).distance(&KBucketKey::from(b)).ilog2().expect("two peers differ");
-            let cpl = Position::of_peer(&a).common_prefix(&Position::of_peer(&b));
-            assert_eq!(u32::from(cpl), 255 - kad);
+            let first = PeerId::random();
+            let second = PeerId::random();
+            let kad_distance = KBucketKey::from(first).distance(&KBucketKey::from(second));
+            let bucket_index = kad_distance.ilog2().expect("random peers should differ");
+
+            let cpl = Position::from_peer(&first).common_prefix(&Position::from_peer(&second));
+            assert_eq!(u32::from(cpl), 255 - bucket_index);
         }
     }
 
     #[test]
+    fn at_distance_inverts_distance() {
+        let origin = Position::from_preimage(b"here");
+        let target = Position::from_preimage(b"there");
+        assert_eq!(origin.at_distance(&origin.distance(&target)), target);
+    }
+
+    #[test]
     fn equal_positions_share_all_bits() {
-        let place = Position::of(b"here");
-        let other = Position::of(b"there");
-        assert_eq!(place.at(&place.distance(&other)), other);
-        assert_eq!(place.common_prefix(&place), 256);
+        let position = Position::from_preimage(b"here");
+        assert_eq!(position.common_prefix(&position), 256);
     }
 
     #[test]
     fn hashed_key_is_sha2_256_multihash() {
-        let key = Key::hash_of("hello");
+        let key = Key::sha256_multihash("hello");
         assert_eq!(key.to_string(), "0x12202cf24dba5fb0a30e26e83b2ac5b9e29e1b161e5c1fa7425e73043362938b9824");
     }
 
     #[test]
-    fn key_that_is_not_plain_text_is_hex() {
+    fn key_is_displayed_as_hex_unless_it_is_plain_text() {
         assert_eq!(Key::new("grün").to_string(), "grün");
         assert_eq!(Key::new(vec![0xff, 0x00]).to_string(), "0xff00");
         assert_eq!(Key::new("a\u{202e}b").to_string(), "0x61e280ae62");

@@ -1,16 +1,20 @@
-//! Shows in kadscope what the Kademlia node of your rust-libp2p program does.
+//! Lets kadscope show what the Kademlia node in your rust-libp2p program is doing.
 #![doc = include_str!("../README.md")]
-//! # For readers of the code
+//! # Architecture
 //!
 //! ```text
 //! Swarm ─► Tap ─► kad::Behaviour
-//!           └─► reader ─► reports ─► reporter ─► events ─► outlets ─► lines
+//!           └─► Reader ─► reports ─► Reporter ─► events ─► Sinks ─► JSON Lines
 //! ```
 //!
-//! kadscope's own nodes take the reports ([`Tap::reporting`]) instead of lines.
+//! Throughout this crate, *kad* is the wrapped `kad::Behaviour`, and the *program* is the application that owns the
+//! swarm. A *viewer* is a `kadscope attach` session, and a *sink* is either a viewer or a recording file.
+//!
+//! kadscope's own nodes consume the reports directly (see [`Tap::reporting`]) and do not use sinks.
 
 mod address;
 mod calls;
+mod compat;
 mod event;
 mod failure;
 pub mod field;
@@ -41,11 +45,18 @@ mod watch;
 mod way;
 mod words;
 
+use std::{
+    collections::VecDeque,
+    sync::{Mutex, MutexGuard, PoisonError},
+};
+
 pub use address::{parse_address, parse_peer_id};
+#[doc(hidden)]
+pub use compat::{closest, cut, found, in_words, is_hostile, mode, outbound, quoted, response_in, tail};
 pub use event::{Direction, NodeEvent, Timestamp, Via};
 pub use failure::Failure;
 pub use handler::KadHandler;
-pub use key::{Distance, Key, Position, TAIL, tail};
+pub use key::{Distance, Key, Position, TAIL, short_id};
 pub use libp2p::{Multiaddr, PeerId};
 pub use line::{LineBuffer, VERSION};
 pub use program::{EarlierChange, Obstacle, QueryCall, QueryReturn};
@@ -53,9 +64,8 @@ pub use query::{Cause, Kind, Outcome, QueryId};
 pub use query_ids::{Counter, QueryIds};
 pub use reader::{
     FromHandler, QueryEnd, Report, ToHandler,
-    translate::{closest, found, outbound, response_in},
+    translate::{closest_peers, convert_mode, inbound_response, outbound_request, progress_events},
 };
-pub use reporter::mode;
 pub use requests::{MAX_LAST, Request, Requests};
 pub use routing_table::{Bucket, Change, ChangeCause, Entry, KEY_BITS, MAX_K, RoutingChange, kad_index};
 pub use rpc::{Phase, Reply, Rpc, RpcKind};
@@ -63,12 +73,17 @@ pub use session::{ALPHA, Mode, PROTOCOL, RECORD_TTL, REPUBLISH, SessionInfo};
 pub use socket::{Socket, Window};
 pub use stored::{MAX_SHOWN, RecordOrigin, RemovalReason, StoredProvider, StoredRecord};
 pub use tap::Tap;
-pub use text::{cut, hex, in_words, is_hostile, is_plain, quoted};
+pub use text::{hex, is_plain, is_unsafe_char, plain_error_message, sanitize_message, truncate_chars};
 pub use way::Way;
 
-/// Adds an item to a list that keeps only the latest `most`. Returns the one that was dropped for it.
-fn push_latest<T>(list: &mut std::collections::VecDeque<T>, item: T, most: usize) -> Option<T> {
-    let dropped = if list.len() == most { list.pop_front() } else { None };
-    list.push_back(item);
-    dropped
+/// Appends `item` to a queue that holds at most `capacity` items. If the queue was full, evicts and returns the oldest.
+fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) -> Option<T> {
+    let evicted = if queue.len() == capacity { queue.pop_front() } else { None };
+    queue.push_back(item);
+    evicted
+}
+
+/// Locks a mutex and ignores poisoning, so that a panic on one of the tap's threads cannot spread to the program.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

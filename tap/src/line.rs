@@ -1,104 +1,126 @@
-//! Writes events as lines: one JSON object per event, with the time in seconds and the event's name first.
+//! Encodes events as JSON Lines. Each line is one object that starts with the time in seconds and the event name.
 
 use std::io;
 
 use serde::Serialize;
 use serde_json::ser::Formatter;
 
-use crate::{NodeEvent, Timestamp, is_hostile};
+use crate::{NodeEvent, Timestamp, is_unsafe_char};
 
-/// The version of the format, in the first line. New fields and events do not change it.
+/// The format version, which is written in the first line of a session. Adding fields or events does not change it.
 pub const VERSION: u64 = 1;
 
-/// Lines in memory.
+const MICROS_PER_SECOND: u64 = 1_000_000;
+
+/// An in-memory buffer of encoded lines.
 #[derive(Default)]
-pub struct LineBuffer(Vec<u8>);
+pub struct LineBuffer {
+    bytes: Vec<u8>,
+}
 
 impl LineBuffer {
     #[must_use]
     pub fn bytes(&self) -> &[u8] {
-        &self.0
+        &self.bytes
     }
 
     pub fn clear(&mut self) {
-        self.0.clear();
+        self.bytes.clear();
     }
 
-    /// Adds the line of a node's event. The first one of a session also has the version of the format.
-    pub fn node_event(&mut self, at: Timestamp, event: &NodeEvent) {
-        let version = match event {
+    /// Appends a line for a node event. A [`NodeEvent::Session`] line also gets the format version.
+    pub fn push_node_event(&mut self, at: Timestamp, event: &NodeEvent) {
+        let version_field = match event {
             NodeEvent::Session(_) => format!("\"version\":{VERSION},"),
             _ => String::new(),
         };
-        self.add(at, event, &version);
+        self.push_variant(at, event, &version_field);
     }
 
-    /// Adds the line of a variant of any other enum.
-    pub fn event(&mut self, at: Timestamp, event: &impl Serialize) {
-        self.add(at, event, "");
+    /// Appends a line for a variant of any externally tagged enum.
+    pub fn push_event(&mut self, at: Timestamp, event: &impl Serialize) {
+        self.push_variant(at, event, "");
     }
 
-    /// Adds a line with this name and these fields.
-    pub fn fields(&mut self, at: Timestamp, event: &str, fields: &impl Serialize) {
-        self.begin(at);
-        self.json(&event);
-        let start = self.0.len();
-        self.json(fields);
-        self.0[start] = b',';
-        self.0.push(b'\n');
+    /// Appends a line for the event called `name`. `fields` must serialize as a non-empty object.
+    pub fn push_fields(&mut self, at: Timestamp, name: &str, fields: &impl Serialize) {
+        self.start_line(at);
+        self.write_json(&name);
+
+        // Replacing the opening brace merges the fields into the line's own object.
+        let opening_brace = self.bytes.len();
+        self.write_json(fields);
+        self.bytes[opening_brace] = b',';
+        self.bytes.push(b'\n');
     }
 
-    fn add(&mut self, at: Timestamp, event: &impl Serialize, first: &str) {
-        self.begin(at);
-        let start = self.0.len();
-        self.json(event);
-        if self.0[start] == b'{' {
-            // {"name":{fields}} becomes "name",fields}
-            self.0.remove(start);
-            let colon = self.0[start..].iter().position(|byte| *byte == b':').map_or(start, |at| start + at);
-            self.0.splice(colon..colon + 2, format!(",{first}").into_bytes());
-            self.0.pop();
-            if self.0.ends_with(b",}") {
-                self.0.truncate(self.0.len() - 2); // no field is set
-                self.0.push(b'}');
-            }
+    fn push_variant(&mut self, at: Timestamp, event: &impl Serialize, leading_fields: &str) {
+        self.start_line(at);
+        let start = self.bytes.len();
+        self.write_json(event);
+
+        if self.bytes[start] == b'{' {
+            self.flatten_variant(start, leading_fields);
         } else {
-            self.0.push(b'}');
+            // A unit variant is serialized as just its name.
+            self.bytes.push(b'}');
         }
-        self.0.push(b'\n');
+        self.bytes.push(b'\n');
     }
 
-    fn begin(&mut self, at: Timestamp) {
-        let begin = format!("{{\"t\":{}.{:06},\"event\":", at.0 / 1_000_000, at.0 % 1_000_000);
-        self.0.extend_from_slice(begin.as_bytes());
+    /// Rewrites the `{"name":{fields}}` at `start` to `"name",fields}`, and inserts `leading_fields` after the name.
+    fn flatten_variant(&mut self, start: usize, leading_fields: &str) {
+        self.bytes.remove(start);
+        let name_len = self.bytes[start..].iter().position(|byte| *byte == b':').unwrap_or(0);
+        let colon = start + name_len;
+        self.bytes.splice(colon..colon + 2, format!(",{leading_fields}").into_bytes());
+        self.bytes.pop();
+
+        // If all fields were skipped, the comma after the name is left dangling.
+        if self.bytes.ends_with(b",}") {
+            self.bytes.truncate(self.bytes.len() - 2);
+            self.bytes.push(b'}');
+        }
     }
 
-    fn json(&mut self, value: &impl Serialize) {
-        let mut writer = serde_json::Serializer::with_formatter(&mut self.0, TerminalSafe);
-        // writing to memory cannot fail
-        let _ = value.serialize(&mut writer);
+    /// Writes everything that comes before the event name.
+    fn start_line(&mut self, at: Timestamp) {
+        let seconds = at.0 / MICROS_PER_SECOND;
+        let micros = at.0 % MICROS_PER_SECOND;
+        let prefix = format!("{{\"t\":{seconds}.{micros:06},\"event\":");
+        self.bytes.extend_from_slice(prefix.as_bytes());
+    }
+
+    fn write_json(&mut self, value: &impl Serialize) {
+        let mut serializer = serde_json::Serializer::with_formatter(&mut self.bytes, TerminalSafeFormatter);
+        // Writing to a `Vec` cannot fail.
+        let _ = value.serialize(&mut serializer);
     }
 }
 
-/// Escapes the characters that would move, hide or reorder others on a terminal, and writes numbers without exponents.
-struct TerminalSafe;
+/// A JSON formatter that escapes characters which would move, hide or reorder text on a terminal. It also writes
+/// numbers without exponents.
+struct TerminalSafeFormatter;
 
-impl Formatter for TerminalSafe {
+impl Formatter for TerminalSafeFormatter {
     fn write_f64<W: ?Sized + io::Write>(&mut self, writer: &mut W, value: f64) -> io::Result<()> {
         write!(writer, "{value}")
     }
 
     fn write_string_fragment<W: ?Sized + io::Write>(&mut self, writer: &mut W, fragment: &str) -> io::Result<()> {
+        // Most strings are peer IDs, so printable ASCII gets a fast path.
         if fragment.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
-            return writer.write_all(fragment.as_bytes()); // most texts are peer IDs
+            return writer.write_all(fragment.as_bytes());
         }
+
+        let needs_escape = |c: char| !c.is_ascii_graphic() && is_unsafe_char(c);
         let mut rest = fragment;
-        while let Some((at, hostile)) = rest.char_indices().find(|(_, c)| !c.is_ascii_graphic() && is_hostile(*c)) {
-            writer.write_all(&rest.as_bytes()[..at])?;
-            for unit in hostile.encode_utf16(&mut [0; 2]) {
-                write!(writer, "\\u{unit:04x}")?;
+        while let Some((index, unsafe_char)) = rest.char_indices().find(|(_, c)| needs_escape(*c)) {
+            writer.write_all(&rest.as_bytes()[..index])?;
+            for code_unit in unsafe_char.encode_utf16(&mut [0; 2]) {
+                write!(writer, "\\u{code_unit:04x}")?;
             }
-            rest = &rest[at + hostile.len_utf8()..];
+            rest = &rest[index + unsafe_char.len_utf8()..];
         }
         writer.write_all(rest.as_bytes())
     }

@@ -1,132 +1,186 @@
-//! Peers with names of their own, as nodes have that students write: `node0` in place of a libp2p peer ID. Their ID contains
-//! the name, and the position if the program reports it. So everything else treats them like other peers.
+//! Supports peers that have a custom name, such as `node0`, instead of a libp2p peer ID.
+//!
+//! Kademlia implementations written by students often name their nodes this way. The name is packed into a synthetic
+//! [`PeerId`], together with the position if the program reports one. All other code can then treat these peers like
+//! any others. A synthetic ID is an identity multihash with one of these digests:
 //!
 //! ```text
-//!   identity multihash:  0xf1 name                            its position is the SHA-256 hash of the name
-//!                        0xf2 hash (32 bytes), end of name    the same for a long name
-//!                        0xf3 length, position, end of name   reported by a line `position`
+//!   0xf1, name                              the position is the SHA-256 hash of the name
+//!   0xf2, hash (32 bytes), end of name      the same, for a name that is too long to fit
+//!   0xf3, length, position, end of name     the position was reported in a `position` event
 //! ```
 //!
-//! The digest of a real ID is a public key, which begins with 0x08.
+//! These cannot be confused with a real ID, whose digest is a public key and starts with 0x08.
 
 use std::{
     collections::HashMap,
     sync::{
-        LazyLock, RwLock,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        LazyLock, PoisonError, RwLock,
+        atomic::{AtomicBool, Ordering},
     },
 };
 
 use libp2p::{PeerId, multihash::Multihash};
 
-use crate::{Position, parse_peer_id, text::is_hostile};
+#[doc(hidden)]
+pub use crate::compat::forget_places;
+use crate::{Position, parse_peer_id, text::is_unsafe_char};
 
-const NAMED: u8 = 0xf1;
-const HASHED: u8 = 0xf2;
-const PLACED: u8 = 0xf3;
-/// Bytes that such an ID can contain (`MAX_INLINE_KEY_LENGTH` of libp2p-identity).
-const ROOM: usize = 42;
-/// Characters of the longest name to read.
-const MAX_NAME: usize = 1_000;
-/// Peers whose positions were reported. More are in no course.
-const MAX_PLACED: usize = 100_000;
-/// Characters with which libp2p's own IDs begin. A long name that does is a damaged ID.
-const REAL: [&str; 3] = ["12D3KooW", "16Uiu2HA", "Qm"];
+const TAG_FULL_NAME: u8 = 0xf1;
+const TAG_HASHED_NAME: u8 = 0xf2;
+const TAG_CUSTOM_POSITION: u8 = 0xf3;
 
-/// The peers whose positions were reported, by name. A recording can be read from any place, so all its readers share them.
-static PLACES: LazyLock<RwLock<HashMap<Box<str>, PeerId>>> = LazyLock::new(RwLock::default);
+const IDENTITY_HASH_CODE: u64 = 0;
+/// The longest digest that fits in a peer ID, in bytes. This is `MAX_INLINE_KEY_LENGTH` in libp2p-identity.
+const MAX_DIGEST_LEN: usize = 42;
+/// The longest name that is accepted, in bytes.
+const MAX_NAME_LEN: usize = 1_000;
+/// The limit on registered positions. No class runs more nodes than this.
+const MAX_POSITIONS: usize = 100_000;
+/// Real peer IDs start with one of these. A long name that does so is treated as a corrupted ID.
+const LIBP2P_ID_PREFIXES: [&str; 3] = ["12D3KooW", "16Uiu2HA", "Qm"];
 
-/// Whether a name was read. Until then, an ID that looks like one here is that of a peer that wants to choose its name and
-/// position: libp2p accepts any content.
-static HAS_NAMES: AtomicBool = AtomicBool::new(false);
+/// The peers with a registered position, by name. A reader can start anywhere in a recording and miss the `position`
+/// events, so all readers share this map.
+static POSITIONED_PEERS: LazyLock<RwLock<HashMap<Box<str>, PeerId>>> = LazyLock::new(RwLock::default);
 
-/// Forgets the positions that another recording reported.
-pub fn forget_places() {
-    PLACES.write().unwrap_or_else(std::sync::PoisonError::into_inner).clear();
+/// Whether this process has created any synthetic ID. Until it has, IDs are not decoded: libp2p accepts any digest, so
+/// a remote peer could otherwise choose its own name and position.
+static HAS_SYNTHETIC_IDS: AtomicBool = AtomicBool::new(false);
+
+/// Clears the positions that were registered while reading another recording.
+pub fn clear_positions() {
+    POSITIONED_PEERS.write().unwrap_or_else(PoisonError::into_inner).clear();
 }
 
-/// Returns the ID of a peer, given as such or by a name of its own; `None` if the text is neither.
-pub(crate) fn peer_of(text: &str) -> Option<PeerId> {
-    let is_number = text.bytes().all(|byte| byte.is_ascii_digit()); // some numbers are valid base58, but no real ID
-    if let Some(peer) = parse_peer_id(text).filter(|_| !is_number) {
+/// Parses either a peer ID or a custom name. Returns `None` if `text` is neither.
+pub(crate) fn parse_peer(text: &str) -> Option<PeerId> {
+    // Some numbers happen to decode as a peer ID, but no real ID consists only of digits.
+    let is_number = text.bytes().all(|byte| byte.is_ascii_digit());
+    if !is_number && let Some(peer) = parse_peer_id(text) {
         return Some(peer);
     }
-    let is_damaged = text.len() > ROOM && REAL.iter().any(|start| text.starts_with(start));
-    if !is_name(text) || text.len() > MAX_NAME || is_damaged {
+
+    let has_id_prefix = LIBP2P_ID_PREFIXES.iter().any(|prefix| text.starts_with(prefix));
+    let is_corrupted_id = text.len() > MAX_DIGEST_LEN && has_id_prefix;
+    if !is_valid_name(text) || text.len() > MAX_NAME_LEN || is_corrupted_id {
         return None;
     }
-    let placed = PLACES.read().unwrap_or_else(std::sync::PoisonError::into_inner).get(text).copied();
-    placed.or_else(|| {
-        let hash = Position::of(text.as_bytes());
-        if text.len() < ROOM { id(&[NAMED], text) } else { id(&[&[HASHED][..], hash.bytes()].concat(), text) }
-    })
+
+    if let Some(peer) = POSITIONED_PEERS.read().unwrap_or_else(PoisonError::into_inner).get(text) {
+        return Some(*peer);
+    }
+
+    if text.len() < MAX_DIGEST_LEN {
+        encode_id(&[TAG_FULL_NAME], text)
+    } else {
+        let mut header = vec![TAG_HASHED_NAME];
+        header.extend_from_slice(Position::from_preimage(text.as_bytes()).bytes());
+        encode_id(&header, text)
+    }
 }
 
-fn is_name(text: &str) -> bool {
-    !text.trim().is_empty() && !text.chars().any(is_hostile)
+fn is_valid_name(text: &str) -> bool {
+    !text.trim().is_empty() && !text.chars().any(is_unsafe_char)
 }
 
-/// Notes the position of a peer with a name of its own, and returns its ID. `before` is its ID if an earlier line named it.
-pub(crate) fn place(name: &str, position: &Position, before: Option<PeerId>) -> Result<PeerId, &'static str> {
+/// Registers the position of the peer called `name`, and returns the peer's ID.
+///
+/// `previous_id` is the ID that the peer was given if an earlier line already mentioned it. An ID cannot change.
+pub(crate) fn register_position(
+    name: &str,
+    position: &Position,
+    previous_id: Option<PeerId>,
+) -> Result<PeerId, &'static str> {
+    // Trailing zeros are dropped to leave more room for the name.
     let bytes = position.bytes();
-    let used = bytes.iter().rposition(|byte| *byte != 0).map_or(1, |last| last + 1);
-    let length = u8::try_from(used).unwrap_or(u8::MAX);
-    let peer = id(&[&[PLACED, length][..], &bytes[..used]].concat(), name).ok_or("not a valid name")?;
-    if before.is_some_and(|before| before != peer) {
+    let significant_len = bytes.iter().rposition(|byte| *byte != 0).map_or(1, |last| last + 1);
+    let mut header = vec![TAG_CUSTOM_POSITION, u8::try_from(significant_len).unwrap_or(u8::MAX)];
+    header.extend_from_slice(&bytes[..significant_len]);
+
+    let peer = encode_id(&header, name).ok_or("not a valid name")?;
+    if previous_id.is_some_and(|previous_id| previous_id != peer) {
         return Err("named by an earlier line: its position must come before, and that of this node in `session`");
     }
-    let mut places = PLACES.write().unwrap_or_else(std::sync::PoisonError::into_inner);
-    if places.len() == MAX_PLACED && !places.contains_key(name) {
+
+    let mut peers = POSITIONED_PEERS.write().unwrap_or_else(PoisonError::into_inner);
+    if peers.len() == MAX_POSITIONS && !peers.contains_key(name) {
         return Err("one peer too many with a position");
     }
-    places.insert(name.into(), peer);
+    peers.insert(name.into(), peer);
     Ok(peer)
 }
 
-/// Returns an ID with this beginning, and as much of the end of the name as there is room for.
-fn id(start: &[u8], name: &str) -> Option<PeerId> {
-    let room = ROOM - start.len();
-    let from = (name.len().saturating_sub(room)..=name.len()).find(|at| name.is_char_boundary(*at))?;
-    let digest = [start, &name.as_bytes()[from..]].concat();
-    HAS_NAMES.store(true, Relaxed);
-    PeerId::from_multihash(Multihash::wrap(0, &digest).ok()?).ok()
+/// Builds a synthetic ID from `header` and the longest suffix of `name` that fits after it.
+fn encode_id(header: &[u8], name: &str) -> Option<PeerId> {
+    let available = MAX_DIGEST_LEN - header.len();
+    let earliest_start = name.len().saturating_sub(available);
+    let start = (earliest_start..=name.len()).find(|index| name.is_char_boundary(*index))?;
+    let digest = [header, &name.as_bytes()[start..]].concat();
+
+    HAS_SYNTHETIC_IDS.store(true, Ordering::Relaxed);
+    let multihash = Multihash::wrap(IDENTITY_HASH_CODE, &digest).ok()?;
+    PeerId::from_multihash(multihash).ok()
 }
 
-/// Returns the parts of such an ID: its kind, its position if that is not the hash of the name, and the name.
-fn parts(peer: &PeerId) -> Option<(u8, &[u8], &str)> {
-    if !HAS_NAMES.load(Relaxed) {
-        return None;
-    }
-    let hash: &Multihash<64> = peer.as_ref();
-    let (kind, rest) = hash.digest().split_first().filter(|_| hash.code() == 0)?;
-    let (position, name) = match *kind {
-        NAMED => rest.split_at(0),
-        HASHED => rest.split_at_checked(32)?,
-        PLACED => {
-            let (length, rest) = rest.split_first()?;
-            rest.split_at_checked((*length).into())?
+/// The decoded digest of a synthetic ID.
+struct SyntheticId<'a> {
+    tag: u8,
+    /// The leading bytes of the position. This is empty for [`TAG_FULL_NAME`].
+    position: &'a [u8],
+    /// The name, or as much of its end as fits.
+    name: &'a str,
+}
+
+impl<'a> SyntheticId<'a> {
+    /// Returns `None` for a real peer ID.
+    fn decode(peer: &'a PeerId) -> Option<Self> {
+        if !HAS_SYNTHETIC_IDS.load(Ordering::Relaxed) {
+            return None;
         }
-        _ => return None,
-    };
-    let name = std::str::from_utf8(name).ok().filter(|name| is_name(name))?;
-    (position.len() <= 32).then_some((*kind, position, name))
+        let multihash: &Multihash<64> = peer.as_ref();
+        if multihash.code() != IDENTITY_HASH_CODE {
+            return None;
+        }
+
+        let (&tag, payload) = multihash.digest().split_first()?;
+        let (position, name) = match tag {
+            TAG_FULL_NAME => payload.split_at(0),
+            TAG_HASHED_NAME => payload.split_at_checked(32)?,
+            TAG_CUSTOM_POSITION => {
+                let (&position_len, rest) = payload.split_first()?;
+                rest.split_at_checked(position_len.into())?
+            }
+            _ => return None,
+        };
+
+        let name = std::str::from_utf8(name).ok()?;
+        if !is_valid_name(name) || position.len() > 32 {
+            return None;
+        }
+        Some(Self { tag, position, name })
+    }
 }
 
-/// Returns the name that a program has given to this peer, or the end of a long one; `None` for a libp2p peer ID.
+/// Returns the peer's custom name, or `None` for a real peer ID. Only the end of a long name is available.
 #[must_use]
 pub fn own_name(peer: &PeerId) -> Option<&str> {
-    parts(peer).map(|(_, _, name)| name)
+    SyntheticId::decode(peer).map(|id| id.name)
 }
 
-/// Returns the text that is read as this peer again, if the name suffices for that.
-pub(crate) fn whole_name(peer: &PeerId) -> Option<&str> {
-    parts(peer).filter(|(kind, ..)| *kind == NAMED).map(|(_, _, name)| name)
+/// Returns the peer's custom name if parsing that name alone yields the same ID again.
+pub(crate) fn full_name(peer: &PeerId) -> Option<&str> {
+    let id = SyntheticId::decode(peer)?;
+    (id.tag == TAG_FULL_NAME).then_some(id.name)
 }
 
-/// Returns the position of a peer with a name of its own.
+/// Returns the position of a peer with a custom name, or `None` for a real peer ID.
 pub(crate) fn position(peer: &PeerId) -> Option<Position> {
-    let (kind, position, name) = parts(peer)?;
-    if kind == NAMED { Some(Position::of(name.as_bytes())) } else { Some(Position::from_start(position)) }
+    let id = SyntheticId::decode(peer)?;
+    match id.tag {
+        TAG_FULL_NAME => Some(Position::from_preimage(id.name.as_bytes())),
+        _ => Some(Position::from_prefix(id.position)),
+    }
 }
 
 #[cfg(test)]
@@ -134,30 +188,41 @@ mod tests {
     use super::*;
 
     #[test]
-    fn own_name_stays_and_decides_position() {
-        let long = "http://student-7.example.org:8001/a/long/name/ends/here";
-        for name in ["node0", "8001", "161", "größe", "a b", long] {
-            let peer = peer_of(name).expect(name);
-            let end = own_name(&peer).expect("it has a name");
-            assert!(name.ends_with(end) && end.len() >= 5.min(name.len()), "{end}");
-            assert_eq!(Position::of_peer(&peer), Position::of(name.as_bytes()), "{name}");
-            assert_eq!(parse_peer_id(&peer.to_base58()), Some(peer), "it can be written like any other");
+    fn custom_name_is_preserved_and_determines_position() {
+        let long_name = "http://student-7.example.org:8001/a/long/name/ends/here";
+        for name in ["node0", "8001", "161", "größe", "a b", long_name] {
+            let peer = parse_peer(name).expect(name);
+            let suffix = own_name(&peer).expect("the peer should have a custom name");
+            assert!(name.ends_with(suffix), "{suffix:?} is not a suffix of {name:?}");
+            assert!(suffix.len() >= name.len().min(5), "only {suffix:?} is left of {name:?}");
+            assert_eq!(Position::from_peer(&peer), Position::from_preimage(name.as_bytes()), "{name}");
+            assert_eq!(parse_peer_id(&peer.to_base58()), Some(peer), "the ID should round-trip through base58");
         }
-        let real = PeerId::random();
-        assert_eq!((peer_of(&real.to_base58()), own_name(&real)), (Some(real), None));
-        for wrong in
-            ["", " ", "a\nb", "a\u{202e}b", &"x".repeat(2_000), "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nX"]
-        {
-            assert_eq!(peer_of(wrong), None, "{wrong}");
+
+        // Synthetic IDs exist by now, so a real ID has to be told apart by its digest.
+        let real_peer = PeerId::random();
+        assert_eq!(parse_peer(&real_peer.to_base58()), Some(real_peer));
+        assert_eq!(own_name(&real_peer), None);
+    }
+
+    #[test]
+    fn invalid_names_are_rejected() {
+        let too_long = "x".repeat(2_000);
+        let corrupted_id = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nX";
+        for name in ["", " ", "a\nb", "a\u{202e}b", &too_long, corrupted_id] {
+            assert_eq!(parse_peer(name), None, "{name}");
         }
     }
 
     #[test]
-    fn reported_position_is_part_of_id() {
-        let position = "3f00112233445566778899aabbccddeeff001122"; // 160 bits
-        let position = Position::of_hex(position).expect("hex digits");
-        assert!(place("a node with a position", &position, None).is_ok());
-        let peer = peer_of("a node with a position").expect("it has an ID");
-        assert_eq!((Position::of_peer(&peer), own_name(&peer)), (position, Some("node with a position")));
+    fn registered_position_is_encoded_in_id() {
+        let name = "a node with a position";
+        let hex_160_bits = "3f00112233445566778899aabbccddeeff001122";
+        let position = Position::from_hex(hex_160_bits).expect("the digits should be valid");
+        register_position(name, &position, None).expect("the position should be accepted");
+
+        let peer = parse_peer(name).expect("the name should be valid");
+        assert_eq!(Position::from_peer(&peer), position);
+        assert_eq!(own_name(&peer), Some("node with a position"));
     }
 }

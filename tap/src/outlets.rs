@@ -1,14 +1,15 @@
-//! The listeners: a file, and windows at a socket. A thread encodes and writes them, so that kad never waits.
+//! Delivers events to sinks, which are recording files and viewers on a socket.
 //!
-//! Each listener first gets a snapshot, which the tap makes. If events come faster than they are written, some are left
-//! out, and all listeners get a new snapshot.
+//! Events are encoded and written on background threads, so kad never waits for I/O. Each sink starts with a snapshot
+//! of the node's state, which the tap takes on request. If events arrive faster than they can be written, some are
+//! dropped, and every sink then receives a new snapshot.
 
 use std::{
-    io,
+    io, iter, mem,
     path::Path,
     sync::{
         Arc, Mutex,
-        atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicUsize, Ordering},
         mpsc::{Receiver, SyncSender, sync_channel},
     },
     task::Context,
@@ -18,224 +19,306 @@ use std::{
 
 use crate::{
     LineBuffer, NodeEvent, SessionInfo, Timestamp,
-    file::Recording,
-    finished::Unfinished,
+    file::RotatingFile,
+    finished::QuerySummarizer,
+    lock,
     socket::Socket,
-    watch::{self, Polls, locked},
+    watch::{PollMonitor, forward_lines},
 };
 
-/// Entries that may wait to be encoded: some seconds of a busy node.
-const WAITING: usize = 32 * 1024;
-/// Lines that may wait for a window. A slower one is disconnected; it connects again, and gets a snapshot.
-const WAITING_FOR_WINDOW: usize = 32 * 1024;
-/// Groups of lines that may wait for a file. If it is slower, all listeners wait for it.
-const WAITING_FOR_FILE: usize = 16;
-/// Bytes to write at once.
-const CHUNK: usize = 64 * 1024;
-/// Time in which lines are gathered: waking the thread for each would cost more than writing it.
-const GATHER: Duration = Duration::from_millis(10);
-/// Time until another snapshot is tried, if there was no room for the last event.
-const AGAIN: Duration = Duration::from_secs(1);
+/// The number of messages that can wait for the encoder. A busy node produces this many in a few seconds.
+const ENCODER_QUEUE_LEN: usize = 32 * 1024;
+/// The number of chunks that can wait for a viewer. A viewer that falls further behind is disconnected. It then
+/// reconnects and gets a new snapshot.
+const VIEWER_QUEUE_LEN: usize = 32 * 1024;
+/// The number of chunks that can wait for a file. A file that falls further behind holds up all sinks.
+const FILE_QUEUE_LEN: usize = 16;
+/// Buffered lines are sent as one chunk as soon as they reach this many bytes.
+const CHUNK_SIZE: usize = 64 * 1024;
+/// How long the encoder sleeps between batches. Waking it for every event would cost more than encoding the event.
+const BATCH_INTERVAL: Duration = Duration::from_millis(10);
+/// How long to wait after the encoder's queue overflows before trying to recover with a snapshot.
+const SNAPSHOT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-#[expect(clippy::large_enum_variant, reason = "nearly all are events")]
-enum Entry {
+/// A message to the encoder thread.
+#[expect(clippy::large_enum_variant, reason = "nearly all messages are events")]
+enum Message {
     Event(Timestamp, NodeEvent),
-    /// A snapshot for the newcomers, or for all if events were left out.
-    Snapshot {
-        at: Timestamp,
-        events: Vec<NodeEvent>,
-        for_all: bool,
+    Snapshot { at: Timestamp, events: Vec<NodeEvent>, audience: Audience },
+}
+
+/// The sinks that a snapshot is sent to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Audience {
+    /// New sinks, and files that are waiting to rotate.
+    Waiting,
+    /// Every sink, because events were dropped.
+    All,
+}
+
+/// The sending end of the channel to a sink's thread.
+enum Sink {
+    File {
+        chunks: SyncSender<Arc<[u8]>>,
+        /// The file sets this flag when it is full and needs a snapshot to start the next file with.
+        needs_snapshot: Arc<AtomicBool>,
+    },
+    Viewer {
+        chunks: SyncSender<Arc<[u8]>>,
     },
 }
 
-/// A listener.
-struct Outlet {
-    lines: SyncSender<Arc<[u8]>>,
-    /// Only a file has it: whether the file is full, and waits for a snapshot. Windows are never waited for.
-    is_full: Option<Arc<AtomicBool>>,
-}
+impl Sink {
+    /// Sends a chunk of lines, and returns whether the sink accepted it. This blocks for a slow file, but never for a
+    /// slow viewer.
+    fn send(&self, chunk: Arc<[u8]>) -> bool {
+        match self {
+            Self::File { chunks, .. } => chunks.send(chunk).is_ok(),
+            Self::Viewer { chunks } => chunks.try_send(chunk).is_ok(),
+        }
+    }
 
-impl Outlet {
-    /// Returns whether it still listens.
-    fn send(&self, lines: Arc<[u8]>) -> bool {
-        if self.is_full.is_some() { self.lines.send(lines).is_ok() } else { self.lines.try_send(lines).is_ok() }
+    /// Returns whether the sink has asked for a snapshot, and clears the request.
+    fn take_snapshot_request(&self) -> bool {
+        match self {
+            Self::File { needs_snapshot, .. } => needs_snapshot.swap(false, Ordering::Relaxed),
+            Self::Viewer { .. } => false,
+        }
     }
 }
 
+/// The state that the tap shares with its background threads.
 struct Shared {
-    newcomers: Mutex<Vec<Outlet>>,
-    wants_snapshot: AtomicBool,
-    /// Listeners, with the newcomers.
-    count: AtomicUsize,
-    polls: Polls,
+    /// Sinks that are waiting for their first snapshot.
+    new_sinks: Mutex<Vec<Sink>>,
+    snapshot_requested: AtomicBool,
+    /// The number of open sinks, including `new_sinks`.
+    sink_count: AtomicUsize,
+    monitor: PollMonitor,
 }
 
 impl Shared {
-    fn add(&self, outlet: Outlet) {
-        locked(&self.newcomers).push(outlet);
-        self.count.fetch_add(1, Relaxed);
-        self.ask_for_snapshot();
+    fn add_sink(&self, sink: Sink) {
+        lock(&self.new_sinks).push(sink);
+        self.sink_count.fetch_add(1, Ordering::Relaxed);
+        self.request_snapshot();
     }
 
-    fn ask_for_snapshot(&self) {
-        self.wants_snapshot.store(true, Relaxed);
-        self.polls.wake(); // the tap makes a snapshot
+    /// Asks the tap to take a snapshot, and wakes the swarm's task so that it does so soon.
+    fn request_snapshot(&self) {
+        self.snapshot_requested.store(true, Ordering::Relaxed);
+        self.monitor.wake();
     }
 }
 
-pub(crate) struct Outlets {
+/// The tap's handle to all of its sinks. Dropping it waits until the remaining events are written to the files.
+pub(crate) struct Sinks {
     shared: Arc<Shared>,
-    /// Taken at the end.
-    entries: Option<SyncSender<Entry>>,
-    thread: Option<JoinHandle<()>>,
-    /// The threads that write to files.
-    files: Vec<JoinHandle<()>>,
+    /// This is `None` only during `drop`, which closes the channel to stop the encoder.
+    sender: Option<SyncSender<Message>>,
+    encoder_thread: Option<JoinHandle<()>>,
+    file_threads: Vec<JoinHandle<()>>,
     socket: Option<Socket>,
-    /// When events were left out, because too many wait.
-    behind_since: Option<Instant>,
+    /// When the encoder's queue overflowed. Events are dropped from then on until a snapshot gets through.
+    overflowed_at: Option<Instant>,
 }
 
-impl Outlets {
-    /// Starts the thread that writes. All times count from `start`.
+impl Sinks {
+    /// Starts the encoder thread. Timestamps are relative to `start`.
     pub(crate) fn new(start: Instant) -> io::Result<Self> {
-        let (entries, inbox) = sync_channel(WAITING);
-        let (newcomers, wants_snapshot, count) = Default::default();
-        let shared = Arc::new(Shared { newcomers, wants_snapshot, count, polls: Polls::new(start) });
-        let writing = Arc::clone(&shared);
-        let thread = thread::Builder::new().name("kadscope-tap".to_owned()).spawn(move || write(&writing, &inbox))?;
+        let shared = Arc::new(Shared {
+            new_sinks: Mutex::default(),
+            snapshot_requested: AtomicBool::new(false),
+            sink_count: AtomicUsize::new(0),
+            monitor: PollMonitor::new(start),
+        });
+
+        let (sender, receiver) = sync_channel(ENCODER_QUEUE_LEN);
+        let encoder = Encoder::new(Arc::clone(&shared));
+        let thread = thread::Builder::new().name("kadscope-tap".to_owned()).spawn(move || encoder.run(&receiver))?;
+
         Ok(Self {
             shared,
-            entries: Some(entries),
-            thread: Some(thread),
-            files: Vec::new(),
+            sender: Some(sender),
+            encoder_thread: Some(thread),
+            file_threads: Vec::new(),
             socket: None,
-            behind_since: None,
+            overflowed_at: None,
         })
     }
 
-    /// Appends to a file. Further copies of a program, and further nodes in it, add the process ID to its path.
+    /// Starts appending to a file. If another node is using `path`, the process ID is added to the file name.
     pub(crate) fn record(&mut self, path: &Path, max_bytes: u64) -> io::Result<()> {
-        let (is_full, shared) = (Arc::new(AtomicBool::new(false)), Arc::clone(&self.shared));
-        let (flag, asked) = (Arc::clone(&is_full), Arc::clone(&shared));
-        let file = Recording::open(path, max_bytes, move || {
-            flag.store(true, Relaxed);
-            asked.ask_for_snapshot();
+        let needs_snapshot = Arc::new(AtomicBool::new(false));
+        let on_full = {
+            let needs_snapshot = Arc::clone(&needs_snapshot);
+            let shared = Arc::clone(&self.shared);
+            move || {
+                needs_snapshot.store(true, Ordering::Relaxed);
+                shared.request_snapshot();
+            }
+        };
+        let file = RotatingFile::open(path, max_bytes, on_full)?;
+
+        let (sender, receiver) = sync_channel(FILE_QUEUE_LEN);
+        let shared = Arc::clone(&self.shared);
+        let thread = thread::Builder::new().name("kadscope-file".to_owned()).spawn(move || {
+            // A write error ends the recording, but must not disturb the program.
+            let _ = forward_lines(&receiver, file, &shared.monitor);
         })?;
-        let (lines, inbox) = sync_channel::<Arc<[u8]>>(WAITING_FOR_FILE);
-        let writing = thread::Builder::new().name("kadscope-file".to_owned());
-        self.files.push(writing.spawn(move || _ = watch::send(&inbox, file, &shared.polls))?);
-        self.shared.add(Outlet { lines, is_full: Some(is_full) });
+
+        self.file_threads.push(thread);
+        self.shared.add_sink(Sink::File { chunks: sender, needs_snapshot });
         Ok(())
     }
 
-    /// Listens at a path. Further copies of a program, and further nodes in it, add the process ID to it.
+    /// Starts accepting viewers on a socket. If another node is using `path`, the process ID is added to the file name.
     pub(crate) fn serve(&mut self, path: &Path) -> io::Result<()> {
         let shared = Arc::clone(&self.shared);
-        let socket = Socket::bind_free(path)?;
-        socket.accept(move |window| {
-            let (lines, inbox) = sync_channel::<Arc<[u8]>>(WAITING_FOR_WINDOW);
-            let watched = Arc::clone(&shared);
+        let socket = Socket::bind_with_fallback(path)?;
+        socket.accept(move |viewer| {
+            let (sender, receiver) = sync_channel(VIEWER_QUEUE_LEN);
+            let thread_shared = Arc::clone(&shared);
             thread::Builder::new()
                 .name("kadscope-window".to_owned())
-                .spawn(move || watch::send(&inbox, window, &watched.polls))?;
-            shared.add(Outlet { lines, is_full: None });
+                .spawn(move || forward_lines(&receiver, viewer, &thread_shared.monitor))?;
+            shared.add_sink(Sink::Viewer { chunks: sender });
             Ok(())
         })?;
         self.socket = Some(socket);
         Ok(())
     }
 
-    /// Returns whether there is no listener.
     pub(crate) fn is_empty(&self) -> bool {
-        self.shared.count.load(Relaxed) == 0
+        self.shared.sink_count.load(Ordering::Relaxed) == 0
     }
 
-    /// Returns whether a snapshot is needed.
     pub(crate) fn needs_snapshot(&self) -> bool {
-        self.shared.wants_snapshot.load(Relaxed) || self.behind_since.is_some_and(|since| since.elapsed() > AGAIN)
+        self.shared.snapshot_requested.load(Ordering::Relaxed)
+            || self.overflowed_at.is_some_and(|at| at.elapsed() > SNAPSHOT_RETRY_DELAY)
     }
 
-    /// Notes that the swarm's task polls. It is woken when a newcomer needs a snapshot.
-    pub(crate) fn polled(&self, cx: &Context<'_>) {
-        self.shared.polls.note(cx, !self.is_empty());
+    /// Records that the swarm was polled, and registers its task to be woken when a sink needs a snapshot.
+    pub(crate) fn on_poll(&self, cx: &Context<'_>) {
+        if !self.is_empty() {
+            self.shared.monitor.record_poll();
+        }
+        self.shared.monitor.register_waker(cx.waker());
     }
 
-    /// Sets the first line for windows that open while the program does not poll its swarm.
-    pub(crate) fn describe(&self, session: SessionInfo) {
-        self.shared.polls.describe(session);
+    /// Sets the session that is reported to sinks which open while the program is not polling its swarm.
+    pub(crate) fn set_session(&self, session: SessionInfo) {
+        self.shared.monitor.set_session(session);
     }
 
-    /// Begins the lines of the newcomers.
-    pub(crate) fn begin(&mut self, at: Timestamp, events: Vec<NodeEvent>) {
-        let Some(entries) = &self.entries else { return };
-        self.shared.wants_snapshot.store(false, Relaxed);
-        let is_sent = entries.try_send(Entry::Snapshot { at, events, for_all: self.behind_since.is_some() }).is_ok();
-        self.behind_since = (!is_sent).then(Instant::now);
+    /// Queues a snapshot for the sinks that need one.
+    pub(crate) fn send_snapshot(&mut self, at: Timestamp, events: Vec<NodeEvent>) {
+        let Some(sender) = &self.sender else { return };
+        self.shared.snapshot_requested.store(false, Ordering::Relaxed);
+
+        let audience = if self.overflowed_at.is_some() { Audience::All } else { Audience::Waiting };
+        self.overflowed_at = match sender.try_send(Message::Snapshot { at, events, audience }) {
+            Ok(()) => None,
+            Err(_) => Some(Instant::now()),
+        };
     }
 
-    pub(crate) fn write(&mut self, at: Timestamp, event: NodeEvent) {
-        if self.is_empty() || self.behind_since.is_some() {
+    /// Queues an event for all sinks. The event is dropped if there are none, or if the queue has overflowed.
+    pub(crate) fn send_event(&mut self, at: Timestamp, event: NodeEvent) {
+        if self.is_empty() || self.overflowed_at.is_some() {
             return;
         }
-        if let Some(entries) = &self.entries
-            && entries.try_send(Entry::Event(at, event)).is_err()
-        {
-            self.behind_since = Some(Instant::now());
+        let Some(sender) = &self.sender else { return };
+        if sender.try_send(Message::Event(at, event)).is_err() {
+            self.overflowed_at = Some(Instant::now());
         }
     }
 }
 
-impl Drop for Outlets {
-    /// Writes the rest.
+impl Drop for Sinks {
     fn drop(&mut self) {
-        self.entries = None;
-        if let Some(thread) = self.thread.take() {
-            let _ = thread.join(); // a panic has printed its message
+        // Join errors are ignored, because a thread that panicked has already printed its message.
+        self.sender = None;
+        if let Some(thread) = self.encoder_thread.take() {
+            let _ = thread.join();
         }
-        locked(&self.shared.newcomers).clear(); // so that their threads end, too
-        for thread in self.files.drain(..) {
+
+        // The encoder never saw these sinks. Their threads exit once their channels are closed.
+        lock(&self.shared.new_sinks).clear();
+        for thread in self.file_threads.drain(..) {
             let _ = thread.join();
         }
     }
 }
 
-/// Writes entries until there are no more.
-fn write(shared: &Shared, inbox: &Receiver<Entry>) {
-    let (mut outlets, mut lines, mut queries): (Vec<Outlet>, LineBuffer, Unfinished) = Default::default();
-    let send = |outlets: &mut Vec<Outlet>, lines: &mut LineBuffer| {
-        if lines.bytes().is_empty() {
-            return;
-        }
-        let (chunk, before): (Arc<[u8]>, usize) = (lines.bytes().into(), outlets.len());
-        outlets.retain(|outlet| outlet.send(Arc::clone(&chunk)));
-        shared.count.fetch_sub(before - outlets.len(), Relaxed);
-        lines.clear();
-    };
-    while let Ok(first) = inbox.recv() {
-        for entry in std::iter::once(first).chain(inbox.try_iter()) {
-            match entry {
-                Entry::Event(at, event) => queries.write(&mut lines, at, &event),
-                Entry::Snapshot { at, events, for_all } => {
-                    send(&mut outlets, &mut lines);
-                    let mut receivers = std::mem::take(&mut *locked(&shared.newcomers));
-                    if for_all || outlets.is_empty() {
-                        queries = Unfinished::default(); // the ends of some were not seen
-                    }
-                    let was_full =
-                        |outlet: &Outlet| outlet.is_full.as_ref().is_some_and(|full| full.swap(false, Relaxed));
-                    receivers.extend(outlets.extract_if(.., |outlet| was_full(outlet) || for_all));
-                    for event in &events {
-                        queries.write(&mut lines, at, event);
-                    }
-                    send(&mut receivers, &mut lines);
-                    outlets.append(&mut receivers);
+/// Encodes events as lines and distributes them to the sinks.
+struct Encoder {
+    shared: Arc<Shared>,
+    /// The sinks that receive the contents of `buffer`.
+    sinks: Vec<Sink>,
+    buffer: LineBuffer,
+    summarizer: QuerySummarizer,
+}
+
+impl Encoder {
+    fn new(shared: Arc<Shared>) -> Self {
+        Self { shared, sinks: Vec::new(), buffer: LineBuffer::default(), summarizer: QuerySummarizer::default() }
+    }
+
+    /// Processes messages until the channel is closed.
+    fn run(mut self, messages: &Receiver<Message>) {
+        while let Ok(first) = messages.recv() {
+            for message in iter::once(first).chain(messages.try_iter()) {
+                match message {
+                    Message::Event(at, event) => self.summarizer.encode(&mut self.buffer, at, &event),
+                    Message::Snapshot { at, events, audience } => self.send_snapshot(at, &events, audience),
+                }
+                if self.buffer.bytes().len() >= CHUNK_SIZE {
+                    self.flush();
                 }
             }
-            if lines.bytes().len() >= CHUNK {
-                send(&mut outlets, &mut lines);
+            self.flush();
+            thread::sleep(BATCH_INTERVAL);
+        }
+    }
+
+    fn send_snapshot(&mut self, at: Timestamp, events: &[NodeEvent], audience: Audience) {
+        self.flush();
+
+        let mut recipients = mem::take(&mut *lock(&self.shared.new_sinks));
+        if audience == Audience::All || self.sinks.is_empty() {
+            // Events were missed, so some of the tracked queries may have finished unnoticed.
+            self.summarizer = QuerySummarizer::default();
+        }
+
+        let mut up_to_date = Vec::new();
+        for sink in self.sinks.drain(..) {
+            if sink.take_snapshot_request() || audience == Audience::All {
+                recipients.push(sink);
+            } else {
+                up_to_date.push(sink);
             }
         }
-        send(&mut outlets, &mut lines);
-        thread::sleep(GATHER);
+
+        // The snapshot goes to its recipients only. The other sinks rejoin afterwards.
+        self.sinks = recipients;
+        for event in events {
+            self.summarizer.encode(&mut self.buffer, at, event);
+        }
+        self.flush();
+        self.sinks.splice(..0, up_to_date);
+    }
+
+    /// Sends the buffered lines as one chunk, and removes the sinks that do not accept it.
+    fn flush(&mut self) {
+        if self.buffer.bytes().is_empty() {
+            return;
+        }
+        let chunk: Arc<[u8]> = self.buffer.bytes().into();
+        self.buffer.clear();
+
+        let previous_count = self.sinks.len();
+        self.sinks.retain(|sink| sink.send(Arc::clone(&chunk)));
+        self.shared.sink_count.fetch_sub(previous_count - self.sinks.len(), Ordering::Relaxed);
     }
 }

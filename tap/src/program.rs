@@ -1,4 +1,4 @@
-//! What only another program with the tap reports: how it calls kad, and what it gets.
+//! Event payloads that describe how a program uses kad. Only programs that embed the tap report these.
 
 use std::time::Duration;
 
@@ -10,51 +10,52 @@ use super::{
 };
 
 crate::enum_with_words! {
-    /// Why a connected server of this node's DHT is not in the routing table.
+    /// The reason why a connected peer that serves this node's DHT is not in the routing table.
     pub enum Obstacle(word) as "a reason to be in no routing table" {
-        /// kad has no address of it: it connected to this node, and the program has added none.
+        /// kad has no address for the peer, because the connection is inbound and the program has not added one.
         NoAddress = "no_address",
-        /// With `BucketInserts::Manual`, the program adds peers itself.
+        /// The program uses `BucketInserts::Manual`, and has not added the peer.
         Manual = "manual",
     }
 }
 
-/// How the program started a query.
+/// The call with which the program started a query.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct QueryCall {
     pub query: QueryId,
-    /// kad's own number of the query, as its `QueryId` is printed.
+    /// kad's own `QueryId` for the query, as the program would print it.
     pub kad: String,
-    /// File and line of the call. `None` if it did not go through the tap's own methods.
+    /// The file and line of the call, or `None` if the call bypassed the tap's methods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<String>,
-    /// The quorum of a put as the program wrote it, such as `All`.
+    /// The quorum that the program passed to a put, such as `All`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum: Option<String>,
-    /// How many peers this quorum needs.
+    /// The number of peers that must acknowledge the put to reach the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needed: Option<usize>,
-    /// How long it had run before this report. Then nothing is known of its earlier requests and results.
+    /// How long the query had already been running, if it is part of a snapshot. Its earlier requests and results are
+    /// unknown in that case.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub ran: Option<Duration>,
 }
 
-/// What the program got from a query.
+/// The result that the program received for a query.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct QueryReturn {
     pub query: QueryId,
-    /// The variant of kad's error. `None` if kad reported success.
+    /// The name of kad's error variant, or `None` if the query succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// How long ago that was, if it was before this report.
+    /// How long ago the program received the result. This is zero unless the query is part of a snapshot.
     #[serde(default, with = "seconds", skip_serializing_if = "is_default")]
     pub ago: Duration,
-    /// How long the query ran, if its start was not reported at that time.
+    /// The duration of the query, if its start was not reported as it happened.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub took: Option<Duration>,
 }
 
-/// A change of the routing table before this report.
+/// A change to the routing table that happened before a snapshot was taken.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct EarlierChange {
     #[serde(with = "seconds")]

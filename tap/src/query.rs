@@ -1,13 +1,13 @@
-//! A query: its purpose, its cause and its outcome.
+//! Types that describe a query: its ID, kind, cause and outcome.
 
-use std::fmt;
+use std::{fmt, ops::AddAssign};
 
-use libp2p::PeerId;
+use libp2p::{PeerId, kad::QueryStats};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
-use super::field::{self, is_default, write_word, wrong};
+use super::field::{self, invalid_value, is_default, write_word};
 
-/// The number of a query in the session, in order of start; shown as `#7`.
+/// Identifies a query within a session. IDs increase in the order that queries start, and are displayed like `#7`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct QueryId(pub u64);
 
@@ -18,8 +18,9 @@ impl fmt::Display for QueryId {
 }
 
 crate::enum_with_words! {
-    /// The purpose of a query.
+    /// The operation that a query performs.
     pub enum Kind(word) as "a kind of query" {
+        /// Find the value of a key.
         Get = "get",
         /// Store a value at the closest peers.
         Put = "put",
@@ -29,41 +30,41 @@ crate::enum_with_words! {
         Providers = "providers",
         /// Find the peers closest to a key.
         Closest = "closest",
-        /// Find the peers closest to a key, and ask each of them for its value.
+        /// Find the peers closest to a key, and request the value from each of them.
         Copies = "copies",
-        /// Find the peers closest to a key, and ask each of them for its providers.
+        /// Find the peers closest to a key, and request the providers from each of them.
         ProviderCopies = "provider_copies",
         /// Look up this node's own ID, then refresh each farther bucket.
         Bootstrap = "bootstrap",
-        /// Store a record of this node again, on kad's timer.
+        /// Publish one of this node's own records again. kad does this periodically.
         Republish = "republish",
-        /// Copy a record held for other peers to the closest peers, on kad's timer.
+        /// Copy another publisher's record to the closest peers. kad does this periodically.
         Replicate = "replicate",
-        /// Announce again that this node provides a key, on kad's timer.
+        /// Announce again that this node provides a key. kad does this periodically.
         Reprovide = "reprovide",
     }
 }
 
 impl Kind {
-    /// Returns whether it sends a value or a provider record to the peers that its lookup finds.
+    /// Returns whether the query sends a value or a provider record to the peers that its lookup finds.
     #[must_use]
     pub fn stores(self) -> bool {
         matches!(self, Self::Put | Self::Provide | Self::Republish | Self::Replicate | Self::Reprovide)
     }
 
-    /// Returns whether it then asks each of the peers that its lookup finds for the key.
+    /// Returns whether the query follows its lookup with a request for the key to each peer that it found.
     #[must_use]
     pub fn asks_each(self) -> bool {
         matches!(self, Self::Copies | Self::ProviderCopies)
     }
 
-    /// Returns whether it sends a provider record, which has no response.
+    /// Returns whether the query sends a provider record. Peers do not acknowledge those.
     #[must_use]
     pub fn is_provide(self) -> bool {
         matches!(self, Self::Provide | Self::Reprovide)
     }
 
-    /// Returns whether kad starts such queries by itself, on its timers.
+    /// Returns whether kad starts queries of this kind by itself, on a timer.
     #[must_use]
     pub fn is_automatic(self) -> bool {
         matches!(self, Self::Bootstrap | Self::Republish | Self::Replicate | Self::Reprovide)
@@ -73,54 +74,87 @@ impl Kind {
 /// What started a query.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Cause {
-    /// The command with this number.
+    /// The command with the given ID started the query.
     Command(u64),
-    /// kad itself: bootstrap, republish, replicate.
+    /// kad started the query by itself, for example to bootstrap, republish or replicate.
     Automatic,
 }
 
 /// How a query ended.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, Default)]
 pub struct Outcome {
+    /// Whether the query ran into kad's query timeout.
     #[serde(default, skip_serializing_if = "is_default")]
     pub timed_out: bool,
-    /// Whether it ended while the node had no observer. Nothing else is known of it then.
+    /// Whether the query ended while nothing was observing the node. In that case, no further details are known.
     #[serde(default, skip_serializing_if = "is_default")]
     pub unseen: bool,
-    /// Whether it announced this node as a provider, but no peer that received the announcement can use it. Older
-    /// recordings lack it.
+    /// Whether the query announced this node as a provider, but none of the recipients can use the announcement. Older
+    /// recordings do not have this field.
     #[serde(rename = "unused", default, skip_serializing_if = "is_default")]
     pub is_unused: bool,
-    /// Peers that are now asked for the key one by one: to count copies, or because it is unclear whether they stored
-    /// the value.
+    /// The peers that will now be sent a direct request for the key, either to count copies or because it is unclear
+    /// whether they stored the value.
     #[serde(rename = "in_doubt", default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed: Vec<PeerId>,
-    /// The closest peers it found, closest first. Only `closest` reports them.
+    /// The peers that the query found, closest first. Only [`Kind::Closest`] queries report them.
     #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub closest: Vec<PeerId>,
 }
 
+/// The number of requests that a query has made, and how many of them have succeeded or failed.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct QueryCounts {
+    pub(crate) requests: u32,
+    pub(crate) successes: u32,
+    pub(crate) failures: u32,
+}
+
+impl AddAssign for QueryCounts {
+    fn add_assign(&mut self, other: Self) {
+        self.requests += other.requests;
+        self.successes += other.successes;
+        self.failures += other.failures;
+    }
+}
+
+impl From<&QueryStats> for QueryCounts {
+    fn from(stats: &QueryStats) -> Self {
+        Self { requests: stats.num_requests(), successes: stats.num_successes(), failures: stats.num_failures() }
+    }
+}
+
+/// Converts to the layout of [`QueryEnd::counts`](crate::QueryEnd::counts).
+impl From<QueryCounts> for [u32; 3] {
+    fn from(counts: QueryCounts) -> Self {
+        [counts.requests, counts.successes, counts.failures]
+    }
+}
+
 impl Serialize for Cause {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        match self {
-            Self::Command(n) => write_word(to, ["cause", "n"], "command", Some(n)),
-            Self::Automatic => write_word(to, ["cause", "n"], "automatic", None::<u64>),
-        }
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let (code, command_id) = match self {
+            Self::Command(command_id) => ("command", Some(command_id)),
+            Self::Automatic => ("automatic", None),
+        };
+        write_word(serializer, ["cause", "n"], code, command_id)
     }
 }
 
 impl<'de> Deserialize<'de> for Cause {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
         struct Fields {
             cause: String,
-            n: Option<u64>,
+            #[serde(rename = "n")]
+            command_id: Option<u64>,
         }
-        let Fields { cause, n } = Fields::deserialize(from)?;
-        match &*cause {
-            "command" => n.map(Self::Command).ok_or_else(|| D::Error::missing_field("n")),
+
+        let Fields { cause, command_id } = Fields::deserialize(deserializer)?;
+        match cause.as_str() {
+            "command" => command_id.map(Self::Command).ok_or_else(|| D::Error::missing_field("n")),
             "automatic" => Ok(Self::Automatic),
-            other => Err(wrong(other, "a cause of a query")),
+            other => Err(invalid_value(other, "a cause of a query")),
         }
     }
 }

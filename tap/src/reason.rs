@@ -1,6 +1,6 @@
-//! Converts libp2p's errors to a `Failure`. No other code inspects them.
+//! Classifies libp2p's errors as [`Failure`]s. No other module inspects those errors.
 
-use std::{collections::BTreeSet, error::Error, fmt, io, time::Duration};
+use std::{collections::BTreeSet, error::Error, fmt, io, iter, time::Duration};
 
 use libp2p::{
     Multiaddr, PeerId, TransportError,
@@ -14,14 +14,17 @@ use libp2p::{
 #[cfg(feature = "transports")]
 use libp2p::{dns, noise, quic};
 
-use crate::{Failure, Way, in_words};
+#[doc(hidden)]
+pub use crate::compat::{of_chain, of_closing, of_dial, of_request, unspoken};
+use crate::{Failure, Way, plain_error_message};
 
-/// An error of a transport that compares identities: this other peer responds at the address.
+/// The error that an identity-checking transport returns when the wrong peer responds at an address.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OtherPeer {
+    /// The peer that responded.
     pub found: PeerId,
-    /// Whether the address is one of this machine, which says nothing about a peer that also has other addresses: any
-    /// machine with Docker has 172.17.0.1.
+    /// Whether the address belongs to this machine. The mismatch then says nothing about a peer that also has other
+    /// addresses. For example, every machine that runs Docker has the address 172.17.0.1.
     pub is_here: bool,
 }
 
@@ -33,9 +36,9 @@ impl fmt::Display for OtherPeer {
 
 impl Error for OtherPeer {}
 
-/// Returns why a dial failed; of several addresses, at the one where it came furthest.
+/// Classifies a failed dial. If several addresses were tried, the attempt that got furthest decides.
 #[must_use]
-pub fn of_dial(error: &DialError) -> Failure {
+pub fn from_dial_error(error: &DialError) -> Failure {
     match error {
         DialError::LocalPeerId { .. } => Failure::Ourselves,
         DialError::NoAddresses => Failure::NoAddress,
@@ -43,37 +46,46 @@ pub fn of_dial(error: &DialError) -> Failure {
         DialError::Aborted => Failure::GivenUp,
         DialError::WrongPeerId { obtained, .. } => Failure::WrongIdentity(*obtained),
         DialError::Denied { .. } => Failure::Denied,
-        DialError::Transport(tried) => {
-            let is_telling = tried.iter().any(|(_, error)| !is_by_bystander(error));
-            let telling = tried.iter().filter(|(_, error)| !is_telling || !is_by_bystander(error));
-            furthest(telling.map(|(address, error)| of_transport(address, error)))
+        DialError::Transport(attempts) => {
+            // Attempts that reached an unrelated local program count only if there are no others.
+            let all_local = attempts.iter().all(|(_, error)| reached_other_local_peer(error));
+            let failures = attempts
+                .iter()
+                .filter(|(_, error)| all_local || !reached_other_local_peer(error))
+                .map(|(address, error)| from_transport_error(address, error));
+            most_informative(failures)
         }
     }
 }
 
-/// Returns whether a program on this machine took the place of the dialed peer.
-fn is_by_bystander(error: &TransportError<io::Error>) -> bool {
+/// Returns whether a program on this machine responded instead of the dialed peer.
+fn reached_other_local_peer(error: &TransportError<io::Error>) -> bool {
     let TransportError::Other(error) = error else { return false };
-    chain(error).any(|error| error.downcast_ref::<OtherPeer>().is_some_and(|other| other.is_here))
+    error_chain(error).any(|error| error.downcast_ref::<OtherPeer>().is_some_and(|other| other.is_here))
 }
 
-/// Returns the failure that came furthest: a refusal tells more than a missing route.
-fn furthest(failures: impl Iterator<Item = Failure>) -> Failure {
-    let (mut best, mut all_ways) = (None, BTreeSet::new());
+/// Picks the failure of the attempt that got furthest. A refused connection, for example, says more than a missing
+/// route. Unsupported addresses are reported only if no address could be tried.
+fn most_informative(failures: impl Iterator<Item = Failure>) -> Failure {
+    let mut best = None;
+    let mut unsupported_ways = BTreeSet::new();
     for failure in failures {
-        match failure {
-            Failure::NoTransport(ways) => all_ways.extend(ways),
-            failure if best.as_ref().is_none_or(|best| rank(best) < rank(&failure)) => best = Some(failure),
-            _ => {}
+        if let Failure::NoTransport(ways) = failure {
+            unsupported_ways.extend(ways);
+        } else if best.as_ref().is_none_or(|best| dial_progress(best) < dial_progress(&failure)) {
+            best = Some(failure);
         }
     }
-    best.unwrap_or_else(|| {
-        if all_ways.is_empty() { Failure::NoAddress } else { Failure::NoTransport(all_ways.into_iter().collect()) }
-    })
+
+    match best {
+        Some(failure) => failure,
+        None if unsupported_ways.is_empty() => Failure::NoAddress,
+        None => Failure::NoTransport(unsupported_ways.into_iter().collect()),
+    }
 }
 
-/// Returns how far a dial came before this failure: highest if the peer responded, lowest if there was nothing to dial.
-fn rank(failure: &Failure) -> u8 {
+/// Ranks how far a dial got. The rank is highest if a peer responded, and lowest if there was nothing to dial.
+fn dial_progress(failure: &Failure) -> u8 {
     match failure {
         Failure::WrongIdentity(_) | Failure::Ourselves | Failure::Twin | Failure::Denied => 9,
         Failure::NoProtocol | Failure::NotLibp2p | Failure::NoNoise => 8,
@@ -88,112 +100,112 @@ fn rank(failure: &Failure) -> u8 {
     }
 }
 
-/// Returns why a connection closed. `idle` is the time after which the swarm closes idle ones, if it is known.
+/// Classifies why a connection closed. `idle_timeout` is the swarm's idle connection timeout, if the caller knows it.
 #[must_use]
-pub fn of_closing(cause: Option<&ConnectionError>, idle: Option<Duration>) -> Failure {
+pub fn from_close_cause(cause: Option<&ConnectionError>, idle_timeout: Option<Duration>) -> Failure {
     match cause {
         None => Failure::ClosedHere,
-        Some(ConnectionError::KeepAliveTimeout) => idle.map_or(Failure::ClosedHere, Failure::Idle),
-        Some(ConnectionError::IO(error)) => match of_chain(error) {
-            silence @ (Failure::TimedOut | Failure::Unreachable) => silence,
+        Some(ConnectionError::KeepAliveTimeout) => idle_timeout.map_or(Failure::ClosedHere, Failure::Idle),
+        Some(ConnectionError::IO(error)) => match from_error_chain(error) {
+            failure @ (Failure::TimedOut | Failure::Unreachable) => failure,
             _ => Failure::ClosedThere,
         },
     }
 }
 
-/// Returns why a request failed. kad's error type is private. If it has no source, the response was of the wrong kind;
-/// otherwise the source is an error of the stream.
+/// Classifies a failed Kademlia request.
+///
+/// kad's error type is private, so its variants are told apart by their source. A stream error has one, and a response
+/// of the wrong kind does not.
 #[must_use]
-pub fn of_request(error: &dyn Error) -> Failure {
-    match error.source().map(of_chain) {
-        None => Failure::WrongMessage,
-        Some(Failure::Refused) => Failure::NoProtocol, // kad's error for an unsupported protocol
-        Some(failure) => failure,
+pub fn from_request_error(error: &dyn Error) -> Failure {
+    let Some(source) = error.source() else { return Failure::WrongMessage };
+    match from_error_chain(source) {
+        // kad reports an unsupported protocol as a refused connection.
+        Failure::Refused => Failure::NoProtocol,
+        failure => failure,
     }
 }
 
-/// Returns whether a request failed because its connection is closing, as streams of QUIC notice first.
+/// Returns whether a request failed because its connection is closing. QUIC streams notice this before the swarm does.
 #[must_use]
 pub fn is_closing(error: &dyn Error) -> bool {
-    let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotConnected;
-    error.source().is_some_and(|source| chain(source).any(|error| error.downcast_ref().is_some_and(is_gone)))
+    error.source().is_some_and(|source| io_error_kinds(source).any(|kind| kind == io::ErrorKind::NotConnected))
 }
 
-/// Returns whether a dial failed because another program uses the port that it was to leave from.
+/// Returns whether a dial failed because another program is using its source port.
 #[must_use]
 pub fn is_port_taken(error: &io::Error) -> bool {
-    let is_taken = |error: &io::Error| match error.kind() {
-        io::ErrorKind::PermissionDenied => cfg!(windows), // Windows returns this if a port may not be shared
-        kind => kind == io::ErrorKind::AddrInUse,
-    };
-    chain(error).any(|error| error.downcast_ref().is_some_and(is_taken))
+    io_error_kinds(error).any(|kind| match kind {
+        io::ErrorKind::AddrInUse => true,
+        // Windows denies access to a port that may not be shared.
+        io::ErrorKind::PermissionDenied => cfg!(windows),
+        _ => false,
+    })
 }
 
-fn of_transport(address: &Multiaddr, error: &TransportError<io::Error>) -> Failure {
-    match error {
-        TransportError::MultiaddrNotSupported(address) => unspoken(address),
-        TransportError::Other(error) => match of_chain(error) {
-            Failure::Reset | Failure::Closed => Failure::ClosedThere, // during the handshake
-            Failure::NoProtocol => Failure::NoNoise,                  // it supports none of the handshakes
-            Failure::Other(_) if chain(error).any(is_garbled) => Failure::NotLibp2p,
-            failure if is_link_local(address) && rank(&failure) <= rank(&Failure::TimedOut) => Failure::LinkLocal,
-            failure => failure,
-        },
+fn from_transport_error(address: &Multiaddr, error: &TransportError<io::Error>) -> Failure {
+    let error = match error {
+        TransportError::MultiaddrNotSupported(address) => return unsupported_address(address),
+        TransportError::Other(error) => error,
+    };
+
+    match from_error_chain(error) {
+        // The peer hung up during the handshake.
+        Failure::Reset | Failure::Closed => Failure::ClosedThere,
+        // The peer supports none of this node's handshake protocols.
+        Failure::NoProtocol => Failure::NoNoise,
+        Failure::Other(_) if io_error_kinds(error).any(|kind| kind == io::ErrorKind::InvalidData) => Failure::NotLibp2p,
+        failure if is_link_local(address) && dial_progress(&failure) <= dial_progress(&Failure::TimedOut) => {
+            Failure::LinkLocal
+        }
+        failure => failure,
     }
 }
 
 /// Returns the failure for an address that no transport supports.
 #[must_use]
-pub fn unspoken(address: &Multiaddr) -> Failure {
-    Failure::NoTransport(vec![Way::of(address)])
+pub fn unsupported_address(address: &Multiaddr) -> Failure {
+    Failure::NoTransport(vec![Way::from_address(address)])
 }
 
 fn is_link_local(address: &Multiaddr) -> bool {
     address.iter().any(|part| matches!(part, Protocol::Ip6(ip) if ip.is_unicast_link_local()))
 }
 
-/// Converts the first error in a chain that is known; if there is none, uses the text of the last error that has any.
-pub fn of_chain(error: &(dyn Error + 'static)) -> Failure {
-    let words = || chain(error).map(in_words).filter(|words| !words.is_empty()).last();
-    chain(error).find_map(of_one).unwrap_or_else(|| Failure::Other(words().unwrap_or_default()))
+/// Classifies an error by the outermost cause that is recognized. If none is, the result is [`Failure::Other`] with the
+/// innermost readable message.
+pub fn from_error_chain(error: &(dyn Error + 'static)) -> Failure {
+    if let Some(failure) = error_chain(error).find_map(classify) {
+        return failure;
+    }
+    let message = error_chain(error).map(plain_error_message).filter(|message| !message.is_empty()).last();
+    Failure::Other(message.unwrap_or_default())
 }
 
-/// Returns an error and all its sources.
-fn chain<'a>(outermost: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
-    std::iter::successors(Some(outermost), |&error| {
-        // the source of an `io::Error` that wraps an error is that error's source, not the error itself
-        let wrapped = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
-        wrapped.map(|inner| inner as _).or_else(|| error.source())
+/// Iterates over an error and all of its causes.
+fn error_chain<'a>(outermost: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    iter::successors(Some(outermost), |&error| {
+        // `io::Error::source` skips the wrapped error and returns that error's own source.
+        match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
+            Some(wrapped) => Some(wrapped),
+            None => error.source(),
+        }
     })
 }
 
-fn is_garbled(error: &(dyn Error + 'static)) -> bool {
-    error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::InvalidData)
+/// Iterates over the kinds of all I/O errors in an error's chain.
+fn io_error_kinds(error: &(dyn Error + 'static)) -> impl Iterator<Item = io::ErrorKind> {
+    error_chain(error).filter_map(|error| error.downcast_ref::<io::Error>()).map(io::Error::kind)
 }
 
-fn of_one(error: &(dyn Error + 'static)) -> Option<Failure> {
+/// Classifies one link of an error chain. Returns `None` if the decision should be left to its source.
+fn classify(error: &(dyn Error + 'static)) -> Option<Failure> {
     if let Some(other) = error.downcast_ref::<OtherPeer>() {
         return Some(Failure::WrongIdentity(other.found));
     }
     if let Some(error) = error.downcast_ref::<io::Error>() {
-        if let Some(most) = open_files(error) {
-            return Some(Failure::OpenFiles(most));
-        }
-        return match error.kind() {
-            io::ErrorKind::TimedOut => Some(Failure::TimedOut),
-            io::ErrorKind::ConnectionRefused => Some(Failure::Refused),
-            io::ErrorKind::HostUnreachable
-            | io::ErrorKind::NetworkUnreachable
-            | io::ErrorKind::NetworkDown
-            | io::ErrorKind::AddrNotAvailable => Some(Failure::Unreachable),
-            io::ErrorKind::PermissionDenied => Some(Failure::NotAllowed),
-            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Some(Failure::Reset),
-            io::ErrorKind::ConnectionAborted
-            | io::ErrorKind::BrokenPipe
-            | io::ErrorKind::NotConnected
-            | io::ErrorKind::WriteZero => Some(Failure::Closed), // quinn and yamux use these too
-            _ => None,
-        };
+        return classify_io(error);
     }
     if let Some(TransportTimeoutError::Timeout) = error.downcast_ref::<TransportTimeoutError<io::Error>>() {
         return Some(Failure::TimedOut);
@@ -202,71 +214,98 @@ fn of_one(error: &(dyn Error + 'static)) -> Option<Failure> {
         return Some(Failure::NoListener);
     }
     #[cfg(feature = "transports")]
-    if let Some(failure) = of_transports(error) {
+    if let Some(failure) = classify_optional_transport(error) {
         return Some(failure);
     }
-    match error.downcast_ref() {
-        Some(NegotiationError::Failed) => Some(Failure::NoProtocol),
-        Some(NegotiationError::ProtocolError(ProtocolError::IoError(_))) | None => None, // its source says more
-        Some(NegotiationError::ProtocolError(_)) => Some(Failure::NotLibp2p),
+    match error.downcast_ref()? {
+        NegotiationError::Failed => Some(Failure::NoProtocol),
+        NegotiationError::ProtocolError(ProtocolError::IoError(_)) => None,
+        NegotiationError::ProtocolError(_) => Some(Failure::NotLibp2p),
     }
 }
 
-/// Returns how many files this program may open, if it failed to open another.
+fn classify_io(error: &io::Error) -> Option<Failure> {
+    if let Some(limit) = exceeded_file_limit(error) {
+        return Some(Failure::OpenFiles(limit));
+    }
+    match error.kind() {
+        io::ErrorKind::TimedOut => Some(Failure::TimedOut),
+        io::ErrorKind::ConnectionRefused => Some(Failure::Refused),
+        io::ErrorKind::HostUnreachable
+        | io::ErrorKind::NetworkUnreachable
+        | io::ErrorKind::NetworkDown
+        | io::ErrorKind::AddrNotAvailable => Some(Failure::Unreachable),
+        io::ErrorKind::PermissionDenied => Some(Failure::NotAllowed),
+        io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => Some(Failure::Reset),
+        // quinn and yamux also use these kinds to report a closed connection.
+        io::ErrorKind::ConnectionAborted
+        | io::ErrorKind::BrokenPipe
+        | io::ErrorKind::NotConnected
+        | io::ErrorKind::WriteZero => Some(Failure::Closed),
+        _ => None,
+    }
+}
+
+/// Returns the process's limit on open files if reaching it is what caused `error`.
 #[cfg(unix)]
-fn open_files(error: &io::Error) -> Option<u64> {
+fn exceeded_file_limit(error: &io::Error) -> Option<u64> {
     use rustix::{
         io::Errno,
         process::{Resource, getrlimit},
     };
-    let is_limit = Errno::from_io_error(error) == Some(Errno::MFILE);
-    is_limit.then(|| getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
+
+    if Errno::from_io_error(error) != Some(Errno::MFILE) {
+        return None;
+    }
+    Some(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
 }
 
-/// Other systems have no such limit.
+/// Only Unix has a limit on open files.
 #[cfg(not(unix))]
-fn open_files(_: &io::Error) -> Option<u64> {
+fn exceeded_file_limit(_: &io::Error) -> Option<u64> {
     None
 }
 
-/// Returns what the errors of DNS, QUIC and Noise mean.
+/// Classifies the errors of DNS, QUIC and Noise, which are available only with the `transports` feature.
 #[cfg(feature = "transports")]
-fn of_transports(error: &(dyn Error + 'static)) -> Option<Failure> {
+fn classify_optional_transport(error: &(dyn Error + 'static)) -> Option<Failure> {
     if let Some(error) = error.downcast_ref::<dns::Error<io::Error>>() {
-        return of_dns(error);
+        return classify_dns(error);
     }
     if let Some(error) = error.downcast_ref::<quic::Error>() {
-        return of_quic(error);
+        return classify_quic(error);
     }
     match error.downcast_ref()? {
-        noise::Error::Io(error) if !is_garbled(error) => Some(of_chain(error)),
+        noise::Error::Io(error) if error.kind() != io::ErrorKind::InvalidData => Some(from_error_chain(error)),
         _ => Some(Failure::NotLibp2p),
     }
 }
 
 #[cfg(feature = "transports")]
-fn of_dns(error: &dns::Error<io::Error>) -> Option<Failure> {
+fn classify_dns(error: &dns::Error<io::Error>) -> Option<Failure> {
     match error {
-        dns::Error::MultiaddrNotSupported(address) => Some(unspoken(address)),
+        dns::Error::MultiaddrNotSupported(address) => Some(unsupported_address(address)),
         dns::Error::Dial(errors) => {
-            Some(furthest(errors.iter().map(|error| of_dns(error).unwrap_or_else(|| of_chain(error)))))
+            let failures = errors.iter().map(|error| classify_dns(error).unwrap_or_else(|| from_error_chain(error)));
+            Some(most_informative(failures))
         }
         dns::Error::ResolveError(error) if error.is_no_records_found() => Some(Failure::NoSuchName),
-        // for names without a suitable address, libp2p has only a message
+        // libp2p reports a name that has no suitable address with a plain message.
         dns::Error::ResolveError(error) if error.as_metrics_label() == "message" => Some(Failure::NoSuchName),
         dns::Error::ResolveError(_) => Some(Failure::NameServers),
         dns::Error::TooManyLookups => Some(Failure::NoSuchName),
-        dns::Error::Transport(_) => None, // its source is more specific
+        dns::Error::Transport(_) => None,
     }
 }
 
 #[cfg(feature = "transports")]
-fn of_quic(error: &quic::Error) -> Option<Failure> {
+fn classify_quic(error: &quic::Error) -> Option<Failure> {
     match error {
         quic::Error::HandshakeTimedOut => Some(Failure::TimedOut),
         quic::Error::Reach(_) => Some(Failure::Unreachable),
-        quic::Error::Connection(_) => Some(Failure::ClosedThere), // during the handshake; libp2p hides the reason
-        quic::Error::Io(error) => Some(of_chain(error)),
+        // The connection was closed during the handshake. libp2p does not expose the reason.
+        quic::Error::Connection(_) => Some(Failure::ClosedThere),
+        quic::Error::Io(error) => Some(from_error_chain(error)),
         _ => None,
     }
 }
@@ -282,22 +321,28 @@ mod tests {
 
     use super::*;
 
-    fn dial(error: io::Error) -> Failure {
-        let address: Multiaddr = "/ip4/127.0.0.1/tcp/1".parse().expect("a multiaddr");
-        of_dial(&DialError::Transport(vec![(address, TransportError::Other(error))]))
+    /// Classifies a dial of a single address that failed with `error`.
+    fn dial_failure(error: io::Error) -> Failure {
+        let address: Multiaddr = "/ip4/127.0.0.1/tcp/1".parse().expect("the address should be valid");
+        from_dial_error(&DialError::Transport(vec![(address, TransportError::Other(error))]))
     }
 
-    /// An error of kad's handler, whose real type is private.
-    #[derive(Debug)]
-    struct Query(Option<io::Error>);
+    /// Wraps an error the way a transport with a timeout does.
+    fn inside_timeout(error: io::Error) -> io::Error {
+        io::Error::other(TransportTimeoutError::Other(error))
+    }
 
-    impl fmt::Display for Query {
+    /// Stands in for the error type of kad's handler, which is private.
+    #[derive(Debug)]
+    struct HandlerError(Option<io::Error>);
+
+    impl fmt::Display for HandlerError {
         fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             f.write_str("a query failed")
         }
     }
 
-    impl Error for Query {
+    impl Error for HandlerError {
         fn source(&self) -> Option<&(dyn Error + 'static)> {
             self.0.as_ref().map(|error| error as _)
         }
@@ -305,56 +350,71 @@ mod tests {
 
     #[test]
     fn dial_failure_is_the_innermost_error() {
-        let wrapped = |error: io::Error| io::Error::other(TransportTimeoutError::Other(error));
-        for (error, failure) in [
-            (wrapped(io::ErrorKind::ConnectionRefused.into()), Failure::Refused),
-            (wrapped(io::ErrorKind::HostUnreachable.into()), Failure::Unreachable),
-            (wrapped(io::Error::other(MemoryTransportError::Unreachable)), Failure::NoListener),
+        for (error, expected) in [
+            (inside_timeout(io::ErrorKind::ConnectionRefused.into()), Failure::Refused),
+            (inside_timeout(io::ErrorKind::HostUnreachable.into()), Failure::Unreachable),
+            (inside_timeout(io::Error::other(MemoryTransportError::Unreachable)), Failure::NoListener),
             (io::Error::other(TransportTimeoutError::<io::Error>::Timeout), Failure::TimedOut),
-            (wrapped(io::Error::other(quic::Error::HandshakeTimedOut)), Failure::TimedOut),
-            (wrapped(io::Error::other(NegotiationError::Failed)), Failure::NoNoise),
+            (inside_timeout(io::Error::other(quic::Error::HandshakeTimedOut)), Failure::TimedOut),
+            (inside_timeout(io::Error::other(NegotiationError::Failed)), Failure::NoNoise),
             (
-                wrapped(io::Error::other(NegotiationError::from(io::Error::from(io::ErrorKind::ConnectionReset)))),
+                inside_timeout(io::Error::other(NegotiationError::from(io::Error::from(
+                    io::ErrorKind::ConnectionReset,
+                )))),
                 Failure::ClosedThere,
             ),
-            (wrapped(io::ErrorKind::UnexpectedEof.into()), Failure::ClosedThere),
-            (wrapped(io::Error::other("ate by a cat")), Failure::Other("ate by a cat".to_owned())),
+            (inside_timeout(io::ErrorKind::UnexpectedEof.into()), Failure::ClosedThere),
+            (inside_timeout(io::Error::other("ate by a cat")), Failure::Other("ate by a cat".to_owned())),
         ] {
-            assert_eq!(dial(error), failure);
+            assert_eq!(dial_failure(error), expected);
         }
-        let (peer, address) = (PeerId::random(), Multiaddr::empty());
-        assert_eq!(of_dial(&DialError::NoAddresses), Failure::NoAddress);
-        assert_eq!(of_dial(&DialError::Aborted), Failure::GivenUp);
-        assert_eq!(of_dial(&DialError::DialPeerConditionFalse(PeerCondition::NotDialing)), Failure::AlreadyDialed);
-        assert_eq!(of_dial(&DialError::Denied { cause: ConnectionDenied::new("full") }), Failure::Denied);
-        assert_eq!(of_dial(&DialError::LocalPeerId { address: address.clone() }), Failure::Ourselves);
+    }
+
+    #[test]
+    fn each_kind_of_dial_error_is_classified() {
+        let peer = PeerId::random();
+        let address = Multiaddr::empty();
+        assert_eq!(from_dial_error(&DialError::NoAddresses), Failure::NoAddress);
+        assert_eq!(from_dial_error(&DialError::Aborted), Failure::GivenUp);
         assert_eq!(
-            of_dial(&DialError::WrongPeerId { obtained: peer, address: address.clone() }),
+            from_dial_error(&DialError::DialPeerConditionFalse(PeerCondition::NotDialing)),
+            Failure::AlreadyDialed
+        );
+        assert_eq!(from_dial_error(&DialError::Denied { cause: ConnectionDenied::new("full") }), Failure::Denied);
+        assert_eq!(from_dial_error(&DialError::LocalPeerId { address: address.clone() }), Failure::Ourselves);
+        assert_eq!(
+            from_dial_error(&DialError::WrongPeerId { obtained: peer, address: address.clone() }),
             Failure::WrongIdentity(peer)
         );
-        let unspoken = TransportError::MultiaddrNotSupported(address.clone());
-        let nowhere = Failure::NoTransport(vec![Way::NoPlace]);
-        assert_eq!(of_dial(&DialError::Transport(vec![(address, unspoken)])), nowhere);
+
+        let unsupported = TransportError::MultiaddrNotSupported(address.clone());
+        let error = DialError::Transport(vec![(address, unsupported)]);
+        assert_eq!(from_dial_error(&error), Failure::NoTransport(vec![Way::NoPlace]));
     }
 
     #[test]
-    fn program_on_this_machine_says_little_about_peer_elsewhere() {
-        let at = |address: &str, error| (address.parse().expect("a multiaddr"), TransportError::Other(error));
+    fn wrong_peer_on_this_machine_counts_only_without_other_attempts() {
         let found = PeerId::random();
-        let other = |is_here| at("/ip4/172.17.0.1/tcp/1", io::Error::other(OtherPeer { found, is_here }));
-        let refused = || at("/ip4/10.0.0.1/tcp/1", io::ErrorKind::ConnectionRefused.into());
-        for (tried, failure) in [
-            (vec![other(true), refused()], Failure::Refused),
-            (vec![other(false), refused()], Failure::WrongIdentity(found)),
-            (vec![other(true)], Failure::WrongIdentity(found)),
+        let attempt = |address: &str, error| {
+            (address.parse().expect("the address should be valid"), TransportError::Other(error))
+        };
+        let wrong_peer = |other: OtherPeer| attempt("/ip4/172.17.0.1/tcp/1", io::Error::other(other));
+        let local = OtherPeer { found, is_here: true };
+        let remote = OtherPeer { found, is_here: false };
+        let refused = || attempt("/ip4/10.0.0.1/tcp/1", io::ErrorKind::ConnectionRefused.into());
+
+        for (attempts, expected) in [
+            (vec![wrong_peer(local), refused()], Failure::Refused),
+            (vec![wrong_peer(remote), refused()], Failure::WrongIdentity(found)),
+            (vec![wrong_peer(local)], Failure::WrongIdentity(found)),
         ] {
-            assert_eq!(of_dial(&DialError::Transport(tried)), failure);
+            assert_eq!(from_dial_error(&DialError::Transport(attempts)), expected);
         }
     }
 
     #[test]
-    fn request_failure_is_its_streams_or_responses() {
-        for (kind, failure) in [
+    fn request_error_is_classified_by_its_source() {
+        for (kind, expected) in [
             (io::ErrorKind::TimedOut, Failure::TimedOut),
             (io::ErrorKind::UnexpectedEof, Failure::Reset),
             (io::ErrorKind::ConnectionReset, Failure::Reset),
@@ -363,52 +423,56 @@ mod tests {
             (io::ErrorKind::WriteZero, Failure::Closed),
             (io::ErrorKind::ConnectionRefused, Failure::NoProtocol),
         ] {
-            assert_eq!(of_request(&Query(Some(kind.into()))), failure, "{kind:?}");
+            assert_eq!(from_request_error(&HandlerError(Some(kind.into()))), expected, "{kind:?}");
         }
-        assert_eq!(of_request(&Query(None)), Failure::WrongMessage);
+        assert_eq!(from_request_error(&HandlerError(None)), Failure::WrongMessage);
     }
 
     #[test]
-    fn close_reason_tells_which_side_closed() {
-        let closing = |cause| of_closing(cause, Some(Duration::from_secs(10)));
-        assert_eq!(closing(None), Failure::ClosedHere);
-        assert_eq!(closing(Some(&ConnectionError::KeepAliveTimeout)), Failure::Idle(Duration::from_secs(10)));
-        assert_eq!(closing(Some(&ConnectionError::IO(io::ErrorKind::BrokenPipe.into()))), Failure::ClosedThere);
+    fn close_cause_shows_which_side_closed() {
+        let idle_timeout = Duration::from_secs(10);
+        let close_failure = |cause| from_close_cause(cause, Some(idle_timeout));
+        let broken_pipe = ConnectionError::IO(io::ErrorKind::BrokenPipe.into());
+
+        assert_eq!(close_failure(None), Failure::ClosedHere);
+        assert_eq!(close_failure(Some(&ConnectionError::KeepAliveTimeout)), Failure::Idle(idle_timeout));
+        assert_eq!(close_failure(Some(&broken_pipe)), Failure::ClosedThere);
     }
 
-    /// All errors of libp2p that can be built here; the tests use them as failures of dials and of requests.
-    fn all_errors() -> Vec<io::Error> {
-        use std::io::ErrorKind as Kind;
+    /// Returns every I/O and libp2p error that can be constructed outside of libp2p.
+    fn sample_errors() -> Vec<io::Error> {
+        use std::io::ErrorKind;
+
         let kinds = [
-            Kind::NotFound,
-            Kind::PermissionDenied,
-            Kind::ConnectionRefused,
-            Kind::ConnectionReset,
-            Kind::HostUnreachable,
-            Kind::NetworkUnreachable,
-            Kind::ConnectionAborted,
-            Kind::NotConnected,
-            Kind::AddrInUse,
-            Kind::AddrNotAvailable,
-            Kind::NetworkDown,
-            Kind::BrokenPipe,
-            Kind::AlreadyExists,
-            Kind::WouldBlock,
-            Kind::InvalidInput,
-            Kind::InvalidData,
-            Kind::TimedOut,
-            Kind::WriteZero,
-            Kind::Interrupted,
-            Kind::Unsupported,
-            Kind::UnexpectedEof,
-            Kind::OutOfMemory,
-            Kind::Other,
+            ErrorKind::NotFound,
+            ErrorKind::PermissionDenied,
+            ErrorKind::ConnectionRefused,
+            ErrorKind::ConnectionReset,
+            ErrorKind::HostUnreachable,
+            ErrorKind::NetworkUnreachable,
+            ErrorKind::ConnectionAborted,
+            ErrorKind::NotConnected,
+            ErrorKind::AddrInUse,
+            ErrorKind::AddrNotAvailable,
+            ErrorKind::NetworkDown,
+            ErrorKind::BrokenPipe,
+            ErrorKind::AlreadyExists,
+            ErrorKind::WouldBlock,
+            ErrorKind::InvalidInput,
+            ErrorKind::InvalidData,
+            ErrorKind::TimedOut,
+            ErrorKind::WriteZero,
+            ErrorKind::Interrupted,
+            ErrorKind::Unsupported,
+            ErrorKind::UnexpectedEof,
+            ErrorKind::OutOfMemory,
+            ErrorKind::Other,
         ];
-        let address: Multiaddr = "/ip4/127.0.0.1/tcp/1/ws".parse().expect("a multiaddr");
-        let mut all: Vec<io::Error> = kinds.into_iter().map(io::Error::from).collect();
-        all.extend((1..134).map(io::Error::from_raw_os_error));
+        let address: Multiaddr = "/ip4/127.0.0.1/tcp/1/ws".parse().expect("the address should be valid");
+        let mut errors: Vec<io::Error> = kinds.into_iter().map(io::Error::from).collect();
+        errors.extend((1..134).map(io::Error::from_raw_os_error));
         let dns = |error: dns::Error<io::Error>| io::Error::other(error);
-        all.extend([
+        errors.extend([
             io::Error::other(TransportTimeoutError::<io::Error>::Timeout),
             io::Error::other(TransportTimeoutError::<io::Error>::TimerError(io::Error::other("no timer"))),
             io::Error::other(MemoryTransportError::Unreachable),
@@ -417,19 +481,19 @@ mod tests {
             io::Error::other(NegotiationError::ProtocolError(ProtocolError::InvalidMessage)),
             io::Error::other(NegotiationError::ProtocolError(ProtocolError::InvalidProtocol)),
             io::Error::other(NegotiationError::ProtocolError(ProtocolError::TooManyProtocols)),
-            io::Error::other(NegotiationError::ProtocolError(ProtocolError::IoError(Kind::UnexpectedEof.into()))),
+            io::Error::other(NegotiationError::ProtocolError(ProtocolError::IoError(ErrorKind::UnexpectedEof.into()))),
             io::Error::other(noise::Error::BadSignature),
             io::Error::other(noise::Error::UnexpectedKey),
             io::Error::other(noise::Error::InvalidLength),
             io::Error::other(noise::Error::AuthenticationFailed),
-            io::Error::other(noise::Error::Io(Kind::ConnectionReset.into())),
+            io::Error::other(noise::Error::Io(ErrorKind::ConnectionReset.into())),
             io::Error::other(quic::Error::HandshakeTimedOut),
             io::Error::other(quic::Error::NoActiveListenerForDialAsListener),
             io::Error::other(quic::Error::HolePunchInProgress(([127, 0, 0, 1], 1).into())),
-            io::Error::other(quic::Error::Io(Kind::NetworkUnreachable.into())),
+            io::Error::other(quic::Error::Io(ErrorKind::NetworkUnreachable.into())),
             dns(dns::Error::TooManyLookups),
             dns(dns::Error::MultiaddrNotSupported(address.clone())),
-            dns(dns::Error::Transport(Kind::ConnectionRefused.into())),
+            dns(dns::Error::Transport(ErrorKind::ConnectionRefused.into())),
             dns(dns::Error::ResolveError("No Matching Records Found".into())),
             dns(dns::Error::Dial(vec![
                 dns::Error::TooManyLookups,
@@ -438,27 +502,32 @@ mod tests {
             dns(dns::Error::Dial(Vec::new())),
             io::Error::other("Query { name: Name(\"x\"), query_type: A }"),
         ]);
-        all
+        errors
     }
 
     #[test]
     fn every_libp2p_error_has_readable_text() {
-        let address: Multiaddr = "/ip6/fe80::1/tcp/4001".parse().expect("a multiaddr");
-        let mut failures: Vec<Failure> = all_errors().into_iter().map(dial).collect();
-        failures.extend(all_errors().into_iter().map(|error| of_request(&Query(Some(error)))));
-        failures.extend(all_errors().iter().map(|error| of_chain(error)));
-        failures.extend(all_errors().into_iter().map(|error| {
-            let wrapped = io::Error::other(TransportTimeoutError::Other(error));
-            of_dial(&DialError::Transport(vec![(address.clone(), TransportError::Other(wrapped))]))
-        }));
+        let link_local_address: Multiaddr = "/ip6/fe80::1/tcp/4001".parse().expect("the address should be valid");
+        let mut failures: Vec<Failure> = sample_errors().into_iter().map(dial_failure).collect();
+        for error in sample_errors() {
+            failures.push(from_error_chain(&error));
+            failures.push(from_request_error(&HandlerError(Some(error))));
+        }
+        for error in sample_errors() {
+            let attempt = (link_local_address.clone(), TransportError::Other(inside_timeout(error)));
+            failures.push(from_dial_error(&DialError::Transport(vec![attempt])));
+        }
         failures.extend([
-            of_closing(Some(&ConnectionError::IO(io::ErrorKind::BrokenPipe.into())), None),
-            of_dial(&DialError::Transport(Vec::new())),
+            from_close_cause(Some(&ConnectionError::IO(io::ErrorKind::BrokenPipe.into())), None),
+            from_dial_error(&DialError::Transport(Vec::new())),
         ]);
+
         for failure in failures {
-            let said = failure.to_string();
-            let code = ["Error", "Some(", "None", "{", "}", "::", "os error", "\u{fffd}", "\n"];
-            assert!(!said.is_empty() && !code.iter().any(|part| said.contains(part)), "{failure:?}: {said}");
+            let message = failure.to_string();
+            assert!(!message.is_empty(), "{failure:?} has no message");
+            for marker in ["Error", "Some(", "None", "{", "}", "::", "os error", "\u{fffd}", "\n"] {
+                assert!(!message.contains(marker), "the message of {failure:?} contains {marker:?}: {message}");
+            }
         }
     }
 }

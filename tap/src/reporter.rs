@@ -1,4 +1,4 @@
-//! Converts the reports of the reader to events, for listeners: a file, and windows.
+//! Turns the reader's reports, and the events of kad and the swarm, into [`NodeEvent`]s for the sinks.
 
 mod held;
 mod passed;
@@ -11,6 +11,7 @@ use std::{
     io,
     panic::Location,
     pin::Pin,
+    sync::Arc,
     task::{Context, Poll},
     time::{Duration, Instant, SystemTime},
 };
@@ -24,58 +25,82 @@ use libp2p::{
 };
 
 use crate::{
-    Cause, Change, Counter, Direction, Key, Kind, Mode, NodeEvent, Obstacle, Outcome, Phase, Position, QueryCall,
-    QueryId, QueryIds, QueryReturn, Reply, Requests, RoutingChange, Rpc, RpcKind, Timestamp, Via,
-    handler::NewProtocols,
-    outlets::Outlets,
-    reader::{FromHandler, Reader, Report, queries::own_id, translate},
+    Cause, Change, Counter, Direction, Failure, Key, Kind, NodeEvent, Obstacle, Outcome, Phase, Position, QueryCall,
+    QueryEnd, QueryId, QueryIds, QueryReturn, Reply, Requests, RoutingChange, Rpc, RpcKind, Timestamp, Via,
+    handler::ProtocolUpdates,
+    lock,
+    outlets::Sinks,
+    query::QueryCounts,
+    reader::{FromHandler, Reader, Report, queries::infer_local_peer, translate},
     reason, stored,
     table::routing_table,
-    watch::locked,
 };
-use held::Held;
-use passed::Passed;
-use past::{Past, PastQuery};
+use held::RemovalDetector;
+use passed::FilteredRecords;
+use past::{FinishedQuery, History};
 
-/// How soon a changed routing table is reported. Changes often come in groups.
-const TABLE_DELAY: Duration = Duration::from_millis(200);
+/// How long to wait after a change before reporting the whole routing table. Changes tend to come in bursts.
+const TABLE_REPORT_DELAY: Duration = Duration::from_millis(200);
 
+/// Emits the events of a node, and keeps enough of its state to give a new sink a snapshot.
 pub(crate) struct Reporter {
-    pub(crate) outlets: Outlets,
+    pub(crate) sinks: Sinks,
     start: Instant,
-    started: SystemTime,
-    /// This node's peer ID, if it is known.
-    me: Option<PeerId>,
-    may_read_store: bool,
-    listening: ListenAddresses,
-    external: ExternalAddresses,
-    connected: HashMap<PeerId, (Direction, Multiaddr)>,
-    /// The connected servers of this node's DHT.
+    /// The wall-clock time at `start`.
+    start_time: SystemTime,
+    local_peer: Option<PeerId>,
+    can_read_store: bool,
+    listen_addresses: ListenAddresses,
+    external_addresses: ExternalAddresses,
+    /// The first connection to each connected peer.
+    connections: HashMap<PeerId, Connection>,
+    /// The connected peers that serve this node's DHT, each with the reason why it is not in the routing table.
     servers: HashMap<PeerId, Option<Obstacle>>,
-    /// What connected peers have reported by identify.
+    /// The protocols that connected peers have announced through identify.
     protocols: HashMap<PeerId, Vec<String>>,
-    pub(crate) new_protocols: NewProtocols,
-    /// The server that kad has just heard of and did not know, and whether kad ever added such a one by itself.
-    newcomer: Option<PeerId>,
-    has_inserted: bool,
-    held: Held,
-    numbers: QueryIds,
-    /// The running queries of which kad's events or the program's calls tell something.
-    running: HashMap<kad::QueryId, Running>,
-    past: Past,
-    passed: Passed,
-    /// Counted while there is a listener.
+    protocol_updates: ProtocolUpdates,
+    /// A server that kad has just discovered. The next poll checks whether kad added it to the routing table.
+    insertion_candidate: Option<PeerId>,
+    /// Whether kad has been seen adding a peer by itself, which rules out `BucketInserts::Manual`.
+    inserts_automatically: bool,
+    removal_detector: RemovalDetector,
+    filtered_records: FilteredRecords,
+    query_ids: QueryIds,
+    running_queries: HashMap<kad::QueryId, RunningQuery>,
+    history: History,
+    /// Requests are counted only while there is a sink.
     requests: Requests<Instant>,
-    /// Runs while a change of the routing table has not been reported.
-    table_due: Option<Pin<Box<Delay>>>,
+    /// This timer runs while the routing table has unreported changes.
+    table_timer: Option<Pin<Box<Delay>>>,
 }
 
-/// A running query, as far as it is known without its requests.
-struct Running {
+struct Connection {
+    direction: Direction,
+    address: Multiaddr,
+}
+
+impl Connection {
+    fn to_event(&self, peer: PeerId) -> NodeEvent {
+        NodeEvent::Connected { peer, direction: self.direction, address: self.address.clone() }
+    }
+}
+
+impl From<&ConnectedPoint> for Connection {
+    fn from(endpoint: &ConnectedPoint) -> Self {
+        let direction = match endpoint {
+            ConnectedPoint::Dialer { .. } => Direction::Out,
+            ConnectedPoint::Listener { .. } => Direction::In,
+        };
+        Self { direction, address: endpoint.get_remote_address().clone() }
+    }
+}
+
+/// What the program's calls and kad's public events reveal about a query. This is available even without a reader.
+struct RunningQuery {
     kind: Kind,
     key: Key,
-    /// kad's counts of the finished lookups of a bootstrap.
-    before: [u32; 3],
+    /// The totals of a bootstrap's finished lookups. kad restarts its counts at zero for each lookup.
+    earlier_counts: QueryCounts,
     call: Option<QueryCall>,
 }
 
@@ -83,132 +108,169 @@ impl Reporter {
     pub(crate) fn new() -> io::Result<Self> {
         let start = Instant::now();
         Ok(Self {
-            outlets: Outlets::new(start)?,
+            sinks: Sinks::new(start)?,
             start,
-            started: SystemTime::now(),
-            me: None,
-            may_read_store: false,
-            listening: ListenAddresses::default(),
-            external: ExternalAddresses::default(),
-            connected: HashMap::new(),
+            start_time: SystemTime::now(),
+            local_peer: None,
+            can_read_store: false,
+            listen_addresses: ListenAddresses::default(),
+            external_addresses: ExternalAddresses::default(),
+            connections: HashMap::new(),
             servers: HashMap::new(),
             protocols: HashMap::new(),
-            new_protocols: NewProtocols::default(),
-            newcomer: None,
-            has_inserted: false,
-            held: Held::default(),
-            numbers: QueryIds::new(Counter::default()),
-            running: HashMap::new(),
-            past: Past::default(),
-            passed: Passed::default(),
+            protocol_updates: ProtocolUpdates::default(),
+            insertion_candidate: None,
+            inserts_automatically: false,
+            removal_detector: RemovalDetector::default(),
+            filtered_records: FilteredRecords::default(),
+            query_ids: QueryIds::new(Counter::default()),
+            running_queries: HashMap::new(),
+            history: History::default(),
             requests: Requests::default(),
-            table_due: None,
+            table_timer: None,
         })
     }
 
-    /// Starts a reader for the first listener, and drops it after the last one. Reports the routing table some time after
-    /// a change.
+    /// Returns the map through which connection handlers report the protocols of their peers.
+    pub(crate) fn protocol_updates(&self) -> ProtocolUpdates {
+        Arc::clone(&self.protocol_updates)
+    }
+
+    /// Does the work that no event triggers. This also creates the reader when the first sink opens, and drops it when
+    /// the last sink closes.
     pub(crate) fn poll<S: RecordStore + Send + 'static>(
         &mut self,
-        me: Option<PeerId>,
-        may_read_store: bool,
+        local_peer: Option<PeerId>,
+        can_read_store: bool,
         kad: &mut kad::Behaviour<S>,
         reader: &mut Option<Reader>,
         cx: &mut Context<'_>,
     ) {
-        self.me = self.me.or(me).or_else(|| own_id(kad));
-        self.may_read_store = may_read_store;
-        self.outlets.polled(cx);
-        self.has_inserted |= self.newcomer.take().is_some_and(|peer| is_entry(kad, peer));
-        let new: Vec<_> =
-            locked(&self.new_protocols).drain().filter(|(peer, _)| self.connected.contains_key(peer)).collect();
-        for (peer, protocols) in new {
-            self.write(identified((&peer, &protocols)));
-            self.protocols.insert(peer, protocols);
-        }
-        for event in self.passed.stored(kad.store_mut()).into_iter().chain(self.held.gone(kad.store_mut())) {
-            self.write(event);
-        }
-        if self.outlets.needs_snapshot() {
-            let reader = reader.get_or_insert_with(|| Reader::of_running(self.me, kad));
-            self.report(kad, reader);
-        } else if reader.is_some() && self.outlets.is_empty() {
-            *reader = None;
-            (self.requests, self.held) = Default::default();
-        }
-        if let Some(due) = &mut self.table_due
-            && due.as_mut().poll(cx) == Poll::Ready(())
+        self.local_peer = self.local_peer.or(local_peer).or_else(|| infer_local_peer(kad));
+        self.can_read_store = can_read_store;
+        self.sinks.on_poll(cx);
+
+        if let Some(peer) = self.insertion_candidate.take()
+            && is_in_routing_table(kad, peer)
         {
-            self.table_due = None;
-            if let Some(me) = self.me {
-                self.write(NodeEvent::RoutingTable { buckets: routing_table(kad, &me) });
+            self.inserts_automatically = true;
+        }
+        self.report_protocol_updates();
+        self.report_store_changes(kad.store_mut());
+
+        if self.sinks.needs_snapshot() {
+            let reader = reader.get_or_insert_with(|| Reader::attach(self.local_peer, kad));
+            self.process_reports(kad, reader);
+        } else if reader.is_some() && self.sinks.is_empty() {
+            *reader = None;
+            self.requests = Requests::default();
+            self.removal_detector = RemovalDetector::default();
+        }
+
+        if let Some(timer) = &mut self.table_timer
+            && timer.as_mut().poll(cx) == Poll::Ready(())
+        {
+            self.table_timer = None;
+            if let Some(local_peer) = self.local_peer {
+                self.emit(NodeEvent::RoutingTable { buckets: routing_table(kad, &local_peer) });
             }
         }
     }
 
-    pub(crate) fn on_swarm_event(&mut self, event: &FromSwarm<'_>) {
-        self.listening.on_swarm_event(event);
-        if self.external.on_swarm_event(event) {
-            self.write(self.external_addresses());
+    fn report_protocol_updates(&mut self) {
+        let updates: Vec<_> = lock(&self.protocol_updates).drain().collect();
+        for (peer, protocols) in updates {
+            if self.connections.contains_key(&peer) {
+                self.emit(identified_event(peer, protocols.clone()));
+                self.protocols.insert(peer, protocols);
+            }
         }
+    }
+
+    /// Reports the changes to the store for which kad emits no event.
+    fn report_store_changes(&mut self, store: &impl RecordStore) {
+        let additions = self.filtered_records.take_stored(store);
+        let removals = self.removal_detector.take_removed(store);
+        for event in additions.into_iter().chain(removals) {
+            self.emit(event);
+        }
+    }
+
+    pub(crate) fn on_swarm_event(&mut self, event: &FromSwarm<'_>) {
+        self.listen_addresses.on_swarm_event(event);
+        let external_addresses_changed = self.external_addresses.on_swarm_event(event);
+        if external_addresses_changed {
+            self.emit(self.external_addresses_event());
+        }
+
         match event {
-            FromSwarm::NewListenAddr(new) => self.write(NodeEvent::Listening { address: new.addr.clone() }),
-            FromSwarm::ExpiredListenAddr(old) => self.write(NodeEvent::NotListening { address: old.addr.clone() }),
-            FromSwarm::ConnectionEstablished(opened) if opened.other_established == 0 => {
-                let (peer, address) = (opened.peer_id, opened.endpoint.get_remote_address().clone());
-                let direction = match opened.endpoint {
-                    ConnectedPoint::Dialer { .. } => Direction::Out,
-                    ConnectedPoint::Listener { .. } => Direction::In,
-                };
-                self.connected.insert(peer, (direction, address.clone()));
-                self.write(NodeEvent::Connected { peer, direction, address });
-                self.table_changed();
+            FromSwarm::NewListenAddr(new) => self.emit(NodeEvent::Listening { address: new.addr.clone() }),
+            FromSwarm::ExpiredListenAddr(old) => self.emit(NodeEvent::NotListening { address: old.addr.clone() }),
+            FromSwarm::ConnectionEstablished(established) if established.other_established == 0 => {
+                self.on_peer_connected(established.peer_id, established.endpoint.into());
             }
             FromSwarm::ConnectionClosed(closed) if closed.remaining_established == 0 => {
-                let (peer, failure) = (closed.peer_id, reason::of_closing(closed.cause, None));
-                let gone = NodeEvent::Disconnected { peer, failure };
-                self.past.on_closed([
-                    self.connected.remove(&peer).map(|(direction, address)| NodeEvent::Connected {
-                        peer,
-                        direction,
-                        address,
-                    }),
-                    self.protocols.remove(&peer).map(|protocols| identified((&peer, &protocols))),
-                    self.servers.remove(&peer).map(|obstacle| NodeEvent::Serving { peer, obstacle }),
-                    Some(gone.clone()),
-                ]);
-                self.write(gone);
-                self.table_changed();
+                self.on_peer_disconnected(closed.peer_id, reason::from_close_cause(closed.cause, None));
             }
             FromSwarm::DialFailure(_) => {
-                if let Some((peer, failure)) = translate::lost(event)
-                    && !self.connected.contains_key(&peer)
+                if let Some((peer, failure)) = translate::lost_peer(event)
+                    && !self.connections.contains_key(&peer)
                 {
-                    self.write(NodeEvent::DialFailed { peer, failure });
+                    self.emit(NodeEvent::DialFailed { peer, failure });
                 }
             }
             _ => {}
         }
     }
 
-    /// Reports at which addresses a peer is dialed.
+    fn on_peer_connected(&mut self, peer: PeerId, connection: Connection) {
+        self.emit(connection.to_event(peer));
+        self.connections.insert(peer, connection);
+        self.schedule_table_report();
+    }
+
+    fn on_peer_disconnected(&mut self, peer: PeerId, failure: Failure) {
+        let disconnected = NodeEvent::Disconnected { peer, failure };
+
+        let mut events = Vec::new();
+        if let Some(connection) = self.connections.remove(&peer) {
+            events.push(connection.to_event(peer));
+        }
+        if let Some(protocols) = self.protocols.remove(&peer) {
+            events.push(identified_event(peer, protocols));
+        }
+        if let Some(obstacle) = self.servers.remove(&peer) {
+            events.push(NodeEvent::Serving { peer, obstacle });
+        }
+        events.push(disconnected.clone());
+        self.history.add_closed_connection(events);
+
+        self.emit(disconnected);
+        self.schedule_table_report();
+    }
+
+    /// Reports the addresses at which a peer is being dialed.
     pub(crate) fn on_dial<'a>(&mut self, peer: PeerId, addresses: impl Iterator<Item = &'a Multiaddr>) {
-        if !self.outlets.is_empty() {
-            self.write(NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: addresses.cloned().collect() });
+        if !self.sinks.is_empty() {
+            self.emit(NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: addresses.cloned().collect() });
         }
     }
 
-    /// Notes if the own copy of a value has expired. kad drops it without a word when it is asked for.
-    pub(crate) fn before_get(&mut self, store: &impl RecordStore, key: &RecordKey) {
-        let expires = self.may_read_store.then(|| store.get(key)?.expires).flatten();
-        if let Some(at) = expires.filter(|at| *at <= Instant::now()) {
+    /// Reports the local copy of a record if it has expired. This must be called before kad looks up the key, because
+    /// kad then drops the record without an event.
+    pub(crate) fn report_if_expired(&mut self, store: &impl RecordStore, key: &RecordKey) {
+        if self.can_read_store
+            && let Some(record) = store.get(key)
+            && let Some(expires) = record.expires
+            && expires <= Instant::now()
+        {
             let key = Key::new(key.to_vec());
-            self.past.expired(key.clone(), at);
-            self.write(NodeEvent::CopyExpired { key, ago: at.elapsed() });
+            self.history.add_expired_record(key.clone(), expires);
+            self.emit(NodeEvent::CopyExpired { key, ago: expires.elapsed() });
         }
     }
 
-    /// Handles an event from a peer's handler before kad does.
+    /// Handles an event from a connection handler. This must be called before kad sees the event.
     pub(crate) fn on_handler_event<S: RecordStore + Send + 'static>(
         &mut self,
         kad: &mut kad::Behaviour<S>,
@@ -217,40 +279,63 @@ impl Reporter {
     ) {
         match event {
             FromHandler::ProtocolConfirmed { .. } => {
-                self.newcomer = (!self.has_inserted && !is_entry(kad, peer)).then_some(peer);
-                self.serves(peer, None);
+                let is_candidate = !self.inserts_automatically && !is_in_routing_table(kad, peer);
+                self.insertion_candidate = is_candidate.then_some(peer);
+                self.update_server(peer, None);
             }
-            FromHandler::GetRecord { key, .. } => self.before_get(kad.store_mut(), key),
-            FromHandler::ProtocolNotSupported { .. } => _ = self.servers.remove(&peer),
+            FromHandler::ProtocolNotSupported { .. } => {
+                self.servers.remove(&peer);
+            }
+            FromHandler::GetRecord { key, .. } => self.report_if_expired(kad.store_mut(), key),
             FromHandler::AddProvider { key, provider } if provider.node_id == peer => {
-                self.past.announced(key.clone(), peer);
+                self.history.add_announcement(key.clone(), peer);
             }
             _ => {}
         }
     }
 
-    fn serves(&mut self, peer: PeerId, obstacle: Option<Obstacle>) {
-        if self.servers.insert(peer, obstacle) != Some(obstacle) {
-            self.write(NodeEvent::Serving { peer, obstacle });
+    /// Records that `peer` serves this node's DHT. An event is emitted only if that is new or the obstacle has changed.
+    fn update_server(&mut self, peer: PeerId, obstacle: Option<Obstacle>) {
+        let previous = self.servers.insert(peer, obstacle);
+        if previous != Some(obstacle) {
+            self.emit(NodeEvent::Serving { peer, obstacle });
         }
     }
 
-    /// Notes which line of the program started a query.
-    pub(crate) fn called<S: RecordStore + Send + 'static>(
+    /// Records that the program started a query at `location` in its source code.
+    pub(crate) fn on_query_called<S: RecordStore + Send + 'static>(
         &mut self,
         kad: &kad::Behaviour<S>,
         id: kad::QueryId,
         quorum: Option<kad::Quorum>,
-        at: &'static Location<'static>,
+        location: &Location<'_>,
     ) {
         let Some(query) = kad.query(&id) else { return };
-        let (kind, key) = translate::purpose(query.info());
-        let (source, quorum) = (format!("{}:{}", at.file(), at.line()), quorum.map(|quorum| format!("{quorum:?}")));
-        let call = self.call(kad, id).map(|call| QueryCall { source: Some(source), quorum, ..call });
-        self.running.insert(id, Running { kind, key, before: [0; 3], call });
+        let (kind, key) = translate::kind_and_key(query.info());
+        let call = self.query_call(kad, id).map(|call| QueryCall {
+            source: Some(format!("{}:{}", location.file(), location.line())),
+            quorum: quorum.map(|quorum| format!("{quorum:?}")),
+            ..call
+        });
+        self.running_queries.insert(id, RunningQuery { kind, key, earlier_counts: QueryCounts::default(), call });
     }
 
-    /// Handles an event that the program is about to receive.
+    /// Describes how a query was started. The call site is missing if the program bypassed the tap's methods.
+    fn query_call<S: RecordStore + Send + 'static>(
+        &mut self,
+        kad: &kad::Behaviour<S>,
+        id: kad::QueryId,
+    ) -> Option<QueryCall> {
+        if let Some(RunningQuery { call: Some(call), .. }) = self.running_queries.get(&id) {
+            return Some(call.clone());
+        }
+
+        let needed = translate::required_acks(kad.query(&id)?.info());
+        let query = self.query_ids.get_or_assign(id);
+        Some(QueryCall { query, kad: id.to_string(), source: None, quorum: None, needed, ran: None })
+    }
+
+    /// Handles an event that kad is about to deliver to the program.
     pub(crate) fn on_kad_event<S: RecordStore + Send + 'static>(
         &mut self,
         kad: &mut kad::Behaviour<S>,
@@ -259,183 +344,225 @@ impl Reporter {
         match event {
             kad::Event::RoutingUpdated { peer, is_new_peer, addresses, old_peer, .. } => {
                 if *is_new_peer {
-                    if self.servers.contains_key(peer) {
-                        self.serves(*peer, None);
-                    }
-                    let addresses = addresses.iter().cloned().collect();
-                    self.write(NodeEvent::PeerDiscovered { peer: *peer, via: Via::Kad, addresses });
+                    self.on_new_table_entry(*peer, addresses);
                 }
-                let change = match (old_peer, is_new_peer) {
-                    (Some(old), _) => Change::Evicted(*old),
-                    (None, true) => Change::Inserted,
-                    (None, false) => Change::Updated,
+                let change = match old_peer {
+                    Some(evicted) => Change::Evicted(*evicted),
+                    None if *is_new_peer => Change::Inserted,
+                    None => Change::Updated,
                 };
-                self.routing(*peer, change);
+                self.on_routing_change(*peer, change);
             }
-            kad::Event::PendingRoutablePeer { peer, .. } => self.routing(*peer, Change::Pending),
-            // kad has one event for a full bucket, and for a program that adds the peers itself
-            kad::Event::RoutablePeer { peer, .. } if !self.has_inserted && has_room(kad, *peer) => {
-                self.serves(*peer, Some(Obstacle::Manual));
-            }
-            kad::Event::RoutablePeer { peer, .. } => self.routing(*peer, Change::Full),
-            kad::Event::UnroutablePeer { peer } => self.serves(*peer, Some(Obstacle::NoAddress)),
-            kad::Event::ModeChanged { new_mode } => self.write(NodeEvent::ModeChanged { mode: mode(*new_mode) }),
-            kad::Event::OutboundQueryProgressed { id, result, stats, step } => {
-                if !self.outlets.is_empty() {
-                    let found = self.numbers.of(*id).map(|query| translate::found(query, result));
-                    found.into_iter().flatten().for_each(|event| self.write(event));
+            kad::Event::PendingRoutablePeer { peer, .. } => self.on_routing_change(*peer, Change::Pending),
+            kad::Event::RoutablePeer { peer, .. } => {
+                // kad emits this event both when the bucket is full and when the program inserts peers manually.
+                if !self.inserts_automatically && bucket_has_free_slot(kad, *peer) {
+                    self.update_server(*peer, Some(Obstacle::Manual));
+                } else {
+                    self.on_routing_change(*peer, Change::Full);
                 }
-                self.progressed(*id, result, stats, step.last);
             }
-            kad::Event::InboundRequest { request } if self.may_read_store && !self.outlets.is_empty() => {
-                self.passed.note(request);
+            kad::Event::UnroutablePeer { peer } => self.update_server(*peer, Some(Obstacle::NoAddress)),
+            kad::Event::ModeChanged { new_mode } => {
+                self.emit(NodeEvent::ModeChanged { mode: translate::convert_mode(*new_mode) });
             }
-            kad::Event::InboundRequest { .. } => {}
+            kad::Event::OutboundQueryProgressed { id, result, stats, step } => {
+                if !self.sinks.is_empty()
+                    && let Some(query) = self.query_ids.get(*id)
+                {
+                    for event in translate::progress_events(query, result) {
+                        self.emit(event);
+                    }
+                }
+                self.update_query_history(*id, result, stats, step);
+            }
+            kad::Event::InboundRequest { request } => {
+                if self.can_read_store && !self.sinks.is_empty() {
+                    self.filtered_records.on_request(request);
+                }
+            }
         }
     }
 
-    /// Keeps what kad says about a query, for windows that open later.
-    fn progressed(&mut self, id: kad::QueryId, result: &QueryResult, stats: &kad::QueryStats, is_last: bool) {
-        let counts = translate::counts(stats);
-        let running = self.running.entry(id).or_insert_with(|| {
-            let (kind, key) = translate::purpose_of_result(result);
-            Running { kind, key, before: [0; 3], call: None }
+    fn on_new_table_entry(&mut self, peer: PeerId, addresses: &kad::Addresses) {
+        if self.servers.contains_key(&peer) {
+            self.update_server(peer, None);
+        }
+        self.emit(NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: addresses.iter().cloned().collect() });
+    }
+
+    fn on_routing_change(&mut self, peer: PeerId, change: Change) {
+        if let Some(local_peer) = self.local_peer {
+            let cpl = Position::from_peer(&local_peer).common_prefix(&Position::from_peer(&peer));
+            let change = RoutingChange { peer, cpl, change, cause: None };
+            self.history.add_routing_change(&change);
+            self.emit(NodeEvent::RoutingChanged(Box::new(change)));
+        }
+        self.schedule_table_report();
+    }
+
+    fn schedule_table_report(&mut self) {
+        if !self.sinks.is_empty() && self.table_timer.is_none() {
+            self.table_timer = Some(Box::pin(Delay::new(TABLE_REPORT_DELAY)));
+        }
+    }
+
+    /// Remembers kad's account of a query for viewers that attach later.
+    fn update_query_history(
+        &mut self,
+        id: kad::QueryId,
+        result: &QueryResult,
+        stats: &kad::QueryStats,
+        step: &kad::ProgressStep,
+    ) {
+        let mut running = self.running_queries.remove(&id).unwrap_or_else(|| {
+            let (kind, key) = translate::kind_and_key_from_result(result);
+            RunningQuery { kind, key, earlier_counts: QueryCounts::default(), call: None }
         });
-        if !is_last {
+
+        if !step.last {
             if running.kind == Kind::Bootstrap {
-                running.before = translate::sum(running.before, counts); // kad counts each of its lookups anew
+                running.earlier_counts += stats.into();
             }
+            self.running_queries.insert(id, running);
             return;
         }
-        if let Some(Running { kind, key, before, call }) = self.running.remove(&id) {
-            let (at, query, counts) = (Instant::now(), self.number(id), translate::sum(before, counts));
-            let (took, error) = (stats.duration().unwrap_or_default(), translate::error(result));
-            self.past.ended(PastQuery { at, query, kind, key, counts, took, error, call });
-        }
+
+        let mut counts = running.earlier_counts;
+        counts += stats.into();
+        self.history.add_finished_query(FinishedQuery {
+            finished_at: Instant::now(),
+            id: self.query_ids.get_or_assign(id),
+            kind: running.kind,
+            key: running.key,
+            counts,
+            duration: stats.duration().unwrap_or_default(),
+            error: translate::error_name(result),
+            call: running.call,
+        });
     }
 
-    /// Returns how the program started a query.
-    fn call<S: RecordStore + Send + 'static>(
+    /// Emits the events for the reader's reports, preceded by a snapshot if a sink needs one.
+    pub(crate) fn process_reports<S: RecordStore + Send + 'static>(
         &mut self,
-        kad: &kad::Behaviour<S>,
-        id: kad::QueryId,
-    ) -> Option<QueryCall> {
-        if let Some(Running { call: Some(call), .. }) = self.running.get(&id) {
-            return Some(call.clone());
-        }
-        let needed = translate::quorum(kad.query(&id)?.info());
-        Some(QueryCall { query: self.number(id), kad: id.to_string(), source: None, quorum: None, needed, ran: None })
-    }
+        kad: &mut kad::Behaviour<S>,
+        reader: &mut Reader,
+    ) {
+        let reports = reader.take_reports();
 
-    /// Reports what was read.
-    pub(crate) fn report<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>, reader: &mut Reader) {
-        let reports = reader.reports();
-        if self.outlets.needs_snapshot() {
-            self.me = self.me.or_else(|| own_id(kad));
-            let Some(me) = self.me else { return }; // the first line names this node, so it has to wait
-            let snapshot = self.snapshot(kad, me, reader, &reports);
+        if self.sinks.needs_snapshot() {
+            // A snapshot starts with the local peer ID, so nothing can be written until that is known.
+            self.local_peer = self.local_peer.or_else(|| infer_local_peer(kad));
+            let Some(local_peer) = self.local_peer else { return };
+
+            let snapshot = self.snapshot(kad, local_peer, reader, &reports);
             for event in &snapshot {
-                self.held.note(event);
+                self.removal_detector.on_event(event);
             }
-            self.outlets.begin(self.now(), snapshot);
+            self.sinks.send_snapshot(self.now(), snapshot);
         }
+
         for report in reports {
             match report {
-                Report::Started { id, kind, key, known } => {
-                    let query = self.number(id);
-                    let record_key = RecordKey::from(key.bytes().to_vec());
-                    self.write(NodeEvent::QueryStarted { query, kind, key, cause: cause(kind, query), known });
-                    if let Some(call) = self.call(kad, id) {
-                        self.write(NodeEvent::QueryCalled(Box::new(call)));
-                    }
-                    match kind {
-                        Kind::Put => self.stored(kad.store_mut(), &record_key, None),
-                        Kind::Provide => self.provided(kad.store_mut(), &record_key, self.me, None),
-                        _ => {}
-                    }
-                }
+                Report::Started { id, kind, key, known } => self.on_query_started(kad, id, kind, key, known),
                 Report::NextPhase(_) => {}
-                Report::Rpc { id, rpc } => self.message(kad.store_mut(), id, rpc),
-                Report::Ended(end) => {
-                    let Some(query) = self.numbers.of(end.id) else { continue };
-                    let [asked, answered, failed] = end.counts;
-                    if let Some(result) = &end.result {
-                        let error = translate::error(result).map(str::to_owned);
-                        let returned = QueryReturn { query, error, ago: Duration::ZERO, took: None };
-                        self.write(NodeEvent::QueryReturned(Box::new(returned)));
-                    }
-                    let outcome = Outcome {
-                        timed_out: end.result.as_ref().is_some_and(translate::is_timeout),
-                        closest: end.result.iter().flat_map(translate::closest).map(|peer| peer.peer_id).collect(),
-                        ..Outcome::default()
-                    };
-                    self.write(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
-                }
+                Report::Rpc { id, rpc } => self.on_rpc(kad.store_mut(), id, rpc),
+                Report::Ended(end) => self.on_query_ended(&end),
             }
         }
     }
 
-    fn message(&mut self, store: &impl RecordStore, id: Option<kad::QueryId>, mut rpc: Rpc) {
-        rpc.query = id.and_then(|id| self.numbers.of(id));
-        if id.is_some() && rpc.query.is_none() {
-            return; // of a query that began before the first listener
+    fn on_query_started<S: RecordStore + Send + 'static>(
+        &mut self,
+        kad: &mut kad::Behaviour<S>,
+        id: kad::QueryId,
+        kind: Kind,
+        key: Key,
+        initial_peers: Vec<PeerId>,
+    ) {
+        let query = self.query_ids.get_or_assign(id);
+        let record_key = RecordKey::new(&key.bytes());
+        self.emit(query_started_event(query, kind, key, initial_peers));
+        if let Some(call) = self.query_call(kad, id) {
+            self.emit(NodeEvent::QueryCalled(Box::new(call)));
         }
-        self.requests.note(&rpc, Instant::now());
-        let stored = match (&rpc.phase, rpc.reply, &rpc.key) {
-            (Phase::Asked { .. }, Some(Reply::Stored), Some(key)) => Some(RecordKey::from(key.bytes().to_vec())),
+
+        // kad stores a record locally before it publishes it.
+        if kind == Kind::Put {
+            self.report_stored_record(kad.store_mut(), &record_key, None);
+        } else if kind == Kind::Provide
+            && let Some(local_peer) = self.local_peer
+        {
+            self.report_stored_provider(kad.store_mut(), &record_key, local_peer, None);
+        }
+    }
+
+    fn on_query_ended(&mut self, end: &QueryEnd) {
+        let Some(query) = self.query_ids.get(end.id) else { return };
+
+        let mut outcome = Outcome::default();
+        if let Some(result) = &end.result {
+            let error = translate::error_name(result).map(str::to_owned);
+            let returned = QueryReturn { query, error, ago: Duration::ZERO, took: None };
+            self.emit(NodeEvent::QueryReturned(Box::new(returned)));
+
+            outcome.timed_out = translate::is_timeout(result);
+            outcome.closest = translate::closest_peers(result).iter().map(|peer| peer.peer_id).collect();
+        }
+
+        let [asked, answered, failed] = end.counts;
+        self.emit(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
+    }
+
+    fn on_rpc(&mut self, store: &impl RecordStore, kad_id: Option<kad::QueryId>, mut rpc: Rpc) {
+        rpc.query = kad_id.and_then(|id| self.query_ids.get(id));
+        if kad_id.is_some() && rpc.query.is_none() {
+            // The query started before the first sink opened.
+            return;
+        }
+        self.requests.record(&rpc, Instant::now());
+
+        let was_stored = matches!(rpc.phase, Phase::Asked { .. }) && rpc.reply == Some(Reply::Stored);
+        let stored_key = match &rpc.key {
+            Some(key) if was_stored => Some(RecordKey::new(&key.bytes())),
             _ => None,
         };
-        let (peer, kind) = (rpc.peer, rpc.kind);
-        self.write(NodeEvent::Rpc(rpc));
-        match stored {
-            Some(key) if kind == RpcKind::PutValue => self.stored(store, &key, Some(peer)),
-            Some(key) => self.provided(store, &key, Some(peer), Some(peer)),
-            None => {}
+        let Rpc { peer, kind, .. } = rpc;
+        self.emit(NodeEvent::Rpc(rpc));
+
+        let Some(key) = stored_key else { return };
+        if kind == RpcKind::PutValue {
+            self.report_stored_record(store, &key, Some(peer));
+        } else {
+            self.report_stored_provider(store, &key, peer, Some(peer));
         }
     }
 
-    /// Reports a value that the store has now.
-    fn stored(&mut self, store: &impl RecordStore, key: &RecordKey, from: Option<PeerId>) {
-        if self.may_read_store
+    fn report_stored_record(&mut self, store: &impl RecordStore, key: &RecordKey, sender: Option<PeerId>) {
+        if self.can_read_store
             && let Some(record) = store.get(key)
         {
-            self.write(NodeEvent::RecordStored(Box::new(stored::record(&record, from))));
+            self.emit(NodeEvent::RecordStored(Box::new(stored::from_record(&record, sender))));
         }
     }
 
-    /// Reports a provider that the store has now.
-    fn provided(&mut self, store: &impl RecordStore, key: &RecordKey, peer: Option<PeerId>, from: Option<PeerId>) {
-        if self.may_read_store
-            && let Some(event) = peer.and_then(|peer| provider_added(store, key, peer, from))
+    fn report_stored_provider(
+        &mut self,
+        store: &impl RecordStore,
+        key: &RecordKey,
+        provider: PeerId,
+        sender: Option<PeerId>,
+    ) {
+        if self.can_read_store
+            && let Some(event) = provider_added_event(store, key, provider, sender)
         {
-            self.write(event);
+            self.emit(event);
         }
     }
 
-    fn routing(&mut self, peer: PeerId, change: Change) {
-        if let Some(me) = self.me {
-            let cpl = Position::of_peer(&me).common_prefix(&Position::of_peer(&peer));
-            let change = RoutingChange { peer, cpl, change, cause: None };
-            self.past.changed(&change);
-            self.write(NodeEvent::RoutingChanged(Box::new(change)));
-        }
-        self.table_changed();
-    }
-
-    fn table_changed(&mut self) {
-        if !self.outlets.is_empty() {
-            self.table_due.get_or_insert_with(|| Box::pin(Delay::new(TABLE_DELAY)));
-        }
-    }
-
-    /// Returns the number of a query, and gives it one if it has none.
-    fn number(&mut self, id: kad::QueryId) -> QueryId {
-        self.numbers.of(id).unwrap_or_else(|| self.numbers.give(id))
-    }
-
-    fn write(&mut self, event: NodeEvent) {
-        self.held.note(&event);
-        self.outlets.write(self.now(), event);
+    fn emit(&mut self, event: NodeEvent) {
+        self.removal_detector.on_event(&event);
+        self.sinks.send_event(self.now(), event);
     }
 
     fn now(&self) -> Timestamp {
@@ -443,36 +570,36 @@ impl Reporter {
     }
 }
 
-/// Returns what started a query: the program, unless only kad starts queries of this kind.
-fn cause(kind: Kind, query: QueryId) -> Cause {
-    if kind.is_automatic() { Cause::Automatic } else { Cause::Command(query.0) }
+/// Builds the event for the start of a query. The query is attributed to the program, unless it is of a kind that kad
+/// starts by itself.
+fn query_started_event(query: QueryId, kind: Kind, key: Key, initial_peers: Vec<PeerId>) -> NodeEvent {
+    let cause = if kind.is_automatic() { Cause::Automatic } else { Cause::Command(query.0) };
+    NodeEvent::QueryStarted { query, kind, key, cause, known: initial_peers }
 }
 
-/// Returns the event for a peer's protocols. Only the program hears its agent and addresses.
-fn identified((peer, protocols): (&PeerId, &Vec<String>)) -> NodeEvent {
-    NodeEvent::Identified { peer: *peer, agent: String::new(), protocols: protocols.clone(), addresses: Vec::new() }
+/// Builds the event for a peer's protocols. The agent and the addresses are empty, because identify passes them only to
+/// the program.
+fn identified_event(peer: PeerId, protocols: Vec<String>) -> NodeEvent {
+    NodeEvent::Identified { peer, agent: String::new(), protocols, addresses: Vec::new() }
 }
 
-/// Returns the event for a provider of a key, if the store has its record.
-fn provider_added(store: &impl RecordStore, key: &RecordKey, peer: PeerId, from: Option<PeerId>) -> Option<NodeEvent> {
-    let record = store.providers(key).into_iter().find(|record| record.provider == peer)?;
-    Some(NodeEvent::ProviderAdded(Box::new(stored::provider(&record, from))))
+/// Builds the event for a provider record, or returns `None` if the record is not in the store.
+fn provider_added_event(
+    store: &impl RecordStore,
+    key: &RecordKey,
+    provider: PeerId,
+    sender: Option<PeerId>,
+) -> Option<NodeEvent> {
+    let record = store.providers(key).into_iter().find(|record| record.provider == provider)?;
+    Some(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, sender))))
 }
 
-fn is_entry<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, peer: PeerId) -> bool {
+fn is_in_routing_table<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, peer: PeerId) -> bool {
     kad.kbucket(peer).is_some_and(|bucket| bucket.iter().any(|entry| *entry.node.key.preimage() == peer))
 }
 
-/// Returns whether the bucket of a peer seems to have room. kad does not tell the size of its buckets.
-fn has_room<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, peer: PeerId) -> bool {
+/// Guesses whether the bucket for `peer` has a free slot. kad does not expose its bucket size, so this assumes the
+/// default.
+fn bucket_has_free_slot<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, peer: PeerId) -> bool {
     kad.kbucket(peer).is_none_or(|bucket| bucket.num_entries() < kad::K_VALUE.get() && !bucket.has_pending())
-}
-
-/// Converts kad's mode.
-#[must_use]
-pub fn mode(mode: kad::Mode) -> Mode {
-    match mode {
-        kad::Mode::Client => Mode::Client,
-        kad::Mode::Server => Mode::Server,
-    }
 }

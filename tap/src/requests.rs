@@ -1,4 +1,4 @@
-//! The requests that a node has sent and received: totals by kind, and the last incoming ones.
+//! Counts the requests that a node sends and receives, and keeps the most recent incoming ones.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -8,17 +8,20 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use super::{
     Direction, Key, Phase, Reply, Rpc, RpcKind,
     field::{self, seconds},
-    push_latest,
-    rpc::reply_if,
+    push_bounded,
+    rpc::deserialize_optional_reply,
 };
 
-/// Incoming requests to keep: more than a screen shows, and a few kilobytes for each of ten thousand nodes.
+/// The number of incoming requests that are kept. This is more than fits on a screen, yet takes only a few kilobytes
+/// per node, which matters in a network of ten thousand nodes.
 pub const MAX_LAST: usize = 32;
 
-/// The requests that a node has sent and received. `Time` is up to the owner.
+/// A summary of the requests that a node has sent and received. `Time` is the type of the requests' timestamps.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Requests<Time> {
+    /// The number of requests, indexed by [`direction_index`] and then by kind.
     totals: [[u64; RpcKind::ALL.len()]; 2],
+    /// The most recent incoming requests, oldest first.
     last: VecDeque<Request<Time>>,
 }
 
@@ -28,9 +31,9 @@ pub struct Request<Time> {
     pub at: Time,
     pub peer: PeerId,
     pub kind: RpcKind,
-    /// Some recordings lack it.
+    /// The requested key. Some recordings do not include it.
     pub key: Option<Key>,
-    /// Some recordings lack it.
+    /// This node's response. Some recordings do not include it.
     pub reply: Option<Reply>,
 }
 
@@ -41,63 +44,76 @@ impl<Time> Default for Requests<Time> {
 }
 
 impl<Time> Requests<Time> {
-    /// Counts a message if it is a request that was sent or received, and returns whether it is.
-    pub fn note(&mut self, rpc: &Rpc, at: Time) -> bool {
-        let Rpc { direction, kind, phase: Phase::Asked { .. }, peer, key, reply, .. } = rpc else { return false };
-        let total = &mut self.totals[row(*direction)][*kind as usize];
+    /// Builds a summary from the total for each direction and kind, and a list of incoming requests. Only the last
+    /// [`MAX_LAST`] requests are kept.
+    #[must_use]
+    pub fn from_parts(
+        total: impl Fn(Direction, RpcKind) -> u64,
+        recent: impl IntoIterator<Item = Request<Time>>,
+    ) -> Self {
+        let totals = [Direction::In, Direction::Out].map(|direction| RpcKind::ALL.map(|kind| total(direction, kind)));
+
+        let mut last: VecDeque<_> = recent.into_iter().collect();
+        let excess = last.len().saturating_sub(MAX_LAST);
+        last.drain(..excess);
+        Self { totals, last }
+    }
+
+    /// Counts `rpc` if it reports a request being sent or received. Returns whether it was counted.
+    pub fn record(&mut self, rpc: &Rpc, at: Time) -> bool {
+        if !matches!(rpc.phase, Phase::Asked { .. }) {
+            return false;
+        }
+
+        let total = &mut self.totals[direction_index(rpc.direction)][rpc.kind as usize];
         *total = total.saturating_add(1);
-        if *direction == Direction::In {
-            let request = Request { at, peer: *peer, kind: *kind, key: key.clone(), reply: *reply };
-            push_latest(&mut self.last, request, MAX_LAST);
+
+        if rpc.direction == Direction::In {
+            let request = Request { at, peer: rpc.peer, kind: rpc.kind, key: rpc.key.clone(), reply: rpc.reply };
+            push_bounded(&mut self.last, request, MAX_LAST);
         }
         true
     }
 
-    /// Returns how many requests of this kind were sent or received.
+    /// Returns the number of requests with the given direction and kind.
     #[must_use]
     pub fn total(&self, direction: Direction, kind: RpcKind) -> u64 {
-        self.totals[row(direction)][kind as usize]
+        self.totals[direction_index(direction)][kind as usize]
     }
 
-    /// Returns how many requests were received.
+    /// Returns the number of incoming requests of all kinds.
     #[must_use]
-    pub fn served(&self) -> u64 {
-        self.totals[row(Direction::In)].iter().fold(0, |sum, total| sum.saturating_add(*total))
+    pub fn total_received(&self) -> u64 {
+        self.totals[direction_index(Direction::In)].into_iter().fold(0, u64::saturating_add)
     }
 
-    /// Converts the times.
+    /// Returns a copy in which each timestamp has been passed through `convert`.
     #[must_use]
-    pub fn with_time<Other>(&self, time: impl Fn(&Time) -> Other) -> Requests<Other> {
-        let other = |request: &Request<Time>| Request {
-            at: time(&request.at),
+    pub fn map_time<Other>(&self, convert: impl Fn(&Time) -> Other) -> Requests<Other> {
+        let last = self.last.iter().map(|request| Request {
+            at: convert(&request.at),
             peer: request.peer,
             kind: request.kind,
             key: request.key.clone(),
             reply: request.reply,
-        };
-        Requests { totals: self.totals, last: self.last.iter().map(other).collect() }
+        });
+        Requests { totals: self.totals, last: last.collect() }
     }
 
-    /// Builds the log from totals and requests, of which it keeps the last [`MAX_LAST`].
-    #[must_use]
-    pub fn of(total: impl Fn(Direction, RpcKind) -> u64, last: impl IntoIterator<Item = Request<Time>>) -> Self {
-        let totals = [Direction::In, Direction::Out].map(|way| RpcKind::ALL.map(|kind| total(way, kind)));
-        let mut last: VecDeque<_> = last.into_iter().collect();
-        last.drain(..last.len().saturating_sub(MAX_LAST));
-        Self { totals, last }
-    }
-
-    /// Returns the last incoming requests, oldest first.
+    /// Returns the most recent incoming requests, oldest first.
     pub fn last(&self) -> impl Iterator<Item = &Request<Time>> {
         self.last.iter()
     }
 }
 
-fn row(direction: Direction) -> usize {
-    usize::from(direction == Direction::Out)
+fn direction_index(direction: Direction) -> usize {
+    match direction {
+        Direction::In => 0,
+        Direction::Out => 1,
+    }
 }
 
-/// Requests in a line, with a list of totals for each direction.
+/// The serialized form of [`Requests`]. The totals are listed in the order of [`RpcKind::ALL`].
 #[derive(Serialize, Deserialize)]
 struct RequestsFields {
     #[serde(default)]
@@ -108,6 +124,7 @@ struct RequestsFields {
     last: Vec<RequestFields>,
 }
 
+/// The serialized form of a [`Request`].
 #[derive(Serialize, Deserialize)]
 struct RequestFields {
     #[serde(with = "seconds")]
@@ -117,34 +134,44 @@ struct RequestFields {
     kind: RpcKind,
     #[serde(skip_serializing_if = "Option::is_none")]
     key: Option<Key>,
-    #[serde(flatten, deserialize_with = "reply_if")]
+    #[serde(flatten, deserialize_with = "deserialize_optional_reply")]
     reply: Option<Reply>,
 }
 
+impl From<Request<Duration>> for RequestFields {
+    fn from(request: Request<Duration>) -> Self {
+        Self { ago: request.at, peer: request.peer, kind: request.kind, key: request.key, reply: request.reply }
+    }
+}
+
+impl From<RequestFields> for Request<Duration> {
+    fn from(fields: RequestFields) -> Self {
+        Self { at: fields.ago, peer: fields.peer, kind: fields.kind, key: fields.key, reply: fields.reply }
+    }
+}
+
 impl Serialize for Requests<Duration> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let totals = |way| RpcKind::ALL.map(|kind| self.total(way, kind)).into();
-        let fields = |request: &Request<Duration>| {
-            let Request { at: ago, peer, kind, key, reply } = request.clone();
-            RequestFields { ago, peer, kind, key, reply }
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let fields = RequestsFields {
+            totals_in: self.totals[direction_index(Direction::In)].to_vec(),
+            totals_out: self.totals[direction_index(Direction::Out)].to_vec(),
+            last: self.last().cloned().map(RequestFields::from).collect(),
         };
-        let last = self.last().map(fields).collect();
-        RequestsFields { totals_in: totals(Direction::In), totals_out: totals(Direction::Out), last }.serialize(to)
+        fields.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Requests<Duration> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let RequestsFields { totals_in, totals_out, last } = RequestsFields::deserialize(from)?;
-        let total = |way, kind| {
-            let totals = if way == Direction::In { &totals_in } else { &totals_out };
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let RequestsFields { totals_in, totals_out, last } = RequestsFields::deserialize(deserializer)?;
+        let total = |direction, kind| {
+            let totals = match direction {
+                Direction::In => &totals_in,
+                Direction::Out => &totals_out,
+            };
             totals.get(kind as usize).copied().unwrap_or(0)
         };
-        let request = |fields| {
-            let RequestFields { ago: at, peer, kind, key, reply } = fields;
-            Request { at, peer, kind, key, reply }
-        };
-        Ok(Self::of(total, last.into_iter().map(request)))
+        Ok(Self::from_parts(total, last.into_iter().map(Request::from)))
     }
 }
 
@@ -152,21 +179,28 @@ impl<'de> Deserialize<'de> for Requests<Duration> {
 mod tests {
     use super::*;
 
+    fn rpc(direction: Direction, kind: RpcKind, phase: Phase) -> Rpc {
+        Rpc { direction, kind, phase, peer: PeerId::random(), key: None, query: None, late: false, reply: None }
+    }
+
     #[test]
-    fn all_requests_count_and_last_are_kept() {
+    fn counts_all_requests_and_keeps_the_most_recent() {
         let mut requests = Requests::default();
-        let mut note = |direction, kind, phase, at| {
-            let (peer, key, query, late, reply) = (PeerId::random(), None, None, false, None);
-            requests.note(&Rpc { direction, kind, phase, peer, key, query, late, reply }, at)
-        };
-        for at in 0..100 {
-            assert!(note(Direction::In, RpcKind::ALL[at % 5], Phase::Asked { after_dial: false }, at));
-            assert!(note(Direction::Out, RpcKind::GetValue, Phase::Asked { after_dial: true }, at));
-            assert!(!note(Direction::Out, RpcKind::GetValue, Phase::NotSent, at));
+        for time in 0..100 {
+            let received = rpc(Direction::In, RpcKind::ALL[time % 5], Phase::Asked { after_dial: false });
+            let sent = rpc(Direction::Out, RpcKind::GetValue, Phase::Asked { after_dial: true });
+            let dropped = rpc(Direction::Out, RpcKind::GetValue, Phase::NotSent);
+            assert!(requests.record(&received, time), "a received request should be counted");
+            assert!(requests.record(&sent, time), "a sent request should be counted");
+            assert!(!requests.record(&dropped, time), "a dropped request should not be counted");
         }
-        let total = |direction| RpcKind::ALL.map(|kind| requests.total(direction, kind));
-        assert_eq!((requests.served(), total(Direction::In)), (100, [20; 5]));
-        assert_eq!(total(Direction::Out), [0, 100, 0, 0, 0]);
-        assert!(requests.last().map(|request| request.at).eq(68..100));
+
+        let totals = |direction| RpcKind::ALL.map(|kind| requests.total(direction, kind));
+        assert_eq!(requests.total_received(), 100);
+        assert_eq!(totals(Direction::In), [20; 5]);
+        assert_eq!(totals(Direction::Out), [0, 100, 0, 0, 0]);
+
+        let kept_times: Vec<_> = requests.last().map(|request| request.at).collect();
+        assert_eq!(kept_times, (68..100).collect::<Vec<_>>());
     }
 }

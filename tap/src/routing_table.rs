@@ -1,34 +1,36 @@
-//! The routing table: buckets by common prefix length, and the changes in them.
+//! Types that describe the buckets of a routing table and the changes to them.
 
 use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
-use super::field::{self, write_word, wrong};
+use super::field::{self, invalid_value, write_word};
 
-/// Bits of the keyspace, and number of buckets.
+/// The number of bits in a position, which is also the number of buckets.
 pub const KEY_BITS: u16 = 256;
 
-/// The largest k: libp2p-kad uses at most 20 peers in responses, lookup seeds and bootstrap, whatever is configured.
+/// The largest usable k. Regardless of its configuration, libp2p-kad uses at most 20 peers in a response, to seed a
+/// lookup, and to bootstrap.
 pub const MAX_K: usize = 20;
 
-/// Returns kad's index of the bucket with this common prefix length: 255 is the farthest.
+/// Converts a common prefix length to kad's bucket index, in which 255 is the farthest bucket.
 #[must_use]
 pub fn kad_index(cpl: u16) -> u16 {
     (KEY_BITS - 1).saturating_sub(cpl)
 }
 
-/// A bucket that is not empty.
+/// A non-empty bucket of the routing table.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Bucket {
-    /// The common prefix length with this node's position, 0 to 255.
+    /// The number of leading bits that the entries share with this node's position, from 0 to 255.
     pub cpl: u16,
-    /// In kad's order: least recently connected first.
+    /// The peers in the bucket, least recently connected first.
     pub entries: Vec<Entry>,
-    /// Whether a peer is pending, which replaces the first entry if that does not respond.
+    /// Whether another peer is waiting to replace the first entry in case that entry does not respond.
     #[serde(default)]
     pub pending: bool,
 }
 
+/// A peer in a bucket.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Entry {
     #[serde(with = "field")]
@@ -40,24 +42,26 @@ pub struct Entry {
 /// What happened to a peer in the routing table.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
+    /// The peer was added to a free slot.
     Inserted,
-    /// Its bucket is full. It is added if the least recently connected peer does not respond.
+    /// The bucket is full. The peer will be added if the least recently connected entry does not respond.
     Pending,
-    /// Its bucket is full, and it was not added.
+    /// The bucket is full, so the peer was not added.
     Full,
-    /// It replaced this peer.
+    /// The peer was added in place of the given one.
     Evicted(PeerId),
+    /// The peer was removed.
     Removed,
-    /// It is unreachable, but stays in the table.
+    /// The peer became unreachable, but stays in the table.
     Lost,
-    /// It was unreachable, and is connected again.
+    /// The peer was unreachable and is connected again.
     Back,
-    /// Its addresses or its connection changed.
+    /// The peer's addresses or connection status changed.
     Updated,
 }
 
 impl Change {
-    /// Returns its code in the line format.
+    /// Returns the code that identifies this change in recordings.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -73,68 +77,70 @@ impl Change {
     }
 }
 
-/// A change in the routing table, or a peer that was not added.
+/// A change to the routing table, or an unsuccessful attempt to add a peer to it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RoutingChange {
     #[serde(with = "field")]
     pub peer: PeerId,
+    /// The common prefix length of the peer and this node, which identifies the bucket.
     pub cpl: u16,
     #[serde(flatten)]
     pub change: Change,
-    /// Older recordings lack it.
+    /// Older recordings do not have this field.
     #[serde(flatten)]
     pub cause: Option<ChangeCause>,
 }
 
 impl RoutingChange {
-    /// Returns the other peer involved: the evicted one, or the least recently connected one that was dialed.
+    /// Returns the second peer involved in the change, which is the entry that was either evicted or probed.
     #[must_use]
     pub fn other(&self) -> Option<PeerId> {
         match self.change {
-            Change::Evicted(left) => Some(left),
+            Change::Evicted(evicted) => Some(evicted),
             _ => self.cause.and_then(ChangeCause::oldest),
         }
     }
 }
 
-/// Why the routing table changed, or did not.
+/// The reason for a [`RoutingChange`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(tag = "cause", rename_all = "snake_case")]
 pub enum ChangeCause {
-    /// It connected to this node, and speaks its protocol.
+    /// The peer connected to this node and supports its Kademlia protocol.
     #[serde(rename = "came_to_us")]
     ItConnected,
-    /// This node connected to it to send a request.
+    /// This node connected to the peer in order to send a request.
     #[serde(rename = "we_asked")]
     WasDialed,
-    /// It announced itself by mDNS.
+    /// The peer announced itself over mDNS.
     Announced,
-    /// By a command, or an option at the start.
+    /// The user added the peer with a command or a command-line option.
     Added,
-    /// It was pending until a place became free.
+    /// The peer was pending, and a slot became free.
     Room,
-    /// Its bucket is full, and this least recently connected peer is being dialed.
+    /// The bucket is full, so the given least recently connected entry is being dialed.
     Probe(#[serde(with = "oldest")] PeerId),
-    /// This least recently connected peer responded and stays. Inferred: kad drops the pending peer without an event.
+    /// The given least recently connected entry responded and keeps its slot. This is inferred, because kad drops the
+    /// pending peer without an event.
     Answered(#[serde(with = "oldest")] PeerId),
-    /// Its bucket is full of connected peers.
+    /// The bucket is full of connected peers.
     AllConnected,
-    /// Its bucket is full, and it is not connected: only connected peers can be pending.
+    /// The bucket is full, and the peer cannot become pending because it is not connected.
     NotConnected,
-    /// Its bucket is full, and another peer is pending.
+    /// The bucket is full, and another peer is already pending.
     AnotherWaits,
-    /// The least recently connected peer did not respond.
+    /// The least recently connected entry did not respond.
     NoAnswer,
-    /// It no longer speaks this node's protocol.
+    /// The peer no longer supports this node's Kademlia protocol.
     NoServer,
-    /// By the command `forget`.
+    /// The user removed the peer with the `forget` command.
     Forgotten,
-    /// It can no longer be dialed, although another peer was reached.
+    /// The peer can no longer be dialed, even though another peer was reached.
     Stopped,
 }
 
 impl ChangeCause {
-    /// Returns one of each, with this peer in those that contain one.
+    /// Returns every variant, using `peer` for those that contain a peer ID.
     #[must_use]
     pub fn all(peer: PeerId) -> [Self; 14] {
         [
@@ -155,7 +161,7 @@ impl ChangeCause {
         ]
     }
 
-    /// Returns the least recently connected peer, if the cause contains it.
+    /// Returns the least recently connected entry of the bucket, if this cause refers to it.
     #[must_use]
     pub fn oldest(self) -> Option<PeerId> {
         match self {
@@ -166,36 +172,40 @@ impl ChangeCause {
 }
 
 impl Serialize for Change {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let replaced = if let Self::Evicted(replaced) = self { Some(field::As::<_>::new(replaced)) } else { None };
-        write_word(to, ["change", "replaced"], self.word(), replaced)
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let replaced = match self {
+            Self::Evicted(peer) => Some(field::As::<_>::new(peer)),
+            _ => None,
+        };
+        write_word(serializer, ["change", "replaced"], self.word(), replaced)
     }
 }
 
 impl<'de> Deserialize<'de> for Change {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
         struct Fields {
             change: String,
             #[serde(default, with = "field")]
             replaced: Option<PeerId>,
         }
-        let Fields { change, replaced } = Fields::deserialize(from)?;
-        Ok(match &*change {
-            "inserted" => Self::Inserted,
-            "pending" => Self::Pending,
-            "full" => Self::Full,
-            "evicted" => Self::Evicted(replaced.ok_or_else(|| D::Error::missing_field("replaced"))?),
-            "removed" => Self::Removed,
-            "lost" => Self::Lost,
-            "back" => Self::Back,
-            "updated" => Self::Updated,
-            other => return Err(wrong(other, "a change to a routing table")),
-        })
+
+        let Fields { change, replaced } = Fields::deserialize(deserializer)?;
+        match change.as_str() {
+            "inserted" => Ok(Self::Inserted),
+            "pending" => Ok(Self::Pending),
+            "full" => Ok(Self::Full),
+            "evicted" => replaced.map(Self::Evicted).ok_or_else(|| D::Error::missing_field("replaced")),
+            "removed" => Ok(Self::Removed),
+            "lost" => Ok(Self::Lost),
+            "back" => Ok(Self::Back),
+            "updated" => Ok(Self::Updated),
+            other => Err(invalid_value(other, "a change to a routing table")),
+        }
     }
 }
 
-/// The least recently connected peer, as a field with this name.
+/// A serde adapter that puts the peer ID of a [`ChangeCause`] into a field called `oldest`.
 mod oldest {
     use super::{Deserialize, Deserializer, PeerId, Serialize, Serializer, field};
 
@@ -205,11 +215,11 @@ mod oldest {
         oldest: PeerId,
     }
 
-    pub(super) fn serialize<S: Serializer>(oldest: &PeerId, to: S) -> Result<S::Ok, S::Error> {
-        Oldest { oldest: *oldest }.serialize(to)
+    pub(super) fn serialize<S: Serializer>(oldest: &PeerId, serializer: S) -> Result<S::Ok, S::Error> {
+        Oldest { oldest: *oldest }.serialize(serializer)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<PeerId, D::Error> {
-        Oldest::deserialize(from).map(|fields| fields.oldest)
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PeerId, D::Error> {
+        Oldest::deserialize(deserializer).map(|fields| fields.oldest)
     }
 }

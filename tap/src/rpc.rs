@@ -1,4 +1,4 @@
-//! A Kademlia message as the tap sees it: its peer, its key, and how far it got.
+//! Types that describe a Kademlia request and its progress.
 
 use std::borrow::Cow;
 
@@ -7,12 +7,12 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 use super::{
     Direction, Failure, Key, QueryId,
-    failure::failure_if,
-    field::{self, is_default, write_word, wrong},
+    failure::deserialize_optional_failure,
+    field::{self, invalid_value, is_default, write_word},
 };
 
 crate::enum_with_words! {
-    /// The messages of the libp2p kad-dht specification.
+    /// The message types defined by the libp2p kad-dht specification.
     pub enum RpcKind(word) as "a kind of message" {
         /// Requests the closest peers.
         FindNode = "FIND_NODE",
@@ -22,53 +22,56 @@ crate::enum_with_words! {
         PutValue = "PUT_VALUE",
         /// Requests providers and the closest peers.
         GetProviders = "GET_PROVIDERS",
-        /// Announces a provider. It has no response.
+        /// Announces a provider. This message has no response.
         AddProvider = "ADD_PROVIDER",
     }
 }
 
+/// The stage that a request has reached.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Phase {
-    /// A connection is being opened for it.
+    /// The request is waiting for a connection to be opened.
     Dialing,
     /// The request was sent or received.
     Asked {
-        /// Whether it was reported as `Dialing` before.
+        /// Whether the request was previously reported as [`Phase::Dialing`].
         after_dial: bool,
     },
     /// The response arrived.
     Answered {
         /// The closer peers and providers in the response.
         closer: Vec<PeerId>,
-        /// How many of them have no address that can be dialed.
+        /// The number of those peers that have no dialable address.
         unroutable: usize,
     },
-    Failed {
-        failure: Failure,
-    },
-    /// kad dropped it before sending it: the connection had closed.
+    /// The request failed.
+    Failed { failure: Failure },
+    /// kad dropped the request without sending it, because its connection had closed or was not open yet.
     NotSent,
 }
 
-/// This node's response to an incoming request.
+/// The outcome of a request at the node that handled it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Reply {
+    /// The response contained the value.
     Value,
+    /// The response contained this many providers.
     Providers(usize),
-    /// Closer peers, and nothing else.
+    /// The response contained this many closer peers, and nothing else.
     Closer(usize),
+    /// The record was stored.
     Stored,
-    /// None: the store refused the record.
+    /// The store rejected the record, and no response was sent.
     Refused,
-    /// Nothing was stored, even if the request was acknowledged: the record has expired, names this node as its
-    /// publisher, or names a provider other than the sender.
+    /// Nothing was stored, even if the request was acknowledged. This happens if the record has expired, names this
+    /// node as its publisher, or names a provider other than the sender.
     Ignored,
     /// kad passed the record on to the program, which decides whether to store it.
     Passed,
 }
 
 impl Reply {
-    /// Returns its code in the line format.
+    /// Returns the code that identifies this reply in recordings.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -91,19 +94,19 @@ impl Reply {
         }
     }
 
-    /// Returns the reply with this code.
+    /// Parses a code returned by [`word`](Self::word). `count` is ignored unless the reply lists peers.
     #[must_use]
-    pub fn of_word(word: &str, count: usize) -> Option<Self> {
-        Some(match word {
-            "value" => Self::Value,
-            "providers" => Self::Providers(count),
-            "closer" => Self::Closer(count),
-            "stored" => Self::Stored,
-            "refused" => Self::Refused,
-            "ignored" => Self::Ignored,
-            "passed" => Self::Passed,
-            _ => return None,
-        })
+    pub fn from_word(word: &str, count: usize) -> Option<Self> {
+        match word {
+            "value" => Some(Self::Value),
+            "providers" => Some(Self::Providers(count)),
+            "closer" => Some(Self::Closer(count)),
+            "stored" => Some(Self::Stored),
+            "refused" => Some(Self::Refused),
+            "ignored" => Some(Self::Ignored),
+            "passed" => Some(Self::Passed),
+            _ => None,
+        }
     }
 }
 
@@ -114,25 +117,25 @@ pub struct Rpc {
     pub kind: RpcKind,
     pub phase: Phase,
     pub peer: PeerId,
-    /// A response may lack the key of its request.
+    /// The requested key. It can be missing when a response is reported.
     pub key: Option<Key>,
-    /// This node's query that it belongs to; `None` for incoming and for direct requests.
+    /// The local query that made the request. This is `None` for incoming and direct requests.
     pub query: Option<QueryId>,
-    /// Whether it arrived after the end of its query.
+    /// Whether this happened after the query had ended.
     pub late: bool,
-    /// What the response contains: of this node to an incoming request, or of a peer that returned a value or providers.
-    /// Older recordings lack it.
+    /// For an incoming request, this is how the local node responded. For an outgoing request, it is set only if the
+    /// peer returned a value or providers. Older recordings do not have this field.
     pub reply: Option<Reply>,
 }
 
 impl Rpc {
-    /// Returns whether it belongs to a direct query of one peer.
+    /// Returns whether this is a direct request to a single peer, rather than part of a query.
     #[must_use]
-    pub fn is_asked(&self) -> bool {
+    pub fn is_direct(&self) -> bool {
         self.direction == Direction::Out && self.query.is_none()
     }
 
-    /// Returns whether it requests the peers closest to this one.
+    /// Returns whether this is a `FIND_NODE` request whose target is `peer`.
     #[must_use]
     pub fn is_about(&self, peer: &PeerId) -> bool {
         self.kind == RpcKind::FindNode && self.key.as_ref().is_some_and(|key| key.bytes() == peer.to_bytes())
@@ -140,13 +143,16 @@ impl Rpc {
 }
 
 impl Serialize for Reply {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        write_word(to, ["answer", "count"], self.word(), self.count())
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        write_word(serializer, ["answer", "count"], self.word(), self.count())
     }
 }
 
-/// Reads a reply. Older recordings lack it, and `None` is also one of a later version.
-pub(super) fn reply_if<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Reply>, D::Error> {
+/// Deserializes the flattened fields of a reply. Returns `None` if they are absent, as in older recordings, or if the
+/// code is from a later version.
+pub(super) fn deserialize_optional_reply<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Reply>, D::Error> {
     #[derive(Deserialize)]
     struct Fields<'a> {
         #[serde(borrow)]
@@ -154,11 +160,13 @@ pub(super) fn reply_if<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Repl
         #[serde(default)]
         count: usize,
     }
-    let Fields { answer, count } = Fields::deserialize(from)?;
-    Ok(answer.and_then(|answer| Reply::of_word(&answer, count)))
+
+    let Fields { answer, count } = Fields::deserialize(deserializer)?;
+    Ok(answer.and_then(|answer| Reply::from_word(&answer, count)))
 }
 
-/// A message in a line, which has the peer between the phase and its fields.
+/// The serialized form of an [`Rpc`]. [`Phase`] cannot simply be flattened, because the format puts `peer` between the
+/// name of the phase and its fields.
 #[derive(Serialize, Deserialize)]
 struct Line<'a> {
     direction: Direction,
@@ -179,42 +187,73 @@ struct Line<'a> {
     closer: Option<Vec<PeerId>>,
     #[serde(default, skip_serializing_if = "is_default")]
     unroutable: usize,
-    #[serde(flatten, deserialize_with = "failure_if")]
+    #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     failure: Option<Failure>,
-    #[serde(flatten, deserialize_with = "reply_if")]
+    #[serde(flatten, deserialize_with = "deserialize_optional_reply")]
     reply: Option<Reply>,
     #[serde(default, skip_serializing_if = "is_default")]
     late: bool,
 }
 
 impl Serialize for Rpc {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let Self { direction, kind, phase, peer, key, query, late, reply } = self.clone();
-        let (phase, after_dial, closer, unroutable, failure) = match phase {
-            Phase::Dialing => ("dialing", false, None, 0, None),
-            Phase::Asked { after_dial } => ("asked", after_dial, None, 0, None),
-            Phase::Answered { closer, unroutable } => ("answered", false, Some(closer), unroutable, None),
-            Phase::Failed { failure } => ("failed", false, None, 0, Some(failure)),
-            Phase::NotSent => ("not_sent", false, None, 0, None),
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let phase_name = match self.phase {
+            Phase::Dialing => "dialing",
+            Phase::Asked { .. } => "asked",
+            Phase::Answered { .. } => "answered",
+            Phase::Failed { .. } => "failed",
+            Phase::NotSent => "not_sent",
         };
-        let (phase, cause) = (phase.into(), self.is_asked().then_some("asked"));
-        Line { direction, kind, phase, peer, key, query, cause, after_dial, closer, unroutable, failure, reply, late }
-            .serialize(to)
+        let mut line = Line {
+            direction: self.direction,
+            kind: self.kind,
+            phase: phase_name.into(),
+            peer: self.peer,
+            key: self.key.clone(),
+            query: self.query,
+            cause: self.is_direct().then_some("asked"),
+            after_dial: false,
+            closer: None,
+            unroutable: 0,
+            failure: None,
+            reply: self.reply,
+            late: self.late,
+        };
+
+        match &self.phase {
+            Phase::Asked { after_dial } => line.after_dial = *after_dial,
+            Phase::Answered { closer, unroutable } => {
+                line.closer = Some(closer.clone());
+                line.unroutable = *unroutable;
+            }
+            Phase::Failed { failure } => line.failure = Some(failure.clone()),
+            Phase::Dialing | Phase::NotSent => {}
+        }
+        line.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Rpc {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let line = Line::deserialize(from)?;
-        let Line { direction, kind, peer, key, query, after_dial, closer, unroutable, failure, reply, late, .. } = line;
-        let phase = match &*line.phase {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let line = Line::deserialize(deserializer)?;
+        let phase = match line.phase.as_ref() {
             "dialing" => Phase::Dialing,
-            "asked" => Phase::Asked { after_dial },
-            "answered" => Phase::Answered { closer: closer.unwrap_or_default(), unroutable },
-            "failed" => Phase::Failed { failure: failure.ok_or_else(|| D::Error::missing_field("reason"))? },
+            "asked" => Phase::Asked { after_dial: line.after_dial },
+            "answered" => Phase::Answered { closer: line.closer.unwrap_or_default(), unroutable: line.unroutable },
+            "failed" => Phase::Failed { failure: line.failure.ok_or_else(|| D::Error::missing_field("reason"))? },
             "not_sent" => Phase::NotSent,
-            other => return Err(wrong(other, "a phase of a message")),
+            other => return Err(invalid_value(other, "a phase of a message")),
         };
-        Ok(Self { direction, kind, phase, peer, key, query, late, reply })
+
+        Ok(Self {
+            direction: line.direction,
+            kind: line.kind,
+            phase,
+            peer: line.peer,
+            key: line.key,
+            query: line.query,
+            late: line.late,
+            reply: line.reply,
+        })
     }
 }

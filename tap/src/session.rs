@@ -1,4 +1,4 @@
-//! What a node reports at its start, and the default settings.
+//! The description of a node that opens every session, and kad's default settings.
 
 use std::{
     fmt,
@@ -13,94 +13,89 @@ use super::{
     field::{self, is_default, seconds},
 };
 
-/// The protocol of IPFS, and of the classic kv-store programs.
+/// The default Kademlia protocol name. IPFS and the usual key-value store examples use it.
 pub const PROTOCOL: &str = "/ipfs/kad/1.0.0";
-/// Kademlia's default parallelism.
+/// The default number of parallel requests in a lookup.
 pub const ALPHA: usize = 3;
 
-/// kad's default TTL of records.
+/// kad's default time to live for records.
 pub const RECORD_TTL: Duration = Duration::from_secs(48 * 60 * 60);
 /// kad's default interval for republishing this node's records.
 pub const REPUBLISH: Duration = Duration::from_secs(22 * 60 * 60);
 
-/// What a node reports at its start.
+/// A node's identity and settings, which it reports at the start of a session.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct SessionInfo {
     #[serde(with = "field")]
     pub peer: PeerId,
-    /// The Kademlia protocol's name, e.g. `/ipfs/kad/1.0.0`.
+    /// The name of the Kademlia protocol, such as `/ipfs/kad/1.0.0`.
     pub protocol: String,
-    /// Bucket size and replication factor.
+    /// The bucket size, which is also the replication factor.
     pub k: usize,
-    /// How many peers a lookup queries in parallel.
+    /// The number of requests that a lookup sends in parallel.
     pub alpha: usize,
     pub mode: Mode,
-    /// Number of nodes, if the process runs a whole network of them; else 0.
+    /// The number of nodes in the demo network, or 0 if this node is not part of one.
     #[serde(default)]
     pub nodes: usize,
-    /// Whether mDNS looks for peers on the local network.
+    /// Whether the node discovers peers on the local network with mDNS.
     #[serde(default, skip_serializing_if = "is_default")]
     pub mdns: bool,
     /// Whether lookups use disjoint paths (S/Kademlia). kad does not report the paths.
     #[serde(default, skip_serializing_if = "is_default")]
     pub disjoint_paths: bool,
     /// How long other peers keep this node's records.
-    #[serde(default = "record_ttl", with = "seconds", skip_serializing_if = "is_record_ttl")]
+    #[serde(default = "default_record_ttl", with = "seconds", skip_serializing_if = "is_default_record_ttl")]
     pub record_ttl: Duration,
-    /// Republish interval of this node's records.
-    #[serde(default = "republish", with = "seconds", skip_serializing_if = "is_republish")]
+    /// How often this node republishes its records.
+    #[serde(default = "default_republish", with = "seconds", skip_serializing_if = "is_default_republish")]
     pub republish: Duration,
-    /// The program that the node is part of, if it is not kadscope.
+    /// The name of the program that runs the node, unless that is kadscope itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
-    /// The seed of the demo network, if the user gave it: it decides the peer ID of each node.
+    /// The seed of the demo network, if the user chose one. It determines the peer IDs of all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
-    /// How long the node had been running at this report. Older recordings lack it.
+    /// The node's uptime when this was reported. Older recordings do not have this field.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub up: Option<Duration>,
-    /// When the session started, by the wall clock, in whole milliseconds. All its timestamps count from here. The
-    /// recorder adds it, because the node does not know it.
+    /// The wall-clock time at which the session started, with millisecond precision. All timestamps in the session are
+    /// relative to it. kadscope's nodes do not know this time, so the recorder fills it in.
     #[serde(
         default,
         serialize_with = "field::serialize",
-        deserialize_with = "started",
+        deserialize_with = "deserialize_start_time",
         skip_serializing_if = "Option::is_none"
     )]
     pub started: Option<SystemTime>,
 }
 
-fn record_ttl() -> Duration {
+fn default_record_ttl() -> Duration {
     RECORD_TTL
 }
 
-fn is_record_ttl(time: &Duration) -> bool {
-    *time == RECORD_TTL
+fn is_default_record_ttl(ttl: &Duration) -> bool {
+    *ttl == RECORD_TTL
 }
 
-fn republish() -> Duration {
+fn default_republish() -> Duration {
     REPUBLISH
 }
 
-fn is_republish(time: &Duration) -> bool {
-    *time == REPUBLISH
+fn is_default_republish(interval: &Duration) -> bool {
+    *interval == REPUBLISH
 }
 
-/// Reads the start of a session; `None` if the text is not a time.
-fn started<'de, D: Deserializer<'de>>(from: D) -> Result<Option<SystemTime>, D::Error> {
-    String::deserialize(from).map(|text| field::time(&text))
+/// Deserializes the start time of a session. A string that is not a valid time becomes `None` rather than an error.
+fn deserialize_start_time<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<SystemTime>, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    Ok(field::parse_time(&text))
 }
 
 impl SessionInfo {
-    /// Returns whether the node belongs to a demo network.
+    /// Describes a standalone node in server mode, with kad's default settings and without mDNS.
     #[must_use]
-    pub fn is_demo(&self) -> bool {
-        self.nodes > 0
-    }
-
-    /// Returns the report of a server with kad's defaults, without mDNS or a demo network.
-    #[must_use]
-    pub fn of(peer: PeerId) -> Self {
+    pub fn new(peer: PeerId) -> Self {
         Self {
             peer,
             protocol: PROTOCOL.to_owned(),
@@ -118,13 +113,20 @@ impl SessionInfo {
             started: None,
         }
     }
+
+    /// Returns whether the node belongs to a demo network.
+    #[must_use]
+    pub fn is_demo(&self) -> bool {
+        self.nodes > 0
+    }
 }
 
 crate::enum_with_words! {
+    /// The role of a node in the DHT.
     pub enum Mode(word) as "a mode" {
-        /// Sends requests, but receives none, and is in no routing table.
+        /// The node sends requests but does not accept any, so other peers do not add it to their routing tables.
         Client = "client",
-        /// Sends and receives requests.
+        /// The node both sends and accepts requests.
         Server = "server",
     }
 }

@@ -1,10 +1,9 @@
-//! A socket that is a file, through which windows look at this process.
+//! The Unix domain socket through which viewers attach to this process.
 
 #[cfg(unix)]
 pub use unix::{Socket, Window};
-
 #[cfg(not(unix))]
-pub use elsewhere::{Socket, Window};
+pub use unsupported::{Socket, Window};
 
 #[cfg(unix)]
 mod unix {
@@ -17,8 +16,8 @@ mod unix {
         },
         path::{Path, PathBuf},
         sync::{
-            Arc, Mutex, PoisonError,
-            atomic::{AtomicBool, Ordering::Relaxed},
+            Arc, Mutex,
+            atomic::{AtomicBool, Ordering},
         },
         thread,
         time::Duration,
@@ -31,119 +30,164 @@ mod unix {
     };
     use socket2::{Domain, SockAddr, Type};
 
-    use crate::instances::{beside, further};
+    use crate::{
+        instances::{InstanceFile, find_instance_files, instance_paths},
+        lock,
+    };
 
-    /// The connection to a window.
+    /// The connection to a viewer.
     pub type Window = UnixStream;
 
-    /// Time between two attempts to accept a window, if the system refuses: it may have too many open files.
-    const AGAIN: Duration = Duration::from_secs(1);
-    /// Windows that may wait to be accepted.
-    const BACKLOG: i32 = 128;
-
-    /// Time between two looks whether the file is still there: programs that clean `/tmp` delete old ones.
+    /// How long to wait after failing to accept a viewer. The process may have run out of file descriptors.
+    const ACCEPT_RETRY_DELAY: Duration = Duration::from_secs(1);
+    /// The number of viewers that can wait to be accepted.
+    const LISTEN_BACKLOG: i32 = 128;
+    /// How often to check that the socket file still exists. Tools that clean up `/tmp` delete old files.
     const FILE_CHECK_INTERVAL: Timespec = Timespec { tv_sec: 1, tv_nsec: 0 };
 
-    /// A socket that only this user can connect to. Its file is removed at the end.
+    /// A listening socket that only the current user can connect to. Dropping it removes the socket file.
     pub struct Socket {
-        /// The path that the program chose. Its file may have another name.
-        chosen: PathBuf,
+        /// The path that the program asked for. The actual file may have the process ID appended.
+        requested_path: PathBuf,
         listener: UnixListener,
-        place: Arc<Mutex<Place>>,
-        is_over: Arc<AtomicBool>,
+        file: Arc<Mutex<SocketFile>>,
+        is_closed: Arc<AtomicBool>,
     }
 
-    /// Where a socket is.
-    struct Place {
+    /// The file that a socket is bound to.
+    struct SocketFile {
         path: PathBuf,
-        /// Device and inode of its file, which others may replace.
-        file: Option<(u64, u64)>,
+        /// The identity of the file when it was bound. It reveals whether another process has replaced the file.
+        id: Option<FileId>,
     }
 
-    impl Place {
-        fn of(path: PathBuf) -> Self {
-            Self { file: file_at(&path), path }
+    impl SocketFile {
+        fn new(path: PathBuf) -> Self {
+            Self { id: FileId::from_path(&path), path }
+        }
+
+        /// Binds a new socket if the file was deleted or replaced. Returns `None` if the file is intact, or if binding
+        /// fails.
+        fn rebind_if_lost(&mut self, requested_path: &Path) -> Option<UnixListener> {
+            match fs::symlink_metadata(&self.path) {
+                Ok(metadata) if self.id != Some(FileId::from(&metadata)) => {
+                    let (listener, file) = listen_on_instance_path(requested_path).ok()?;
+                    *self = file;
+                    Some(listener)
+                }
+                Err(error) if error.kind() == ErrorKind::NotFound => {
+                    let listener = listen(&self.path).ok()?;
+                    self.id = FileId::from_path(&self.path);
+                    Some(listener)
+                }
+                _ => None,
+            }
+        }
+    }
+
+    #[derive(Clone, Copy, PartialEq, Eq)]
+    struct FileId {
+        device: u64,
+        inode: u64,
+    }
+
+    impl FileId {
+        fn from_path(path: &Path) -> Option<Self> {
+            let metadata = fs::symlink_metadata(path).ok()?;
+            Some(Self::from(&metadata))
+        }
+    }
+
+    impl From<&fs::Metadata> for FileId {
+        fn from(metadata: &fs::Metadata) -> Self {
+            Self { device: metadata.dev(), inode: metadata.ino() }
         }
     }
 
     impl Socket {
-        /// Creates the socket. The file of a process that was killed is replaced.
+        /// Creates a socket at `path`. A stale socket file that a killed process left there is replaced.
         ///
         /// # Errors
-        /// Returns why there can be no socket; `AddrInUse` if another one is alive there.
+        /// Returns an error if the socket cannot be created. Its kind is `AddrInUse` if a live socket is at `path`.
         pub fn bind(path: &Path) -> io::Result<Self> {
-            Ok(Self::new(path, replace_stopped(path)?, Place::of(path.to_owned())))
+            let listener = listen_replacing_stale(path)?;
+            Ok(Self::new(path, listener, SocketFile::new(path.to_owned())))
         }
 
-        /// Creates the socket, under a name with the process ID if another one is alive at the path. Removes the files of
-        /// further copies that were killed.
-        pub(crate) fn bind_free(path: &Path) -> io::Result<Self> {
-            further(path).filter(|(copy, id)| is_killed(copy, *id)).for_each(|(copy, _)| _ = fs::remove_file(copy));
+        /// Like [`bind`](Self::bind), but falls back to a path with the process ID if `path` is in use. This also
+        /// removes the stale sockets of other instances.
+        pub(crate) fn bind_with_fallback(path: &Path) -> io::Result<Self> {
+            for file in find_instance_files(path) {
+                if is_stale_socket(&file) {
+                    let _ = fs::remove_file(&file.path);
+                }
+            }
+
             match Self::bind(path) {
                 Err(error) if error.kind() == ErrorKind::AddrInUse => {
-                    let (listener, place) = listen_beside(path)?;
-                    Ok(Self::new(path, listener, place))
+                    let (listener, file) = listen_on_instance_path(path)?;
+                    Ok(Self::new(path, listener, file))
                 }
-                bound => bound,
+                result => result,
             }
         }
 
-        fn new(chosen: &Path, listener: UnixListener, place: Place) -> Self {
-            Self { chosen: chosen.to_owned(), listener, place: Arc::new(Mutex::new(place)), is_over: Arc::default() }
+        fn new(requested_path: &Path, listener: UnixListener, file: SocketFile) -> Self {
+            Self {
+                requested_path: requested_path.to_owned(),
+                listener,
+                file: Arc::new(Mutex::new(file)),
+                is_closed: Arc::default(),
+            }
         }
 
-        /// Passes each window that connects to `welcome`, which runs on another thread. If the file of the socket is
-        /// deleted, it is created again. If another process has replaced it, as can happen when both start at the same
-        /// moment, the socket moves to a name with the process ID.
+        /// Starts a thread that accepts viewers and passes each connection to `on_connect`.
+        ///
+        /// If the socket file is deleted, it is created again. If another process replaces it, which can happen when
+        /// both start at the same time, this socket moves to a path with the process ID.
         ///
         /// # Errors
-        /// Returns why no thread can be started.
-        pub fn accept(&self, welcome: impl FnMut(Window) -> io::Result<()> + Send + 'static) -> io::Result<()> {
-            self.accept_and_report(welcome, |_| ())
+        /// Returns an error if the thread cannot be started.
+        pub fn accept(&self, on_connect: impl FnMut(Window) -> io::Result<()> + Send + 'static) -> io::Result<()> {
+            self.accept_and_report(on_connect, |_| ())
         }
 
-        /// Like [`accept`](Self::accept), and calls `on_new_file` with the path of each further file: that of a deleted
-        /// one, or the one that the socket moved to.
+        /// Like [`accept`](Self::accept), but also calls `on_new_file` with the socket's path whenever its file is
+        /// recreated or moved.
         ///
         /// # Errors
-        /// Returns why no thread can be started.
+        /// Returns an error if the thread cannot be started.
         pub fn accept_and_report(
             &self,
-            mut welcome: impl FnMut(Window) -> io::Result<()> + Send + 'static,
+            mut on_connect: impl FnMut(Window) -> io::Result<()> + Send + 'static,
             on_new_file: impl Fn(&Path) + Send + 'static,
         ) -> io::Result<()> {
-            let (mut listener, is_over) = (self.listener.try_clone()?, Arc::clone(&self.is_over));
-            let (chosen, place) = (self.chosen.clone(), Arc::clone(&self.place));
+            let mut listener = self.listener.try_clone()?;
+            let requested_path = self.requested_path.clone();
+            let file = Arc::clone(&self.file);
+            let is_closed = Arc::clone(&self.is_closed);
+
             thread::Builder::new().name("windows".to_owned()).spawn(move || {
-                while !is_over.load(Relaxed) {
-                    let waiting = poll(&mut [PollFd::new(&listener, PollFlags::IN)], Some(&FILE_CHECK_INTERVAL));
-                    if is_over.load(Relaxed) {
+                while !is_closed.load(Ordering::Relaxed) {
+                    let has_connection = wait_for_connection(&listener);
+                    if is_closed.load(Ordering::Relaxed) {
                         return;
                     }
-                    if waiting.is_ok_and(|count| count > 0) {
-                        let window = listener.accept().and_then(|(window, _)| welcome(window));
-                        if window.is_err_and(|error| error.kind() != ErrorKind::ConnectionAborted) {
-                            thread::sleep(AGAIN);
+                    if has_connection {
+                        let result = listener.accept().and_then(|(stream, _)| on_connect(stream));
+                        if result.is_err_and(|error| error.kind() != ErrorKind::ConnectionAborted) {
+                            thread::sleep(ACCEPT_RETRY_DELAY);
                         }
                     }
-                    let mut place = place.lock().unwrap_or_else(PoisonError::into_inner);
-                    if is_over.load(Relaxed) {
+
+                    // Checking again under the lock ensures that a file which `drop` has removed is not recreated.
+                    let mut file = lock(&file);
+                    if is_closed.load(Ordering::Relaxed) {
                         return;
                     }
-                    match fs::symlink_metadata(&place.path) {
-                        Ok(there) if place.file != Some(id_of(&there)) => {
-                            if let Ok(moved) = listen_beside(&chosen) {
-                                (listener, *place) = moved;
-                                on_new_file(&place.path);
-                            }
-                        }
-                        Err(error) if error.kind() == ErrorKind::NotFound => {
-                            if let Ok(new) = listen(&place.path) {
-                                (listener, place.file) = (new, file_at(&place.path));
-                                on_new_file(&place.path);
-                            }
-                        }
-                        _ => {}
+                    if let Some(new_listener) = file.rebind_if_lost(&requested_path) {
+                        listener = new_listener;
+                        on_new_file(&file.path);
                     }
                 }
             })?;
@@ -153,46 +197,59 @@ mod unix {
 
     impl Drop for Socket {
         fn drop(&mut self) {
-            let place = self.place.lock().unwrap_or_else(PoisonError::into_inner);
-            self.is_over.store(true, Relaxed);
-            if place.file.is_some() && place.file == file_at(&place.path) {
-                let _ = UnixStream::connect(&place.path); // wakes the thread that accepts windows
-                let _ = fs::remove_file(&place.path); // it may be gone
+            let file = lock(&self.file);
+            self.is_closed.store(true, Ordering::Relaxed);
+
+            let is_own_file = file.id.is_some() && file.id == FileId::from_path(&file.path);
+            if is_own_file {
+                // Connecting wakes the accepting thread, so that it exits promptly.
+                let _ = UnixStream::connect(&file.path);
+                let _ = fs::remove_file(&file.path);
             }
         }
     }
 
-    /// Listens at a path. The file of a process that was killed is replaced.
-    fn replace_stopped(path: &Path) -> io::Result<UnixListener> {
-        let in_use = |why| Err(io::Error::new(ErrorKind::AddrInUse, why));
-        match fs::symlink_metadata(path) {
-            Ok(there) if !there.file_type().is_socket() => {
-                return Err(io::Error::other("another file has this name"));
-            }
-            Ok(_) => match UnixStream::connect(path) {
-                Ok(_) => return in_use("another process listens there"),
-                Err(error) if error.kind() == ErrorKind::ConnectionRefused => fs::remove_file(path)?,
-                Err(_) => return in_use("another program's socket is there"), // such as one for datagrams
-            },
-            Err(_) => {}
+    /// Waits for up to [`FILE_CHECK_INTERVAL`], and returns whether a connection is ready to be accepted.
+    fn wait_for_connection(listener: &UnixListener) -> bool {
+        let mut poll_fds = [PollFd::new(listener, PollFlags::IN)];
+        poll(&mut poll_fds, Some(&FILE_CHECK_INTERVAL)).is_ok_and(|ready_count| ready_count > 0)
+    }
+
+    /// Listens on `path`, after removing a socket file there that nothing is listening on.
+    fn listen_replacing_stale(path: &Path) -> io::Result<UnixListener> {
+        let Ok(metadata) = fs::symlink_metadata(path) else { return listen(path) };
+        if !metadata.file_type().is_socket() {
+            return Err(io::Error::other("another file has this name"));
         }
-        listen(path)
+
+        match UnixStream::connect(path) {
+            Ok(_) => Err(io::Error::new(ErrorKind::AddrInUse, "another process listens there")),
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
+                fs::remove_file(path)?;
+                listen(path)
+            }
+            // The socket may be of another type, such as a datagram socket.
+            Err(_) => Err(io::Error::new(ErrorKind::AddrInUse, "another program's socket is there")),
+        }
     }
 
-    /// Returns whether a file is a socket that a process has left behind.
-    fn is_killed(path: &Path, id: i32) -> bool {
-        let is_socket = fs::symlink_metadata(path).is_ok_and(|file| file.file_type().is_socket());
-        let is_gone = Pid::from_raw(id).is_some_and(|id| test_kill_process(id) == Err(Errno::SRCH));
-        let is_refused = || UnixStream::connect(path).is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused);
-        is_socket && is_gone && is_refused()
+    /// Returns whether a file is a socket that was left behind by a process which no longer exists.
+    fn is_stale_socket(file: &InstanceFile) -> bool {
+        let is_socket = fs::symlink_metadata(&file.path).is_ok_and(|metadata| metadata.file_type().is_socket());
+        let has_exited = Pid::from_raw(file.pid).is_some_and(|pid| test_kill_process(pid) == Err(Errno::SRCH));
+        if !is_socket || !has_exited {
+            return false;
+        }
+        UnixStream::connect(&file.path).is_err_and(|error| error.kind() == ErrorKind::ConnectionRefused)
     }
 
-    /// Listens at the first free name beside a path.
-    fn listen_beside(path: &Path) -> io::Result<(UnixListener, Place)> {
-        for next in beside(path) {
-            match replace_stopped(&next) {
+    /// Listens on the first of the [`instance_paths`] that is not in use.
+    fn listen_on_instance_path(path: &Path) -> io::Result<(UnixListener, SocketFile)> {
+        for candidate in instance_paths(path) {
+            match listen_replacing_stale(&candidate) {
+                Ok(listener) => return Ok((listener, SocketFile::new(candidate))),
                 Err(error) if error.kind() == ErrorKind::AddrInUse => {}
-                listener => return Ok((listener?, Place::of(next))),
+                Err(error) => return Err(error),
             }
         }
         Err(ErrorKind::AddrInUse.into())
@@ -201,99 +258,128 @@ mod unix {
     fn listen(path: &Path) -> io::Result<UnixListener> {
         let socket = socket2::Socket::new(Domain::UNIX, Type::STREAM, None)?;
         socket.bind(&SockAddr::unix(path)?)?;
+        // Nobody can connect until `listen` is called, so restricting the permissions here leaves no gap.
         fs::set_permissions(path, Permissions::from_mode(0o600))?;
-        socket.listen(BACKLOG)?; // nobody can connect before
+        socket.listen(LISTEN_BACKLOG)?;
         Ok(socket.into())
-    }
-
-    /// Returns device and inode of a file.
-    fn file_at(path: &Path) -> Option<(u64, u64)> {
-        fs::symlink_metadata(path).ok().map(|file| id_of(&file))
-    }
-
-    fn id_of(file: &fs::Metadata) -> (u64, u64) {
-        (file.dev(), file.ino())
     }
 
     #[cfg(test)]
     mod tests {
-        use std::process::{self, Command};
+        use std::{
+            env,
+            process::{self, Command},
+        };
 
         use super::*;
 
-        #[test]
-        fn sockets_of_killed_copies_are_removed_and_no_others() {
-            let folder = std::env::temp_dir().join(format!("kadscope-killed-{}", process::id()));
-            fs::create_dir_all(&folder).expect("a folder");
-            let mut ended = Command::new("true").spawn().expect("it starts");
-            ended.wait().expect("it ends");
-            let (gone, other) = (ended.id(), process::id());
-            let of = |name: String| folder.join(name);
-            let killed = of(format!("socket.{gone}"));
-            drop(UnixListener::bind(&killed).expect("is free")); // its file stays
-            let alive = UnixListener::bind(of(format!("socket.{gone}1"))).expect("is free");
-            drop(UnixListener::bind(of(format!("socket.{other}"))).expect("is free"));
-            drop(UnixListener::bind(of(format!("other.{gone}"))).expect("is free"));
-            fs::write(of(format!("socket.{gone}2")), "notes").expect("is written");
-            let socket = Socket::bind_free(&of("socket".to_owned())).expect("is free");
-            assert!(!killed.exists());
-            assert_eq!(fs::read_dir(&folder).expect("is there").count(), 5);
-            drop((alive, socket));
-            fs::remove_dir_all(folder).expect("is there");
+        fn create_test_dir(name: &str) -> PathBuf {
+            let dir = env::temp_dir().join(format!("kadscope-{name}-{}", process::id()));
+            fs::create_dir_all(&dir).expect("failed to create the test directory");
+            dir
+        }
+
+        fn count_files(dir: &Path) -> usize {
+            fs::read_dir(dir).expect("failed to list the test directory").count()
+        }
+
+        fn bind(path: &Path) -> UnixListener {
+            UnixListener::bind(path).expect("failed to bind a socket")
+        }
+
+        /// Leaves a socket file behind that nothing is listening on.
+        fn create_dead_socket(path: &Path) {
+            drop(bind(path));
+        }
+
+        fn pid_of_exited_process() -> u32 {
+            let mut child = Command::new("true").spawn().expect("failed to run `true`");
+            child.wait().expect("failed to wait for `true`");
+            child.id()
         }
 
         #[test]
-        fn socket_moves_if_its_name_is_taken_or_its_file_replaced() {
-            let folder = std::env::temp_dir().join(format!("kadscope-socket-{}", process::id()));
-            fs::create_dir_all(&folder).expect("a folder");
-            let [path, other] = ["socket", "other"].map(|name| folder.join(name));
-            let beside = |number: &str| folder.join(format!("socket.{}{number}", process::id()));
-            let first = Socket::bind(&path).expect("is free");
-            let further = [(); 2].map(|()| Socket::bind_free(&path).expect("finds a name"));
-            assert!(["", "1"].iter().all(|number| UnixStream::connect(beside(number)).is_ok()));
+        fn only_stale_sockets_of_other_instances_are_removed() {
+            let dir = create_test_dir("killed");
+            let exited_pid = pid_of_exited_process();
+            let stale_path = dir.join(format!("socket.{exited_pid}"));
+            create_dead_socket(&stale_path);
 
-            first.accept(|_| Ok(())).expect("starts");
-            let _other = UnixListener::bind(&other).expect("is free");
-            fs::rename(&other, &path).expect("replaces it");
-            while UnixStream::connect(beside("2")).is_err() {
+            // These must be kept: a live socket, the socket of a running process, an unrelated socket and a plain file.
+            let live_listener = bind(&dir.join(format!("socket.{exited_pid}1")));
+            create_dead_socket(&dir.join(format!("socket.{}", process::id())));
+            create_dead_socket(&dir.join(format!("other.{exited_pid}")));
+            fs::write(dir.join(format!("socket.{exited_pid}2")), "notes").expect("failed to write a file");
+
+            let socket = Socket::bind_with_fallback(&dir.join("socket")).expect("failed to bind the socket");
+            assert!(!stale_path.exists(), "the stale socket was not removed");
+            assert_eq!(count_files(&dir), 5);
+
+            drop(live_listener);
+            drop(socket);
+            fs::remove_dir_all(dir).expect("failed to remove the test directory");
+        }
+
+        #[test]
+        fn socket_moves_if_its_path_is_taken_or_its_file_is_replaced() {
+            let dir = create_test_dir("socket");
+            let path = dir.join("socket");
+            let instance_path = |counter: &str| dir.join(format!("socket.{}{counter}", process::id()));
+
+            let first = Socket::bind(&path).expect("failed to bind the first socket");
+            let second = Socket::bind_with_fallback(&path).expect("failed to bind the second socket");
+            let third = Socket::bind_with_fallback(&path).expect("failed to bind the third socket");
+            UnixStream::connect(instance_path("")).expect("the second socket should be at PATH.PID");
+            UnixStream::connect(instance_path("1")).expect("the third socket should be at PATH.PID1");
+
+            // When another socket replaces its file, the first socket moves to the next free path.
+            first.accept(|_| Ok(())).expect("failed to start accepting");
+            let replacement_path = dir.join("other");
+            let _replacement = bind(&replacement_path);
+            fs::rename(&replacement_path, &path).expect("failed to replace the socket file");
+            while UnixStream::connect(instance_path("2")).is_err() {
                 thread::sleep(Duration::from_millis(10));
             }
-            drop((first, further));
-            assert!(UnixStream::connect(&path).is_ok(), "the other one stays");
-            assert_eq!(fs::read_dir(&folder).expect("is there").count(), 1);
-            fs::remove_dir_all(folder).expect("is there");
+
+            drop(first);
+            drop(second);
+            drop(third);
+            UnixStream::connect(&path).expect("the replacement should not have been removed");
+            assert_eq!(count_files(&dir), 1);
+            fs::remove_dir_all(dir).expect("failed to remove the test directory");
         }
     }
 }
 
 #[cfg(not(unix))]
-mod elsewhere {
+mod unsupported {
     use std::{io, net::TcpStream, path::Path};
 
+    /// A stand-in for the connection to a viewer. No connection is ever made on this platform.
     pub type Window = TcpStream;
 
-    /// This system has no sockets that are files.
+    /// A stand-in for platforms without Unix domain sockets.
     pub struct Socket;
 
     impl Socket {
         /// # Errors
-        /// Always.
+        /// Always returns an error on this platform.
         pub fn bind(_: &Path) -> io::Result<Self> {
             Err(io::Error::other("this system has no such sockets: record to a file, and use `kadscope attach FILE`"))
         }
 
-        pub(crate) fn bind_free(path: &Path) -> io::Result<Self> {
+        pub(crate) fn bind_with_fallback(path: &Path) -> io::Result<Self> {
             Self::bind(path)
         }
 
         /// # Errors
-        /// Never.
+        /// Never returns an error on this platform.
         pub fn accept(&self, _: impl FnMut(Window) -> io::Result<()> + Send + 'static) -> io::Result<()> {
             Ok(())
         }
 
         /// # Errors
-        /// Never.
+        /// Never returns an error on this platform.
         pub fn accept_and_report(
             &self,
             _: impl FnMut(Window) -> io::Result<()> + Send + 'static,

@@ -1,4 +1,4 @@
-//! The records in a node's store: how they arrive, and why they leave.
+//! Types that describe the records in a node's store, how they got there, and why they were removed.
 
 use std::time::{Duration, Instant};
 
@@ -10,34 +10,36 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     Key,
-    field::{self, known, seconds},
+    field::{self, deserialize_if_known, seconds},
 };
+#[doc(hidden)]
+pub use crate::compat::{in_future, provider, record};
 
-/// Bytes of the longest value that is reported and shown; of longer ones only the size is. Ten thousand values then
-/// take ten megabytes.
+/// The size in bytes of the largest value that is reported in full. For larger values, only the size is reported. This
+/// keeps ten thousand values within ten megabytes.
 pub const MAX_SHOWN: usize = 1_024;
 
 crate::enum_with_words! {
-    /// How a record came into the store.
+    /// How a record got into the store.
     pub enum RecordOrigin(word) as "a way into the store" {
-        /// By a command on this node.
+        /// A command on this node stored the record.
         Typed = "typed",
-        /// From its publisher, or without a publisher.
+        /// The record was sent by its publisher, or it names no publisher.
         Put = "put",
-        /// From a peer other than its publisher.
+        /// The record was sent by a peer other than its publisher.
         Replicated = "replicated",
-        /// It was already there when it was reported.
+        /// The record was already in the store when a snapshot was taken.
         Held = "held",
     }
 }
 
 impl RecordOrigin {
-    /// Returns the origin of a record. It has no sender if this node stored it.
+    /// Determines the origin of a record. `sender` is `None` if this node stored the record itself.
     #[must_use]
-    pub fn of(from: Option<&PeerId>, publisher: Option<&PeerId>) -> Self {
-        match (from, publisher) {
+    pub fn from_sender(sender: Option<&PeerId>, publisher: Option<&PeerId>) -> Self {
+        match (sender, publisher) {
             (None, _) => Self::Typed,
-            (Some(from), Some(publisher)) if from != publisher => Self::Replicated,
+            (Some(sender), Some(publisher)) if sender != publisher => Self::Replicated,
             (Some(_), _) => Self::Put,
         }
     }
@@ -46,11 +48,11 @@ impl RecordOrigin {
 crate::enum_with_words! {
     /// Why a record left the store.
     pub enum RemovalReason(word) as "a reason to leave the store" {
-        /// It had expired when the store was checked.
+        /// The record had expired when the store was checked.
         Expired = "expired",
-        /// By a command.
+        /// A command or the program removed the record.
         Removed = "removed",
-        /// Another value, or the same from another publisher, replaced it.
+        /// The record was replaced by a different value, or by the same value from another publisher.
         Replaced = "replaced",
     }
 }
@@ -61,27 +63,27 @@ pub struct StoredRecord {
     pub key: Key,
     /// The size of the value, in bytes.
     pub size: usize,
-    /// As stated in the record.
+    /// The publisher that the record names.
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub publisher: Option<PeerId>,
-    /// Time until the store drops it; `None` means never.
+    /// The time until the record expires, or `None` if it never does.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<Duration>,
-    /// `None` if it is longer than [`MAX_SHOWN`].
+    /// The value itself, unless it is larger than [`MAX_SHOWN`].
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub value: Option<Vec<u8>>,
-    /// Older recordings lack it.
-    #[serde(default, deserialize_with = "known", skip_serializing_if = "Option::is_none")]
+    /// How the record got into the store. Older recordings do not have this field.
+    #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
     pub how: Option<RecordOrigin>,
-    /// The last sender; `None` if a command on this node stored it.
+    /// The peer that last sent the record, or `None` if this node stored the record itself.
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub from: Option<PeerId>,
 }
 
 impl StoredRecord {
-    /// Returns a record of which only the size is known.
+    /// Creates a record about which nothing is known except its key and size.
     #[must_use]
-    pub fn of(key: Key, size: usize) -> Self {
+    pub fn new(key: Key, size: usize) -> Self {
         Self { key, size, value: None, publisher: None, expires_in: None, how: None, from: None }
     }
 }
@@ -92,45 +94,46 @@ pub struct StoredProvider {
     pub key: Key,
     #[serde(with = "field")]
     pub peer: PeerId,
-    /// Time until the store drops it; `None` means never.
+    /// The time until the record expires, or `None` if it never does.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<Duration>,
-    /// Older recordings lack it.
-    #[serde(default, deserialize_with = "known", skip_serializing_if = "Option::is_none")]
+    /// How the record got into the store. Older recordings do not have this field.
+    #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
     pub how: Option<RecordOrigin>,
-    /// The last sender; `None` if a command on this node stored it.
+    /// The peer that last sent the record, or `None` if this node stored the record itself.
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub from: Option<PeerId>,
 }
 
-/// Returns a value of kad's store. Its sender is none if this node stored it.
+/// Converts a value from kad's store. `sender` is `None` if this node stored the record itself.
 #[must_use]
-pub fn record(record: &Record, from: Option<PeerId>) -> StoredRecord {
+pub fn from_record(record: &Record, sender: Option<PeerId>) -> StoredRecord {
+    let size = record.value.len();
     StoredRecord {
         key: Key::new(record.key.to_vec()),
-        size: record.value.len(),
-        how: Some(RecordOrigin::of(from.as_ref(), record.publisher.as_ref())),
+        size,
         publisher: record.publisher,
-        expires_in: in_future(record.expires),
-        from,
-        value: (record.value.len() <= MAX_SHOWN).then(|| record.value.clone()),
+        expires_in: time_until_expiry(record.expires),
+        value: (size <= MAX_SHOWN).then(|| record.value.clone()),
+        how: Some(RecordOrigin::from_sender(sender.as_ref(), record.publisher.as_ref())),
+        from: sender,
     }
 }
 
-/// Returns a provider record of kad's store. Its sender is none if this node stored it.
+/// Converts a provider record from kad's store. `sender` is `None` if this node stored the record itself.
 #[must_use]
-pub fn provider(record: &ProviderRecord, from: Option<PeerId>) -> StoredProvider {
+pub fn from_provider_record(record: &ProviderRecord, sender: Option<PeerId>) -> StoredProvider {
     StoredProvider {
         key: Key::new(record.key.to_vec()),
-        how: Some(RecordOrigin::of(from.as_ref(), Some(&record.provider))),
         peer: record.provider,
-        expires_in: in_future(record.expires),
-        from,
+        expires_in: time_until_expiry(record.expires),
+        how: Some(RecordOrigin::from_sender(sender.as_ref(), Some(&record.provider))),
+        from: sender,
     }
 }
 
-/// Returns the time until then; none means "no expiry".
+/// Returns the time left until `expires`, or zero if it has passed. `None` means that the record never expires.
 #[must_use]
-pub fn in_future(expires: Option<Instant>) -> Option<Duration> {
-    expires.map(|at| at.saturating_duration_since(Instant::now()))
+pub fn time_until_expiry(expires: Option<Instant>) -> Option<Duration> {
+    expires.map(|deadline| deadline.saturating_duration_since(Instant::now()))
 }

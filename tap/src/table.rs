@@ -1,4 +1,4 @@
-//! Converts kad's current routing table.
+//! Reads the current routing table from kad.
 
 use libp2p::{
     Multiaddr, PeerId,
@@ -7,28 +7,38 @@ use libp2p::{
 
 use crate::{Bucket, Entry, Position};
 
-/// Returns the buckets that are not empty.
-pub fn routing_table<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, me: &PeerId) -> Vec<Bucket> {
-    let me = Position::of_peer(me);
-    kad.kbuckets().filter_map(|bucket| read(&bucket, &me)).collect()
+/// Returns the non-empty buckets of the routing table.
+pub fn routing_table<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, local_peer: &PeerId) -> Vec<Bucket> {
+    let local_position = Position::from_peer(local_peer);
+    kad.kbuckets().filter_map(|bucket| convert_bucket(&bucket, &local_position)).collect()
 }
 
-/// Returns the entries with their addresses, bucket by bucket, each in kad's order: least recently connected first.
+/// Returns all peers in the routing table with their addresses, bucket by bucket. Within a bucket, the least recently
+/// connected peer comes first.
 pub fn entries<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>) -> Vec<(PeerId, Vec<Multiaddr>)> {
     let mut entries = Vec::new();
     for bucket in kad.kbuckets() {
-        entries.extend(
-            bucket.iter().map(|entry| (*entry.node.key.preimage(), entry.node.value.iter().cloned().collect())),
-        );
+        for entry in bucket.iter() {
+            let peer = *entry.node.key.preimage();
+            let addresses = entry.node.value.iter().cloned().collect();
+            entries.push((peer, addresses));
+        }
     }
     entries
 }
 
-fn read(bucket: &KBucketRef<'_, kad::KBucketKey<PeerId>, kad::Addresses>, me: &Position) -> Option<Bucket> {
+/// Returns `None` if the bucket is empty.
+fn convert_bucket(
+    bucket: &KBucketRef<'_, kad::KBucketKey<PeerId>, kad::Addresses>,
+    local_position: &Position,
+) -> Option<Bucket> {
     let entries: Vec<Entry> = bucket
         .iter()
         .map(|entry| Entry { peer: *entry.node.key.preimage(), connected: entry.status == NodeStatus::Connected })
         .collect();
-    let cpl = me.common_prefix(&Position::of_peer(&entries.first()?.peer));
+
+    // All entries of a bucket have the same common prefix length, so the first one is enough.
+    let first_position = Position::from_peer(&entries.first()?.peer);
+    let cpl = local_position.common_prefix(&first_position);
     Some(Bucket { cpl, entries, pending: bucket.has_pending() })
 }

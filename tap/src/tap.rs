@@ -1,4 +1,4 @@
-//! The tap: a `NetworkBehaviour` around `kad::Behaviour` that passes everything on unchanged, and reads it on the way.
+//! A `NetworkBehaviour` that wraps `kad::Behaviour` and observes every event that it forwards.
 
 use std::{
     any::TypeId,
@@ -17,171 +17,206 @@ use libp2p::{
         store::{MemoryStore, RecordStore},
     },
     swarm::{
-        ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, SupportedProtocols, THandler, THandlerInEvent,
-        THandlerOutEvent, ToSwarm,
+        ConnectionDenied, ConnectionId, FromSwarm, NetworkBehaviour, THandler, THandlerInEvent, THandlerOutEvent,
+        ToSwarm,
     },
 };
 
 use crate::{
-    KadHandler, Key, RpcKind, handler,
-    reader::{Reader, Report, translate::inbound},
+    KadHandler, Key, RpcKind,
+    handler::{InnerHandler, ProtocolTracker},
+    reader::{Reader, Report, translate::IncomingRequest},
     reporter::Reporter,
 };
 
-/// Sets the path of the socket instead of the program, or turns it off: `off`, or nothing.
-const SOCKET: &str = "KADSCOPE_SOCKET";
+/// The environment variable that overrides the path passed to [`Tap::serve`].
+const SOCKET_ENV_VAR: &str = "KADSCOPE_SOCKET";
 
-/// `kad::Behaviour` with the tap around it. Use it as you use kad.
+/// A drop-in replacement for `kad::Behaviour` that makes its activity visible to kadscope.
+///
+/// The tap dereferences to the wrapped behaviour and forwards all events unchanged.
 pub struct Tap<S> {
     pub(crate) kad: kad::Behaviour<S>,
-    /// This node's peer ID, if the program gave it.
-    me: Option<PeerId>,
-    /// Whether windows may read the store. kad itself never calls some methods of a store, so a program's own store may
-    /// lack them.
-    may_read_store: bool,
-    /// `None` while there is no listener.
+    /// The local peer ID, if the program has provided it.
+    local_peer: Option<PeerId>,
+    /// Whether the tap may read the store. There are store methods that kad itself may never call, so a custom store
+    /// might leave them unimplemented.
+    can_read_store: bool,
+    /// This is `None` while nothing consumes the reports, which keeps an unobserved tap cheap.
     reader: Option<Reader>,
-    /// The lines that go to a file and to windows.
+    /// This is `None` unless the tap records to a file or serves a socket.
     pub(crate) reporter: Option<Box<Reporter>>,
 }
 
 impl<S: RecordStore + Send + 'static> Tap<S> {
+    /// Wraps `kad`. The tap has no output until [`record`](Self::record) or [`serve`](Self::serve) is called.
     #[must_use]
     pub fn new(kad: kad::Behaviour<S>) -> Self {
-        let may_read_store = TypeId::of::<S>() == TypeId::of::<MemoryStore>();
-        Self { kad, me: None, may_read_store, reader: None, reporter: None }
+        let can_read_store = TypeId::of::<S>() == TypeId::of::<MemoryStore>();
+        Self { kad, local_peer: None, can_read_store, reader: None, reporter: None }
     }
 
-    /// Says which peer this node is, so that its lines begin at once. Without it, they begin when kad shows it: with the
-    /// node's first bootstrap or its first own record.
+    /// Sets the local peer ID, so that the output can start immediately.
+    ///
+    /// Without this call, the output starts only when a query reveals the ID, which happens when the node first
+    /// bootstraps or publishes a record.
     #[must_use]
-    pub fn peer_id(mut self, me: PeerId) -> Self {
-        self.me = Some(me);
+    pub fn peer_id(mut self, local_peer: PeerId) -> Self {
+        self.local_peer = Some(local_peer);
         self
     }
 
-    /// Lets windows show what is in a store of your own. They call its `records` and `provided`, and look up single
-    /// records. A `MemoryStore` is always shown.
+    /// Allows the tap to show the contents of a custom store. A `MemoryStore` is always shown.
+    ///
+    /// The tap will call the store's `records` and `provided` methods, and look up individual records.
     #[must_use]
     pub fn read_store(mut self) -> Self {
-        self.may_read_store = true;
+        self.can_read_store = true;
         self
     }
 
-    /// Records all lines to a file, after its content. If another copy of the program records to it, this one adds a dot
-    /// and its process ID to the path. Only this user can read a new file.
+    /// Appends all events to a file. A new file is readable only by the current user.
+    ///
+    /// If another instance of the program is already recording to `path`, this one records to `PATH.PID`.
     ///
     /// # Errors
-    /// Returns why the file cannot be written.
+    /// Returns an error if the file cannot be opened for writing.
     pub fn record(self, path: impl AsRef<Path>) -> io::Result<Self> {
         self.record_max(path, u64::MAX)
     }
 
-    /// Records like [`record`](Self::record), but keeps only about the last `bytes`: when the file has half of them, it is
-    /// renamed to `PATH.1`, and a new one begins.
+    /// Like [`record`](Self::record), but keeps only roughly the last `max_bytes` bytes.
+    ///
+    /// When the file reaches half of that size, it is renamed to `PATH.1` and a new file is started.
     ///
     /// # Errors
-    /// Returns why the file cannot be written.
-    pub fn record_max(mut self, path: impl AsRef<Path>, bytes: u64) -> io::Result<Self> {
-        self.reporter()?.outlets.record(path.as_ref(), bytes)?;
-        self.describe();
+    /// Returns an error if the file cannot be opened for writing.
+    pub fn record_max(mut self, path: impl AsRef<Path>, max_bytes: u64) -> io::Result<Self> {
+        self.get_or_init_reporter()?.sinks.record(path.as_ref(), max_bytes)?;
+        self.publish_session();
         Ok(self)
     }
 
-    /// Creates a socket, at which `kadscope attach` shows this node live. Only this user can connect to it. If another
-    /// copy of the program listens there, this one adds a dot and its process ID to the path.
+    /// Listens on a Unix socket, through which `kadscope attach` shows this node live. Only the current user can
+    /// connect to it.
     ///
-    /// The environment variable `KADSCOPE_SOCKET` replaces the path. If it is `off` or empty, there is no socket.
+    /// If another instance of the program is already listening on `path`, this one listens on `PATH.PID`.
+    ///
+    /// The environment variable `KADSCOPE_SOCKET` overrides `path`. If it is `off` or empty, no socket is created.
     ///
     /// # Errors
-    /// Returns why there can be no socket.
-    pub fn serve(mut self, socket: impl AsRef<Path>) -> io::Result<Self> {
-        let socket = match env::var_os(SOCKET) {
-            Some(off) if off.is_empty() || off == "off" => return Ok(self),
-            Some(path) => PathBuf::from(path),
-            None => socket.as_ref().to_owned(),
+    /// Returns an error if the socket cannot be created.
+    pub fn serve(mut self, path: impl AsRef<Path>) -> io::Result<Self> {
+        let path = match env::var_os(SOCKET_ENV_VAR) {
+            Some(value) if value.is_empty() || value == "off" => return Ok(self),
+            Some(value) => PathBuf::from(value),
+            None => path.as_ref().to_owned(),
         };
-        self.reporter()?.outlets.serve(&socket)?;
-        self.describe();
+        self.get_or_init_reporter()?.sinks.serve(&path)?;
+        self.publish_session();
         Ok(self)
     }
 
-    /// Sets the first line for listeners that begin while the program does not poll its swarm.
-    fn describe(&self) {
-        if let (Some(me), Some(reporter)) = (self.me, &self.reporter) {
-            reporter.describe(&self.kad, me);
+    /// Makes the session available to the sinks even if the program never polls its swarm.
+    fn publish_session(&self) {
+        if let Some(local_peer) = self.local_peer
+            && let Some(reporter) = &self.reporter
+        {
+            reporter.publish_session(&self.kad, local_peer);
         }
     }
 
-    /// Notes which line of the program started a query.
-    pub(crate) fn called(&mut self, id: QueryId, quorum: Option<Quorum>, at: &'static Location<'static>) -> QueryId {
+    /// Records the place in the program's source code that started a query.
+    #[track_caller]
+    pub(crate) fn record_call_site(&mut self, id: QueryId, quorum: Option<Quorum>) {
         if let Some(reporter) = &mut self.reporter {
-            reporter.called(&self.kad, id, quorum, at);
+            reporter.on_query_called(&self.kad, id, quorum, Location::caller());
         }
-        id
     }
 
-    fn reporter(&mut self) -> io::Result<&mut Reporter> {
-        Ok(match &mut self.reporter {
+    fn get_or_init_reporter(&mut self) -> io::Result<&mut Reporter> {
+        let reporter = match self.reporter.take() {
             Some(reporter) => reporter,
-            none => none.insert(Box::new(Reporter::new()?)),
-        })
+            None => Box::new(Reporter::new()?),
+        };
+        Ok(self.reporter.insert(reporter))
+    }
+
+    fn on_connection_established(&mut self, peer: PeerId) {
+        if let Some(reader) = &mut self.reader {
+            reader.on_connection_established(&self.kad, peer);
+        }
+    }
+
+    fn wrap_handler(&self, peer: PeerId, handler: InnerHandler) -> KadHandler {
+        let tracker = self.reporter.as_ref().map(|reporter| ProtocolTracker::new(peer, reporter.protocol_updates()));
+        KadHandler::new(handler, tracker)
+    }
+
+    /// Passes the reader's reports on to the reporter.
+    fn flush_reports(&mut self) {
+        if let Some(reporter) = &mut self.reporter
+            && let Some(reader) = &mut self.reader
+        {
+            reporter.process_reports(&mut self.kad, reader);
+        }
     }
 }
 
-/// For behaviours around the tap.
+/// Methods for behaviours that wrap the tap and consume its reports directly.
 impl<S: RecordStore + Send + 'static> Tap<S> {
-    /// Keeps what the tap reads until [`reports`](Self::reports) takes it.
+    /// Makes the tap collect [`Report`]s until they are taken with [`take_reports`](Self::take_reports).
     #[must_use]
     pub fn reporting(mut self) -> Self {
-        self.reader = Some(Reader::of_own_node(self.me));
+        self.reader = Some(Reader::with_store_access(self.local_peer));
         self
     }
 
-    /// Takes what the tap has read since the last call.
-    pub fn reports(&mut self) -> Vec<Report> {
-        self.reader.as_mut().map(Reader::reports).unwrap_or_default()
+    /// Returns the reports that were collected since the last call.
+    pub fn take_reports(&mut self) -> Vec<Report> {
+        self.reader.as_mut().map(Reader::take_reports).unwrap_or_default()
     }
 
-    /// Reports queries that were just started, even if they end before they contact a peer.
-    pub fn note_started(&mut self) {
+    /// Reports the queries that have just been started, including those that will end without contacting a peer.
+    pub fn detect_new_queries(&mut self) {
         if let Some(reader) = &mut self.reader {
-            reader.note_new(&mut self.kad);
+            reader.detect_new_queries(&mut self.kad);
         }
     }
 
-    /// Ends the current lookup of a query with the results so far. Later responses are reported as late.
+    /// Finishes the current lookup of a query with the results it has so far. Further responses are reported as late.
     pub fn finish(&mut self, id: QueryId) {
         if let Some(mut query) = self.kad.query_mut(&id) {
             query.finish();
         }
         if let Some(reader) = &mut self.reader {
-            reader.finished(id);
+            reader.mark_phase_finished(id);
         }
     }
 
-    /// Returns whether kad has made requests that have not left.
+    /// Returns whether kad has made requests that it has not yet passed to the swarm.
     #[must_use]
     pub fn has_unsent(&self) -> bool {
         self.reader.as_ref().is_some_and(Reader::has_unsent)
     }
 
-    /// Returns the requests to a peer for whose responses a query waits.
+    /// Returns the requests to `peer` whose responses a query is still waiting for.
     #[must_use]
-    pub fn wanted_from(&self, peer: PeerId) -> Vec<(QueryId, RpcKind)> {
-        self.reader.as_ref().map(|reader| reader.wanted_from(peer)).unwrap_or_default()
+    pub fn awaited_requests(&self, peer: PeerId) -> Vec<(QueryId, RpcKind)> {
+        self.reader.as_ref().map(|reader| reader.awaited_requests(peer)).unwrap_or_default()
     }
 
-    /// Returns the key that a running query looks for at present.
+    /// Returns the key that a running query is currently looking up.
     #[must_use]
     pub fn key(&self, id: QueryId) -> Option<&Key> {
-        self.reader.as_ref()?.key(id)
+        self.reader.as_ref()?.current_key(id)
     }
 
-    /// Returns the kind of a peer's open request for a query; if there are several, one of the query's current phase.
+    /// Returns the kind of a query's pending request to `peer`. If there are several, a request from the query's
+    /// current phase is preferred.
     #[must_use]
-    pub fn presently_open(&self, id: QueryId, peer: PeerId) -> Option<RpcKind> {
-        self.reader.as_ref()?.presently_open(id, peer)
+    pub fn pending_request_kind(&self, id: QueryId, peer: PeerId) -> Option<RpcKind> {
+        self.reader.as_ref()?.pending_request_kind(id, peer)
     }
 }
 
@@ -205,64 +240,77 @@ impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
 
     fn handle_pending_inbound_connection(
         &mut self,
-        id: ConnectionId,
-        local: &Multiaddr,
-        remote: &Multiaddr,
+        connection_id: ConnectionId,
+        local_addr: &Multiaddr,
+        remote_addr: &Multiaddr,
     ) -> Result<(), ConnectionDenied> {
-        self.kad.handle_pending_inbound_connection(id, local, remote)
+        self.kad.handle_pending_inbound_connection(connection_id, local_addr, remote_addr)
     }
 
     fn handle_established_inbound_connection(
         &mut self,
-        id: ConnectionId,
+        connection_id: ConnectionId,
         peer: PeerId,
-        local: &Multiaddr,
-        remote: &Multiaddr,
+        local_addr: &Multiaddr,
+        remote_addr: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        let handler = self.kad.handle_established_inbound_connection(id, peer, local, remote)?;
-        Ok(self.connected(peer, handler))
+        let handler = self.kad.handle_established_inbound_connection(connection_id, peer, local_addr, remote_addr)?;
+        self.on_connection_established(peer);
+        Ok(self.wrap_handler(peer, handler))
     }
 
     fn handle_pending_outbound_connection(
         &mut self,
-        id: ConnectionId,
+        connection_id: ConnectionId,
         peer: Option<PeerId>,
         addresses: &[Multiaddr],
         role: Endpoint,
     ) -> Result<Vec<Multiaddr>, ConnectionDenied> {
-        let known = self.kad.handle_pending_outbound_connection(id, peer, addresses, role)?;
-        if let (Some(reporter), Some(peer)) = (&mut self.reporter, peer) {
-            reporter.on_dial(peer, addresses.iter().chain(&known));
+        let kad_addresses = self.kad.handle_pending_outbound_connection(connection_id, peer, addresses, role)?;
+        if let Some(reporter) = &mut self.reporter
+            && let Some(peer) = peer
+        {
+            reporter.on_dial(peer, addresses.iter().chain(&kad_addresses));
         }
-        Ok(known)
+        Ok(kad_addresses)
     }
 
     fn handle_established_outbound_connection(
         &mut self,
-        id: ConnectionId,
+        connection_id: ConnectionId,
         peer: PeerId,
         address: &Multiaddr,
         role: Endpoint,
-        port: PortUse,
+        port_use: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        let handler = self.kad.handle_established_outbound_connection(id, peer, address, role, port)?;
-        Ok(self.connected(peer, handler))
+        let handler = self.kad.handle_established_outbound_connection(connection_id, peer, address, role, port_use)?;
+        self.on_connection_established(peer);
+        Ok(self.wrap_handler(peer, handler))
     }
 
-    fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, event: THandlerOutEvent<Self>) {
+    fn on_connection_handler_event(
+        &mut self,
+        peer: PeerId,
+        connection_id: ConnectionId,
+        event: THandlerOutEvent<Self>,
+    ) {
         if let Some(reporter) = &mut self.reporter {
             reporter.on_handler_event(&mut self.kad, peer, &event);
         }
         let Some(reader) = &mut self.reader else {
-            return self.kad.on_connection_handler_event(peer, id, event);
+            self.kad.on_connection_handler_event(peer, connection_id, event);
+            return;
         };
+
+        // kad consumes the event, so a request has to be copied out of it first.
         reader.on_handler_event(peer, &event);
-        let request = inbound(&event);
-        self.kad.on_connection_handler_event(peer, id, event);
+        let request = IncomingRequest::from_handler_event(peer, &event);
+        self.kad.on_connection_handler_event(peer, connection_id, event);
+
         if let Some(request) = request {
-            reader.on_request(self.kad.store_mut(), peer, request);
+            reader.on_incoming_request(self.kad.store_mut(), request);
         }
-        self.report();
+        self.flush_reports();
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
@@ -273,43 +321,29 @@ impl<S: RecordStore + Send + 'static> NetworkBehaviour for Tap<S> {
         if let Some(reporter) = &mut self.reporter {
             reporter.on_swarm_event(&event);
         }
-        self.report();
+        self.flush_reports();
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Self::ToSwarm, THandlerInEvent<Self>>> {
         if let Some(reporter) = &mut self.reporter {
-            reporter.poll(self.me, self.may_read_store, &mut self.kad, &mut self.reader, cx);
+            reporter.poll(self.local_peer, self.can_read_store, &mut self.kad, &mut self.reader, cx);
         }
-        self.note_started();
-        let polled = self.kad.poll(cx);
+        self.detect_new_queries();
+
+        let poll = self.kad.poll(cx);
+
         if let Some(reader) = &mut self.reader {
-            match &polled {
-                Poll::Ready(event) => reader.on_polled(&mut self.kad, event),
-                Poll::Pending => reader.on_idle(&self.kad),
+            match &poll {
+                Poll::Ready(event) => reader.on_poll_ready(&mut self.kad, event),
+                Poll::Pending => reader.on_poll_pending(&self.kad),
             }
-            self.report();
+            self.flush_reports();
         }
-        if let (Poll::Ready(ToSwarm::GenerateEvent(event)), Some(reporter)) = (&polled, &mut self.reporter) {
+        if let Some(reporter) = &mut self.reporter
+            && let Poll::Ready(ToSwarm::GenerateEvent(event)) = &poll
+        {
             reporter.on_kad_event(&mut self.kad, event);
         }
-        polled
-    }
-}
-
-impl<S: RecordStore + Send + 'static> Tap<S> {
-    fn connected(&mut self, peer: PeerId, inner: handler::Inner) -> KadHandler {
-        if let Some(reader) = &mut self.reader {
-            reader.connected(&self.kad, peer);
-        }
-        let new_protocols = self.reporter.as_ref().map(|reporter| reporter.new_protocols.clone());
-        let watched = new_protocols.map(|new| (peer, SupportedProtocols::default(), new));
-        KadHandler { inner, watched }
-    }
-
-    /// Writes what was read as lines.
-    fn report(&mut self) {
-        if let (Some(reporter), Some(reader)) = (&mut self.reporter, &mut self.reader) {
-            reporter.report(&mut self.kad, reader);
-        }
+        poll
     }
 }

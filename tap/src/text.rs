@@ -1,38 +1,53 @@
-//! Texts of users, peers and libraries, without harmful characters.
+//! Makes text from users, peers and libraries safe to show on a terminal.
 
 use std::error::Error;
 
 use data_encoding::HEXLOWER;
 
-/// Characters shown of a message from a remote peer or the system.
-const MAX_WORDS: usize = 80;
+/// The number of characters that are shown of a message from a remote peer or the operating system.
+const MAX_MESSAGE_CHARS: usize = 80;
 
-/// Returns the first characters of a text, followed by an ellipsis if there are more.
+/// An error message that contains one of these is debug output, which means nothing to users.
+const DEBUG_OUTPUT_MARKERS: [&str; 8] = ["Error", "Some(", "None", "{", "}", "::", "os error", "\u{fffd}"];
+
+/// Shortens `text` to `max_chars` characters, and appends an ellipsis if anything was cut off.
 #[must_use]
-pub fn cut(text: &str, most: usize) -> String {
-    match text.char_indices().nth(most) {
+pub fn truncate_chars(text: &str, max_chars: usize) -> String {
+    match text.char_indices().nth(max_chars) {
         Some((end, _)) => format!("{}…", &text[..end]),
         None => text.to_owned(),
     }
 }
 
-/// Returns whether a text can be shown unchanged: it is not empty, has no control, bidirectional or invisible
-/// characters, and does not look like hex.
+/// Returns whether `text` can be shown as it is. Plain text is not empty, cannot be mistaken for hex, and has no
+/// [unsafe characters](is_unsafe_char).
 #[must_use]
 pub fn is_plain(text: &str) -> bool {
-    !text.is_empty() && !text.starts_with("0x") && !text.chars().any(is_hostile)
+    !text.is_empty() && !text.starts_with("0x") && !text.chars().any(is_unsafe_char)
 }
 
-/// Returns whether a character is a control character, or a format character that reorders or hides its neighbors. The
-/// joiners of scripts and emoji (ZWJ, ZWNJ) are allowed.
+/// Returns whether `c` is a control character, or a format character that reorders or hides nearby text.
+///
+/// The zero-width joiner and non-joiner are allowed, because emoji and some scripts need them.
 #[must_use]
-pub fn is_hostile(c: char) -> bool {
+pub fn is_unsafe_char(c: char) -> bool {
     c.is_control()
-        || matches!(c, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}' | '\u{200e}'..='\u{200f}' | '\u{2028}'..='\u{202e}'
-            | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
+        || matches!(
+            c,
+            '\u{ad}' // soft hyphen
+                | '\u{61c}' // Arabic letter mark
+                | '\u{180e}' // Mongolian vowel separator
+                | '\u{200b}' // zero-width space
+                | '\u{200e}'..='\u{200f}' // directional marks
+                | '\u{2028}'..='\u{202e}' // line separators, directional embeddings and overrides
+                | '\u{2060}'..='\u{206f}' // invisible operators and directional isolates
+                | '\u{feff}' // byte order mark
+                | '\u{fff9}'..='\u{fffb}' // interlinear annotations
+                | '\u{e0000}'..='\u{e007f}' // tags
+        )
 }
 
-/// Returns `0x` and two hex digits per byte.
+/// Formats `bytes` as lowercase hex with a `0x` prefix.
 #[must_use]
 pub fn hex(bytes: &[u8]) -> String {
     let mut text = "0x".to_owned();
@@ -40,25 +55,35 @@ pub fn hex(bytes: &[u8]) -> String {
     text
 }
 
-/// Returns a message of another program, shortened and without harmful characters.
+/// Removes unsafe characters from another program's message, and truncates it.
 #[must_use]
-pub fn quoted(words: &str) -> String {
-    let kept: String = words.chars().filter(|c| !is_hostile(*c)).take(MAX_WORDS + 1).collect();
-    cut(&kept, MAX_WORDS)
+pub fn sanitize_message(message: &str) -> String {
+    // The one extra character lets `truncate_chars` see that the message was too long.
+    let safe: String = message.chars().filter(|c| !is_unsafe_char(*c)).take(MAX_MESSAGE_CHARS + 1).collect();
+    truncate_chars(&safe, MAX_MESSAGE_CHARS)
 }
 
-/// Returns an error message on one line and without its number. Empty if only programmers would understand it.
+/// Returns an error's message on a single line and without the OS error code.
+///
+/// The result is empty if the message looks like debug output.
 #[must_use]
-pub fn in_words(error: &(dyn Error + 'static)) -> String {
-    let said = error.to_string();
-    let words = match said.rsplit_once(" (os error ") {
-        Some((words, number)) if number.ends_with(')') => words.trim_end().trim_end_matches('.'), // Windows has one
-        _ => &said,
-    };
-    let words = words.split_whitespace().collect::<Vec<_>>().join(" ");
-    let is_code =
-        ["Error", "Some(", "None", "{", "}", "::", "os error", "\u{fffd}"].iter().any(|part| words.contains(part));
-    if is_code { String::new() } else { words }
+pub fn plain_error_message(error: &(dyn Error + 'static)) -> String {
+    let message = error.to_string();
+    let words: Vec<&str> = strip_os_error_code(&message).split_whitespace().collect();
+    let line = words.join(" ");
+
+    if DEBUG_OUTPUT_MARKERS.iter().any(|marker| line.contains(marker)) {
+        return String::new();
+    }
+    line
+}
+
+fn strip_os_error_code(message: &str) -> &str {
+    match message.rsplit_once(" (os error ") {
+        // Windows ends its messages with a period.
+        Some((description, code)) if code.ends_with(')') => description.trim_end().trim_end_matches('.'),
+        _ => message,
+    }
 }
 
 #[cfg(test)]
@@ -68,12 +93,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn error_message_is_reduced_to_plain_words() {
+    fn error_message_is_reduced_to_plain_text() {
         #[cfg(unix)]
-        assert_eq!(in_words(&io::Error::from_raw_os_error(2)), "No such file or directory");
-        assert_eq!(in_words(&io::Error::other("Path not found. (os error 3)")), "Path not found");
-        assert_eq!(in_words(&io::Error::other("a line\n - and another")), "a line - and another");
-        assert_eq!(in_words(&io::Error::other("Query { name: x }")), "");
-        assert_eq!(in_words(&io::Error::other("core::num::ParseIntError")), "");
+        assert_eq!(plain_error_message(&io::Error::from_raw_os_error(2)), "No such file or directory");
+        assert_eq!(plain_error_message(&io::Error::other("Path not found. (os error 3)")), "Path not found");
+        assert_eq!(plain_error_message(&io::Error::other("a line\n - and another")), "a line - and another");
+        assert_eq!(plain_error_message(&io::Error::other("Query { name: x }")), "");
+        assert_eq!(plain_error_message(&io::Error::other("core::num::ParseIntError")), "");
     }
 }

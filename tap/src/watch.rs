@@ -1,113 +1,123 @@
-//! Finds out whether the program polls its swarm. Nothing happens in kad otherwise, and a window would show a node that
-//! looks alive. Only the thread of a window or a file can tell: it wakes the swarm's task, and looks whether that has
-//! helped.
+//! Detects when the program stops polling its swarm.
+//!
+//! kad makes no progress unless it is polled, but a viewer would still show a node that looks alive. The tap cannot
+//! notice this itself, because it is not polled either. So the thread of each sink acts as a watchdog: when no events
+//! arrive, it wakes the swarm's task and checks whether a poll follows.
 
 use std::{
     io::{self, Write},
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
-        atomic::{AtomicU64, Ordering::Relaxed},
+        Arc, Mutex,
+        atomic::{AtomicU64, Ordering},
         mpsc::{Receiver, RecvTimeoutError},
     },
-    task::{Context, Waker},
+    task::Waker,
     time::{Duration, Instant},
 };
 
-use crate::{LineBuffer, NodeEvent, SessionInfo, Timestamp};
+use crate::{LineBuffer, NodeEvent, SessionInfo, Timestamp, lock};
 
-/// How long no line may come before the swarm's task is woken.
-const QUIET: Duration = Duration::from_secs(1);
-/// How long a program may handle an event before a window says that it does not poll its swarm.
-const PATIENCE: Duration = Duration::from_secs(3);
+/// How long a sink waits for events before it wakes the swarm's task.
+const WAKE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long the program may go without polling, for example while it handles an event, before it counts as stalled.
+const STALL_THRESHOLD: Duration = Duration::from_secs(3);
 
-pub(crate) struct Polls {
+/// The state that the swarm's task shares with the threads that watch it.
+pub(crate) struct PollMonitor {
     start: Instant,
-    /// When the program last polled while there was a listener, in milliseconds since the start.
-    last: AtomicU64,
+    /// The time of the last recorded poll, in milliseconds since `start`.
+    last_poll_millis: AtomicU64,
     waker: Mutex<Option<Waker>>,
-    /// The first line for a window that opens while nothing is polled.
+    /// The session to report to a sink that opens during a stall, when the tap cannot take a snapshot.
     session: Mutex<Option<SessionInfo>>,
 }
 
-impl Polls {
+impl PollMonitor {
     pub(crate) fn new(start: Instant) -> Self {
-        Self { start, last: AtomicU64::default(), waker: Mutex::default(), session: Mutex::default() }
+        Self { start, last_poll_millis: AtomicU64::default(), waker: Mutex::default(), session: Mutex::default() }
     }
 
-    pub(crate) fn now(&self) -> Timestamp {
-        Timestamp::from(self.start.elapsed())
+    pub(crate) fn record_poll(&self) {
+        let millis = u64::try_from(self.start.elapsed().as_millis()).unwrap_or(u64::MAX);
+        self.last_poll_millis.store(millis, Ordering::Relaxed);
     }
 
-    /// Notes a poll, and whom to wake for the next.
-    pub(crate) fn note(&self, cx: &Context<'_>, is_watched: bool) {
-        if is_watched {
-            self.last.store(millis(self.start.elapsed()), Relaxed);
-        }
-        let mut waker = locked(&self.waker);
-        if waker.as_ref().is_none_or(|waker| !waker.will_wake(cx.waker())) {
-            *waker = Some(cx.waker().clone());
+    pub(crate) fn register_waker(&self, waker: &Waker) {
+        let mut registered = lock(&self.waker);
+        if registered.as_ref().is_none_or(|registered| !registered.will_wake(waker)) {
+            *registered = Some(waker.clone());
         }
     }
 
+    /// Wakes the swarm's task.
     pub(crate) fn wake(&self) {
-        let waker = locked(&self.waker).clone(); // waking may call the program's code
+        // Waking can run the program's code, so the lock must be released first.
+        let waker = lock(&self.waker).clone();
         if let Some(waker) = waker {
             waker.wake();
         }
     }
 
-    pub(crate) fn describe(&self, session: SessionInfo) {
-        *locked(&self.session) = Some(session);
+    pub(crate) fn set_session(&self, session: SessionInfo) {
+        *lock(&self.session) = Some(session);
     }
 
-    /// Returns for how long the program has not polled, if a window has been open since `opened`.
-    fn silence(&self, opened: Instant) -> Duration {
-        let last = self.start + Duration::from_millis(self.last.load(Relaxed));
-        last.max(opened).elapsed()
+    fn now(&self) -> Timestamp {
+        Timestamp::from(self.start.elapsed())
     }
 
-    /// Returns the first line for a window that has none yet.
-    fn first_line(&self, to: &mut LineBuffer) -> bool {
-        let Some(session) = locked(&self.session).clone() else { return false };
-        to.node_event(self.now(), &NodeEvent::Session(SessionInfo { up: Some(self.start.elapsed()), ..session }));
-        true
+    /// Returns how long the program has not polled. Polls are recorded only while there is a sink, so the time before
+    /// `sink_opened_at` does not count.
+    fn time_since_poll(&self, sink_opened_at: Instant) -> Duration {
+        let last_poll = self.start + Duration::from_millis(self.last_poll_millis.load(Ordering::Relaxed));
+        last_poll.max(sink_opened_at).elapsed()
+    }
+
+    /// Returns the event that starts a session, or `None` if the node's peer ID is not known yet.
+    fn session_event(&self) -> Option<NodeEvent> {
+        let session = lock(&self.session).clone()?;
+        Some(NodeEvent::Session(SessionInfo { up: Some(self.start.elapsed()), ..session }))
     }
 }
 
-/// Sends lines to a window or a file until either end is closed, and says when the program stands still.
-pub(crate) fn send(lines: &Receiver<Arc<[u8]>>, mut to: impl Write, polls: &Polls) -> io::Result<()> {
-    let (opened, mut has_begun, mut stands) = (Instant::now(), false, false);
+/// Copies chunks of lines to a sink until either end is closed.
+///
+/// While the program is stalled, and once more when it resumes, this also writes a [`NodeEvent::NotPolled`] line.
+pub(crate) fn forward_lines(
+    chunks: &Receiver<Arc<[u8]>>,
+    mut writer: impl Write,
+    monitor: &PollMonitor,
+) -> io::Result<()> {
+    let opened_at = Instant::now();
+    let mut session_written = false;
+    let mut is_stalled = false;
+
     loop {
-        match lines.recv_timeout(QUIET) {
-            Ok(lines) => {
-                has_begun = true;
-                to.write_all(&lines)?;
+        match chunks.recv_timeout(WAKE_INTERVAL) {
+            Ok(chunk) => {
+                session_written = true;
+                writer.write_all(&chunk)?;
+                continue;
             }
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
-            Err(RecvTimeoutError::Timeout) => {
-                polls.wake();
-                let silence = polls.silence(opened);
-                let stood = std::mem::replace(&mut stands, silence >= PATIENCE);
-                if !stood && !stands {
-                    continue;
-                }
-                let mut line = LineBuffer::default();
-                if !has_begun && !polls.first_line(&mut line) {
-                    continue; // the node's peer ID is not known
-                }
-                has_begun = true;
-                let silence = if stands { silence } else { Duration::ZERO };
-                line.node_event(polls.now(), &NodeEvent::NotPolled { silence });
-                to.write_all(line.bytes())?;
-            }
+            Err(RecvTimeoutError::Timeout) => monitor.wake(),
         }
+
+        let time_since_poll = monitor.time_since_poll(opened_at);
+        let was_stalled = is_stalled;
+        is_stalled = time_since_poll >= STALL_THRESHOLD;
+        if !was_stalled && !is_stalled {
+            continue;
+        }
+
+        let mut lines = LineBuffer::default();
+        if !session_written {
+            let Some(session) = monitor.session_event() else { continue };
+            lines.push_node_event(monitor.now(), &session);
+            session_written = true;
+        }
+        let silence = if is_stalled { time_since_poll } else { Duration::ZERO };
+        lines.push_node_event(monitor.now(), &NodeEvent::NotPolled { silence });
+        writer.write_all(lines.bytes())?;
     }
-}
-
-fn millis(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
-}
-
-pub(crate) fn locked<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }

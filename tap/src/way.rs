@@ -1,19 +1,20 @@
-//! How an address is reached: over a transport that kadscope supports, or only in another way.
+//! Classifies addresses by the transport that is needed to reach them.
 
 use std::fmt;
 
 use libp2p::{Multiaddr, multiaddr::Protocol};
 
 crate::enum_with_words! {
+    /// The transport that an address requires, or the reason why it cannot be dialed at all.
     pub enum Way(word, text) as "a way to reach a peer" or Other {
-        /// Over TCP, QUIC, WebSocket or memory: all that kadscope supports.
+        /// A transport that kadscope supports: TCP, QUIC, WebSocket or memory.
         Spoken = "spoken" => "over TCP, QUIC or WebSocket",
-        /// Through another peer (circuit relay).
+        /// A circuit relay through another peer.
         Relay = "relay" => "through a relay",
-        /// Only in recordings from before kadscope supported it.
+        /// This appears only in old recordings. WebSocket addresses are otherwise classified as [`Way::Spoken`].
         WebSocket = "websocket" => "over WebSocket",
         WebTransport = "webtransport" => "over WebTransport",
-        /// Direct, or set up through a relay.
+        /// WebRTC, either direct or negotiated through a relay.
         WebRtc = "webrtc" => "over WebRTC",
         /// QUIC draft 29.
         OldQuic = "old_quic" => "over QUIC draft 29",
@@ -21,46 +22,48 @@ crate::enum_with_words! {
         Udp = "udp" => "over UDP without QUIC",
         /// TLS, HTTP or HTTPS.
         Http = "http" => "over HTTP or TLS",
-        /// Tor, I2P or similar.
+        /// An overlay network such as Tor or I2P.
         Overlay = "overlay" => "through Tor or a similar network",
         /// The address has no port.
         NoPort = "no_port" => "at an address without a port",
-        /// The address has no host: only a peer ID, an unspecified IP address, or nothing.
+        /// The address has no host. It is empty, is just a peer ID, or has an unspecified IP address.
         NoPlace = "no_place" => "at an address without a port",
-        /// TCP or QUIC followed by further parts, e.g. `/noise`, which transports do not accept.
+        /// TCP or QUIC, followed by a component such as `/noise` that transports do not accept.
         Extra = "extra" => "at an address with extra parts after its port",
         Other = "other" => "over another protocol",
     }
 }
 
 impl Way {
+    /// Classifies an address.
     #[must_use]
-    pub fn of(address: &Multiaddr) -> Self {
-        use Protocol as P;
-        let has = |is: fn(P) -> bool| address.iter().any(is);
-        // the later part decides: a relay or an upper protocol comes after what carries it
-        if has(|part| matches!(part, P::P2pCircuit)) {
+    pub fn from_address(address: &Multiaddr) -> Self {
+        let contains = |predicate: fn(&Protocol) -> bool| address.iter().any(|part| predicate(&part));
+
+        // A relay or an upper-layer protocol comes after the transport that carries it and takes precedence, so those
+        // are checked first.
+        if contains(|part| matches!(part, Protocol::P2pCircuit)) {
             Self::Relay
-        } else if has(|part| matches!(part, P::WebTransport)) {
+        } else if contains(|part| matches!(part, Protocol::WebTransport)) {
             Self::WebTransport
-        } else if has(|part| matches!(part, P::WebRTC | P::WebRTCDirect | P::P2pWebRtcDirect | P::P2pWebRtcStar)) {
+        } else if contains(is_webrtc) {
             Self::WebRtc
-        } else if has(|part| matches!(part, P::Quic)) {
+        } else if contains(|part| matches!(part, Protocol::Quic)) {
             Self::OldQuic
-        } else if has(|part| matches!(part, P::Http | P::Https | P::Tls)) && !has(|part| matches!(part, P::Ws(_))) {
+        } else if contains(is_http_or_tls) && !contains(|part| matches!(part, Protocol::Ws(_))) {
             Self::Http
-        } else if has(|part| matches!(part, P::Onion(..) | P::Onion3(_) | P::Garlic64(_) | P::Garlic32(_))) {
+        } else if contains(is_overlay) {
             Self::Overlay
-        } else if has(|part| matches!(part, P::Memory(_) | P::Dnsaddr(_))) {
-            Self::Spoken // for a /dnsaddr, the addresses that it resolves to decide
-        } else if has(|part| matches!(part, P::Sctp(_) | P::Dccp(_) | P::Udt | P::Utp | P::Unix(_))) {
+        } else if contains(|part| matches!(part, Protocol::Memory(_) | Protocol::Dnsaddr(_))) {
+            // Whether a /dnsaddr is usable depends on the addresses that it resolves to.
+            Self::Spoken
+        } else if contains(is_other_transport) {
             Self::Other
-        } else if !has(|part| is_place(&part)) {
+        } else if !contains(is_host) {
             Self::NoPlace
-        } else if has(|part| matches!(part, P::Tcp(1..))) || has(|part| matches!(part, P::QuicV1)) {
-            let last = address.iter().filter(|part| !matches!(part, P::P2p(_))).last();
-            if matches!(last, Some(P::Tcp(_) | P::QuicV1 | P::Ws(_) | P::Wss(_))) { Self::Spoken } else { Self::Extra }
-        } else if has(|part| matches!(part, P::Udp(1..))) {
+        } else if contains(|part| matches!(part, Protocol::Tcp(1..) | Protocol::QuicV1)) {
+            if ends_with_supported_transport(address) { Self::Spoken } else { Self::Extra }
+        } else if contains(|part| matches!(part, Protocol::Udp(1..))) {
             Self::Udp
         } else {
             Self::NoPort
@@ -68,7 +71,29 @@ impl Way {
     }
 }
 
-fn is_place(part: &Protocol) -> bool {
+/// Returns whether the last component of `address`, not counting peer IDs, is a supported transport.
+fn ends_with_supported_transport(address: &Multiaddr) -> bool {
+    let last = address.iter().filter(|part| !matches!(part, Protocol::P2p(_))).last();
+    matches!(last, Some(Protocol::Tcp(_) | Protocol::QuicV1 | Protocol::Ws(_) | Protocol::Wss(_)))
+}
+
+fn is_webrtc(part: &Protocol) -> bool {
+    matches!(part, Protocol::WebRTC | Protocol::WebRTCDirect | Protocol::P2pWebRtcDirect | Protocol::P2pWebRtcStar)
+}
+
+fn is_http_or_tls(part: &Protocol) -> bool {
+    matches!(part, Protocol::Http | Protocol::Https | Protocol::Tls)
+}
+
+fn is_overlay(part: &Protocol) -> bool {
+    matches!(part, Protocol::Onion(..) | Protocol::Onion3(_) | Protocol::Garlic64(_) | Protocol::Garlic32(_))
+}
+
+fn is_other_transport(part: &Protocol) -> bool {
+    matches!(part, Protocol::Sctp(_) | Protocol::Dccp(_) | Protocol::Udt | Protocol::Utp | Protocol::Unix(_))
+}
+
+fn is_host(part: &Protocol) -> bool {
     match part {
         Protocol::Ip4(ip) => !ip.is_unspecified(),
         Protocol::Ip6(ip) => !ip.is_unspecified(),
@@ -77,7 +102,7 @@ fn is_place(part: &Protocol) -> bool {
     }
 }
 
-/// Completes "reachable …".
+/// Writes a phrase that can follow the word "reachable", such as "through a relay".
 impl fmt::Display for Way {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.text())
@@ -88,17 +113,17 @@ impl fmt::Display for Way {
 mod tests {
     use super::*;
 
-    const ID: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
+    const PEER_ID: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
 
     #[test]
-    fn address_has_expected_way() {
-        for (address, way) in [
+    fn addresses_are_classified_by_transport() {
+        for (address, expected) in [
             ("/ip4/1.2.3.4/tcp/4001", Way::Spoken),
             ("/ip6/::1/udp/4001/quic-v1", Way::Spoken),
             ("/dns4/example.com/tcp/4001", Way::Spoken),
             ("/dnsaddr/bootstrap.libp2p.io", Way::Spoken),
             ("/memory/7", Way::Spoken),
-            ("/ip6zone/eth0/ip6/fe80::1/tcp/4001", Way::Spoken), // dialed: the system refuses it
+            ("/ip6zone/eth0/ip6/fe80::1/tcp/4001", Way::Spoken), // This is dialed, and the OS rejects it.
             ("/ip4/1.2.3.4/tcp/4001/p2p/ID/p2p-circuit", Way::Relay),
             ("/ip4/1.2.3.4/tcp/443/wss/p2p/ID/p2p-circuit/webrtc/p2p/ID", Way::Relay),
             ("/ip4/1.2.3.4/tcp/4001/ws", Way::Spoken),
@@ -123,9 +148,9 @@ mod tests {
             ("/ip4/1.2.3.4/sctp/4001", Way::Other),
             ("/unix/%2Ftmp%2Fsocket", Way::Other),
         ] {
-            let parsed = address.replace("ID", ID).parse().unwrap_or_else(|error| panic!("{address}: {error}"));
-            assert_eq!(Way::of(&parsed), way, "{address}");
+            let parsed = address.replace("ID", PEER_ID).parse().unwrap_or_else(|error| panic!("{address}: {error}"));
+            assert_eq!(Way::from_address(&parsed), expected, "{address}");
         }
-        assert_eq!(Way::of(&Multiaddr::empty()), Way::NoPlace);
+        assert_eq!(Way::from_address(&Multiaddr::empty()), Way::NoPlace);
     }
 }

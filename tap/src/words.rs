@@ -1,69 +1,97 @@
-//! Enums whose variants have words: in the line format, in scripts, on the screen.
+//! Macros for enums whose variants have fixed string codes, as used in recordings, in scripts and on screen.
 
-/// Defines an enum with a word beside each variant, and optionally a text for people after `=>`.
+/// Defines an enum in which each variant has a string code and, optionally, a human-readable label.
 ///
-/// The names in parentheses are those of the methods that return them. `ALL` has the variants in their order. With
-/// `as "a thing"`, serde writes and reads the word, as by [`words!`](crate::words). Such a word never changes.
+/// ```
+/// kadscope_tap::enum_with_words! {
+///     pub enum Color(code, label) as "a color" or Unknown {
+///         Red = "red" => "bright red",
+///         Unknown = "unknown" => "some other color",
+///     }
+/// }
+///
+/// assert_eq!(Color::Red.code(), "red");
+/// assert_eq!(Color::Red.label(), "bright red");
+/// assert_eq!(Color::ALL, [Color::Red, Color::Unknown]);
+/// ```
+///
+/// The identifiers in parentheses name the generated accessors. The optional `as` clause implements the serde traits
+/// through [`words!`](crate::words). Serialized codes are part of the recording format and must never change.
 #[macro_export]
 macro_rules! enum_with_words {
     (
         $(#[$meta:meta])*
-        $vis:vis enum $name:ident($word:ident) $(as $wanted:literal $(or $later:ident)?)? {
-            $($(#[$about:meta])* $variant:ident = $its_word:literal,)*
+        $vis:vis enum $name:ident($code_fn:ident) $(as $expected:literal $(or $fallback:ident)?)? {
+            $($(#[$variant_meta:meta])* $variant:ident = $code:literal,)*
         }
     ) => {
         $(#[$meta])*
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-        $vis enum $name { $($(#[$about])* $variant,)* }
+        $vis enum $name {
+            $($(#[$variant_meta])* $variant,)*
+        }
 
         impl $name {
-            $vis const ALL: [Self; [$($its_word),*].len()] = [$(Self::$variant),*];
+            /// All variants, in declaration order.
+            $vis const ALL: [Self; [$($code),*].len()] = [$(Self::$variant),*];
 
-            /// Returns its word.
+            /// Returns the string code of this variant.
             #[must_use]
-            $vis fn $word(self) -> &'static str {
-                match self { $(Self::$variant => $its_word,)* }
+            $vis fn $code_fn(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $code,)*
+                }
             }
         }
-        $($crate::words! { $name::$word $(or $later)?: $wanted, })?
+
+        $($crate::words! { $name::$code_fn $(or $fallback)?: $expected, })?
     };
     (
         $(#[$meta:meta])*
-        $vis:vis enum $name:ident($word:ident, $text:ident) $(as $wanted:literal $(or $later:ident)?)? {
-            $($(#[$about:meta])* $variant:ident = $its_word:literal => $its_text:literal,)*
+        $vis:vis enum $name:ident($code_fn:ident, $label_fn:ident) $(as $expected:literal $(or $fallback:ident)?)? {
+            $($(#[$variant_meta:meta])* $variant:ident = $code:literal => $label:literal,)*
         }
     ) => {
         $crate::enum_with_words! {
             $(#[$meta])*
-            $vis enum $name($word) $(as $wanted $(or $later)?)? { $($(#[$about])* $variant = $its_word,)* }
+            $vis enum $name($code_fn) $(as $expected $(or $fallback)?)? {
+                $($(#[$variant_meta])* $variant = $code,)*
+            }
         }
 
         impl $name {
-            /// Returns its text for people.
+            /// Returns the human-readable label of this variant.
             #[must_use]
-            $vis fn $text(self) -> &'static str {
-                match self { $(Self::$variant => $its_text,)* }
+            $vis fn $label_fn(self) -> &'static str {
+                match self {
+                    $(Self::$variant => $label,)*
+                }
             }
         }
     };
 }
 
-/// Writes enums as their words, and reads them in either case. A word of a later version is an error, unless
-/// `or` names a variant for it.
+/// Implements `Serialize` and `Deserialize` for enums in terms of their string codes. Deserializing ignores case.
+///
+/// An unknown code, such as one from a later version, is an error unless `or` names a fallback variant. The string
+/// literal describes the expected value in the error message.
 #[macro_export]
 macro_rules! words {
-    ($($name:ident::$word:ident $(or $later:ident)?: $wanted:literal,)*) => {$(
+    ($($name:ident::$code_fn:ident $(or $fallback:ident)?: $expected:literal,)*) => {$(
         impl serde::Serialize for $name {
-            fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-                to.serialize_str(self.$word())
+            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.$code_fn())
             }
         }
 
         impl<'de> serde::Deserialize<'de> for $name {
-            fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-                $crate::field::parse(from, $wanted, |text| {
-                    let text = text.trim();
-                    Self::ALL.into_iter().find(|one| one.$word().eq_ignore_ascii_case(text))$(.or(Some(Self::$later)))?
+            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                $crate::field::parse(deserializer, $expected, |text| {
+                    let code = text.trim();
+                    Self::ALL
+                        .into_iter()
+                        .find(|variant| variant.$code_fn().eq_ignore_ascii_case(code))
+                        $(.or(Some(Self::$fallback)))?
                 })
             }
         }

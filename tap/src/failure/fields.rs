@@ -1,5 +1,7 @@
-//! Failures in lines: a code, which never changes, and a sentence, which may. Lines from before the codes have only the
-//! sentence. This is the only place that parses it.
+//! Serializes and deserializes [`Failure`].
+//!
+//! A failure is written as a stable code and a message, whose wording may change. Old recordings contain only the
+//! message, and this is the only module that parses it.
 
 use std::{borrow::Cow, sync::LazyLock, time::Duration};
 
@@ -11,16 +13,20 @@ use crate::{
     field::{self, seconds},
 };
 
-/// The text that libp2p-kad put before every stream error.
-const STREAM: &str = "I/O error during a Kademlia RPC query: ";
-/// The former text before the ID of a peer that responded in place of another.
-const ANOTHER: &str = "another peer answers there: ";
+/// The prefix that libp2p-kad gave to every stream error in old recordings.
+const STREAM_ERROR_PREFIX: &str = "I/O error during a Kademlia RPC query: ";
+/// The text that precedes the ID of an unexpected peer in old recordings.
+const WRONG_PEER_PREFIX: &str = "another peer answers there: ";
+/// The idle timeout to assume if it cannot be parsed. Some old recordings spell it out as "two minutes".
+const FALLBACK_IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The failures that have a code and nothing else.
-static SIMPLE: LazyLock<Vec<Failure>> =
-    LazyLock::new(|| Failure::samples().into_iter().filter(|one| !matches!(one, Failure::Other(_))).collect());
+/// One failure for each code except `other`, for looking up a failure by its code.
+static KNOWN_FAILURES: LazyLock<Vec<Failure>> =
+    LazyLock::new(|| Failure::samples().into_iter().filter(|failure| !matches!(failure, Failure::Other(_))).collect());
 
-#[derive(Serialize, Deserialize)]
+/// The serialized form of a failure. `failure` holds the code and `reason` the message. Each of the other fields holds
+/// the payload of one variant.
+#[derive(Default, Serialize, Deserialize)]
 struct Fields<'a> {
     #[serde(borrow)]
     failure: Option<Cow<'a, str>>,
@@ -36,76 +42,82 @@ struct Fields<'a> {
     limit: Option<u64>,
 }
 
-impl Serialize for Failure {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let reason = match self {
-            Self::Other(words) => words.into(), // unchanged, to be read back
-            known => known.to_string().into(),
+impl Fields<'_> {
+    /// Returns the failure that the fields describe, or `None` if they describe none. The error is the name of a
+    /// missing field.
+    fn into_failure(self) -> Result<Option<Failure>, &'static str> {
+        let code = self.failure.as_deref();
+        if code == Some("open_files")
+            && let Some(limit) = self.limit
+        {
+            return Ok(Some(Failure::OpenFiles(limit)));
+        }
+        let Some(message) = self.reason else { return Ok(None) };
+
+        let failure = match code {
+            None => parse_legacy_message(&message),
+            Some("wrong_identity") => Failure::WrongIdentity(self.found.ok_or("found")?),
+            Some("idle") => Failure::Idle(self.after.ok_or("after")?),
+            Some("no_transport") => Failure::NoTransport(self.ways.unwrap_or_default()),
+            Some(code) => match KNOWN_FAILURES.iter().find(|known| known.code() == code) {
+                Some(known) => known.clone(),
+                // The code is either `other` or one from a later version.
+                None => Failure::Other(message.into_owned()),
+            },
         };
-        let (found, after, ways, limit) = Default::default();
-        let mut fields = Fields { failure: Some(self.code().into()), reason: Some(reason), found, after, ways, limit };
+        Ok(Some(failure))
+    }
+}
+
+impl Serialize for Failure {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let message = match self {
+            // `Display` would sanitize the message, and it has to be read back unchanged.
+            Self::Other(message) => Cow::from(message),
+            _ => Cow::from(self.to_string()),
+        };
+
+        let mut fields = Fields { failure: Some(self.code().into()), reason: Some(message), ..Fields::default() };
         match self {
-            Self::WrongIdentity(found) => fields.found = Some(*found),
-            Self::Idle(rest) => fields.after = Some(*rest),
+            Self::WrongIdentity(peer) => fields.found = Some(*peer),
+            Self::Idle(timeout) => fields.after = Some(*timeout),
             Self::NoTransport(ways) => fields.ways = Some(ways.clone()),
-            Self::OpenFiles(most) => fields.limit = Some(*most),
+            Self::OpenFiles(limit) => fields.limit = Some(*limit),
             _ => {}
         }
-        fields.serialize(to)
+        fields.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Failure {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        failure_if(from)?.ok_or_else(|| D::Error::missing_field("reason"))
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserialize_optional_failure(deserializer)?.ok_or_else(|| D::Error::missing_field("reason"))
     }
 }
 
-/// Reads a failure, if the line has one.
+/// Deserializes the flattened fields of a failure. Returns `None` if the event has no failure.
 ///
 /// # Errors
-/// Returns which field is missing or wrong.
-pub fn failure_if<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Failure>, D::Error> {
-    let Fields { failure, reason, found, after, ways, limit } = Fields::deserialize(from)?;
-    if let (Some("open_files"), Some(limit)) = (failure.as_deref(), limit) {
-        return Ok(Some(Failure::OpenFiles(limit)));
-    }
-    let read = |reason: Cow<str>| read(failure.as_deref(), &reason, found, after, &ways.unwrap_or_default());
-    reason.map(read).transpose().map_err(D::Error::missing_field)
+/// Returns an error if a field is invalid, or if the code requires a field that is missing.
+pub fn deserialize_optional_failure<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Failure>, D::Error> {
+    Fields::deserialize(deserializer)?.into_failure().map_err(D::Error::missing_field)
 }
 
-/// Returns a failure from its fields, or the name of a missing one.
-fn read(
-    code: Option<&str>,
-    reason: &str,
-    found: Option<PeerId>,
-    after: Option<Duration>,
-    ways: &[Way],
-) -> Result<Failure, &'static str> {
-    Ok(match code {
-        None => by_words(reason),
-        Some("wrong_identity") => Failure::WrongIdentity(found.ok_or("found")?),
-        Some("idle") => Failure::Idle(after.ok_or("after")?),
-        Some("no_transport") => Failure::NoTransport(ways.to_vec()),
-        Some(code) => {
-            let simple = SIMPLE.iter().find(|simple| simple.code() == code).cloned();
-            simple.unwrap_or_else(|| Failure::Other(reason.to_owned())) // or a code of a later version
-        }
-    })
-}
+/// Recognizes a failure from its message alone, for recordings that have no codes.
+fn parse_legacy_message(message: &str) -> Failure {
+    let message = message.strip_prefix(STREAM_ERROR_PREFIX).unwrap_or(message);
+    let message = strip_address(message);
+    let lowercase = message.to_lowercase();
 
-fn by_words(reason: &str) -> Failure {
-    let words = without_place(reason.strip_prefix(STREAM).unwrap_or(reason));
-    let lower = words.to_lowercase();
-    let has = |parts: &[&str]| parts.iter().any(|part| lower.contains(part));
-    let rest = lower.strip_prefix("closed after ").and_then(|rest| rest.strip_suffix(" of rest"));
-    if let Some(rest) = rest {
-        return Failure::Idle(humantime::parse_duration(rest).unwrap_or(Duration::from_secs(120)));
+    if let Some(timeout) = lowercase.strip_prefix("closed after ").and_then(|text| text.strip_suffix(" of rest")) {
+        return Failure::Idle(humantime::parse_duration(timeout).unwrap_or(FALLBACK_IDLE_TIMEOUT));
     }
-    if let Some(found) = words.strip_prefix(ANOTHER).and_then(parse_peer_id) {
-        return Failure::WrongIdentity(found);
+    if let Some(peer) = message.strip_prefix(WRONG_PEER_PREFIX).and_then(parse_peer_id) {
+        return Failure::WrongIdentity(peer);
     }
-    match lower.trim_end_matches('.') {
+
+    let contains_any = |phrases: &[&str]| phrases.iter().any(|phrase| lowercase.contains(phrase));
+    match lowercase.trim_end_matches('.') {
         "the connection closed" => Failure::Closed,
         "closed by this node" => Failure::ClosedHere,
         "no listener on the given port" => Failure::NoListener,
@@ -114,21 +126,21 @@ fn by_words(reason: &str) -> Failure {
         "that is this node itself" => Failure::Ourselves,
         "the attempt was given up" => Failure::GivenUp,
         "protocol not supported" => Failure::NoProtocol,
-        _ if lower.starts_with("the other side closed it") => Failure::ClosedThere,
-        _ if has(&["timed out", "timeout", "did not answer within", "no answer within"]) => Failure::TimedOut,
-        _ if has(&["connection refused"]) => Failure::Refused,
-        _ if has(&["end of file", "reset"]) => Failure::Reset,
-        _ if has(&["wrong message type"]) => Failure::WrongMessage,
-        _ if has(&["no transport here speaks"]) => Failure::NoTransport(Vec::new()),
-        _ => Failure::Other(words.to_owned()),
+        _ if lowercase.starts_with("the other side closed it") => Failure::ClosedThere,
+        _ if contains_any(&["timed out", "timeout", "did not answer within", "no answer within"]) => Failure::TimedOut,
+        _ if lowercase.contains("connection refused") => Failure::Refused,
+        _ if contains_any(&["end of file", "reset"]) => Failure::Reset,
+        _ if lowercase.contains("wrong message type") => Failure::WrongMessage,
+        _ if lowercase.contains("no transport here speaks") => Failure::NoTransport(Vec::new()),
+        _ => Failure::Other(message.to_owned()),
     }
 }
 
-/// Removes the address before an error text.
-fn without_place(words: &str) -> &str {
-    match words.split_once(": ") {
+/// Removes a leading multiaddr, as in `/ip4/127.0.0.1/tcp/9: Connection refused`.
+fn strip_address(message: &str) -> &str {
+    match message.split_once(": ") {
         Some((address, rest)) if address.starts_with('/') => rest,
-        _ => words,
+        _ => message,
     }
 }
 
@@ -137,8 +149,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn failure_without_code_is_understood() {
-        for (reason, failure) in [
+    fn legacy_messages_are_recognized() {
+        for (message, expected) in [
             ("I/O error during a Kademlia RPC query: timed out", Failure::TimedOut),
             ("/ip4/127.0.0.1/udp/9/quic-v1: Handshake with the remote timed out.", Failure::TimedOut),
             ("Remote did not answer within 10s", Failure::TimedOut),
@@ -146,7 +158,7 @@ mod tests {
             ("/memory/7: No listener on the given port.", Failure::NoListener),
             (
                 "/ip4/10.9.9.9/tcp/1: No route to host (os error 113)",
-                Failure::Other("No route to host (os error 113)".to_owned()), // unchanged
+                Failure::Other("No route to host (os error 113)".to_owned()),
             ),
             ("I/O error during a Kademlia RPC query: unexpected end of file", Failure::Reset),
             ("stream reset by peer", Failure::Reset),
@@ -164,15 +176,16 @@ mod tests {
             ("the attempt was given up", Failure::GivenUp),
             ("/ip4/1.2.3.4/tcp/1: something odd", Failure::Other("something odd".to_owned())),
         ] {
-            assert_eq!(by_words(reason), failure, "{reason}");
+            assert_eq!(parse_legacy_message(message), expected, "{message}");
         }
-        let found = PeerId::random();
-        assert_eq!(by_words(&format!("{ANOTHER}{found}")), Failure::WrongIdentity(found));
+
+        let peer = PeerId::random();
+        assert_eq!(parse_legacy_message(&format!("{WRONG_PEER_PREFIX}{peer}")), Failure::WrongIdentity(peer));
     }
 
     #[test]
-    fn unknown_code_keeps_sentence() {
-        let other = Failure::Other("ate by a cat".to_owned());
-        assert_eq!(read(Some("eaten"), "ate by a cat", None, None, &[]), Ok(other));
+    fn unknown_code_keeps_its_message() {
+        let fields = Fields { failure: Some("eaten".into()), reason: Some("ate by a cat".into()), ..Fields::default() };
+        assert_eq!(fields.into_failure(), Ok(Some(Failure::Other("ate by a cat".to_owned()))));
     }
 }

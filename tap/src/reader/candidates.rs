@@ -1,5 +1,7 @@
-//! Predicts which peer a query contacts next. kad does not say which of its queries dials a peer, but each query
-//! contacts the closest peer that it has heard of and not contacted.
+//! Predicts which peer a query will contact next.
+//!
+//! kad does not say which query a dial belongs to. But every query contacts the closest peer that it knows of and has
+//! not contacted yet, and that rule can be replayed here.
 
 use std::collections::BTreeMap;
 
@@ -7,53 +9,61 @@ use libp2p::PeerId;
 
 use crate::{Distance, Position};
 
-/// The peers that a query has heard of, closest first.
+/// The peers that a query knows of, ordered by their distance to its target.
 pub(super) struct Candidates {
     target: Position,
-    peers: BTreeMap<Distance, (PeerId, Contact)>,
+    by_distance: BTreeMap<Distance, Candidate>,
+}
+
+struct Candidate {
+    peer: PeerId,
+    state: CandidateState,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Contact {
-    Heard,
-    Asked,
-    Answered,
+enum CandidateState {
+    NotContacted,
+    Contacted,
+    Responded,
 }
 
 impl Candidates {
-    pub(super) fn new(target: Position, known: &[PeerId]) -> Self {
-        let mut candidates = Self { target, peers: BTreeMap::new() };
-        candidates.hear(known);
+    pub(super) fn new(target: Position, initial_peers: &[PeerId]) -> Self {
+        let mut candidates = Self { target, by_distance: BTreeMap::new() };
+        candidates.add_peers(initial_peers);
         candidates
     }
 
-    /// Returns the peer that the next request goes to, and marks it as asked.
-    pub(super) fn ask_next(&mut self) -> Option<PeerId> {
-        let (peer, contact) = self.peers.values_mut().find(|(_, contact)| *contact == Contact::Heard)?;
-        *contact = Contact::Asked;
-        Some(*peer)
+    /// Returns the peer that the next request will go to, and marks it as contacted.
+    pub(super) fn contact_next(&mut self) -> Option<PeerId> {
+        let next = self.by_distance.values_mut().find(|candidate| candidate.state == CandidateState::NotContacted)?;
+        next.state = CandidateState::Contacted;
+        Some(next.peer)
     }
 
-    pub(super) fn hear<'a>(&mut self, peers: impl IntoIterator<Item = &'a PeerId>) {
-        for peer in peers {
-            self.peers.entry(self.distance(peer)).or_insert((*peer, Contact::Heard));
+    /// Adds peers that the query has learned of. Peers that are already known keep their state.
+    pub(super) fn add_peers<'a>(&mut self, peers: impl IntoIterator<Item = &'a PeerId>) {
+        for &peer in peers {
+            let distance = self.distance_to_target(&peer);
+            self.by_distance.entry(distance).or_insert(Candidate { peer, state: CandidateState::NotContacted });
         }
     }
 
-    pub(super) fn answer(&mut self, peer: PeerId) {
-        self.peers.insert(self.distance(&peer), (peer, Contact::Answered));
+    pub(super) fn mark_responded(&mut self, peer: PeerId) {
+        let distance = self.distance_to_target(&peer);
+        self.by_distance.insert(distance, Candidate { peer, state: CandidateState::Responded });
     }
 
-    /// Starts the store phase: the peers that responded to the lookup are contacted again.
-    pub(super) fn store(&mut self) {
-        self.peers.retain(|_, (_, contact)| *contact == Contact::Answered);
-        for (_, contact) in self.peers.values_mut() {
-            *contact = Contact::Heard;
+    /// Starts the store phase, which contacts the peers that responded to the lookup a second time.
+    pub(super) fn start_store_phase(&mut self) {
+        self.by_distance.retain(|_, candidate| candidate.state == CandidateState::Responded);
+        for candidate in self.by_distance.values_mut() {
+            candidate.state = CandidateState::NotContacted;
         }
     }
 
-    fn distance(&self, peer: &PeerId) -> Distance {
-        Position::of_peer(peer).distance(&self.target)
+    fn distance_to_target(&self, peer: &PeerId) -> Distance {
+        Position::from_peer(peer).distance(&self.target)
     }
 }
 
@@ -62,16 +72,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn closest_peer_not_asked_is_next() {
+    fn closest_uncontacted_peer_is_next() {
+        let target = Position::from_peer(&PeerId::random());
         let mut peers: Vec<PeerId> = (0..4).map(|_| PeerId::random()).collect();
-        let target = Position::of_peer(&PeerId::random());
-        peers.sort_by_key(|peer| Position::of_peer(peer).distance(&target));
-        let mut query = Candidates::new(target, &peers[1..3]);
-        assert_eq!(query.ask_next(), Some(peers[1]));
-        query.answer(peers[1]);
-        query.hear(&peers);
-        assert_eq!([(); 3].map(|()| query.ask_next()), [0, 2, 3].map(|at| Some(peers[at])));
-        query.store();
-        assert_eq!([(); 2].map(|()| query.ask_next()), [Some(peers[1]), None], "only this peer has responded");
+        peers.sort_by_key(|peer| Position::from_peer(peer).distance(&target));
+
+        let mut candidates = Candidates::new(target, &peers[1..3]);
+        assert_eq!(candidates.contact_next(), Some(peers[1]));
+
+        candidates.mark_responded(peers[1]);
+        candidates.add_peers(&peers);
+        assert_eq!(candidates.contact_next(), Some(peers[0]));
+        assert_eq!(candidates.contact_next(), Some(peers[2]));
+        assert_eq!(candidates.contact_next(), Some(peers[3]));
+
+        candidates.start_store_phase();
+        assert_eq!(candidates.contact_next(), Some(peers[1]));
+        assert_eq!(candidates.contact_next(), None, "only one peer responded to the lookup");
     }
 }

@@ -1,4 +1,4 @@
-//! Requests that have neither been answered nor failed, and their outcome.
+//! Tracks outgoing requests until they get a response or fail.
 
 use libp2p::{
     PeerId,
@@ -8,136 +8,200 @@ use libp2p::{
 use super::{Reader, Report};
 use crate::{Direction, Failure, Phase, Reply, Rpc, RpcKind};
 
-/// A request that has neither been answered nor failed.
-pub(super) struct Open {
-    pub(super) progress: Progress,
-    /// The phase of the query that made the request. A response after the end of that phase is late: kad ignores it.
-    phase: u32,
+/// Identifies an outgoing request. The kind is included because a query can send its record to a peer whose response
+/// to the lookup is still outstanding.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct RequestId {
+    pub(super) query: QueryId,
+    pub(super) peer: PeerId,
+    pub(super) kind: RpcKind,
 }
 
-/// How far such a request has come.
+/// An outgoing request that is waiting for a connection or for a response.
+pub(super) struct PendingRequest {
+    state: RequestState,
+    /// The phase of the query that made the request. kad ignores responses that arrive after this phase has finished.
+    query_phase: u32,
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Progress {
-    /// A connection is being opened for it.
+pub(super) enum RequestState {
+    /// The request is waiting for a connection.
     Dialing,
-    /// Sent over a connection that was already open.
+    /// The request was sent over an existing connection.
     Sent,
-    /// Sent over a connection that was opened for it.
+    /// The request was sent over a connection that was opened for it.
     SentAfterDial,
 }
 
+/// Whether the phase that made a request was still running when something happened to the request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Timing {
+    InTime,
+    Late,
+}
+
 impl Reader {
-    /// Returns the requests to a peer for whose responses a query waits.
-    pub(crate) fn wanted_from(&self, peer: PeerId) -> Vec<(QueryId, RpcKind)> {
-        let is_wanted = |((id, to, _), open): &(&(QueryId, PeerId, RpcKind), &Open)| {
-            let is_current = self.active.get(id).is_some_and(|active| active.phase == open.phase);
-            *to == peer && is_current
+    /// Returns the pending requests to `peer` that belong to the current phase of their query.
+    pub(crate) fn awaited_requests(&self, peer: PeerId) -> Vec<(QueryId, RpcKind)> {
+        self.pending
+            .iter()
+            .filter(|(request, _)| request.peer == peer)
+            .filter(|(request, pending)| self.current_phase(request.query) == Some(pending.query_phase))
+            .map(|(request, _)| (request.query, request.kind))
+            .collect()
+    }
+
+    /// Returns the kind of the pending request from `query` to `peer`. If there are several, a request from the query's
+    /// current phase is preferred.
+    pub(crate) fn pending_request_kind(&self, query: QueryId, peer: PeerId) -> Option<RpcKind> {
+        let current_phase = self.current_phase(query);
+        self.pending
+            .iter()
+            .filter(|(request, _)| request.query == query && request.peer == peer)
+            .max_by_key(|(_, pending)| Some(pending.query_phase) == current_phase)
+            .map(|(request, _)| request.kind)
+    }
+
+    fn current_phase(&self, id: QueryId) -> Option<u32> {
+        self.queries.get(&id).map(|query| query.phase)
+    }
+
+    pub(super) fn track_request(&mut self, request: RequestId, state: RequestState) {
+        let query_phase = self.current_phase(request.query).unwrap_or(0);
+        self.pending.insert(request, PendingRequest { state, query_phase });
+    }
+
+    /// Reports the requests that were waiting for this connection as sent. kad passes them straight to the new handler,
+    /// but only if their query is still running.
+    pub(crate) fn on_connection_established<S: RecordStore + Send + 'static>(
+        &mut self,
+        kad: &kad::Behaviour<S>,
+        peer: PeerId,
+    ) {
+        let mut sent = Vec::new();
+        for (request, pending) in &mut self.pending {
+            if request.peer == peer && pending.state == RequestState::Dialing && kad.query(&request.query).is_some() {
+                pending.state = RequestState::SentAfterDial;
+                sent.push(*request);
+            }
+        }
+
+        for request in sent {
+            let timing = if self.queries.contains_key(&request.query) { Timing::InTime } else { Timing::Late };
+            self.report_update(request, Phase::Asked { after_dial: true }, None, timing);
+        }
+    }
+
+    /// Fails all pending requests to a peer that could not be dialed, or whose last connection has closed.
+    pub(super) fn on_peer_lost(&mut self, peer: PeerId, failure: &Failure) {
+        let requests: Vec<RequestId> = self.pending.keys().filter(|request| request.peer == peer).copied().collect();
+        for request in requests {
+            self.fail_request(request, failure.clone());
+        }
+        self.report_ended_queries();
+    }
+
+    /// Handles a response.
+    ///
+    /// kad does not check that the kind of a response matches the request. A lookup accepts a response of any kind, but
+    /// only a `PUT_VALUE` response confirms that a value was stored.
+    pub(super) fn on_response(
+        &mut self,
+        query: QueryId,
+        peer: PeerId,
+        response_kind: RpcKind,
+        phase: Phase,
+        reply: Option<Reply>,
+    ) {
+        let mut request = RequestId { query, peer, kind: response_kind };
+        if !self.pending.contains_key(&request)
+            && let Some(request_kind) = self.pending_request_kind(query, peer)
+        {
+            request.kind = request_kind;
+        }
+
+        if request.kind == RpcKind::PutValue && response_kind != RpcKind::PutValue {
+            self.fail_request(request, Failure::WrongMessage);
+        } else {
+            self.complete_request(request, phase, reply);
+        }
+    }
+
+    /// Handles a failed request. kad names only the query and the peer, so the kind of the request has to be inferred.
+    pub(super) fn on_request_error(&mut self, query: QueryId, peer: PeerId, failure: Failure) {
+        let kind = match self.pending_request_kind(query, peer) {
+            Some(kind) => kind,
+            // An `ADD_PROVIDER` has no response, so it is the only request that is sent without becoming pending.
+            None if self.recent_provides.contains(&query) => RpcKind::AddProvider,
+            // The request was sent before this reader existed.
+            None => return,
         };
-        self.open.iter().filter(is_wanted).map(|((id, _, kind), _)| (*id, *kind)).collect()
+        self.fail_request(RequestId { query, peer, kind }, failure);
     }
 
-    /// Handles a new connection: kad has given the handler the requests that it kept for the peer. It keeps those of
-    /// running queries only.
-    pub(crate) fn connected<S: RecordStore + Send + 'static>(&mut self, kad: &kad::Behaviour<S>, peer: PeerId) {
-        let mut left: Vec<(QueryId, RpcKind)> = Vec::new();
-        for ((id, to, kind), open) in &mut self.open {
-            if *to == peer && open.progress == Progress::Dialing && kad.query(id).is_some() {
-                left.push((*id, *kind));
-                open.progress = Progress::SentAfterDial;
-            }
+    fn fail_request(&mut self, request: RequestId, failure: Failure) {
+        self.complete_request(request, Phase::Failed { failure }, None);
+    }
+
+    /// Reports a response or a failure. `reply` describes what a response contained besides closer peers.
+    fn complete_request(&mut self, request: RequestId, phase: Phase, reply: Option<Reply>) {
+        let pending = self.pending.remove(&request);
+        let Some(query) = self.queries.get_mut(&request.query) else {
+            self.report_update(request, phase, reply, Timing::Late);
+            return;
+        };
+        let Some(pending) = pending else {
+            // The request was already reported as failed, when another dial to the same peer failed.
+            return;
+        };
+        if pending.query_phase != query.phase || query.phase_finished {
+            self.report_update(request, phase, reply, Timing::Late);
+            return;
         }
-        for (id, kind) in left {
-            let late = !self.active.contains_key(&id);
-            self.outcome(id, peer, kind, Phase::Asked { after_dial: true }, None, late);
+
+        if let Phase::Answered { closer, .. } = &phase {
+            query.candidates.mark_responded(request.peer);
+            query.candidates.add_peers(closer.iter().filter(|peer| Some(**peer) != self.local_peer));
         }
+        self.report_update(request, phase, reply, Timing::InTime);
     }
 
-    pub(super) fn await_answer(&mut self, id: QueryId, peer: PeerId, kind: RpcKind, progress: Progress) {
-        let phase = self.active.get(&id).map_or(0, |active| active.phase);
-        self.open.insert((id, peer, kind), Open { progress, phase });
+    fn report_update(&mut self, request: RequestId, phase: Phase, reply: Option<Reply>, timing: Timing) {
+        let rpc = Rpc {
+            direction: Direction::Out,
+            kind: request.kind,
+            phase,
+            peer: request.peer,
+            key: self.current_key(request.query).cloned(),
+            query: None,
+            late: timing == Timing::Late,
+            reply,
+        };
+        self.reports.push(Report::Rpc { id: Some(request.query), rpc });
     }
 
-    /// Handles a failed dial, or the close of the last connection.
-    pub(super) fn lost(&mut self, peer: PeerId, failure: &Failure) {
-        let lost: Vec<(QueryId, PeerId, RpcKind)> =
-            self.open.keys().filter(|(_, to, _)| *to == peer).copied().collect();
-        for (id, peer, kind) in lost {
-            self.answered(id, peer, kind, Phase::Failed { failure: failure.clone() }, None);
-        }
-        self.release();
-    }
-
-    /// Handles a response or a failure. `reply` tells what a response contained besides closer peers.
-    fn answered(&mut self, id: QueryId, peer: PeerId, kind: RpcKind, phase: Phase, reply: Option<Reply>) {
-        let open = self.open.remove(&(id, peer, kind));
-        match (open, self.active.get_mut(&id)) {
-            (Some(open), Some(active)) => {
-                let late = open.phase != active.phase || active.is_ended;
-                if let Phase::Answered { closer, .. } = &phase
-                    && !late
-                {
-                    active.candidates.answer(peer);
-                    active.candidates.hear(closer.iter().filter(|closer| Some(**closer) != self.me));
-                }
-                self.outcome(id, peer, kind, phase, reply, late);
-            }
-            (_, None) => self.outcome(id, peer, kind, phase, reply, true),
-            (None, Some(_)) => {} // given up before: the dial of another connection failed
-        }
-    }
-
-    fn outcome(&mut self, id: QueryId, peer: PeerId, kind: RpcKind, phase: Phase, reply: Option<Reply>, late: bool) {
-        let key = self.active.get(&id).map(|active| active.key.clone());
-        let rpc = Rpc { direction: Direction::Out, kind, phase, peer, key, query: None, late, reply };
-        self.reports.push(Report::Rpc { id: Some(id), rpc });
-    }
-
-    /// Handles a response. kad does not compare its kind with the request's: any kind counts as a response to a lookup,
-    /// but only a `PUT_VALUE` confirms that a value is stored.
-    pub(super) fn on_response(&mut self, id: QueryId, peer: PeerId, kind: RpcKind, phase: Phase, reply: Option<Reply>) {
-        if self.open.contains_key(&(id, peer, kind)) {
-            return self.answered(id, peer, kind, phase, reply);
-        }
-        match self.presently_open(id, peer) {
-            Some(RpcKind::PutValue) => {
-                self.answered(id, peer, RpcKind::PutValue, Phase::Failed { failure: Failure::WrongMessage }, None);
-            }
-            asked => self.answered(id, peer, asked.unwrap_or(kind), phase, reply),
+    /// Reports the requests of `query` that are still waiting for a connection as not sent. kad discards them when
+    /// their phase ends.
+    pub(super) fn abandon_dials(&mut self, query: QueryId) {
+        let abandoned: Vec<_> = self
+            .pending
+            .extract_if(|request, pending| request.query == query && pending.state == RequestState::Dialing)
+            .collect();
+        for (request, _) in abandoned {
+            self.report_update(request, Phase::NotSent, None, Timing::Late);
         }
     }
 
-    /// Handles a failed request; kad does not say which one. Only an `ADD_PROVIDER` is sent and not open. Requests from
-    /// before the first listener are not known.
-    pub(super) fn on_request_error(&mut self, id: QueryId, peer: PeerId, failure: Failure) {
-        let announcement = self.announced.contains(&id).then_some(RpcKind::AddProvider);
-        let Some(kind) = self.presently_open(id, peer).or(announcement) else { return };
-        self.answered(id, peer, kind, Phase::Failed { failure }, None);
-    }
-
-    /// Returns the kind of a peer's open request for a query; if there are several, one of the query's current phase.
-    pub(crate) fn presently_open(&self, id: QueryId, peer: PeerId) -> Option<RpcKind> {
-        let now = self.active.get(&id).map(|active| active.phase);
-        let open = self.open.iter().filter(|((of, to, _), _)| *of == id && *to == peer);
-        open.max_by_key(|(_, open)| Some(open.phase) == now).map(|((.., kind), _)| *kind)
-    }
-
-    /// Drops a query's requests that wait for a connection when their phase ends: kad forgets them, so they never
-    /// leave.
-    pub(super) fn forget_dials(&mut self, id: QueryId) {
-        let never_left = self.open.extract_if(|(of, ..), open| *of == id && open.progress == Progress::Dialing);
-        for ((_, peer, kind), _) in never_left.collect::<Vec<_>>() {
-            self.outcome(id, peer, kind, Phase::NotSent, None, true);
-        }
-    }
-
-    /// Reports the finished queries whose last request has left, or never will.
-    pub(super) fn release(&mut self) {
-        let released = self.ending.extract_if(.., |end| self.tags.iter().all(|(of, _)| *of != end.id));
-        for ended in released.collect::<Vec<_>>() {
-            let id = ended.id;
-            self.active.remove(&id);
-            self.reports.push(Report::Ended(ended));
-            self.forget_dials(id);
+    /// Reports the ended queries that have no unsent requests left.
+    pub(super) fn report_ended_queries(&mut self) {
+        let has_unsent = |query| self.unsent.iter().any(|unsent| unsent.query == query);
+        let ended: Vec<_> = self.ending.extract_if(.., |end| !has_unsent(end.id)).collect();
+        for end in ended {
+            let id = end.id;
+            self.queries.remove(&id);
+            self.reports.push(Report::Ended(end));
+            self.abandon_dials(id);
         }
     }
 }
@@ -149,14 +213,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn late_failure_of_a_request_from_before_the_reader_is_left_out() {
-        let (me, peer) = (PeerId::random(), PeerId::random());
-        let mut kad = kad::Behaviour::new(me, MemoryStore::new(me));
-        let id = kad.get_record(RecordKey::new(b"greeting"));
-        let mut reader = Reader::of_running(None, &mut kad);
-        reader.on_request_error(id, peer, Failure::TimedOut);
-        reader.active.clear(); // the query has ended
-        reader.on_request_error(id, peer, Failure::TimedOut);
-        assert!(reader.reports().is_empty());
+    fn failure_of_request_sent_before_attaching_is_not_reported() {
+        let local_peer = PeerId::random();
+        let remote_peer = PeerId::random();
+        let mut kad = kad::Behaviour::new(local_peer, MemoryStore::new(local_peer));
+        let query = kad.get_record(RecordKey::new(b"greeting"));
+        let mut reader = Reader::attach(None, &mut kad);
+
+        // One failure arrives while the query is running, and another after it has ended.
+        reader.on_request_error(query, remote_peer, Failure::TimedOut);
+        reader.queries.clear();
+        reader.on_request_error(query, remote_peer, Failure::TimedOut);
+
+        let reports = reader.take_reports();
+        assert!(reports.is_empty(), "unexpected reports: {reports:?}");
     }
 }

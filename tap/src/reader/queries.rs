@@ -1,111 +1,135 @@
-//! The queries in flight, as kad lists them: which are new, the phase of each, and how many requests it has made.
+//! Keeps the reader in sync with kad's list of running queries, their phases and their request counts.
 
 use libp2p::{
     PeerId,
     kad::{self, AddProviderPhase, KBucketKey, PutRecordContext, QueryId, QueryInfo, store::RecordStore},
 };
 
-use super::{
-    Active, Reader, Report,
-    candidates::Candidates,
-    translate::{phase, purpose, request},
-};
-use crate::{Key, Kind, MAX_K, RpcKind};
+use super::{ActiveQuery, Reader, Report, UnsentRequest, candidates::Candidates, translate};
+use crate::{Key, Kind, MAX_K, RpcKind, query::QueryCounts};
 
 impl Reader {
-    /// Notes the queries that kad has started, or the program. Before a poll, so that those are known that end in it.
-    pub(crate) fn note_new<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>) {
-        let new: Vec<QueryId> =
-            kad.iter_queries().map(|query| query.id()).filter(|id| !self.active.contains_key(id)).collect();
-        for id in new {
+    /// Starts tracking the queries that the program or kad has started since the last call.
+    ///
+    /// This should be called before each poll, so that a query which ends in that poll is already known.
+    pub(crate) fn detect_new_queries<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>) {
+        let new_ids: Vec<QueryId> =
+            kad.iter_queries().map(|query| query.id()).filter(|id| !self.queries.contains_key(id)).collect();
+
+        for id in new_ids {
             let Some(query) = kad.query(&id) else { continue };
-            self.me = self.me.or(publisher(query.info()));
-            let (kind, key) = purpose(query.info());
-            let request = request(query.info());
-            self.began(kad, id, kind, key, request);
+            let info = query.info();
+            self.local_peer = self.local_peer.or(local_peer_in_query(info));
+
+            let (kind, key) = translate::kind_and_key(info);
+            let request_kind = translate::request_kind(info);
+            self.track_query(kad, id, kind, key, request_kind);
         }
     }
 
-    pub(super) fn began<S: RecordStore + Send + 'static>(
+    pub(super) fn track_query<S: RecordStore + Send + 'static>(
         &mut self,
         kad: &mut kad::Behaviour<S>,
         id: QueryId,
         kind: Kind,
         key: Key,
-        request: RpcKind,
+        request_kind: RpcKind,
     ) {
-        let known = closest_known(kad, &key);
-        let candidates = Candidates::new(key.position(), &known);
-        let active = Active {
+        let initial_peers = closest_local_peers(kad, &key);
+        let query = ActiveQuery {
             kind,
-            known: known.clone(),
-            tagged: 0,
-            before: [0; 3],
-            phase: 0,
-            is_ended: false,
-            request,
             key: key.clone(),
-            candidates,
+            initial_peers: initial_peers.clone(),
+            queued_requests: 0,
+            earlier_counts: QueryCounts::default(),
+            phase: 0,
+            phase_finished: false,
+            request_kind,
+            candidates: Candidates::new(key.position(), &initial_peers),
         };
-        self.active.insert(id, active);
-        self.reports.push(Report::Started { id, kind, key, known });
+        self.queries.insert(id, query);
+        self.reports.push(Report::Started { id, kind, key, known: initial_peers });
     }
 
-    /// Checks all queries in flight: reports new ones, notes new phases, and tags new requests.
-    pub(super) fn walk<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>) {
-        self.note_new(kad);
-        let further: Vec<QueryId> = kad
-            .iter_queries()
-            .filter(|query| self.active.get(&query.id()).is_some_and(|active| phase(query.info()).0 != active.phase))
-            .map(|query| query.id())
-            .collect();
-        for id in further {
-            self.begin_phase(kad, id);
-        }
-        for query in kad.iter_queries() {
-            let Some(active) = self.active.get_mut(&query.id()) else { continue };
-            let requests = active.before[0] + query.stats().num_requests();
-            for _ in active.tagged..requests {
-                self.tags.push_back((query.id(), active.candidates.ask_next()));
+    /// Catches up with everything that has changed in kad's running queries.
+    pub(super) fn sync_queries<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>) {
+        self.detect_new_queries(kad);
+        self.detect_new_phases(kad);
+        self.queue_new_requests(kad);
+    }
+
+    fn detect_new_phases<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>) {
+        let mut advanced = Vec::new();
+        for kad_query in kad.iter_queries() {
+            if let Some(query) = self.queries.get(&kad_query.id())
+                && query.phase != translate::phase_index(kad_query.info())
+            {
+                advanced.push(kad_query.id());
             }
-            active.tagged = active.tagged.max(requests);
+        }
+
+        for id in advanced {
+            self.start_next_phase(kad, id);
         }
     }
 
-    fn begin_phase<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>, id: QueryId) {
-        self.forget_dials(id); // first, while the key is still the old phase's
-        let Some(query) = kad.query(&id) else { return };
-        let ((phase, before), request, key) = (phase(query.info()), request(query.info()), purpose(query.info()).1);
-        let known = closest_known(kad, &key);
-        let Some(active) = self.active.get_mut(&id) else { return };
-        if request == RpcKind::FindNode {
-            active.candidates = Candidates::new(key.position(), &known); // a bootstrap's next lookup
-        } else {
-            active.candidates.store();
+    fn queue_new_requests<S: RecordStore + Send + 'static>(&mut self, kad: &kad::Behaviour<S>) {
+        for kad_query in kad.iter_queries() {
+            let id = kad_query.id();
+            let Some(query) = self.queries.get_mut(&id) else { continue };
+
+            let total_requests = query.earlier_counts.requests + kad_query.stats().num_requests();
+            while query.queued_requests < total_requests {
+                let predicted_peer = query.candidates.contact_next();
+                self.unsent.push_back(UnsentRequest { query: id, predicted_peer });
+                query.queued_requests += 1;
+            }
         }
-        active.phase = phase;
-        active.is_ended = false;
-        active.request = request;
-        active.key = key;
-        active.before = before.unwrap_or(active.before);
+    }
+
+    fn start_next_phase<S: RecordStore + Send + 'static>(&mut self, kad: &mut kad::Behaviour<S>, id: QueryId) {
+        // This must come first, so that the abandoned requests are reported with the key of their own phase.
+        self.abandon_dials(id);
+
+        let Some(kad_query) = kad.query(&id) else { return };
+        let Some(query) = self.queries.get_mut(&id) else { return };
+        let info = kad_query.info();
+        let (_, key) = translate::kind_and_key(info);
+
+        query.key = key;
+        query.phase = translate::phase_index(info);
+        query.phase_finished = false;
+        query.request_kind = translate::request_kind(info);
+        if let Some(counts) = translate::finished_lookup_counts(info) {
+            query.earlier_counts = counts;
+        }
+
+        let initial_peers = closest_local_peers(kad, &query.key);
+        if query.request_kind == RpcKind::FindNode {
+            // A bootstrap has moved on to its next lookup.
+            query.candidates = Candidates::new(query.key.position(), &initial_peers);
+        } else {
+            query.candidates.start_store_phase();
+        }
         self.reports.push(Report::NextPhase(id));
     }
 }
 
-/// Returns the peers that a lookup of a key starts with.
-fn closest_known<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, key: &Key) -> Vec<PeerId> {
+/// Returns the peers from the routing table that a lookup of `key` starts from.
+fn closest_local_peers<S: RecordStore + Send + 'static>(kad: &mut kad::Behaviour<S>, key: &Key) -> Vec<PeerId> {
     let target = KBucketKey::new(key.bytes().to_vec());
     kad.get_closest_local_peers(&target).take(MAX_K).map(KBucketKey::into_preimage).collect()
 }
 
-/// Returns this node's peer ID, if a query contains it. kad does not tell it otherwise.
-pub(crate) fn own_id<S: RecordStore + Send + 'static>(kad: &kad::Behaviour<S>) -> Option<PeerId> {
-    kad.iter_queries().find_map(|query| publisher(query.info()))
+/// Looks for the local peer ID in the running queries. kad has no accessor for it.
+pub(crate) fn infer_local_peer<S: RecordStore + Send + 'static>(kad: &kad::Behaviour<S>) -> Option<PeerId> {
+    kad.iter_queries().find_map(|query| local_peer_in_query(query.info()))
 }
 
-fn publisher(info: &QueryInfo) -> Option<PeerId> {
+fn local_peer_in_query(info: &QueryInfo) -> Option<PeerId> {
     match info {
-        QueryInfo::Bootstrap { peer, remaining: None, .. } => Some(*peer), // the others look for random positions
+        // Only the first lookup of a bootstrap targets the local peer. The later ones target random positions.
+        QueryInfo::Bootstrap { peer, remaining: None, .. } => Some(*peer),
         QueryInfo::PutRecord { record, context: PutRecordContext::Publish, .. } => record.publisher,
         QueryInfo::AddProvider { phase: AddProviderPhase::AddProvider { provider_id, .. }, .. } => Some(*provider_id),
         _ => None,

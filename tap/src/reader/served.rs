@@ -1,78 +1,100 @@
-//! Reports the requests of other peers together with kad's responses.
+//! Matches incoming requests with kad's responses, so that each pair can be reported as one event.
+
+use std::mem;
 
 use libp2p::{
     PeerId,
-    kad::{self, InboundRequest, store::RecordStore},
+    kad::{InboundRequest, RecordKey, store::RecordStore},
 };
 
 use super::{
     Reader, Report, ToHandler,
-    translate::{Asked, reply},
+    translate::{IncomingRequest, reply_to},
 };
-use crate::{Direction, Key, Phase, Reply, Rpc, RpcKind};
+use crate::{Direction, Phase, Reply, Rpc, RpcKind};
 
 impl Reader {
-    /// Handles a request of a peer after kad did.
-    pub(crate) fn on_request(&mut self, store: &impl RecordStore, peer: PeerId, request: Asked) {
-        let Asked { kind, key, provider } = request;
-        if kind != RpcKind::AddProvider {
-            return self.asking.push_back((peer, kind, key));
-        }
-        // It has no response, so only the store shows the result, or an event of kad.
-        let is_stored = |record: &kad::ProviderRecord| record.provider == peer;
-        let reply = if provider != Some(peer) {
-            Reply::Ignored
-        } else if !self.reads_store {
-            return self.announcing.push_back((peer, key));
-        } else if store.providers(&key.bytes().to_vec().into()).iter().any(is_stored) {
-            Reply::Stored
+    /// Handles a request from another peer. This must be called after kad has seen the request.
+    pub(crate) fn on_incoming_request(&mut self, store: &impl RecordStore, request: IncomingRequest) {
+        if request.kind == RpcKind::AddProvider {
+            self.on_announcement(store, request);
         } else {
-            Reply::Refused
-        };
-        self.served(peer, kind, key, reply);
+            self.incoming_requests.push_back(request);
+        }
     }
 
-    /// Reports kad's response with the oldest pending request: kad responds in order.
-    pub(super) fn on_request_event(&mut self, request: &InboundRequest) {
-        if let InboundRequest::AddProvider { record } = request {
+    /// Handles an `ADD_PROVIDER`. It has no response, so its result shows only in the store or in a later kad event.
+    fn on_announcement(&mut self, store: &impl RecordStore, request: IncomingRequest) {
+        if request.provider != Some(request.sender) {
+            // kad accepts a provider record only from the provider itself.
+            self.report_incoming(request, Reply::Ignored);
+            return;
+        }
+        if !self.can_read_store {
+            self.incoming_announcements.push_back(request);
+            return;
+        }
+
+        let providers = store.providers(&RecordKey::new(&request.key.bytes()));
+        let is_stored = providers.iter().any(|record| record.provider == request.sender);
+        let reply = if is_stored { Reply::Stored } else { Reply::Refused };
+        self.report_incoming(request, reply);
+    }
+
+    /// Handles the event that kad emits for a request it has processed. The event does not name the request, but kad
+    /// processes requests in order, so it refers to the oldest one.
+    pub(super) fn on_request_handled(&mut self, event: &InboundRequest) {
+        if let InboundRequest::AddProvider { record } = event {
+            // The event carries the record only if kad leaves it to the program to store.
             let reply = if record.is_some() { Reply::Passed } else { Reply::Stored };
-            if let Some((peer, key)) = self.announcing.pop_front() {
-                self.served(peer, RpcKind::AddProvider, key, reply);
+            if let Some(request) = self.incoming_announcements.pop_front() {
+                self.report_incoming(request, reply);
             }
             return;
         }
-        let Some(reply) = reply(request) else { return };
-        self.is_put_reported = matches!(request, InboundRequest::PutRecord { .. });
-        if let Some((peer, kind, key)) = self.asking.pop_front() {
-            self.served(peer, kind, key, reply);
+
+        let Some(reply) = reply_to(event) else { return };
+        self.put_already_reported = matches!(event, InboundRequest::PutRecord { .. });
+        if let Some(request) = self.incoming_requests.pop_front() {
+            self.report_incoming(request, reply);
         }
     }
 
-    /// Reports the announcements for which kad had no event: the store refused them.
-    pub(super) fn refuse_announcements(&mut self) {
-        for (peer, key) in std::mem::take(&mut self.announcing) {
-            self.served(peer, RpcKind::AddProvider, key, Reply::Refused);
+    /// Reports the remaining announcements as refused. kad emits no event when the store rejects a provider record.
+    pub(super) fn report_refused_announcements(&mut self) {
+        for request in mem::take(&mut self.incoming_announcements) {
+            self.report_incoming(request, Reply::Refused);
         }
     }
 
-    /// Handles kad's response to a `PUT_VALUE`. An event came before it, unless kad refused or ignored the value.
+    /// Handles kad's response to a `PUT_VALUE`. The response is preceded by an event, unless kad refused or ignored the
+    /// value. Only those two cases are left to report here.
     pub(super) fn on_response_sent(&mut self, peer: PeerId, event: &ToHandler) {
         let reply = match event {
             ToHandler::Reset(_) => Reply::Refused,
             ToHandler::PutRecordRes { .. } => Reply::Ignored,
             _ => return,
         };
-        if !std::mem::take(&mut self.is_put_reported)
-            && let Some((_, kind, key)) = self.asking.pop_front()
-        {
-            self.served(peer, kind, key, reply);
+        if self.put_already_reported {
+            self.put_already_reported = false;
+            return;
+        }
+        if let Some(request) = self.incoming_requests.pop_front() {
+            self.report_incoming(IncomingRequest { sender: peer, ..request }, reply);
         }
     }
 
-    fn served(&mut self, peer: PeerId, kind: RpcKind, key: Key, reply: Reply) {
-        let (direction, phase) = (Direction::In, Phase::Asked { after_dial: false });
-        let (key, reply) = (Some(key), Some(reply));
-        let rpc = Rpc { direction, kind, phase, peer, key, query: None, late: false, reply };
+    fn report_incoming(&mut self, request: IncomingRequest, reply: Reply) {
+        let rpc = Rpc {
+            direction: Direction::In,
+            kind: request.kind,
+            phase: Phase::Asked { after_dial: false },
+            peer: request.sender,
+            key: Some(request.key),
+            query: None,
+            late: false,
+            reply: Some(reply),
+        };
         self.reports.push(Report::Rpc { id: None, rpc });
     }
 }

@@ -1,61 +1,85 @@
-//! Translates kad's types: the purpose of a query, the messages it sends, and its progress. Pure.
+//! Stateless conversions from kad's queries, messages and results to the types of this crate.
 
 use libp2p::{
     Multiaddr, PeerId,
     kad::{
-        self, AddProviderContext, AddProviderPhase, BootstrapError, BootstrapOk, GetClosestPeersError,
-        GetClosestPeersOk, GetProvidersOk, GetRecordOk, InboundRequest, PeerInfo, PutRecordContext, PutRecordPhase,
-        QueryId, QueryInfo, QueryResult,
+        self, AddProviderContext, AddProviderError, AddProviderPhase, BootstrapError, BootstrapOk,
+        GetClosestPeersError, GetClosestPeersOk, GetProvidersError, GetProvidersOk, GetRecordError, GetRecordOk,
+        InboundRequest, PeerInfo, PutRecordContext, PutRecordError, PutRecordPhase, QueryId, QueryInfo, QueryResult,
     },
     multiaddr::Protocol,
     swarm::{DialError, FromSwarm},
 };
 
 use super::{FromHandler, ToHandler};
-use crate::{Failure, Key, Kind, NodeEvent, Phase, Reply, RpcKind, reason};
+use crate::{Failure, Key, Kind, Mode, NodeEvent, Phase, Reply, RpcKind, query::QueryCounts, reason};
 
-pub(crate) fn counts(stats: &kad::QueryStats) -> [u32; 3] {
-    [stats.num_requests(), stats.num_successes(), stats.num_failures()]
+/// Converts kad's mode to the one that is used in events.
+#[must_use]
+pub fn convert_mode(mode: kad::Mode) -> Mode {
+    match mode {
+        kad::Mode::Client => Mode::Client,
+        kad::Mode::Server => Mode::Server,
+    }
 }
 
-pub(crate) fn sum(a: [u32; 3], b: [u32; 3]) -> [u32; 3] {
-    [a[0] + b[0], a[1] + b[1], a[2] + b[2]]
-}
-
-pub(super) fn closer<'a>(peers: impl Iterator<Item = &'a kad::KadPeer> + Clone) -> Phase {
-    let unroutable = peers.clone().filter(|peer| !peer.multiaddrs.iter().any(can_be_dialed)).count();
-    Phase::Answered { closer: peers.map(|peer| peer.node_id).collect(), unroutable }
-}
-
-fn can_be_dialed(address: &Multiaddr) -> bool {
-    let leads_somewhere = address.iter().any(|part| !matches!(part, Protocol::P2p(_))); // kad appends the id
-    leads_somewhere
-        && !address.iter().any(|part| match part {
-            Protocol::Ip4(ip) => ip.is_unspecified(),
-            Protocol::Ip6(ip) => ip.is_unspecified(),
-            Protocol::Tcp(port) | Protocol::Udp(port) => port == 0,
-            _ => false,
-        })
-}
-
-/// Returns the number of a query's lookup or store phase, and the counts of the phases before it if kad keeps them.
-pub(super) fn phase(info: &QueryInfo) -> (u32, Option<[u32; 3]>) {
-    match info {
-        QueryInfo::PutRecord { phase: PutRecordPhase::PutRecord { get_closest_peers_stats, .. }, .. }
-        | QueryInfo::AddProvider { phase: AddProviderPhase::AddProvider { get_closest_peers_stats, .. }, .. } => {
-            (1, Some(counts(get_closest_peers_stats)))
+/// Builds the [`Phase::Answered`] for a response that returned `peers`.
+pub(super) fn answered_phase<'a>(peers: impl IntoIterator<Item = &'a kad::KadPeer>) -> Phase {
+    let peers = peers.into_iter();
+    let mut closer = Vec::with_capacity(peers.size_hint().0);
+    let mut unroutable = 0;
+    for peer in peers {
+        closer.push(peer.node_id);
+        if !peer.multiaddrs.iter().any(is_dialable) {
+            unroutable += 1;
         }
-        QueryInfo::Bootstrap { step, .. } => (u32::try_from(step.count.get() - 1).unwrap_or(u32::MAX), None),
+    }
+    Phase::Answered { closer, unroutable }
+}
+
+fn is_dialable(address: &Multiaddr) -> bool {
+    // kad appends the peer ID to every address, even to an empty one.
+    let has_transport = address.iter().any(|part| !matches!(part, Protocol::P2p(_)));
+    has_transport && !address.iter().any(|part| is_wildcard(&part))
+}
+
+fn is_wildcard(part: &Protocol<'_>) -> bool {
+    match part {
+        Protocol::Ip4(ip) => ip.is_unspecified(),
+        Protocol::Ip6(ip) => ip.is_unspecified(),
+        Protocol::Tcp(0) | Protocol::Udp(0) => true,
+        _ => false,
+    }
+}
+
+/// Returns the zero-based index of a query's current phase. A query that stores a record has a lookup phase and a store
+/// phase, and a bootstrap has one phase per lookup.
+pub(super) fn phase_index(info: &QueryInfo) -> u32 {
+    match info {
+        QueryInfo::PutRecord { phase: PutRecordPhase::PutRecord { .. }, .. }
+        | QueryInfo::AddProvider { phase: AddProviderPhase::AddProvider { .. }, .. } => 1,
+        QueryInfo::Bootstrap { step, .. } => u32::try_from(step.count.get() - 1).unwrap_or(u32::MAX),
         QueryInfo::PutRecord { phase: PutRecordPhase::GetClosestPeers, .. }
         | QueryInfo::AddProvider { phase: AddProviderPhase::GetClosestPeers, .. }
         | QueryInfo::GetClosestPeers { .. }
         | QueryInfo::GetProviders { .. }
-        | QueryInfo::GetRecord { .. } => (0, None),
+        | QueryInfo::GetRecord { .. } => 0,
     }
 }
 
-/// Returns the purpose of a query, and its current target.
-pub(crate) fn purpose(info: &QueryInfo) -> (Kind, Key) {
+/// Returns the counts of the preceding lookup if the query is in its store phase.
+pub(super) fn finished_lookup_counts(info: &QueryInfo) -> Option<QueryCounts> {
+    match info {
+        QueryInfo::PutRecord { phase: PutRecordPhase::PutRecord { get_closest_peers_stats, .. }, .. }
+        | QueryInfo::AddProvider { phase: AddProviderPhase::AddProvider { get_closest_peers_stats, .. }, .. } => {
+            Some(get_closest_peers_stats.into())
+        }
+        _ => None,
+    }
+}
+
+/// Returns the kind of a running query and the key that it is currently looking up.
+pub(crate) fn kind_and_key(info: &QueryInfo) -> (Kind, Key) {
     let (kind, key) = match info {
         QueryInfo::Bootstrap { peer, .. } => (Kind::Bootstrap, peer.to_bytes()),
         QueryInfo::GetClosestPeers { key, .. } => (Kind::Closest, key.clone()),
@@ -72,8 +96,8 @@ pub(crate) fn purpose(info: &QueryInfo) -> (Kind, Key) {
     (kind, Key::new(key))
 }
 
-/// Returns the kind of message that a query sends in its current phase.
-pub(super) fn request(info: &QueryInfo) -> RpcKind {
+/// Returns the kind of request that a query sends in its current phase.
+pub(super) fn request_kind(info: &QueryInfo) -> RpcKind {
     match info {
         QueryInfo::GetRecord { .. } => RpcKind::GetValue,
         QueryInfo::GetProviders { .. } => RpcKind::GetProviders,
@@ -86,8 +110,9 @@ pub(super) fn request(info: &QueryInfo) -> RpcKind {
     }
 }
 
-/// Returns the purpose of an automatic query that ended before it was seen.
-pub(crate) fn purpose_of_result(result: &QueryResult) -> (Kind, Key) {
+/// Recovers the kind and key from the result of a query that was never seen running. The key is empty if the result
+/// does not contain it.
+pub(crate) fn kind_and_key_from_result(result: &QueryResult) -> (Kind, Key) {
     let (kind, key) = match result {
         QueryResult::Bootstrap(Ok(BootstrapOk { peer, .. }) | Err(BootstrapError::Timeout { peer, .. })) => {
             (Kind::Bootstrap, peer.to_bytes())
@@ -116,9 +141,9 @@ pub(crate) fn is_provide(result: &QueryResult) -> bool {
     matches!(result, QueryResult::StartProviding(_) | QueryResult::RepublishProvider(_))
 }
 
-/// Returns the query, kind and key of an outgoing request; none for other messages.
+/// Returns the query, kind and key of an outgoing request, or `None` if the event is not a request.
 #[must_use]
-pub fn outbound(event: &ToHandler) -> Option<(QueryId, RpcKind, Key)> {
+pub fn outbound_request(event: &ToHandler) -> Option<(QueryId, RpcKind, Key)> {
     let (query, kind, key) = match event {
         ToHandler::FindNodeReq { key, query_id } => (query_id, RpcKind::FindNode, key.clone()),
         ToHandler::GetProvidersReq { key, query_id } => (query_id, RpcKind::GetProviders, key.to_vec()),
@@ -135,16 +160,10 @@ pub fn outbound(event: &ToHandler) -> Option<(QueryId, RpcKind, Key)> {
     Some((*query, kind, Key::new(key)))
 }
 
-/// A request of another peer. `provider` is the peer that an `ADD_PROVIDER` names.
-pub(crate) struct Asked {
-    pub(super) kind: RpcKind,
-    pub(super) key: Key,
-    pub(super) provider: Option<PeerId>,
-}
-
-/// Returns the query that a response or an error belongs to, and the kind of a response.
+/// Returns the query that an incoming response or error belongs to, or `None` for any other event. The second value is
+/// the kind of the response, and is `None` for an error.
 #[must_use]
-pub fn response_in(event: &FromHandler) -> Option<(QueryId, Option<RpcKind>)> {
+pub fn inbound_response(event: &FromHandler) -> Option<(QueryId, Option<RpcKind>)> {
     match event {
         FromHandler::FindNodeRes { query_id, .. } => Some((*query_id, Some(RpcKind::FindNode))),
         FromHandler::GetProvidersRes { query_id, .. } => Some((*query_id, Some(RpcKind::GetProviders))),
@@ -155,29 +174,40 @@ pub fn response_in(event: &FromHandler) -> Option<(QueryId, Option<RpcKind>)> {
     }
 }
 
-/// Returns an incoming request; none for other events.
-pub(crate) fn inbound(event: &FromHandler) -> Option<Asked> {
-    let asked = |kind, key: Vec<u8>| Some(Asked { kind, key: Key::new(key), provider: None });
-    match event {
-        FromHandler::FindNodeReq { key, .. } => asked(RpcKind::FindNode, key.clone()),
-        FromHandler::GetProvidersReq { key, .. } => asked(RpcKind::GetProviders, key.to_vec()),
-        FromHandler::GetRecord { key, .. } => asked(RpcKind::GetValue, key.to_vec()),
-        FromHandler::PutRecord { record, .. } => asked(RpcKind::PutValue, record.key.to_vec()),
-        FromHandler::AddProvider { key, provider } => {
-            Some(Asked { kind: RpcKind::AddProvider, key: Key::new(key.to_vec()), provider: Some(provider.node_id) })
+/// A request from another peer.
+pub(crate) struct IncomingRequest {
+    pub(super) sender: PeerId,
+    pub(super) kind: RpcKind,
+    pub(super) key: Key,
+    /// The provider that an `ADD_PROVIDER` announces. This is `None` for all other kinds.
+    pub(super) provider: Option<PeerId>,
+}
+
+impl IncomingRequest {
+    /// Returns `None` if the event is not a request.
+    pub(crate) fn from_handler_event(sender: PeerId, event: &FromHandler) -> Option<Self> {
+        let request = |kind, key: Vec<u8>| Self { sender, kind, key: Key::new(key), provider: None };
+        match event {
+            FromHandler::FindNodeReq { key, .. } => Some(request(RpcKind::FindNode, key.clone())),
+            FromHandler::GetProvidersReq { key, .. } => Some(request(RpcKind::GetProviders, key.to_vec())),
+            FromHandler::GetRecord { key, .. } => Some(request(RpcKind::GetValue, key.to_vec())),
+            FromHandler::PutRecord { record, .. } => Some(request(RpcKind::PutValue, record.key.to_vec())),
+            FromHandler::AddProvider { key, provider } => {
+                Some(Self { provider: Some(provider.node_id), ..request(RpcKind::AddProvider, key.to_vec()) })
+            }
+            FromHandler::FindNodeRes { .. }
+            | FromHandler::GetProvidersRes { .. }
+            | FromHandler::GetRecordRes { .. }
+            | FromHandler::PutRecordRes { .. }
+            | FromHandler::QueryError { .. }
+            | FromHandler::ProtocolConfirmed { .. }
+            | FromHandler::ProtocolNotSupported { .. } => None,
         }
-        FromHandler::FindNodeRes { .. }
-        | FromHandler::GetProvidersRes { .. }
-        | FromHandler::GetRecordRes { .. }
-        | FromHandler::PutRecordRes { .. }
-        | FromHandler::QueryError { .. }
-        | FromHandler::ProtocolConfirmed { .. }
-        | FromHandler::ProtocolNotSupported { .. } => None,
     }
 }
 
-/// Returns kad's response to a request; none for an `ADD_PROVIDER`, which has no response.
-pub(super) fn reply(request: &InboundRequest) -> Option<Reply> {
+/// Returns how kad responded to a request, or `None` for an `ADD_PROVIDER`, which has no response.
+pub(super) fn reply_to(request: &InboundRequest) -> Option<Reply> {
     match *request {
         InboundRequest::GetRecord { present_locally: true, .. } => Some(Reply::Value),
         InboundRequest::FindNode { num_closer_peers }
@@ -186,18 +216,19 @@ pub(super) fn reply(request: &InboundRequest) -> Option<Reply> {
             Some(Reply::Closer(num_closer_peers))
         }
         InboundRequest::GetProvider { num_provider_peers, .. } => Some(Reply::Providers(num_provider_peers)),
-        InboundRequest::PutRecord { ref record, .. } if record.is_none() => Some(Reply::Stored),
-        InboundRequest::PutRecord { .. } => Some(Reply::Passed),
+        InboundRequest::PutRecord { record: None, .. } => Some(Reply::Stored),
+        InboundRequest::PutRecord { record: Some(_), .. } => Some(Reply::Passed),
         InboundRequest::AddProvider { .. } => None,
     }
 }
 
-/// Returns the peer that an event of the swarm reports as lost, and why; none if a dial was merely unnecessary.
-pub(crate) fn lost(event: &FromSwarm<'_>) -> Option<(PeerId, Failure)> {
+/// Returns the peer and the reason if a dial has failed or the last connection to a peer has closed.
+pub(crate) fn lost_peer(event: &FromSwarm<'_>) -> Option<(PeerId, Failure)> {
     match event {
         FromSwarm::DialFailure(failed) => match failed.error {
+            // The dial was skipped because the peer is already connected or being dialed.
             DialError::DialPeerConditionFalse(_) => None,
-            error => Some((failed.peer_id?, reason::of_dial(error))),
+            error => Some((failed.peer_id?, reason::from_dial_error(error))),
         },
         FromSwarm::ConnectionClosed(closed) if closed.remaining_established == 0 => {
             Some((closed.peer_id, Failure::Closed))
@@ -206,9 +237,7 @@ pub(crate) fn lost(event: &FromSwarm<'_>) -> Option<(PeerId, Failure)> {
     }
 }
 
-/// Returns whether a query ended at kad's time limit.
 pub(crate) fn is_timeout(result: &QueryResult) -> bool {
-    use kad::{AddProviderError, GetClosestPeersError, GetProvidersError, GetRecordError, PutRecordError};
     matches!(
         result,
         QueryResult::Bootstrap(Err(BootstrapError::Timeout { .. }))
@@ -222,9 +251,9 @@ pub(crate) fn is_timeout(result: &QueryResult) -> bool {
     )
 }
 
-/// Returns what a query found so far, as events.
+/// Returns an event for each record or provider that one step of a query has found.
 #[must_use]
-pub fn found(query: crate::QueryId, result: &QueryResult) -> Vec<NodeEvent> {
+pub fn progress_events(query: crate::QueryId, result: &QueryResult) -> Vec<NodeEvent> {
     match result {
         QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) => {
             vec![NodeEvent::RecordFound { query, peer: found.peer, value: found.record.value.clone() }]
@@ -232,15 +261,17 @@ pub fn found(query: crate::QueryId, result: &QueryResult) -> Vec<NodeEvent> {
         QueryResult::GetProviders(Ok(GetProvidersOk::FoundProviders { providers, .. })) => {
             providers.iter().map(|peer| NodeEvent::ProviderFound { query, peer: *peer }).collect()
         }
-        _ => Vec::new(), // the others have no intermediate results
+        // Other queries have no intermediate results.
+        _ => Vec::new(),
     }
 }
 
-/// Returns the name of kad's error, as the program gets it; none if the query succeeded.
-pub(crate) fn error(result: &QueryResult) -> Option<&'static str> {
-    use kad::{GetRecordError, PutRecordError};
+/// Returns the name of the error variant that the program receives, or `None` if the query succeeded.
+pub(crate) fn error_name(result: &QueryResult) -> Option<&'static str> {
+    if is_timeout(result) {
+        return Some("Timeout");
+    }
     match result {
-        _ if is_timeout(result) => Some("Timeout"),
         QueryResult::GetRecord(Err(GetRecordError::NotFound { .. })) => Some("NotFound"),
         QueryResult::PutRecord(Err(PutRecordError::QuorumFailed { .. }))
         | QueryResult::RepublishRecord(Err(PutRecordError::QuorumFailed { .. })) => Some("QuorumFailed"),
@@ -248,17 +279,17 @@ pub(crate) fn error(result: &QueryResult) -> Option<&'static str> {
     }
 }
 
-/// Returns how many peers have to acknowledge the value that a query stores.
-pub(crate) fn quorum(info: &QueryInfo) -> Option<usize> {
+/// Returns how many peers must acknowledge a put, or `None` for any other query.
+pub(crate) fn required_acks(info: &QueryInfo) -> Option<usize> {
     match info {
         QueryInfo::PutRecord { quorum, .. } => Some(quorum.get()),
         _ => None,
     }
 }
 
-/// Returns the peers that a search for the closest ones found.
+/// Returns the peers that a `get_closest_peers` query found, even if it timed out. Other queries yield an empty slice.
 #[must_use]
-pub fn closest(result: &QueryResult) -> &[PeerInfo] {
+pub fn closest_peers(result: &QueryResult) -> &[PeerInfo] {
     match result {
         QueryResult::GetClosestPeers(
             Ok(GetClosestPeersOk { peers, .. }) | Err(GetClosestPeersError::Timeout { peers, .. }),

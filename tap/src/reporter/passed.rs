@@ -1,5 +1,7 @@
-//! Records that kad passed on to the program instead of storing them (`StoreInserts::FilterBoth`): the store shows later
-//! whether the program has stored them.
+//! Follows up on records that kad hands to the program for validation.
+//!
+//! With `StoreInserts::FilterBoth`, kad does not store incoming records itself. The only way to learn whether the
+//! program accepted a record is to look for it in the store later.
 
 use std::{
     collections::VecDeque,
@@ -11,46 +13,69 @@ use libp2p::{
     kad::{InboundRequest, ProviderRecord, Record, store::RecordStore},
 };
 
-use super::provider_added;
-use crate::{NodeEvent, push_latest, stored};
+use super::provider_added_event;
+use crate::{NodeEvent, push_bounded, stored};
 
-/// How long a program may take to check a record.
-const PATIENCE: Duration = Duration::from_secs(30);
-/// Records that can be checked at the same time. Each has at most 16 KiB by default.
-const MOST: usize = 64;
+/// How long the program may take to validate a record before it is assumed to have rejected it.
+const VALIDATION_TIMEOUT: Duration = Duration::from_secs(30);
+/// The limit on records awaiting validation. By default, each of them can be up to 16 KiB in size.
+const MAX_PENDING_RECORDS: usize = 64;
 
+/// The records that the program has received, but has not stored yet.
 #[derive(Default)]
-pub(super) struct Passed(VecDeque<(Instant, Item)>);
+pub(super) struct FilteredRecords {
+    pending: VecDeque<PendingRecord>,
+}
 
-enum Item {
-    Value(PeerId, Record),
+struct PendingRecord {
+    received_at: Instant,
+    content: RecordContent,
+}
+
+enum RecordContent {
+    Value { sender: PeerId, record: Record },
     Provider(ProviderRecord),
 }
 
-impl Passed {
-    pub(super) fn note(&mut self, request: &InboundRequest) {
-        let item = match request {
-            InboundRequest::PutRecord { source, record: Some(record), .. } => Item::Value(*source, record.clone()),
-            InboundRequest::AddProvider { record: Some(record) } => Item::Provider(record.clone()),
+impl RecordContent {
+    /// Returns the event for this record if it is in the store.
+    fn stored_event(&self, store: &impl RecordStore) -> Option<NodeEvent> {
+        match self {
+            Self::Value { sender, record } => {
+                let current = store.get(&record.key)?;
+                if current.value != record.value {
+                    return None;
+                }
+                Some(NodeEvent::RecordStored(Box::new(stored::from_record(&current, Some(*sender)))))
+            }
+            Self::Provider(record) => provider_added_event(store, &record.key, record.provider, Some(record.provider)),
+        }
+    }
+}
+
+impl FilteredRecords {
+    /// Remembers the record that `request` hands to the program, if there is one.
+    pub(super) fn on_request(&mut self, request: &InboundRequest) {
+        let content = match request {
+            InboundRequest::PutRecord { source, record: Some(record), .. } => {
+                RecordContent::Value { sender: *source, record: record.clone() }
+            }
+            InboundRequest::AddProvider { record: Some(record) } => RecordContent::Provider(record.clone()),
             _ => return,
         };
-        push_latest(&mut self.0, (Instant::now(), item), MOST);
+        push_bounded(&mut self.pending, PendingRecord { received_at: Instant::now(), content }, MAX_PENDING_RECORDS);
     }
 
-    /// Returns the events of the records that are in the store now.
-    pub(super) fn stored(&mut self, store: &impl RecordStore) -> Vec<NodeEvent> {
+    /// Returns an event for each pending record that has appeared in the store. Those records are forgotten, and so are
+    /// the ones that have timed out.
+    pub(super) fn take_stored(&mut self, store: &impl RecordStore) -> Vec<NodeEvent> {
         let mut events = Vec::new();
-        self.0.retain(|(at, item)| {
-            let event = match item {
-                Item::Value(from, passed) => store
-                    .get(&passed.key)
-                    .filter(|record| record.value == passed.value)
-                    .map(|record| NodeEvent::RecordStored(Box::new(stored::record(&record, Some(*from))))),
-                Item::Provider(passed) => provider_added(store, &passed.key, passed.provider, Some(passed.provider)),
-            };
-            let is_open = event.is_none() && at.elapsed() < PATIENCE;
-            events.extend(event);
-            is_open
+        self.pending.retain(|record| match record.content.stored_event(store) {
+            Some(event) => {
+                events.push(event);
+                false
+            }
+            None => record.received_at.elapsed() < VALIDATION_TIMEOUT,
         });
         events
     }

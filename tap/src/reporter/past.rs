@@ -1,104 +1,133 @@
-//! What happened before a window opened, from kad's own events: they tell which queries ended, but not their requests.
-//! Most mistakes show in the first second of a program, before anybody looks.
+//! Keeps a bounded history for viewers that attach later.
+//!
+//! Most mistakes show up in a program's first second, before anyone is watching. The history is built from kad's public
+//! events, so it knows which queries finished but not which requests they made.
 
 use std::{
     collections::VecDeque,
     time::{Duration, Instant},
 };
 
-use libp2p::{PeerId, kad};
+use libp2p::{PeerId, kad::RecordKey};
 
+use super::query_started_event;
 use crate::{
-    Change, EarlierChange, Key, Kind, NodeEvent, Outcome, QueryCall, QueryId, QueryReturn, RoutingChange, push_latest,
+    Change, EarlierChange, Key, Kind, NodeEvent, Outcome, QueryCall, QueryId, QueryReturn, RoutingChange, push_bounded,
+    query::QueryCounts,
 };
 
-/// Changes of the routing table kept: those of a bootstrap.
-const MAX_CHANGES: usize = 200;
-const MAX_QUERIES: usize = 30;
-/// Closed connections kept: enough to tell why no peer entered the routing table.
-const MAX_CLOSED: usize = 20;
-/// Expired values kept: as many as a `MemoryStore` holds by default.
-const MAX_EXPIRED: usize = 1_024;
-/// Announcements of other peers kept, to find their records in the store. kad does not list those.
-pub(super) const MAX_ANNOUNCED: usize = 4_096;
+/// This is enough for the changes that one bootstrap causes.
+const MAX_ROUTING_CHANGES: usize = 200;
+const MAX_FINISHED_QUERIES: usize = 30;
+/// This is enough to explain why no peer made it into the routing table.
+const MAX_CLOSED_CONNECTIONS: usize = 20;
+/// This matches the default capacity of a `MemoryStore`.
+const MAX_EXPIRED_RECORDS: usize = 1_024;
+const MAX_ANNOUNCEMENTS: usize = 4_096;
 
+/// The recent past of a node. Each queue is ordered oldest first.
 #[derive(Default)]
-pub(super) struct Past {
-    changes: VecDeque<(Instant, RoutingChange)>,
-    queries: VecDeque<PastQuery>,
-    expired: VecDeque<(Key, Instant)>,
-    announced: VecDeque<(kad::RecordKey, PeerId)>,
-    closed: VecDeque<ClosedConnection>,
+pub(super) struct History {
+    routing_changes: VecDeque<(Instant, RoutingChange)>,
+    finished_queries: VecDeque<FinishedQuery>,
+    expired_records: VecDeque<(Instant, Key)>,
+    announcements: VecDeque<Announcement>,
+    /// The events of each closed connection, from `Connected` to `Disconnected`.
+    closed_connections: VecDeque<Vec<NodeEvent>>,
 }
 
-/// The events of a connection, from its start to its end.
-type ClosedConnection = [Option<NodeEvent>; 4];
+/// An `ADD_PROVIDER` from another peer. A store cannot list the provider records of other peers, so their keys have to
+/// be remembered in order to find them again.
+#[derive(PartialEq, Eq, Hash)]
+pub(super) struct Announcement {
+    pub(super) key: RecordKey,
+    pub(super) provider: PeerId,
+}
 
-pub(super) struct PastQuery {
-    pub(super) at: Instant,
-    pub(super) query: QueryId,
+pub(super) struct FinishedQuery {
+    pub(super) finished_at: Instant,
+    pub(super) id: QueryId,
     pub(super) kind: Kind,
     pub(super) key: Key,
-    pub(super) counts: [u32; 3],
-    pub(super) took: Duration,
+    pub(super) counts: QueryCounts,
+    pub(super) duration: Duration,
+    /// The name of kad's error variant, or `None` if the query succeeded.
     pub(super) error: Option<&'static str>,
     pub(super) call: Option<QueryCall>,
 }
 
-impl Past {
-    pub(super) fn changed(&mut self, change: &RoutingChange) {
+impl FinishedQuery {
+    /// Returns the events that replay this query from start to finish.
+    fn to_events(&self) -> Vec<NodeEvent> {
+        let mut events = vec![query_started_event(self.id, self.kind, self.key.clone(), Vec::new())];
+        if let Some(call) = &self.call {
+            events.push(NodeEvent::QueryCalled(Box::new(call.clone())));
+        }
+        events.push(NodeEvent::QueryReturned(Box::new(QueryReturn {
+            query: self.id,
+            error: self.error.map(str::to_owned),
+            ago: self.finished_at.elapsed(),
+            took: Some(self.duration),
+        })));
+        events.push(NodeEvent::QueryFinished {
+            query: self.id,
+            asked: self.counts.requests,
+            answered: self.counts.successes,
+            failed: self.counts.failures,
+            outcome: Outcome { unseen: true, ..Outcome::default() },
+        });
+        events
+    }
+}
+
+impl History {
+    /// Remembers a change to the routing table, unless it merely updated an existing entry.
+    pub(super) fn add_routing_change(&mut self, change: &RoutingChange) {
         if change.change != Change::Updated {
-            push_latest(&mut self.changes, (Instant::now(), *change), MAX_CHANGES);
+            push_bounded(&mut self.routing_changes, (Instant::now(), *change), MAX_ROUTING_CHANGES);
         }
     }
 
-    pub(super) fn on_closed(&mut self, connection: ClosedConnection) {
-        push_latest(&mut self.closed, connection, MAX_CLOSED);
+    pub(super) fn add_closed_connection(&mut self, events: Vec<NodeEvent>) {
+        push_bounded(&mut self.closed_connections, events, MAX_CLOSED_CONNECTIONS);
     }
 
-    pub(super) fn closed_connections(&self) -> impl Iterator<Item = NodeEvent> {
-        self.closed.iter().flatten().flatten().cloned()
+    pub(super) fn add_finished_query(&mut self, query: FinishedQuery) {
+        push_bounded(&mut self.finished_queries, query, MAX_FINISHED_QUERIES);
     }
 
-    pub(super) fn ended(&mut self, query: PastQuery) {
-        push_latest(&mut self.queries, query, MAX_QUERIES);
+    pub(super) fn add_expired_record(&mut self, key: Key, expired_at: Instant) {
+        push_bounded(&mut self.expired_records, (expired_at, key), MAX_EXPIRED_RECORDS);
     }
 
-    pub(super) fn expired(&mut self, key: Key, at: Instant) {
-        push_latest(&mut self.expired, (key, at), MAX_EXPIRED);
+    pub(super) fn add_announcement(&mut self, key: RecordKey, provider: PeerId) {
+        push_bounded(&mut self.announcements, Announcement { key, provider }, MAX_ANNOUNCEMENTS);
     }
 
-    pub(super) fn expiries(&self) -> impl Iterator<Item = NodeEvent> {
-        self.expired.iter().map(|(key, at)| NodeEvent::CopyExpired { key: key.clone(), ago: at.elapsed() })
+    pub(super) fn announcements(&self) -> impl Iterator<Item = &Announcement> {
+        self.announcements.iter()
     }
 
-    pub(super) fn announced(&mut self, key: kad::RecordKey, provider: PeerId) {
-        push_latest(&mut self.announced, (key, provider), MAX_ANNOUNCED);
+    pub(super) fn routing_changes_event(&self) -> NodeEvent {
+        let changes = self
+            .routing_changes
+            .iter()
+            .map(|(changed_at, change)| EarlierChange { ago: changed_at.elapsed(), change: *change })
+            .collect();
+        NodeEvent::EarlierChanges { changes }
     }
 
-    /// Returns the announcements of other peers, oldest first.
-    pub(super) fn announcements(&self) -> impl Iterator<Item = &(kad::RecordKey, PeerId)> {
-        self.announced.iter()
+    pub(super) fn closed_connection_events(&self) -> impl Iterator<Item = NodeEvent> {
+        self.closed_connections.iter().flatten().cloned()
     }
 
-    pub(super) fn changes(&self) -> NodeEvent {
-        let earlier = |(at, change): &(Instant, RoutingChange)| EarlierChange { ago: at.elapsed(), change: *change };
-        NodeEvent::EarlierChanges { changes: self.changes.iter().map(earlier).collect() }
+    pub(super) fn finished_query_events(&self) -> impl Iterator<Item = NodeEvent> {
+        self.finished_queries.iter().flat_map(FinishedQuery::to_events)
     }
 
-    /// Returns the events of the queries that have ended.
-    pub(super) fn queries(&self) -> impl Iterator<Item = NodeEvent> {
-        self.queries.iter().flat_map(|past| {
-            let PastQuery { query, kind, ref key, counts: [asked, answered, failed], .. } = *past;
-            let cause = super::cause(kind, query);
-            let (error, took) = (past.error.map(str::to_owned), Some(past.took));
-            let started = NodeEvent::QueryStarted { query, kind, key: key.clone(), cause, known: Vec::new() };
-            let called = past.call.clone().map(|call| NodeEvent::QueryCalled(Box::new(call)));
-            let returned =
-                NodeEvent::QueryReturned(Box::new(QueryReturn { query, error, ago: past.at.elapsed(), took }));
-            let outcome = Outcome { unseen: true, ..Outcome::default() };
-            let finished = NodeEvent::QueryFinished { query, asked, answered, failed, outcome };
-            [Some(started), called, Some(returned), Some(finished)].into_iter().flatten()
-        })
+    pub(super) fn expired_record_events(&self) -> impl Iterator<Item = NodeEvent> {
+        self.expired_records
+            .iter()
+            .map(|(expired_at, key)| NodeEvent::CopyExpired { key: key.clone(), ago: expired_at.elapsed() })
     }
 }

@@ -1,117 +1,172 @@
-//! The events that a file or a window begins with.
+//! Builds snapshots. A snapshot is the sequence of events that brings a new sink up to the node's current state.
 
-use std::{collections::HashSet, time::Instant};
+use std::{collections::HashSet, env, time::Instant};
 
 use libp2p::{
     PeerId,
     kad::{self, store::RecordStore},
 };
 
-use super::{Reporter, cause, identified, mode, provider_added};
+use super::{Reporter, identified_event, past::Announcement, provider_added_event, query_started_event};
 use crate::{
-    Key, NodeEvent, Obstacle, QueryCall, RecordOrigin, SessionInfo, StoredProvider, StoredRecord, Via,
+    Key, NodeEvent, RecordOrigin, SessionInfo, Via, convert_mode,
     reader::{Reader, Report},
-    stored,
-    table::{entries, routing_table},
+    stored, table,
 };
 
-/// Records of each kind in a snapshot. Reading them takes some milliseconds, in which the program waits.
-const MAX_RECORDS: usize = 4_096;
+/// The limit on values, and separately on the node's own provider records, in a snapshot. Reading this many blocks the
+/// program for a few milliseconds.
+const MAX_SNAPSHOT_RECORDS: usize = 4_096;
 
 impl Reporter {
-    /// Returns the events that lead to the present state, before these reports.
+    /// Takes a snapshot. `upcoming_reports` are emitted right after it, so the queries that they start are left out.
     pub(super) fn snapshot<S: RecordStore + Send + 'static>(
         &mut self,
         kad: &mut kad::Behaviour<S>,
-        me: PeerId,
+        local_peer: PeerId,
         reader: &Reader,
-        reports: &[Report],
+        upcoming_reports: &[Report],
     ) -> Vec<NodeEvent> {
-        let session = self.session(kad, me);
-        self.outlets.describe(session.clone());
+        let session = self.session_info(kad, local_peer);
+        self.sinks.set_session(session.clone());
+
         let mut events = vec![NodeEvent::Session(session)];
-        events.extend(self.listening.iter().map(|address| NodeEvent::Listening { address: address.clone() }));
-        events.push(self.external_addresses());
-        let known = entries(kad).into_iter();
-        if known.len() == 0 {
-            events.extend(self.past.closed_connections()); // they show why the table is empty
+        for address in self.listen_addresses.iter() {
+            events.push(NodeEvent::Listening { address: address.clone() });
         }
-        events.extend(known.map(|(peer, addresses)| NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses }));
-        events.extend(self.connected.iter().map(|(peer, (direction, address))| NodeEvent::Connected {
-            peer: *peer,
-            direction: *direction,
-            address: address.clone(),
-        }));
-        events.extend(self.protocols.iter().map(identified));
-        let serving =
-            |(peer, obstacle): (&PeerId, &Option<Obstacle>)| NodeEvent::Serving { peer: *peer, obstacle: *obstacle };
-        events.extend(self.servers.iter().map(serving));
-        events.push(NodeEvent::RoutingTable { buckets: routing_table(kad, &me) });
-        events.push(self.past.changes());
-        self.read_store(kad.store_mut(), me, &mut events);
-        events.extend(self.past.expiries().chain(self.past.queries()));
-        let requests = self.requests.with_time(Instant::elapsed);
-        events.push(NodeEvent::Requests(Box::new(requests)));
-        let is_reported =
-            |id| reports.iter().any(|report| matches!(report, Report::Started { id: new, .. } if *new == id));
-        for (id, kind, key, known) in reader.running().filter(|(id, ..)| !is_reported(*id)) {
-            let query = self.number(id);
-            events.push(NodeEvent::QueryStarted { query, kind, key, cause: cause(kind, query), known });
-            let ran = kad.query(&id).and_then(|query| query.stats().duration());
-            events.extend(self.call(kad, id).map(|call| NodeEvent::QueryCalled(Box::new(QueryCall { ran, ..call }))));
+        events.push(self.external_addresses_event());
+
+        self.snapshot_peers(kad, &mut events);
+        events.push(NodeEvent::RoutingTable { buckets: table::routing_table(kad, &local_peer) });
+        events.push(self.history.routing_changes_event());
+
+        if self.can_read_store {
+            snapshot_values(kad.store_mut(), local_peer, &mut events);
+            self.snapshot_providers(kad.store_mut(), &mut events);
+        } else {
+            events.push(NodeEvent::StoreUnread { more: 0, closed: true });
         }
+        events.extend(self.history.expired_record_events());
+
+        events.extend(self.history.finished_query_events());
+        events.push(NodeEvent::Requests(Box::new(self.requests.map_time(Instant::elapsed))));
+        self.snapshot_running_queries(kad, reader, upcoming_reports, &mut events);
         events
     }
 
-    pub(super) fn external_addresses(&self) -> NodeEvent {
-        NodeEvent::ExternalAddresses { addresses: self.external.iter().cloned().collect() }
+    fn snapshot_peers<S: RecordStore + Send + 'static>(
+        &self,
+        kad: &mut kad::Behaviour<S>,
+        events: &mut Vec<NodeEvent>,
+    ) {
+        let table_entries = table::entries(kad);
+        if table_entries.is_empty() {
+            // Past connections can explain why the routing table is empty.
+            events.extend(self.history.closed_connection_events());
+        }
+        for (peer, addresses) in table_entries {
+            events.push(NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses });
+        }
+        for (&peer, connection) in &self.connections {
+            events.push(connection.to_event(peer));
+        }
+        for (&peer, protocols) in &self.protocols {
+            events.push(identified_event(peer, protocols.clone()));
+        }
+        for (&peer, &obstacle) in &self.servers {
+            events.push(NodeEvent::Serving { peer, obstacle });
+        }
     }
 
-    /// Adds the records in the store: at most some thousand of each kind, since the program waits meanwhile.
-    fn read_store(&self, store: &impl RecordStore, me: PeerId, events: &mut Vec<NodeEvent>) {
-        if !self.may_read_store {
-            return events.push(NodeEvent::StoreUnread { more: 0, closed: true });
+    fn snapshot_providers(&self, store: &impl RecordStore, events: &mut Vec<NodeEvent>) {
+        for record in store.provided().take(MAX_SNAPSHOT_RECORDS) {
+            let mut provider = stored::from_provider_record(&record, None);
+            provider.how = Some(RecordOrigin::Held);
+            events.push(NodeEvent::ProviderAdded(Box::new(provider)));
         }
-        let how = Some(RecordOrigin::Held);
-        let mut records = store.records();
-        for record in records.by_ref().take(MAX_RECORDS) {
-            let how = how.filter(|_| record.publisher == Some(me)); // who sent the others is not known
-            events.push(NodeEvent::RecordStored(Box::new(StoredRecord { how, ..stored::record(&record, None) })));
-            let ago = record.expires.and_then(|at| Instant::now().checked_duration_since(at));
-            events.extend(ago.map(|ago| NodeEvent::CopyExpired { key: Key::new(record.key.to_vec()), ago }));
+
+        let unique_announcements: HashSet<_> = self.history.announcements().collect();
+        for Announcement { key, provider } in unique_announcements {
+            if let Some(event) = provider_added_event(store, key, *provider, Some(*provider)) {
+                events.push(event);
+            }
         }
-        let more = records.size_hint().0; // exact for a `MemoryStore`
-        let more = more.max(usize::from(records.next().is_some()));
-        drop(records);
-        if more > 0 {
-            events.push(NodeEvent::StoreUnread { more, closed: false });
-        }
-        events.extend(store.provided().take(MAX_RECORDS).map(|record| {
-            NodeEvent::ProviderAdded(Box::new(StoredProvider { how, ..stored::provider(&record, None) }))
-        }));
-        let announced: HashSet<_> = self.past.announcements().collect();
-        events.extend(announced.into_iter().filter_map(|(key, peer)| provider_added(store, key, *peer, Some(*peer))));
     }
 
-    /// Sets the first line for windows that open while the program does not poll its swarm.
-    pub(crate) fn describe<S: RecordStore + Send + 'static>(&self, kad: &kad::Behaviour<S>, me: PeerId) {
-        self.outlets.describe(self.session(kad, me));
+    fn snapshot_running_queries<S: RecordStore + Send + 'static>(
+        &mut self,
+        kad: &kad::Behaviour<S>,
+        reader: &Reader,
+        upcoming_reports: &[Report],
+        events: &mut Vec<NodeEvent>,
+    ) {
+        for (kad_id, query) in reader.active_queries() {
+            if upcoming_reports.iter().any(|report| matches!(report, Report::Started { id, .. } if *id == kad_id)) {
+                continue;
+            }
+
+            let id = self.query_ids.get_or_assign(kad_id);
+            events.push(query_started_event(id, query.kind, query.key.clone(), query.initial_peers.clone()));
+            if let Some(mut call) = self.query_call(kad, kad_id) {
+                call.ran = kad.query(&kad_id).and_then(|kad_query| kad_query.stats().duration());
+                events.push(NodeEvent::QueryCalled(Box::new(call)));
+            }
+        }
     }
 
-    fn session<S: RecordStore + Send + 'static>(&self, kad: &kad::Behaviour<S>, me: PeerId) -> SessionInfo {
-        let protocol = kad.protocol_names().first().map(ToString::to_string);
+    pub(super) fn external_addresses_event(&self) -> NodeEvent {
+        NodeEvent::ExternalAddresses { addresses: self.external_addresses.iter().cloned().collect() }
+    }
+
+    /// Sets the session that is reported to sinks which open while the program is not polling its swarm.
+    pub(crate) fn publish_session<S: RecordStore + Send + 'static>(&self, kad: &kad::Behaviour<S>, local_peer: PeerId) {
+        self.sinks.set_session(self.session_info(kad, local_peer));
+    }
+
+    fn session_info<S: RecordStore + Send + 'static>(
+        &self,
+        kad: &kad::Behaviour<S>,
+        local_peer: PeerId,
+    ) -> SessionInfo {
         SessionInfo {
-            protocol: protocol.unwrap_or_default(),
-            mode: mode(kad.mode()),
-            program: program(),
+            protocol: kad.protocol_names().first().map(ToString::to_string).unwrap_or_default(),
+            mode: convert_mode(kad.mode()),
+            program: executable_name(),
             up: Some(self.start.elapsed()),
-            started: Some(self.started),
-            ..SessionInfo::of(me)
+            started: Some(self.start_time),
+            ..SessionInfo::new(local_peer)
         }
     }
 }
 
-/// Returns the name of this program.
-fn program() -> Option<String> {
-    Some(std::env::current_exe().ok()?.file_name()?.to_string_lossy().into_owned())
+/// Adds the stored values to a snapshot, followed by a count of those that exceed the limit.
+fn snapshot_values(store: &impl RecordStore, local_peer: PeerId, events: &mut Vec<NodeEvent>) {
+    let mut records = store.records();
+    for record in records.by_ref().take(MAX_SNAPSHOT_RECORDS) {
+        // The origin is left open for the records of other publishers, because their sender is unknown.
+        let is_own = record.publisher == Some(local_peer);
+        let mut value = stored::from_record(&record, None);
+        value.how = is_own.then_some(RecordOrigin::Held);
+        events.push(NodeEvent::RecordStored(Box::new(value)));
+
+        if let Some(expires) = record.expires
+            && let Some(ago) = Instant::now().checked_duration_since(expires)
+        {
+            events.push(NodeEvent::CopyExpired { key: Key::new(record.key.to_vec()), ago });
+        }
+    }
+
+    // The size hint is exact for a `MemoryStore`, but another store may always report zero.
+    let (mut omitted, _) = records.size_hint();
+    if records.next().is_some() {
+        omitted = omitted.max(1);
+    }
+    if omitted > 0 {
+        events.push(NodeEvent::StoreUnread { more: omitted, closed: false });
+    }
+}
+
+fn executable_name() -> Option<String> {
+    let path = env::current_exe().ok()?;
+    Some(path.file_name()?.to_string_lossy().into_owned())
 }

@@ -1,0 +1,339 @@
+//! Aliases that keep the released names of renamed functions working. They are hidden from the documentation, and new
+//! code should not use them.
+
+use std::{
+    error::Error,
+    time::{Duration, Instant},
+};
+
+use libp2p::{
+    kad::{self, store::RecordStore},
+    swarm::{ConnectionError, DialError},
+};
+use serde::{Deserialize, Deserializer, Serialize, de};
+
+use crate::{
+    Direction, Distance, Failure, FromHandler, Key, LineBuffer, Mode, Multiaddr, NodeEvent, PeerId, Position, QueryId,
+    QueryIds, RecordOrigin, Reply, Report, Request, Requests, Rpc, RpcKind, SessionInfo, StoredProvider, StoredRecord,
+    Tap, Timestamp, ToHandler, Way, field, name, reason, stored,
+};
+
+impl Key {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn placed_at(self, position: Position) -> Self {
+        self.with_position(position)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hash_of(text: &str) -> Self {
+        Self::sha256_multihash(text)
+    }
+}
+
+impl Position {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(bytes: &[u8]) -> Self {
+        Self::from_preimage(bytes)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_peer(peer: &PeerId) -> Self {
+        Self::from_peer(peer)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_hex(digits: &str) -> Option<Self> {
+        Self::from_hex(digits)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn at(&self, distance: &Distance) -> Self {
+        self.at_distance(distance)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn leading(&self, count: u16) -> u16 {
+        self.leading_bits(count)
+    }
+}
+
+impl Distance {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn share(&self) -> f64 {
+        self.as_fraction()
+    }
+}
+
+impl LineBuffer {
+    #[doc(hidden)]
+    pub fn node_event(&mut self, at: Timestamp, event: &NodeEvent) {
+        self.push_node_event(at, event);
+    }
+
+    #[doc(hidden)]
+    pub fn event(&mut self, at: Timestamp, event: &impl Serialize) {
+        self.push_event(at, event);
+    }
+
+    #[doc(hidden)]
+    pub fn fields(&mut self, at: Timestamp, name: &str, fields: &impl Serialize) {
+        self.push_fields(at, name, fields);
+    }
+}
+
+impl QueryIds {
+    #[doc(hidden)]
+    pub fn give(&mut self, kad_id: kad::QueryId) -> QueryId {
+        self.assign(kad_id)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(&self, kad_id: kad::QueryId) -> Option<QueryId> {
+        self.get(kad_id)
+    }
+}
+
+impl RecordOrigin {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(sender: Option<&PeerId>, publisher: Option<&PeerId>) -> Self {
+        Self::from_sender(sender, publisher)
+    }
+}
+
+impl Reply {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_word(word: &str, count: usize) -> Option<Self> {
+        Self::from_word(word, count)
+    }
+}
+
+impl<Time> Requests<Time> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(total: impl Fn(Direction, RpcKind) -> u64, recent: impl IntoIterator<Item = Request<Time>>) -> Self {
+        Self::from_parts(total, recent)
+    }
+
+    #[doc(hidden)]
+    pub fn note(&mut self, rpc: &Rpc, at: Time) -> bool {
+        self.record(rpc, at)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn served(&self) -> u64 {
+        self.total_received()
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_time<Other>(&self, convert: impl Fn(&Time) -> Other) -> Requests<Other> {
+        self.map_time(convert)
+    }
+}
+
+impl Rpc {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_asked(&self) -> bool {
+        self.is_direct()
+    }
+}
+
+impl SessionInfo {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(peer: PeerId) -> Self {
+        Self::new(peer)
+    }
+}
+
+impl StoredRecord {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(key: Key, size: usize) -> Self {
+        Self::new(key, size)
+    }
+}
+
+impl<S: RecordStore + Send + 'static> Tap<S> {
+    #[doc(hidden)]
+    pub fn reports(&mut self) -> Vec<Report> {
+        self.take_reports()
+    }
+
+    #[doc(hidden)]
+    pub fn note_started(&mut self) {
+        self.detect_new_queries();
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn wanted_from(&self, peer: PeerId) -> Vec<(kad::QueryId, RpcKind)> {
+        self.awaited_requests(peer)
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn presently_open(&self, id: kad::QueryId, peer: PeerId) -> Option<RpcKind> {
+        self.pending_request_kind(id, peer)
+    }
+}
+
+impl Way {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of(address: &Multiaddr) -> Self {
+        Self::from_address(address)
+    }
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn closest(result: &kad::QueryResult) -> &[kad::PeerInfo] {
+    crate::closest_peers(result)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn found(query: QueryId, result: &kad::QueryResult) -> Vec<NodeEvent> {
+    crate::progress_events(query, result)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn mode(mode: kad::Mode) -> Mode {
+    crate::convert_mode(mode)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn outbound(event: &ToHandler) -> Option<(kad::QueryId, RpcKind, Key)> {
+    crate::outbound_request(event)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn response_in(event: &FromHandler) -> Option<(kad::QueryId, Option<RpcKind>)> {
+    crate::inbound_response(event)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn cut(text: &str, max_chars: usize) -> String {
+    crate::truncate_chars(text, max_chars)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn in_words(error: &(dyn Error + 'static)) -> String {
+    crate::plain_error_message(error)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn is_hostile(c: char) -> bool {
+    crate::is_unsafe_char(c)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn quoted(message: &str) -> String {
+    crate::sanitize_message(message)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn tail(peer: &PeerId) -> String {
+    crate::short_id(peer)
+}
+
+#[doc(hidden)]
+pub fn failure_if<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Failure>, D::Error> {
+    field::deserialize_optional_failure(deserializer)
+}
+
+#[doc(hidden)]
+pub fn known<'de, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
+    field::deserialize_if_known(deserializer)
+}
+
+#[doc(hidden)]
+pub fn place(peer_name: &str, position: &Position) -> Result<(), &'static str> {
+    field::register_position(peer_name, position)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn shown(text: &str) -> String {
+    field::excerpt(text)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn wrong<E: de::Error>(text: &str, expected: &str) -> E {
+    field::invalid_value(text, expected)
+}
+
+#[doc(hidden)]
+pub fn forget_places() {
+    name::clear_positions();
+}
+
+#[doc(hidden)]
+pub fn of_chain(error: &(dyn Error + 'static)) -> Failure {
+    reason::from_error_chain(error)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn of_closing(cause: Option<&ConnectionError>, idle_timeout: Option<Duration>) -> Failure {
+    reason::from_close_cause(cause, idle_timeout)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn of_dial(error: &DialError) -> Failure {
+    reason::from_dial_error(error)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn of_request(error: &dyn Error) -> Failure {
+    reason::from_request_error(error)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn unspoken(address: &Multiaddr) -> Failure {
+    reason::unsupported_address(address)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn in_future(expires: Option<Instant>) -> Option<Duration> {
+    stored::time_until_expiry(expires)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn provider(record: &kad::ProviderRecord, sender: Option<PeerId>) -> StoredProvider {
+    stored::from_provider_record(record, sender)
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn record(record: &kad::Record, sender: Option<PeerId>) -> StoredRecord {
+    stored::from_record(record, sender)
+}
