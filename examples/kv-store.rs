@@ -1,4 +1,6 @@
-//! A key-value store over Kademlia, whose peers find each other by mDNS, with a tap. Start it in two terminals:
+//! A Kademlia key-value store that can be inspected with kadscope. Its peers discover each other over mDNS.
+//!
+//! Start it in two terminals, and type commands into either one:
 //!
 //! ```text
 //! cargo run --example kv-store
@@ -8,15 +10,15 @@
 //! GET_PROVIDERS greeting
 //! ```
 //!
-//! and see in a third terminal what it does, with the command that it prints: `kadscope attach …`. The three lines for
-//! that are marked.
+//! On startup, the program prints a `kadscope attach` command. Run that in a third terminal to watch the node. The
+//! three lines that add the tap are numbered in the comments below.
 
-#![expect(clippy::print_stdout, reason = "that is how it answers")]
+#![expect(clippy::print_stdout, reason = "the example prints its results")]
 
 use std::{env, error::Error, io, pin::pin, process, thread};
 
 use futures::StreamExt as _;
-use kadscope_tap::Tap; // 1: the tap is a NetworkBehaviour around kad, and changes nothing
+use kadscope_tap::Tap; // 1. Import the tap, which wraps kad without changing its behavior.
 use libp2p::{
     SwarmBuilder,
     kad::{self, GetProvidersOk, GetRecordOk, QueryResult, Quorum, Record, RecordKey, store::MemoryStore},
@@ -28,35 +30,37 @@ use tokio::sync::mpsc;
 
 #[derive(NetworkBehaviour)]
 struct Behaviour {
-    kad: Tap<MemoryStore>, // 2: instead of kad::Behaviour<MemoryStore>
+    kad: Tap<MemoryStore>, // 2. Use it in place of `kad::Behaviour<MemoryStore>`.
     mdns: mdns::tokio::Behaviour,
 }
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let socket = env::temp_dir().join(format!("kv-store-{}.socket", process::id()));
+    let socket_path = env::temp_dir().join(format!("kv-store-{}.socket", process::id()));
     let mut swarm = SwarmBuilder::with_new_identity()
         .with_tokio()
         .with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default)?
-        .with_behaviour(|key| {
-            let me = key.public().to_peer_id();
-            let mut kad = kad::Behaviour::new(me, MemoryStore::new(me));
+        .with_behaviour(|keypair| {
+            let peer_id = keypair.public().to_peer_id();
+            let mut kad = kad::Behaviour::new(peer_id, MemoryStore::new(peer_id));
             kad.set_mode(Some(kad::Mode::Server));
-            let kad = Tap::new(kad).peer_id(me).serve(&socket)?; // 3: `kadscope attach` shows it from now on
-            Ok(Behaviour { kad, mdns: mdns::tokio::Behaviour::new(mdns::Config::default(), me)? })
+            let kad = Tap::new(kad).peer_id(peer_id).serve(&socket_path)?; // 3. Open a socket for `kadscope attach`.
+            let mdns = mdns::tokio::Behaviour::new(mdns::Config::default(), peer_id)?;
+            Ok(Behaviour { kad, mdns })
         })?
         .build();
     swarm.listen_on("/ip4/0.0.0.0/tcp/0".parse()?)?;
-    println!("See what it does: kadscope attach {}", socket.display());
+    println!("See what it does: kadscope attach {}", socket_path.display());
 
-    let mut typed = typed_lines();
-    let mut ends = pin!(tokio::signal::ctrl_c());
+    let mut input = spawn_stdin_reader();
+    let mut ctrl_c = pin!(tokio::signal::ctrl_c());
     loop {
         tokio::select! {
-            Some(line) = typed.recv() => match run(&mut swarm.behaviour_mut().kad, &line) {
-                Ok(()) => {}
-                Err(error) => println!("{error}"),
-            },
+            Some(line) = input.recv() => {
+                if let Err(error) = run_command(&mut swarm.behaviour_mut().kad, &line) {
+                    println!("{error}");
+                }
+            }
             event = swarm.select_next_some() => match event {
                 SwarmEvent::NewListenAddr { address, .. } => println!("Listening on {address}"),
                 SwarmEvent::Behaviour(BehaviourEvent::Mdns(mdns::Event::Discovered(peers))) => {
@@ -65,54 +69,71 @@ async fn main() -> Result<(), Box<dyn Error>> {
                     }
                 }
                 SwarmEvent::Behaviour(BehaviourEvent::Kad(kad::Event::OutboundQueryProgressed { result, .. })) => {
-                    print(result);
+                    print_result(result);
                 }
                 _ => {}
             },
-            _ = &mut ends => return Ok(()),
+            _ = &mut ctrl_c => return Ok(()),
         }
     }
 }
 
-/// Runs a typed command. Its results are events.
-fn run(kad: &mut kad::Behaviour<MemoryStore>, line: &str) -> Result<(), Box<dyn Error>> {
-    let (command, rest) = line.trim().split_once(' ').unwrap_or((line.trim(), ""));
-    let (key, value) = rest.split_once(' ').unwrap_or((rest, ""));
-    let record_key = RecordKey::new(&key);
-    match command.to_uppercase().as_str() {
-        _ if key.is_empty() => return Err("Type GET, PUT, GET_PROVIDERS or PUT_PROVIDER, then a key".into()),
-        "GET" => _ = kad.get_record(record_key),
-        "PUT" => _ = kad.put_record(Record::new(record_key, value.into()), Quorum::One)?,
-        "GET_PROVIDERS" => _ = kad.get_providers(record_key),
-        "PUT_PROVIDER" => _ = kad.start_providing(record_key)?,
-        _ => return Err("Unknown command: type GET, PUT, GET_PROVIDERS or PUT_PROVIDER".into()),
+/// Starts the query for a line of input. The results arrive later as swarm events.
+fn run_command(kad: &mut kad::Behaviour<MemoryStore>, line: &str) -> Result<(), Box<dyn Error>> {
+    let mut words = line.trim().splitn(3, ' ');
+    let command = words.next().unwrap_or_default();
+    let key = words.next().unwrap_or_default();
+    let value = words.next().unwrap_or_default();
+    if key.is_empty() {
+        return Err("Type GET, PUT, GET_PROVIDERS or PUT_PROVIDER, then a key".into());
     }
+
+    let key = RecordKey::new(&key);
+    match command.to_uppercase().as_str() {
+        "GET" => kad.get_record(key),
+        "PUT" => kad.put_record(Record::new(key, value.into()), Quorum::One)?,
+        "GET_PROVIDERS" => kad.get_providers(key),
+        "PUT_PROVIDER" => kad.start_providing(key)?,
+        _ => return Err("Unknown command: type GET, PUT, GET_PROVIDERS or PUT_PROVIDER".into()),
+    };
     Ok(())
 }
 
-fn print(result: QueryResult) {
-    let text = |key: &RecordKey| String::from_utf8_lossy(key.as_ref()).into_owned();
+fn format_key(key: &RecordKey) -> String {
+    String::from_utf8_lossy(key.as_ref()).into_owned()
+}
+
+fn print_result(result: QueryResult) {
     match result {
         QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) => {
-            println!("Got {} = {}", text(&found.record.key), String::from_utf8_lossy(&found.record.value));
+            println!("Got {} = {}", format_key(&found.record.key), String::from_utf8_lossy(&found.record.value));
         }
-        QueryResult::GetRecord(Err(error)) => println!("Failed to get {}: {error}", text(error.key())),
-        QueryResult::PutRecord(Ok(put)) => println!("Stored {}", text(&put.key)),
-        QueryResult::PutRecord(Err(error)) => println!("Failed to store {}: {error}", text(error.key())),
+        QueryResult::GetRecord(Err(error)) => println!("Failed to get {}: {error}", format_key(error.key())),
+        QueryResult::PutRecord(Ok(put)) => println!("Stored {}", format_key(&put.key)),
+        QueryResult::PutRecord(Err(error)) => println!("Failed to store {}: {error}", format_key(error.key())),
         QueryResult::GetProviders(Ok(GetProvidersOk::FoundProviders { key, providers })) => {
             for peer in providers {
-                println!("{peer} provides {}", text(&key));
+                println!("{peer} provides {}", format_key(&key));
             }
         }
-        QueryResult::StartProviding(Ok(provided)) => println!("Announced as a provider of {}", text(&provided.key)),
-        QueryResult::StartProviding(Err(error)) => println!("Failed to announce {}: {error}", text(error.key())),
+        QueryResult::StartProviding(Ok(provided)) => {
+            println!("Announced as a provider of {}", format_key(&provided.key));
+        }
+        QueryResult::StartProviding(Err(error)) => println!("Failed to announce {}: {error}", format_key(error.key())),
         _ => {}
     }
 }
 
-/// Returns the typed lines. They are read on a thread, which does not keep the program from ending.
-fn typed_lines() -> mpsc::UnboundedReceiver<String> {
-    let (lines, typed) = mpsc::unbounded_channel();
-    thread::spawn(move || io::stdin().lines().map_while(Result::ok).try_for_each(|line| lines.send(line)));
-    typed
+/// Reads lines from stdin on a dedicated thread. Unlike a read through tokio's stdin, this does not keep the program
+/// from exiting.
+fn spawn_stdin_reader() -> mpsc::UnboundedReceiver<String> {
+    let (sender, receiver) = mpsc::unbounded_channel();
+    thread::spawn(move || {
+        for line in io::stdin().lines().map_while(Result::ok) {
+            if sender.send(line).is_err() {
+                break;
+            }
+        }
+    });
+    receiver
 }
