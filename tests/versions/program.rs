@@ -1,7 +1,10 @@
-//! A program with the tap, which is built with each older version of libp2p. It runs a query of each kind between two
-//! nodes, and records both: `program ASKING ASKED`.
+//! A test program that is built against each older version of libp2p that the tap supports.
+//!
+//! It runs one query of each kind between two nodes, and records both of them.
+//!
+//! Usage: `program REQUESTER_FILE RESPONDER_FILE`
 
-use std::{env, error::Error};
+use std::{env, error::Error, ffi::OsStr};
 
 use kadscope_tap::Tap;
 use libp2p::{
@@ -18,47 +21,55 @@ use libp2p::{
 type Node = Swarm<Tap<MemoryStore>>;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let files: Vec<_> = env::args_os().skip(1).collect();
-    let [asking, asked] = &files[..] else { return Err("two files are necessary".into()) };
-    let mut asked = node(|tap| tap.record(asked))?;
-    let mut asking = node(|tap| tap.record(asking))?;
-    let address: Multiaddr = "/memory/1".parse()?;
-    asked.listen_on(address.clone())?;
-    let id = *asked.local_peer_id();
-    asking.behaviour_mut().add_address(&id, address);
+    let args: Vec<_> = env::args_os().skip(1).collect();
+    let [requester_file, responder_file] = &args[..] else { return Err("two files are necessary".into()) };
+    let mut responder = new_node(responder_file)?;
+    let mut requester = new_node(requester_file)?;
 
-    let greeting = RecordKey::new(b"greeting");
-    asked.behaviour_mut().start_providing(greeting.clone())?;
-    let put = asking.behaviour_mut().put_record(Record::new(b"answer".to_vec(), b"42".to_vec()), Quorum::One)?;
-    run(&mut asking, &mut asked, put);
-    let get = asking.behaviour_mut().get_record(RecordKey::new(b"missing"));
-    run(&mut asking, &mut asked, get);
-    let provide = asking.behaviour_mut().start_providing(RecordKey::new(b"other"))?;
-    run(&mut asking, &mut asked, provide);
-    let providers = asking.behaviour_mut().get_providers(greeting);
-    run(&mut asking, &mut asked, providers);
-    let closest = asking.behaviour_mut().get_closest_peers(PeerId::random());
-    run(&mut asking, &mut asked, closest);
+    let address: Multiaddr = "/memory/1".parse()?;
+    responder.listen_on(address.clone())?;
+    requester.behaviour_mut().add_address(responder.local_peer_id(), address);
+
+    let provided_key = RecordKey::new(b"greeting");
+    responder.behaviour_mut().start_providing(provided_key.clone())?;
+
+    let query = requester.behaviour_mut().put_record(Record::new(b"answer".to_vec(), b"42".to_vec()), Quorum::One)?;
+    run_until_finished(&mut requester, &mut responder, query);
+
+    let query = requester.behaviour_mut().get_record(RecordKey::new(b"missing"));
+    run_until_finished(&mut requester, &mut responder, query);
+
+    let query = requester.behaviour_mut().start_providing(RecordKey::new(b"other"))?;
+    run_until_finished(&mut requester, &mut responder, query);
+
+    let query = requester.behaviour_mut().get_providers(provided_key);
+    run_until_finished(&mut requester, &mut responder, query);
+
+    let query = requester.behaviour_mut().get_closest_peers(PeerId::random());
+    run_until_finished(&mut requester, &mut responder, query);
     Ok(())
 }
 
-fn node(with: impl FnOnce(Tap<MemoryStore>) -> std::io::Result<Tap<MemoryStore>>) -> Result<Node, Box<dyn Error>> {
-    let key = Keypair::generate_ed25519();
-    let me = key.public().to_peer_id();
+/// Creates a server on the memory transport that records its events to `recording_path`.
+fn new_node(recording_path: &OsStr) -> Result<Node, Box<dyn Error>> {
+    let keypair = Keypair::generate_ed25519();
+    let peer_id = keypair.public().to_peer_id();
     let transport = MemoryTransport::default()
         .upgrade(Version::V1)
-        .authenticate(plaintext::Config::new(&key))
+        .authenticate(plaintext::Config::new(&keypair))
         .multiplex(yamux::Config::default())
         .boxed();
-    let mut kad = kad::Behaviour::new(me, MemoryStore::new(me));
+
+    let mut kad = kad::Behaviour::new(peer_id, MemoryStore::new(peer_id));
     kad.set_mode(Some(Mode::Server));
-    let tap = with(Tap::new(kad).peer_id(me))?;
-    Ok(Swarm::new(transport, tap, me, Config::without_executor()))
+    let tap = Tap::new(kad).peer_id(peer_id).record(recording_path)?;
+    Ok(Swarm::new(transport, tap, peer_id, Config::without_executor()))
 }
 
-/// Runs both nodes until a query of the first ends.
-fn run(asking: &mut Node, asked: &mut Node, query: QueryId) {
-    let mut events = stream::select(asking.map(Some), asked.map(|_| None));
+/// Polls both nodes until the requester's `query` has finished.
+fn run_until_finished(requester: &mut Node, responder: &mut Node, query: QueryId) {
+    // The responder has to be polled too, but its events are discarded.
+    let mut events = stream::select(requester.map(Some), responder.map(|_| None));
     while let Some(event) = block_on(events.next()) {
         if let Some(SwarmEvent::Behaviour(kad::Event::OutboundQueryProgressed { id, step, .. })) = event
             && id == query

@@ -1,85 +1,41 @@
-//! What authors of programs stumble over: each case is a small program, and what its window says.
+//! Situations that users of the tap run into. Each test runs a small program and checks what a viewer shows.
 
 use std::{
     borrow::Cow,
     collections::HashSet,
-    env,
-    io::{BufRead as _, BufReader},
-    iter,
-    os::unix::net::{UnixDatagram, UnixStream},
+    env, iter,
+    os::unix::net::UnixDatagram,
     path::Path,
-    process::Command,
+    process::{self, Command},
 };
 
 use futures::StreamExt as _;
-use kadscope_engine::{
-    dht::{Event, NodeEvent, Obstacle, Reply},
-    recording::line::{self, Read},
-};
+use kadscope_engine::dht::{NodeEvent, Obstacle, Reply};
 use kadscope_tap::Tap;
 use libp2p::{
-    Multiaddr, PeerId, StreamProtocol, Swarm, identify,
+    Multiaddr, PeerId,
     kad::{
-        self, InboundRequest, ProviderRecord, Quorum, Record, RecordKey,
+        self, GetRecordOk, InboundRequest, ProviderRecord, QueryResult, Quorum, Record, RecordKey,
         store::{self, MemoryStore, MemoryStoreConfig, RecordStore},
     },
-    swarm::{NetworkBehaviour, SwarmEvent},
+    multiaddr::Protocol,
+    swarm::SwarmEvent,
 };
-use tokio::task::JoinHandle;
+use tokio::sync::oneshot;
 
-use super::{Program, attach, identified, listening, recorded};
+use super::{
+    support::{
+        Program, default_config, greeting_key, greeting_record, kad_server, listening_swarm, multiaddr, read_recording,
+        temp_dir,
+    },
+    viewer::{OPEN_PEER_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
+};
 use crate::common::TIME_LIMIT;
 
-/// The lines that a window receives.
-pub(super) struct Window(BufReader<UnixStream>);
+/// A store for a program that only looks up records. It panics in the methods that kad never calls in such a program.
+struct PartialStore;
 
-impl Window {
-    pub(super) fn open(socket: &Path) -> Self {
-        let stream = UnixStream::connect(socket).expect("the program listens");
-        stream.set_read_timeout(Some(TIME_LIMIT)).expect("not zero");
-        Self(BufReader::new(stream))
-    }
-
-    /// Returns the events up to the first that is wanted.
-    pub(super) fn until(&mut self, is_wanted: impl Fn(&NodeEvent) -> bool) -> Vec<NodeEvent> {
-        let mut events = Vec::new();
-        loop {
-            let mut text = String::new();
-            let length = self.0.read_line(&mut text).unwrap_or_else(|error| panic!("{error} after {events:#?}"));
-            assert!(length > 0, "the program has closed the window after {events:#?}");
-            let Ok(Read::Event(_, Event::Node(event))) = line::read(text.as_bytes()) else { panic!("{text}") };
-            events.push(event);
-            if is_wanted(&events[events.len() - 1]) {
-                return events;
-            }
-        }
-    }
-
-    pub(super) fn snapshot(&mut self) -> Vec<NodeEvent> {
-        self.until(|event| matches!(event, NodeEvent::Requests(_)))
-    }
-}
-
-pub(super) fn config() -> kad::Config {
-    kad::Config::new(StreamProtocol::new("/ipfs/kad/1.0.0"))
-}
-
-/// Runs a program that handles no event.
-pub(super) fn idle<B: NetworkBehaviour>(mut swarm: Swarm<B>) -> JoinHandle<()>
-where
-    Swarm<B>: Send,
-{
-    tokio::spawn(async move {
-        loop {
-            swarm.select_next_some().await;
-        }
-    })
-}
-
-/// A store for a program that only looks records up: kad never calls some of its methods then.
-struct Partial;
-
-impl RecordStore for Partial {
+impl RecordStore for PartialStore {
     type RecordsIter<'a> = iter::Empty<Cow<'a, Record>>;
     type ProvidedIter<'a> = iter::Empty<Cow<'a, ProviderRecord>>;
 
@@ -112,386 +68,427 @@ impl RecordStore for Partial {
     fn remove_provider(&mut self, _: &RecordKey, _: &PeerId) {}
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn window_does_not_read_a_store_of_the_programs_own() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let other = Program::start(&[], |kad| kad, |kad| kad).await;
-    for (name, is_named) in [("named", true), ("unnamed", false)] {
-        let socket = folder.path().join(name);
-        let (mut swarm, address) = listening(|me| {
-            let mut config = config();
-            config
-                .set_replication_interval(None)
-                .set_publication_interval(None)
-                .set_provider_publication_interval(None);
-            let mut kad = kad::Behaviour::with_config(me, Partial, config);
-            kad.set_mode(Some(kad::Mode::Server));
-            let tap = Tap::new(kad);
-            if is_named { tap.peer_id(me) } else { tap }.serve(&socket).expect("a socket")
+/// Starts a program that announces itself as a provider to the server at `address`.
+async fn announce_provider_to(mut address: Multiaddr) -> Program {
+    let Some(Protocol::P2p(server_id)) = address.pop() else { panic!("the address should end in a peer ID") };
+    let provider = Program::plain(&[]).await;
+    provider
+        .query(move |kad| {
+            kad.add_address(&server_id, address);
+            kad.start_providing(greeting_key()).expect("the store rejected the provider record")
         })
         .await;
-        let (at, id) = other.place();
-        swarm.behaviour_mut().add_address(&id, at);
-        let program = idle(swarm);
-        let mut window = Window::open(&socket);
-        let events = window.snapshot();
-        assert!(events.contains(&NodeEvent::StoreUnread { more: 0, closed: true }), "{events:#?}");
-        let client = Program::start(&[], |kad| kad, |kad| kad).await;
-        let Some((at, id)) = split(&address) else { panic!("{address} names a peer") };
-        client
-            .query(move |kad| {
-                kad.add_address(&id, at);
-                kad.start_providing(RecordKey::new(b"greeting")).expect("there is room")
-            })
-            .await;
-        let is_told = |event: &NodeEvent| matches!(event, NodeEvent::Rpc(rpc) if rpc.reply == Some(Reply::Stored));
-        window.until(is_told);
-        assert!(!program.is_finished(), "looking has ended the program");
-    }
+    provider
 }
 
-fn split(address: &Multiaddr) -> Option<(Multiaddr, PeerId)> {
-    let mut at = address.clone();
-    match at.pop() {
-        Some(libp2p::multiaddr::Protocol::P2p(peer)) => Some((at, peer)),
-        _ => None,
+fn has_reply(event: &NodeEvent, reply: Reply) -> bool {
+    matches!(event, NodeEvent::Rpc(rpc) if rpc.reply == Some(reply))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn custom_store_is_not_read_without_permission() {
+    let dir = temp_dir();
+    let peer = Program::plain(&[]).await;
+
+    for (socket_name, sets_peer_id) in [("named", true), ("unnamed", false)] {
+        let socket = dir.path().join(socket_name);
+        let (mut swarm, address) = listening_swarm(|peer_id| {
+            let mut config = default_config();
+            config.set_replication_interval(None);
+            config.set_publication_interval(None);
+            config.set_provider_publication_interval(None);
+            let mut kad = kad::Behaviour::with_config(peer_id, PartialStore, config);
+            kad.set_mode(Some(kad::Mode::Server));
+
+            let mut tap = Tap::new(kad);
+            if sets_peer_id {
+                tap = tap.peer_id(peer_id);
+            }
+            tap.serve(&socket).expect("failed to serve")
+        })
+        .await;
+        swarm.behaviour_mut().add_address(&peer.peer_id, peer.address.clone());
+        let task = spawn_swarm(swarm);
+
+        let mut client = SocketClient::connect(&socket);
+        let snapshot = client.read_snapshot();
+        assert!(snapshot.contains(&NodeEvent::StoreUnread { more: 0, closed: true }), "{snapshot:#?}");
+
+        let _provider = announce_provider_to(address).await;
+        client.read_until(|event| has_reply(event, Reply::Stored));
+        assert!(!task.is_finished(), "the tap called a store method that panics");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn window_receives_some_records_of_a_large_store() {
-    const RECORDS: usize = 300_000;
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let (swarm, _) = listening(|me| {
-        let config = MemoryStoreConfig { max_records: RECORDS, ..MemoryStoreConfig::default() };
-        let mut store = MemoryStore::with_config(me, config);
-        for key in 0..RECORDS {
-            store.put(Record::new(key.to_be_bytes().to_vec(), b"value".to_vec())).expect("there is room");
+async fn snapshot_of_large_store_is_truncated() {
+    const RECORD_COUNT: usize = 300_000;
+
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let (swarm, _) = listening_swarm(|peer_id| {
+        let config = MemoryStoreConfig { max_records: RECORD_COUNT, ..MemoryStoreConfig::default() };
+        let mut store = MemoryStore::with_config(peer_id, config);
+        for key in 0..RECORD_COUNT {
+            store.put(Record::new(key.to_be_bytes().to_vec(), b"value".to_vec())).expect("the store is full");
         }
-        Tap::new(kad::Behaviour::new(me, store)).peer_id(me).serve(&socket).expect("a socket")
+        Tap::new(kad::Behaviour::new(peer_id, store)).peer_id(peer_id).serve(&socket).expect("failed to serve")
     })
     .await;
-    idle(swarm);
-    let events = Window::open(&socket).snapshot();
-    let listed = events.iter().filter(|event| matches!(event, NodeEvent::RecordStored(_))).count();
-    assert!((1_000..10_000).contains(&listed), "{listed}");
-    assert!(events.contains(&NodeEvent::StoreUnread { more: RECORDS - listed, closed: false }));
+    spawn_swarm(swarm);
+
+    let snapshot = SocketClient::connect(&socket).read_snapshot();
+    let listed = snapshot.iter().filter(|event| matches!(event, NodeEvent::RecordStored(_))).count();
+    assert!((1_000..10_000).contains(&listed), "the snapshot lists {listed} records");
+
+    let remainder = NodeEvent::StoreUnread { more: RECORD_COUNT - listed, closed: false };
+    assert!(snapshot.contains(&remainder), "the snapshot does not contain {remainder:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn record_that_the_program_checks_is_left_to_it_and_then_stored() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let (mut swarm, address) = listening(|me| {
-        let mut config = config();
+async fn filtered_record_is_reported_as_passed_and_then_as_stored() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let (mut swarm, address) = listening_swarm(|peer_id| {
+        let mut config = default_config();
         config.set_record_filtering(kad::StoreInserts::FilterBoth);
-        let mut kad = kad::Behaviour::with_config(me, MemoryStore::new(me), config);
-        kad.set_mode(Some(kad::Mode::Server));
-        Tap::new(kad).peer_id(me).serve(&socket).expect("a socket")
+        Tap::new(kad_server(peer_id, config)).peer_id(peer_id).serve(&socket).expect("failed to serve")
     })
     .await;
+
+    // The program accepts every record that kad passes to it.
     tokio::spawn(async move {
         loop {
-            if let SwarmEvent::Behaviour(kad::Event::InboundRequest { request }) = swarm.select_next_some().await {
-                let store = swarm.behaviour_mut().store_mut();
-                match request {
-                    InboundRequest::PutRecord { record: Some(record), .. } => store.put(record).expect("room"),
-                    InboundRequest::AddProvider { record: Some(record) } => store.add_provider(record).expect("room"),
-                    _ => {}
-                }
-            }
+            let SwarmEvent::Behaviour(kad::Event::InboundRequest { request }) = swarm.select_next_some().await else {
+                continue;
+            };
+            let store = swarm.behaviour_mut().store_mut();
+            let result = match request {
+                InboundRequest::PutRecord { record: Some(record), .. } => store.put(record),
+                InboundRequest::AddProvider { record: Some(record) } => store.add_provider(record),
+                _ => Ok(()),
+            };
+            result.expect("the store rejected the record");
         }
     });
-    let mut window = Window::open(&socket);
-    window.snapshot();
-    let client = Program::start(&[], |kad| kad, |kad| kad).await;
-    let Some((at, id)) = split(&address) else { panic!("{address} names a peer") };
-    client
-        .query(move |kad| {
-            kad.add_address(&id, at);
-            kad.start_providing(RecordKey::new(b"greeting")).expect("there is room")
-        })
-        .await;
-    client.put().await;
-    let is_passed = |event: &NodeEvent| matches!(event, NodeEvent::Rpc(rpc) if rpc.reply == Some(Reply::Passed));
-    window.until(is_passed);
-    window.until(|event| matches!(event, NodeEvent::ProviderAdded(_)));
-    window.until(is_passed);
-    window.until(|event| matches!(event, NodeEvent::RecordStored(_)));
-    let later = Window::open(&socket).snapshot();
-    assert!(later.iter().any(|event| matches!(event, NodeEvent::ProviderAdded(_))), "{later:#?}");
+
+    let mut client = SocketClient::connect(&socket);
+    client.read_snapshot();
+    let provider = announce_provider_to(address).await;
+    provider.put_greeting().await;
+
+    client.read_until(|event| has_reply(event, Reply::Passed));
+    client.read_until(|event| matches!(event, NodeEvent::ProviderAdded(_)));
+    client.read_until(|event| has_reply(event, Reply::Passed));
+    client.read_until(|event| matches!(event, NodeEvent::RecordStored(_)));
+
+    let later_snapshot = SocketClient::connect(&socket).read_snapshot();
+    assert!(later_snapshot.iter().any(|event| matches!(event, NodeEvent::ProviderAdded(_))), "{later_snapshot:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn second_copy_of_a_program_listens_beside_the_first() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let serve = |tap: Tap<MemoryStore>| tap.peer_id(PeerId::random()).serve(&socket).expect("a socket");
-    let _first = Program::tapped(&[], serve).await;
-    let _second = Program::tapped(&[], serve).await;
-    let other = format!("socket.{}", std::process::id());
-    Window::open(&folder.path().join(&other)).snapshot();
-    attach(&folder, "socket").wait_for("other copies of the program run");
+async fn second_instance_listens_on_its_own_socket() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let _first = Program::serving(&[], &socket).await;
+    let _second = Program::serving(&[], &socket).await;
 
-    let datagrams = folder.path().join("datagrams");
-    let theirs = UnixDatagram::bind(&datagrams).expect("a socket");
-    let _third = Program::tapped(&[], |tap| tap.serve(&datagrams).expect("a socket")).await;
-    UnixDatagram::unbound().expect("a socket").send_to(b"hello", &datagrams).expect("it is still there");
-    assert_eq!(theirs.recv(&mut [0; 8]).expect("it still receives"), 5);
+    let second_socket = dir.path().join(format!("socket.{}", process::id()));
+    SocketClient::connect(&second_socket).read_snapshot();
+    attach(&socket).wait_for("other copies of the program run");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_copy_of_a_program_records_to_a_file_of_its_own() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("file");
-    let record = |tap: Tap<MemoryStore>| tap.peer_id(PeerId::random()).record(&file).expect("a file");
-    let first = Program::tapped(&[], record).await;
-    let second = Program::tapped(&[], record).await;
-    let other = format!("file.{}", std::process::id());
-    first.put().await;
-    second.put().await;
-    let window = attach(&folder, "file");
-    window.wait_for(" LIVE ");
-    window.wait_for(&other);
-    first.end().await;
-    second.end().await;
-    let nodes = |name: &str| -> HashSet<PeerId> {
-        let events = recorded(&folder.path().join(name)).into_iter();
-        events
-            .filter_map(|event| if let NodeEvent::Session(session) = event { Some(session.peer) } else { None })
-            .collect()
-    };
-    assert_eq!((nodes("file").len(), nodes(&other).len()), (1, 1));
-    Program::tapped(&[], record).await.end().await;
-    assert_eq!(nodes("file").len(), 2, "it is appended to the file that is free again");
+async fn datagram_socket_of_another_program_is_left_alone() {
+    let dir = temp_dir();
+    let path = dir.path().join("datagrams");
+    let receiver = UnixDatagram::bind(&path).expect("failed to bind the datagram socket");
+    let _program = Program::tapped(&[], |tap| tap.serve(&path).expect("failed to serve")).await;
+
+    let sender = UnixDatagram::unbound().expect("failed to create a datagram socket");
+    sender.send_to(b"hello", &path).expect("the datagram socket was replaced");
+    assert_eq!(receiver.recv(&mut [0; 8]).expect("failed to receive the datagram"), 5);
 }
 
-/// Runs [`socket_of_the_variable`] in a process of its own, since the variable is for a whole process.
+/// Counts the distinct nodes that have written a session to a recording.
+fn count_recorded_nodes(file: &Path) -> usize {
+    let mut peers = HashSet::new();
+    for event in read_recording(file) {
+        if let NodeEvent::Session(session) = event {
+            peers.insert(session.peer);
+        }
+    }
+    peers.len()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_instance_records_to_its_own_file() {
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    let second_file_name = format!("file.{}", process::id());
+    let first = Program::recording(&[], &file).await;
+    let second = Program::recording(&[], &file).await;
+    first.put_greeting().await;
+    second.put_greeting().await;
+
+    let viewer = attach(&file);
+    viewer.wait_for(" LIVE ");
+    viewer.wait_for(&second_file_name);
+
+    first.shut_down().await;
+    second.shut_down().await;
+    assert_eq!(count_recorded_nodes(&file), 1);
+    assert_eq!(count_recorded_nodes(&dir.path().join(second_file_name)), 1);
+
+    let third = Program::recording(&[], &file).await;
+    third.shut_down().await;
+    assert_eq!(count_recorded_nodes(&file), 2, "a later instance should append to the file once it is free");
+}
+
+/// Runs [`serve_with_env_var`] in a child process, because setting the variable here would affect the other tests.
 #[test]
-fn variable_sets_the_socket_or_turns_it_off() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("other");
-    for (value, is_there) in [("off", false), ("", false), (&*socket.display().to_string(), true)] {
-        let mut child = Command::new(env::current_exe().expect("this program"));
-        child.args(["--ignored", "--exact", "tap::authors::socket_of_the_variable"]);
-        let ran =
-            child.env("KADSCOPE_SOCKET", value).env("EXPECTED", is_there.to_string()).output().expect("it starts");
-        let said = String::from_utf8_lossy(&ran.stdout);
-        assert!(ran.status.success() && said.contains("1 passed"), "{value}: {said}");
+fn env_var_overrides_or_disables_the_socket() {
+    let dir = temp_dir();
+    let override_path = dir.path().join("other").display().to_string();
+    let (_, module) = module_path!().split_once("::").expect("the module path should start with the crate name");
+    let test_name = format!("{module}::serve_with_env_var");
+
+    for (value, expects_socket) in [("off", false), ("", false), (override_path.as_str(), true)] {
+        let output = Command::new(env::current_exe().expect("failed to locate the test binary"))
+            .args(["--ignored", "--exact", &test_name])
+            .env("KADSCOPE_SOCKET", value)
+            .env("EXPECTED", expects_socket.to_string())
+            .output()
+            .expect("failed to run the test binary");
+
+        let stdout = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success(), "the test failed with KADSCOPE_SOCKET={value}: {stdout}");
+        assert!(stdout.contains("1 passed"), "the test did not run with KADSCOPE_SOCKET={value}: {stdout}");
     }
 }
 
 #[test]
 #[ignore = "another test starts it with the variable"]
-fn socket_of_the_variable() {
-    let Some(value) = env::var_os("KADSCOPE_SOCKET") else { return };
-    let folder = tempfile::tempdir().expect("a folder");
-    let (me, socket) = (PeerId::random(), folder.path().join("socket"));
-    let _tap = Tap::new(kad::Behaviour::new(me, MemoryStore::new(me))).serve(&socket).expect("no error");
-    assert!(!socket.exists());
-    assert_eq!(Path::new(&value).exists().to_string(), env::var("EXPECTED").expect("it is set"));
+fn serve_with_env_var() {
+    let Some(override_path) = env::var_os("KADSCOPE_SOCKET") else { return };
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let peer_id = PeerId::random();
+    let kad = kad::Behaviour::new(peer_id, MemoryStore::new(peer_id));
+    let _tap = Tap::new(kad).serve(&socket).expect("failed to serve");
+
+    assert!(!socket.exists(), "the tap ignored the variable");
+    let expected = env::var("EXPECTED").expect("the parent test should set EXPECTED");
+    assert_eq!(Path::new(&override_path).exists().to_string(), expected);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn put_shows_the_programs_quorum_and_its_result() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let others = [Program::start(&[], |kad| kad, |kad| kad).await, Program::start(&[], |kad| kad, |kad| kad).await];
-    let socket = folder.path().join("socket");
-    let (mut swarm, _) = listening(|me| {
-        let kad = kad::Behaviour::new(me, MemoryStore::new(me));
-        Tap::new(kad).peer_id(me).serve(&socket).expect("a socket")
+async fn put_shows_its_call_site_and_result() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let peers = [Program::plain(&[]).await, Program::plain(&[]).await];
+    let (mut swarm, _) = listening_swarm(|peer_id| {
+        let kad = kad::Behaviour::new(peer_id, MemoryStore::new(peer_id));
+        Tap::new(kad).peer_id(peer_id).serve(&socket).expect("failed to serve")
     })
     .await;
-    for other in &others {
-        let (at, id) = other.place();
-        swarm.behaviour_mut().add_address(&id, at);
+    for peer in &peers {
+        swarm.behaviour_mut().add_address(&peer.peer_id, peer.address.clone());
     }
-    let mut window = Window::open(&socket);
-    let record = Record::new(b"greeting".to_vec(), b"hello".to_vec());
-    let put = swarm.behaviour_mut().put_record(record, Quorum::All).expect("there is room");
-    let source = format!("{}:{}", file!(), line!() - 1);
-    idle(swarm);
-    let events = window.until(|event| matches!(event, NodeEvent::QueryReturned(_)));
-    let call = events.iter().find_map(|event| if let NodeEvent::QueryCalled(call) = event { Some(call) } else { None });
-    let call = call.expect("the call of the program");
-    assert_eq!((call.source.as_deref(), &call.kad), (Some(&*source), &put.to_string()));
-    let late = attach(&folder, "socket");
-    late.wait_for("The program got `QuorumFailed`");
-    late.wait_for("before this window opened");
-    late.wait_for("client: set_mode(Some(Mode::Server))");
-    let events = Window::open(&socket).snapshot();
-    assert!(events.iter().any(|event| matches!(event, NodeEvent::EarlierChanges { changes } if changes.len() == 2)));
-}
 
-#[tokio::test(flavor = "multi_thread")]
-async fn running_put_says_how_many_peers_it_needs() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let others = [Program::start(&[], |kad| kad, |kad| kad).await, Program::start(&[], |kad| kad, |kad| kad).await];
-    let serve = |tap: Tap<MemoryStore>| tap.peer_id(PeerId::random()).serve(folder.path().join("socket")).expect("one");
-    let program = Program::tapped(&[&others[0], &others[1]], serve).await;
-    let window = attach(&folder, "socket");
-    window.wait_for(" LIVE ");
-    window.wait_for("no external address");
-    program
-        .query(|kad| {
-            let record = Record::new(b"greeting".to_vec(), b"hello".to_vec());
-            kad.put_record(record, Quorum::All).expect("there is room")
+    let mut client = SocketClient::connect(&socket);
+    let query_id = swarm.behaviour_mut().put_record(greeting_record(), Quorum::All).expect("the store is full");
+    let call_site = format!("{}:{}", file!(), line!() - 1);
+    spawn_swarm(swarm);
+
+    let events = client.read_until(|event| matches!(event, NodeEvent::QueryReturned(_)));
+    let call = events
+        .iter()
+        .find_map(|event| match event {
+            NodeEvent::QueryCalled(call) => Some(call),
+            _ => None,
         })
-        .await;
-    window.wait_for("this node knows 2 servers");
-    window.wait_for("The program got `QuorumFailed`");
-    program.query(|kad| kad.start_providing(RecordKey::new(b"greeting")).expect("there is room")).await;
-    window.wait_for("contained no address of this node");
+        .expect("the call was not reported");
+    assert_eq!(call.source, Some(call_site));
+    assert_eq!(call.kad, query_id.to_string());
+
+    let late_viewer = attach(&socket);
+    late_viewer.wait_for("The program got `QuorumFailed`");
+    late_viewer.wait_for("before this window opened");
+    late_viewer.wait_for("client: set_mode(Some(Mode::Server))");
+
+    let snapshot = SocketClient::connect(&socket).read_snapshot();
+    let lists_both_peers =
+        |event: &NodeEvent| matches!(event, NodeEvent::EarlierChanges { changes } if changes.len() == 2);
+    assert!(snapshot.iter().any(lists_both_peers), "{snapshot:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn value_found_before_the_window_opened_is_not_called_missing() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let holder = Program::start(&[], |kad| kad, |kad| kad).await;
-    holder.put().await;
-    let (mut slow, address) = listening(|me| {
-        let mut kad = kad::Behaviour::new(me, MemoryStore::new(me));
-        kad.set_mode(Some(kad::Mode::Server));
-        kad
-    })
-    .await;
-    let (mut program, _) = listening(|me| {
-        let mut config = config();
+async fn viewer_explains_unreachable_quorum_and_missing_external_address() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let first_peer = Program::plain(&[]).await;
+    let second_peer = Program::plain(&[]).await;
+    let program = Program::serving(&[&first_peer, &second_peer], &socket).await;
+
+    let viewer = attach(&socket);
+    viewer.wait_for(" LIVE ");
+    viewer.wait_for("no external address");
+
+    program.query(|kad| kad.put_record(greeting_record(), Quorum::All).expect("the store is full")).await;
+    viewer.wait_for("this node knows 2 servers");
+    viewer.wait_for("The program got `QuorumFailed`");
+
+    program.provide(greeting_key()).await;
+    viewer.wait_for("contained no address of this node");
+}
+
+fn is_record_found(event: &SwarmEvent<kad::Event>) -> bool {
+    let SwarmEvent::Behaviour(kad::Event::OutboundQueryProgressed { result, .. }) = event else { return false };
+    matches!(result, QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(_))))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn value_found_before_attaching_is_not_reported_as_missing() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let holder = Program::plain(&[]).await;
+    holder.put_greeting().await;
+
+    let (mut slow_peer, slow_address) = listening_swarm(|peer_id| kad_server(peer_id, default_config())).await;
+    let (mut swarm, _) = listening_swarm(|peer_id| {
+        let mut config = default_config();
         config.set_substreams_timeout(TIME_LIMIT).set_query_timeout(TIME_LIMIT);
-        let kad = kad::Behaviour::with_config(me, MemoryStore::new(me), config);
-        Tap::new(kad).peer_id(me).serve(&socket).expect("a socket")
+        let kad = kad::Behaviour::with_config(peer_id, MemoryStore::new(peer_id), config);
+        Tap::new(kad).peer_id(peer_id).serve(&socket).expect("failed to serve")
     })
     .await;
-    program.dial(address.clone()).expect("it is not connected");
-    while !slow.is_connected(program.local_peer_id()) || !program.is_connected(slow.local_peer_id()) {
+
+    swarm.dial(slow_address.clone()).expect("failed to dial");
+    while !slow_peer.is_connected(swarm.local_peer_id()) || !swarm.is_connected(slow_peer.local_peer_id()) {
         tokio::select! {
-            _ = slow.select_next_some() => {}
-            _ = program.select_next_some() => {}
+            _ = slow_peer.select_next_some() => {}
+            _ = swarm.select_next_some() => {}
         }
     }
-    let (at, id) = holder.place();
-    let kad = program.behaviour_mut();
-    kad.add_address(&id, at);
-    kad.add_address(slow.local_peer_id(), address);
-    kad.get_record(RecordKey::new(b"greeting"));
-    let is_found = |event: &SwarmEvent<kad::Event>| {
-        use kad::{Event::OutboundQueryProgressed, GetRecordOk::FoundRecord, QueryResult::GetRecord};
-        let SwarmEvent::Behaviour(OutboundQueryProgressed { result, .. }) = event else { return false };
-        matches!(result, GetRecord(Ok(FoundRecord(_))))
-    };
-    while !is_found(&program.select_next_some().await) {}
-    idle(program);
-    let window = attach(&folder, "socket");
-    window.wait_for("get greeting");
-    window.wait_for("its earlier requests are not known");
-    idle(slow); // the query waits for its response
-    window.wait_for("The program got `Ok`");
-    assert!(!window.contents().contains("not found"), "{}", window.contents());
+
+    // The query finds the value at the holder, but keeps running because the slow peer is no longer polled.
+    let kad = swarm.behaviour_mut();
+    kad.add_address(&holder.peer_id, holder.address.clone());
+    kad.add_address(slow_peer.local_peer_id(), slow_address);
+    kad.get_record(greeting_key());
+    while !is_record_found(&swarm.select_next_some().await) {}
+    spawn_swarm(swarm);
+
+    let viewer = attach(&socket);
+    viewer.wait_for("get greeting");
+    viewer.wait_for("its earlier requests are not known");
+
+    spawn_swarm(slow_peer);
+    viewer.wait_for("The program got `Ok`");
+    let screen = viewer.contents();
+    assert!(!screen.contains("not found"), "{screen}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn empty_table_says_what_the_program_has_to_do() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let asked = Program::tapped(&[], |tap| tap.peer_id(PeerId::random()).serve(&socket).expect("a socket")).await;
-    let other = Program::start(&[&asked], |kad| kad, |kad| kad).await;
-    other.put().await; // it connects to the first
-    let window = attach(&folder, "socket");
-    window.wait_for("1 peer serves this DHT");
-    window.wait_for("listen_addrs");
+async fn empty_table_is_explained_by_missing_addresses() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let program = Program::serving(&[], &socket).await;
 
-    let manual = folder.path().join("manual");
-    let (server, address) = with_identify(kad::BucketInserts::OnConnected, |tap| tap).await;
-    let serve = |tap: Tap<MemoryStore>| tap.serve(&manual).expect("a socket");
-    let (mut program, _) = with_identify(kad::BucketInserts::Manual, serve).await;
-    program.dial(address).expect("it is not connected");
-    idle(server);
-    idle(program);
-    let is_manual = |event: &NodeEvent| matches!(event, NodeEvent::Serving { obstacle: Some(Obstacle::Manual), .. });
-    Window::open(&manual).until(is_manual);
-    attach(&folder, "manual").wait_for("BucketInserts");
-}
+    // The put makes the peer connect to the program, which does not learn the peer's listen address.
+    let peer = Program::plain(&[&program]).await;
+    peer.put_greeting().await;
 
-/// kad learns from identify what a peer serves, before it sends a request.
-#[derive(NetworkBehaviour)]
-pub(super) struct Identified {
-    pub(super) kad: Tap<MemoryStore>,
-    pub(super) identify: identify::Behaviour,
-}
-
-async fn with_identify(
-    inserts: kad::BucketInserts,
-    serve: impl FnOnce(Tap<MemoryStore>) -> Tap<MemoryStore>,
-) -> (Swarm<Identified>, Multiaddr) {
-    identified(|key| {
-        let (me, mut config) = (key.to_peer_id(), config());
-        config.set_kbucket_inserts(inserts);
-        let mut kad = kad::Behaviour::with_config(me, MemoryStore::new(me), config);
-        kad.set_mode(Some(kad::Mode::Server));
-        let identify = identify::Behaviour::new(identify::Config::new("test/1".to_owned(), key));
-        Identified { kad: serve(Tap::new(kad).peer_id(me)), identify }
-    })
-    .await
+    let viewer = attach(&socket);
+    viewer.wait_for("1 peer serves this DHT");
+    viewer.wait_for("listen_addrs");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn window_offers_and_shows_only_what_the_program_can_do() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let other = Program::start(&[], |kad| kad, |kad| kad).await;
-    let serve = |tap: Tap<MemoryStore>| tap.peer_id(PeerId::random()).serve(folder.path().join("socket")).expect("one");
-    let program = Program::tapped(&[&other], serve).await;
+async fn empty_table_is_explained_by_manual_inserts() {
+    let dir = temp_dir();
+    let socket = dir.path().join("manual");
+    let (server, server_address) = swarm_with_identify(default_config(), None).await;
+
+    let mut config = default_config();
+    config.set_kbucket_inserts(kad::BucketInserts::Manual);
+    let (mut swarm, _) = swarm_with_identify(config, Some(&socket)).await;
+    swarm.dial(server_address).expect("failed to dial");
+    spawn_swarm(server);
+    spawn_swarm(swarm);
+
+    SocketClient::connect(&socket)
+        .read_until(|event| matches!(event, NodeEvent::Serving { obstacle: Some(Obstacle::Manual), .. }));
+    attach(&socket).wait_for("BucketInserts");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn viewer_hides_features_that_a_tapped_program_lacks() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let peer = Program::plain(&[]).await;
+    let program = Program::serving(&[&peer], &socket).await;
     program.query(|kad| kad.get_closest_peers(PeerId::random())).await;
-    let mut window = attach(&folder, "socket");
-    window.wait_for("1 connected");
-    window.press("\x1bOQ\x1b[B\r"); // F2, and the page of the peer
-    window.wait_for("discovered by");
-    let page = window.contents();
+
+    let mut viewer = attach(&socket);
+    viewer.wait_for("1 connected");
+    viewer.press(OPEN_PEER_DETAILS);
+    viewer.wait_for("discovered by");
+    let details = viewer.contents();
     for hidden in ["Ping it", "not known yet", "not measured", "agent"] {
-        assert!(!page.contains(hidden), "{hidden}: {page}");
+        assert!(!details.contains(hidden), "{hidden:?} should be hidden: {details}");
     }
-    window.line("help");
-    window.wait_for("expect TEXT");
-    let help = window.contents();
-    assert!(!help.contains("put KEY") && !help.contains("dial "), "{help}");
+
+    viewer.line("help");
+    viewer.wait_for("expect TEXT");
+    let help = viewer.contents();
+    for hidden in ["put KEY", "dial "] {
+        assert!(!help.contains(hidden), "{hidden:?} should be hidden: {help}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn program_that_does_not_poll_its_swarm_is_told_so() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let file = folder.path().join("file");
-    let (mut swarm, _) = listening(|me| {
-        let kad = kad::Behaviour::new(me, MemoryStore::new(me));
-        Tap::new(kad).peer_id(me).record(&file).expect("a file").serve(&socket).expect("a socket")
+async fn viewer_warns_when_the_swarm_is_not_polled() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let file = dir.path().join("file");
+    let (mut swarm, _) = listening_swarm(|peer_id| {
+        let kad = kad::Behaviour::new(peer_id, MemoryStore::new(peer_id));
+        let tap = Tap::new(kad).peer_id(peer_id).record(&file).expect("failed to record");
+        tap.serve(&socket).expect("failed to serve")
     })
     .await;
-    swarm.add_external_address("/ip4/192.0.2.7/tcp/4001".parse().expect("an address"));
-    let (go_on, wait) = tokio::sync::oneshot::channel::<()>();
+    swarm.add_external_address(multiaddr("/ip4/192.0.2.7/tcp/4001"));
+
+    // This simulates an event loop that is stuck waiting for a file or a lock.
+    let (resume, resumed) = oneshot::channel::<()>();
     tokio::spawn(async move {
-        let _ = wait.await; // as an event loop that waits for a file, or for a lock
+        let _ = resumed.await;
         loop {
             swarm.select_next_some().await;
         }
     });
-    let window = attach(&folder, "socket");
-    let reader = attach(&folder, "file");
-    for screen in [&window, &reader] {
-        screen.wait_for("has not polled its swarm for");
-        screen.wait_for(" NOT POLLED ");
+
+    let socket_viewer = attach(&socket);
+    let file_viewer = attach(&file);
+    for viewer in [&socket_viewer, &file_viewer] {
+        viewer.wait_for("has not polled its swarm for");
+        viewer.wait_for(" NOT POLLED ");
     }
-    go_on.send(()).expect("it waits");
-    window.wait_for(" LIVE ");
-    window.wait_for("external /ip4/192.0.2.7/tcp/4001");
+
+    resume.send(()).expect("the event loop has exited");
+    socket_viewer.wait_for(" LIVE ");
+    socket_viewer.wait_for("external /ip4/192.0.2.7/tcp/4001");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn window_waits_for_a_program_that_has_not_started() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let window = attach(&folder, "socket");
-    window.wait_for("start the program");
-    let serve = |tap: Tap<MemoryStore>| tap.peer_id(PeerId::random()).serve(folder.path().join("socket")).expect("one");
-    let _program = Program::tapped(&[], serve).await;
-    window.wait_for(" LIVE ");
+async fn viewer_waits_for_the_program_to_start() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let viewer = attach(&socket);
+    viewer.wait_for("start the program");
+
+    let _program = Program::serving(&[], &socket).await;
+    viewer.wait_for(" LIVE ");
 }

@@ -1,7 +1,8 @@
-//! Typical mistakes, each in a small program, and the cause that its window names. Also what its recordings hold.
+//! Checks that the viewer diagnoses common mistakes in programs, and that the tap's recordings have the right contents.
 
 use std::{
     fs,
+    net::TcpListener,
     num::NonZeroUsize,
     os::unix::fs::PermissionsExt as _,
     path::Path,
@@ -14,9 +15,9 @@ use kadscope_engine::{
     recording::Player,
     session::{Past, playback::Replay},
 };
-use kadscope_tap::Tap;
+use kadscope_tap::{Tap, short_id};
 use libp2p::{
-    Multiaddr, PeerId, StreamProtocol, Swarm, identify,
+    Multiaddr, PeerId, StreamProtocol, Swarm,
     kad::{
         self, Record, RecordKey,
         store::{MemoryStore, RecordStore as _},
@@ -24,296 +25,400 @@ use libp2p::{
     swarm::SwarmEvent,
 };
 use serde_json::Value;
-use tempfile::{TempDir, tempdir};
 
 use super::{
-    Program, attach,
-    authors::{Identified, Window, config, idle},
-    identified, listening, recorded,
+    support::{
+        Program, default_config, greeting_key, kad_server, listening_swarm, multiaddr, read_recording, temp_dir,
+    },
+    viewer::{OPEN_PEER_DETAILS, OPEN_QUERY_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
 use crate::common::refusing_port;
 
-fn key() -> RecordKey {
+fn room_key() -> RecordKey {
     RecordKey::new(&"room")
 }
 
-fn server(me: PeerId, config: kad::Config) -> Tap<MemoryStore> {
-    let mut kad = kad::Behaviour::with_config(me, MemoryStore::new(me), config);
-    kad.set_mode(Some(kad::Mode::Server));
-    Tap::new(kad).peer_id(me)
+fn tapped_server(peer_id: PeerId) -> Tap<MemoryStore> {
+    Tap::new(kad_server(peer_id, default_config())).peer_id(peer_id)
 }
 
-/// Returns a server with a socket in a new folder. It is not polled yet.
-async fn program() -> (Swarm<Tap<MemoryStore>>, TempDir) {
-    let folder = tempdir().expect("a folder");
-    (listening(|me| server(me, config()).serve(folder.path().join("socket")).expect("a socket")).await.0, folder)
+/// Builds a listening server without identify, whose tap serves `socket`. The caller has to poll it.
+async fn serving_swarm(socket: &Path) -> Swarm<Tap<MemoryStore>> {
+    let (swarm, _) = listening_swarm(|peer_id| tapped_server(peer_id).serve(socket).expect("failed to serve")).await;
+    swarm
 }
 
-/// Returns the same with identify, and its address.
-async fn with_identify(config: kad::Config) -> (Swarm<Identified>, TempDir, Multiaddr) {
-    let folder = tempdir().expect("a folder");
-    let (swarm, address) = identified(|key| Identified {
-        kad: server(key.to_peer_id(), config).serve(folder.path().join("socket")).expect("a socket"),
-        identify: identify::Behaviour::new(identify::Config::new("test/1".to_owned(), key)),
-    })
-    .await;
-    (swarm, folder, address)
-}
-
-async fn recording(peers: &[&Program], file: &Path, max_bytes: u64) -> Program {
-    Program::tapped(peers, |tap| tap.peer_id(PeerId::random()).record_max(file, max_bytes).expect("a file")).await
-}
-
-fn played(file: &Path) -> Player<Past> {
-    let mut player = Player::open(file, Past::default()).expect("a recording");
+fn play_to_end(file: &Path) -> Player<Past> {
+    let mut player = Player::open(file, Past::default()).expect("failed to open the recording");
     player.to_end();
     player
 }
 
-/// Returns the result of the program's own query.
-fn verdict(file: &Path) -> Verdict {
-    let player = played(file);
-    let query = player.past().state().expect("a node").queries.iter().find(|query| query.is_commanded());
-    Verdict::clone(query.and_then(|query| query.verdict.as_ref()).expect("it has ended"))
+/// Returns the verdict of the latest query in a recording that the program started itself.
+fn recorded_verdict(file: &Path) -> Verdict {
+    let player = play_to_end(file);
+    let state = player.past().state().expect("the recording has no session");
+    let query = state.queries.iter().find(|query| query.is_commanded()).expect("the program started no query");
+    Verdict::clone(query.verdict.as_ref().expect("the query did not finish"))
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn missing_identify_is_named() {
-    let (other, (mut swarm, folder)) = (Program::start(&[], |kad| kad, |kad| kad).await, program().await);
-    swarm.dial(other.address.clone()).expect("is not connected");
-    idle(swarm);
-    attach(&folder, "socket").wait_for("`identify::Behaviour`");
+async fn missing_identify_is_diagnosed() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let peer = Program::plain(&[]).await;
+    let mut swarm = serving_swarm(&socket).await;
+    swarm.dial(peer.dial_address()).expect("failed to dial");
+    spawn_swarm(swarm);
+
+    attach(&socket).wait_for("`identify::Behaviour`");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn missing_identify_is_named_after_the_connection_has_closed() {
-    let (other, (mut swarm, folder)) = (Program::start(&[], |kad| kad, |kad| kad).await, program().await);
-    swarm.dial(other.address.clone()).expect("is not connected");
+async fn missing_identify_is_diagnosed_after_the_connection_has_closed() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let peer = Program::plain(&[]).await;
+    let mut swarm = serving_swarm(&socket).await;
+
+    swarm.dial(peer.dial_address()).expect("failed to dial");
     loop {
         match swarm.select_next_some().await {
-            SwarmEvent::ConnectionEstablished { connection_id, .. } => _ = swarm.close_connection(connection_id),
+            SwarmEvent::ConnectionEstablished { connection_id, .. } => {
+                swarm.close_connection(connection_id);
+            }
             SwarmEvent::ConnectionClosed { .. } => break,
             _ => {}
         }
     }
-    idle(swarm);
-    let window = attach(&folder, "socket");
-    window.wait_for("1 peer had connected");
-    window.wait_for("`identify::Behaviour`");
+    spawn_swarm(swarm);
+
+    let viewer = attach(&socket);
+    viewer.wait_for("1 peer had connected");
+    viewer.wait_for("`identify::Behaviour`");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn peer_with_other_protocol_name_is_no_client() {
-    let (other, _its, address) = with_identify(kad::Config::new(StreamProtocol::new("/chat/kad/2"))).await;
-    let (mut swarm, folder, _) = with_identify(config()).await;
-    swarm.behaviour_mut().kad.add_address(other.local_peer_id(), address);
-    swarm.behaviour_mut().kad.get_record(key());
-    let _running = [idle(other), idle(swarm)];
-    let mut window = attach(&folder, "socket");
-    window.wait_for("other DHT");
-    window.press("\x1bOQ\x1b[B\r"); // F2, and the page of the peer
-    window.wait_for("serves another DHT, /chat/kad/2");
+async fn server_of_another_dht_is_not_mistaken_for_a_client() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let chat_config = kad::Config::new(StreamProtocol::new("/chat/kad/2"));
+    let (peer, peer_address) = swarm_with_identify(chat_config, Some(&dir.path().join("peer"))).await;
+    let (mut swarm, _) = swarm_with_identify(default_config(), Some(&socket)).await;
+    swarm.behaviour_mut().kad.add_address(peer.local_peer_id(), peer_address);
+    swarm.behaviour_mut().kad.get_record(room_key());
+    spawn_swarm(peer);
+    spawn_swarm(swarm);
+
+    let mut viewer = attach(&socket);
+    viewer.wait_for("other DHT");
+    viewer.press(OPEN_PEER_DETAILS);
+    viewer.wait_for("serves another DHT, /chat/kad/2");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn peer_on_loopback_alone_is_named_with_its_address() {
-    let ((_socket, port), folder) = (refusing_port(), tempdir().expect("a folder"));
-    let address: Multiaddr = format!("/ip4/127.0.0.1/tcp/{port}").parse().expect("is valid");
-    let (other, hidden) = (Program::start(&[], |kad| kad, |kad| kad).await, address.clone());
-    other
+async fn peer_that_announces_only_loopback_is_diagnosed() {
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    let (_reserved_port, port) = refusing_port();
+    let loopback_address = multiaddr(&format!("/ip4/127.0.0.1/tcp/{port}"));
+
+    // The referrer knows a peer whose only address is on the loopback interface.
+    let referrer = Program::plain(&[]).await;
+    let referred_address = loopback_address.clone();
+    referrer
         .query(move |kad| {
-            kad.add_address(&PeerId::random(), hidden);
-            kad.get_record(key())
+            kad.add_address(&PeerId::random(), referred_address);
+            kad.get_record(room_key())
         })
         .await;
-    let file = folder.path().join("file");
-    let (mut swarm, _) = listening(|me| server(me, config()).record(&file).expect("a file")).await;
-    swarm.add_external_address("/ip4/192.0.2.1/tcp/1".parse().expect("is valid")); // nobody dials it
-    swarm.behaviour_mut().add_address(&other.place().1, other.place().0);
-    swarm.behaviour_mut().get_record(key());
-    idle(swarm);
-    let mut window = attach(&folder, "file");
-    window.wait_for("`NotFound`");
-    assert!(verdict(&file).text.contains("announces only 127.0.0.1: it must listen on 0.0.0.0"));
-    window.press("\x1bOS\x1b[B\r"); // F4, and the page of a query
-    window.wait_for(&format!("Connection refused, at {address}"));
+
+    let (mut swarm, _) =
+        listening_swarm(|peer_id| tapped_server(peer_id).record(&file).expect("failed to record")).await;
+    // This address is never dialed.
+    swarm.add_external_address(multiaddr("/ip4/192.0.2.1/tcp/1"));
+    swarm.behaviour_mut().add_address(&referrer.peer_id, referrer.address.clone());
+    swarm.behaviour_mut().get_record(room_key());
+    spawn_swarm(swarm);
+
+    let mut viewer = attach(&file);
+    viewer.wait_for("`NotFound`");
+    let verdict = recorded_verdict(&file);
+    assert!(verdict.text.contains("announces only 127.0.0.1: it must listen on 0.0.0.0"), "{verdict:?}");
+
+    viewer.press(OPEN_QUERY_DETAILS);
+    viewer.wait_for(&format!("Connection refused, at {loopback_address}"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn copy_that_expired_before_the_window_is_named() {
-    let (mut swarm, folder) = program().await;
-    let expires = Instant::now().checked_sub(Duration::from_secs(20));
-    swarm.behaviour_mut().store_mut().put(Record { expires, ..Record::new(key(), vec![1]) }).expect("it fits");
-    swarm.behaviour_mut().get_record(key());
-    idle(swarm);
-    let events = Window::open(&folder.path().join("socket")).snapshot();
-    assert!(events.iter().any(|event| matches!(event, NodeEvent::CopyExpired { ago, .. } if ago.as_secs() >= 20)));
-    let mut window = attach(&folder, "socket");
-    window.wait_for("get room");
-    window.press("\x1bOS\x1b[B\r");
-    window.wait_for("This node's copy expired 2");
+async fn record_that_expired_before_attaching_is_diagnosed() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let mut swarm = serving_swarm(&socket).await;
+
+    let mut record = Record::new(room_key(), vec![1]);
+    record.expires = Instant::now().checked_sub(Duration::from_secs(20));
+    swarm.behaviour_mut().store_mut().put(record).expect("the store rejected the record");
+    swarm.behaviour_mut().get_record(room_key());
+    spawn_swarm(swarm);
+
+    let snapshot = SocketClient::connect(&socket).read_snapshot();
+    let is_expiry = |event: &NodeEvent| matches!(event, NodeEvent::CopyExpired { ago, .. } if ago.as_secs() >= 20);
+    assert!(snapshot.iter().any(is_expiry), "{snapshot:#?}");
+
+    let mut viewer = attach(&socket);
+    viewer.wait_for("get room");
+    viewer.press(OPEN_QUERY_DETAILS);
+    viewer.wait_for("This node's copy expired 2");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn window_loses_a_record_that_the_program_removes() {
-    let folder = tempdir().expect("a folder");
-    let socket = folder.path().join("socket");
-    let program = Program::tapped(&[], |tap| tap.peer_id(PeerId::random()).serve(&socket).expect("a socket")).await;
-    program.put().await;
-    let mut window = Window::open(&socket);
-    window.until(|event| matches!(event, NodeEvent::RecordStored(_)));
+async fn record_that_the_program_removes_is_reported() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let program = Program::serving(&[], &socket).await;
+    program.put_greeting().await;
+
+    let mut client = SocketClient::connect(&socket);
+    client.read_until(|event| matches!(event, NodeEvent::RecordStored(_)));
+
     program
         .query(|kad| {
-            kad.store_mut().remove(&RecordKey::new(&"greeting"));
-            kad.get_record(key())
+            kad.store_mut().remove(&greeting_key());
+            kad.get_record(room_key())
         })
         .await;
-    window.until(|event| matches!(event, NodeEvent::RecordExpired { why: Some(RemovalReason::Removed), .. }));
+    client.read_until(|event| matches!(event, NodeEvent::RecordExpired { why: Some(RemovalReason::Removed), .. }));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn lookup_of_providers_that_reached_nobody_has_failed() {
-    let folder = tempdir().expect("a folder");
-    let file = folder.path().join("file");
-    let program = Program::tapped(&[], |tap| tap.record(&file).expect("a file")).await;
-    program.put().await; // which shows its peer ID
-    program.query(|kad| kad.start_providing(key()).expect("it fits")).await;
-    program.query(|kad| kad.get_providers(key())).await;
-    program.end().await;
-    let verdict = verdict(&file);
-    assert!(
-        !verdict.is_ok() && verdict.text.starts_with("this peer") && verdict.text.contains("No peers to query"),
-        "{verdict:?}"
-    );
+async fn provider_lookup_that_reached_no_peer_counts_as_failed() {
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    let program = Program::tapped(&[], |tap| tap.record(&file).expect("failed to record")).await;
+
+    // The put reveals the peer ID to the tap, which starts the recording.
+    program.put_greeting().await;
+    program.provide(room_key()).await;
+    program.query(|kad| kad.get_providers(room_key())).await;
+    program.shut_down().await;
+
+    let verdict = recorded_verdict(&file);
+    assert!(!verdict.is_ok(), "{verdict:?}");
+    assert!(verdict.text.starts_with("this peer"), "{verdict:?}");
+    assert!(verdict.text.contains("No peers to query"), "{verdict:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn hanging_peer_is_named_and_late_window_blames_no_lookup() {
-    let (other, folder) = (Program::start(&[], |kad| kad, |kad| kad).await, tempdir().expect("a folder"));
-    let (hangs, file) = (std::net::TcpListener::bind("127.0.0.1:0").expect("a port"), folder.path().join("file"));
-    let early = recording(&[&other], &file, u64::MAX).await;
-    let (mut late, late_folder) = program().await;
-    let address = format!("/ip4/127.0.0.1/tcp/{}", hangs.local_addr().expect("it listens").port());
-    let (peer, address): (_, Multiaddr) = (PeerId::random(), address.parse().expect("is valid"));
-    late.behaviour_mut().add_address(&peer, address.clone());
-    late.behaviour_mut().add_address(&other.place().1, other.place().0);
-    late.behaviour_mut().get_providers(key());
-    idle(late);
-    let window = attach(&late_folder, "socket");
-    early
+async fn unresponsive_peer_is_blamed_only_if_the_whole_lookup_was_observed() {
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    let socket = dir.path().join("socket");
+    let responsive_peer = Program::plain(&[]).await;
+
+    // This listener accepts TCP connections, but never completes a handshake.
+    let listener = TcpListener::bind("127.0.0.1:0").expect("failed to listen");
+    let port = listener.local_addr().expect("the listener has no address").port();
+    let unresponsive_address = multiaddr(&format!("/ip4/127.0.0.1/tcp/{port}"));
+    let unresponsive_id = PeerId::random();
+
+    // One program is recorded from the start. The other one starts its lookup before the viewer attaches.
+    let recorded_program = Program::recording(&[&responsive_peer], &file).await;
+    let mut swarm = serving_swarm(&socket).await;
+    swarm.behaviour_mut().add_address(&unresponsive_id, unresponsive_address.clone());
+    swarm.behaviour_mut().add_address(&responsive_peer.peer_id, responsive_peer.address.clone());
+    swarm.behaviour_mut().get_providers(room_key());
+    spawn_swarm(swarm);
+    let late_viewer = attach(&socket);
+
+    recorded_program
         .query(move |kad| {
-            kad.add_address(&peer, address);
+            kad.add_address(&unresponsive_id, unresponsive_address);
             kad.get_closest_peers(vec![1])
         })
         .await;
-    early.end().await;
-    let verdict = verdict(&file);
-    assert!(
-        verdict.text.ends_with(&format!(" s, because {} did not respond", kadscope_tap::tail(&peer))),
-        "{verdict:?}"
-    );
-    window.wait_for("✓ providers room");
+    recorded_program.shut_down().await;
+
+    let verdict = recorded_verdict(&file);
+    let expected_ending = format!(" s, because {} did not respond", short_id(&unresponsive_id));
+    assert!(verdict.text.ends_with(&expected_ending), "{verdict:?}");
+    late_viewer.wait_for("✓ providers room");
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn bucket_is_called_full_only_if_kad_fills_it() {
-    for (inserts, size) in [(kad::BucketInserts::Manual, 20), (kad::BucketInserts::OnConnected, 1)] {
-        let mut settings = config();
-        settings.set_kbucket_inserts(inserts).set_kbucket_size(NonZeroUsize::new(size).expect("not zero"));
-        let (mut swarm, folder, _) = with_identify(settings).await;
-        let mut others = 0;
-        while others < 2 {
-            let (other, _, address) = with_identify(config()).await;
-            if Position::of_peer(other.local_peer_id()).common_prefix(&Position::of_peer(swarm.local_peer_id())) == 0 {
-                if others == 0 && size == 20 {
-                    swarm.behaviour_mut().kad.add_address(other.local_peer_id(), address.clone());
-                }
-                swarm.dial(address).expect("is not connected");
-                idle(other);
-                others += 1;
-            }
+/// Starts a server that belongs in bucket 0 of `local_peer`, and returns its peer ID and address.
+async fn spawn_peer_in_bucket_zero(local_peer: PeerId) -> (PeerId, Multiaddr) {
+    let local_position = Position::from_peer(&local_peer);
+    loop {
+        let dir = temp_dir();
+        let (swarm, address) = swarm_with_identify(default_config(), Some(&dir.path().join("socket"))).await;
+        let peer_id = *swarm.local_peer_id();
+        if Position::from_peer(&peer_id).common_prefix(&local_position) == 0 {
+            spawn_swarm(swarm);
+            return (peer_id, address);
         }
-        idle(swarm);
-        let mut window = attach(&folder, "socket");
-        window.wait_for("2 connected");
-        window.press("changes\r");
-        window.wait_for(if size == 20 { "the program adds peers itself" } else { "bucket 0: full" });
-        let is_wrong = |event: &NodeEvent| match event {
-            NodeEvent::Serving { obstacle, .. } => size == 1 && *obstacle == Some(Obstacle::Manual),
-            NodeEvent::EarlierChanges { changes } => {
-                size == 20 && changes.iter().any(|one| one.change.change == Change::Full)
-            }
-            _ => false,
-        };
-        assert!(!Window::open(&folder.path().join("socket")).snapshot().iter().any(is_wrong));
+    }
+}
+
+/// Waits until the viewer's list of routing changes contains `expected`, and then returns a snapshot.
+fn snapshot_after_routing_change(socket: &Path, expected: &str) -> Vec<NodeEvent> {
+    let mut viewer = attach(socket);
+    viewer.wait_for("2 connected");
+    viewer.press("changes\r");
+    viewer.wait_for(expected);
+    SocketClient::connect(socket).read_snapshot()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn manual_inserts_are_not_mistaken_for_a_full_bucket() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let mut config = default_config();
+    config.set_kbucket_inserts(kad::BucketInserts::Manual).set_kbucket_size(kad::K_VALUE);
+    let (mut swarm, _) = swarm_with_identify(config, Some(&socket)).await;
+
+    // The program adds the first peer to its routing table, but not the second.
+    let (first_id, first_address) = spawn_peer_in_bucket_zero(*swarm.local_peer_id()).await;
+    swarm.behaviour_mut().kad.add_address(&first_id, first_address.clone());
+    swarm.dial(first_address).expect("failed to dial");
+    let (_, second_address) = spawn_peer_in_bucket_zero(*swarm.local_peer_id()).await;
+    swarm.dial(second_address).expect("failed to dial");
+    spawn_swarm(swarm);
+
+    for event in snapshot_after_routing_change(&socket, "the program adds peers itself") {
+        if let NodeEvent::EarlierChanges { changes } = event {
+            assert!(changes.iter().all(|earlier| earlier.change.change != Change::Full), "{changes:#?}");
+        }
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn window_without_lines_names_the_missing_call() {
-    let folder = tempdir().expect("a folder");
-    let _program = Program::tapped(&[], |tap| tap.serve(folder.path().join("socket")).expect("a socket")).await;
-    attach(&folder, "socket").wait_for("connected, but nothing was sent");
+async fn full_bucket_is_not_mistaken_for_manual_inserts() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let mut config = default_config();
+    config.set_kbucket_inserts(kad::BucketInserts::OnConnected).set_kbucket_size(NonZeroUsize::MIN);
+    let (mut swarm, _) = swarm_with_identify(config, Some(&socket)).await;
+
+    // The bucket has a single slot, so only one of the two peers fits.
+    for _ in 0..2 {
+        let (_, address) = spawn_peer_in_bucket_zero(*swarm.local_peer_id()).await;
+        swarm.dial(address).expect("failed to dial");
+    }
+    spawn_swarm(swarm);
+
+    for event in snapshot_after_routing_change(&socket, "bucket 0: full") {
+        if let NodeEvent::Serving { obstacle, .. } = event {
+            assert_ne!(obstacle, Some(Obstacle::Manual));
+        }
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn times_of_day_are_right_after_a_restart() {
-    let folder = tempdir().expect("a folder");
-    let file = folder.path().join("file");
-    let session =
+async fn missing_peer_id_call_is_diagnosed() {
+    let dir = temp_dir();
+    let socket = dir.path().join("socket");
+    let _program = Program::tapped(&[], |tap| tap.serve(&socket).expect("failed to serve")).await;
+
+    attach(&socket).wait_for("connected, but nothing was sent");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn wall_clock_times_are_correct_after_a_restart() {
+    const MICROS_PER_MINUTE: u64 = 60_000_000;
+
+    // The file starts with a one-hour session from 2020. A program then appends a second session.
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    let settings =
         format!(r#""version":1,"peer":"{}","protocol":"/p","k":20,"alpha":3,"mode":"server""#, PeerId::random());
-    let first = format!(r#"{{"t":0,"event":"session",{session},"started":"2020-01-01T12:00:00Z"}}"#);
-    fs::write(&file, first + "\n" + r#"{"t":3600,"event":"mode_changed","mode":"client"}"#).expect("is written");
-    let before = SystemTime::now() - Duration::from_secs(1);
-    let program = recording(&[], &file, u64::MAX).await;
-    program.put().await;
-    program.end().await;
-    let player = played(&file);
-    let last = player.past().state().and_then(|state| state.time_of_day(player.end())).expect("is known");
-    assert!((before..SystemTime::now()).contains(&last), "{last:?}");
+    let first_line = format!(r#"{{"t":0,"event":"session",{settings},"started":"2020-01-01T12:00:00Z"}}"#);
+    let last_line = r#"{"t":3600,"event":"mode_changed","mode":"client"}"#;
+    fs::write(&file, format!("{first_line}\n{last_line}")).expect("failed to write the recording");
+
+    let before_restart = SystemTime::now() - Duration::from_secs(1);
+    let program = Program::recording(&[], &file).await;
+    program.put_greeting().await;
+    program.shut_down().await;
+
+    let player = play_to_end(&file);
+    let state = player.past().state().expect("the recording has no session");
+    let end_time = state.time_of_day(player.end()).expect("the session has no start time");
+    assert!((before_restart..SystemTime::now()).contains(&end_time), "the recording ends at {end_time:?}");
+
     let replay = Replay { clocks: player.overview().clocks, end: player.end(), ..Replay::default() };
-    let minute_at =
-        |time| replay.moment_at(humantime::parse_rfc3339(time).expect("a time")).map(|at| at.0 / 60_000_000);
-    let times = ["2020-01-01T11:00:00Z", "2020-01-01T12:30:00Z", "2020-01-02T12:00:00Z"];
-    assert_eq!(times.map(minute_at), [None, Some(30), Some(60)]);
-    assert_eq!(replay.moment_at(last), Some(player.end()));
+    let minutes_into_recording = |time| {
+        let time = humantime::parse_rfc3339(time).expect("invalid time");
+        replay.moment_at(time).map(|timestamp| timestamp.0 / MICROS_PER_MINUTE)
+    };
+    assert_eq!(minutes_into_recording("2020-01-01T11:00:00Z"), None);
+    assert_eq!(minutes_into_recording("2020-01-01T12:30:00Z"), Some(30));
+    assert_eq!(minutes_into_recording("2020-01-02T12:00:00Z"), Some(60));
+    assert_eq!(replay.moment_at(end_time), Some(player.end()));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn recording_is_limited_private_and_has_derived_fields() {
-    let (far, folder) = (Program::start(&[], |kad| kad, |kad| kad).await, tempdir().expect("a folder"));
-    let near = Program::start(&[&far], |kad| kad, |kad| kad).await;
-    let [file, older] = ["file", "file.1"].map(|name| folder.path().join(name));
-    let program = recording(&[&near], &file, 40_000).await;
-    while !older.exists() {
-        program.put().await;
+async fn recording_is_rotated_private_and_includes_query_summaries() {
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    let rotated_file = dir.path().join("file.1");
+    let read_rotated_file = || fs::read_to_string(&rotated_file).expect("failed to read the rotated file");
+
+    let far_peer = Program::plain(&[]).await;
+    let near_peer = Program::plain(&[&far_peer]).await;
+    let program = Program::tapped(&[&near_peer], |tap| {
+        tap.peer_id(PeerId::random()).record_max(&file, 40_000).expect("failed to record")
+    })
+    .await;
+    while !rotated_file.exists() {
+        program.put_greeting().await;
     }
-    let text = fs::read_to_string(&older).expect("is text");
-    let mut lines = text.lines().map(|line| serde_json::from_str::<Value>(line).expect(line));
-    let put = lines.find(|line| line["event"] == "query_finished" && line["kind"] == "put").expect("it has its kind");
-    assert!(put["ms"].as_f64() > Some(0.0) && put["rounds"] == 2 && put["key"]["text"] == "greeting", "{put}");
-    while fs::read_to_string(&older).expect("is text") == text {
-        program.put().await; // the oldest lines are dropped
+
+    let first_rotation = read_rotated_file();
+    let put = first_rotation
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).expect(line))
+        .find(|line| line["event"] == "query_finished" && line["kind"] == "put")
+        .expect("no query_finished line has the kind `put`");
+    assert!(put["ms"].as_f64() > Some(0.0), "{put}");
+    assert_eq!(put["rounds"], 2, "{put}");
+    assert_eq!(put["key"]["text"], "greeting", "{put}");
+
+    // The next rotation discards the oldest lines.
+    while read_rotated_file() == first_rotation {
+        program.put_greeting().await;
     }
-    program.end().await;
-    for file in [file, older] {
-        assert!(matches!(recorded(&file)[0], NodeEvent::Session(_)));
-        assert_eq!(file.metadata().expect("exists").permissions().mode() & 0o777, 0o600);
+    program.shut_down().await;
+
+    for path in [&file, &rotated_file] {
+        let first_event = &read_recording(path)[0];
+        assert!(matches!(first_event, NodeEvent::Session(_)), "{} starts with {first_event:?}", path.display());
+        let mode = path.metadata().expect("the file is missing").permissions().mode();
+        assert_eq!(mode & 0o777, 0o600, "{}", path.display());
     }
 }
 
 #[test]
-fn glue_of_js_libp2p_counts_what_its_nodes_did() {
-    let Some(mut node) = crate::websocket::node_js() else { return };
-    let (output, folder) = (node.arg("five.mjs").output().expect("it starts"), tempdir().expect("a folder"));
+fn js_libp2p_adapter_reports_correct_counts() {
+    let Some(mut node_js) = crate::websocket::node_js() else { return };
+    let output = node_js.arg("five.mjs").output().expect("failed to run node");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    fs::write(folder.path().join("file"), output.stdout).expect("is written");
-    let player = played(&folder.path().join("file"));
-    let queries: Vec<_> = player.past().state().expect("a node").queries.iter().collect();
-    let [corrected, get, put] = queries[..] else { panic!("{queries:?}") };
-    let counts = [put, get, corrected].map(|query| [query.asked, query.answered, query.failed]);
-    assert_eq!(counts, [[7, 5, 2], [4, 3, 1], [5, 4, 1]]);
-    assert_eq!((put.stored.len(), put.unstored), (2, 1), "{:?}", put.said());
-    assert!(get.said().is_some_and(|said| said.contains("hello (found here and at 2 peers)")), "{:?}", get.said());
-    assert_eq!((corrected.values.len(), corrected.stored.len()), (2, 1), "{:?}", corrected.said());
+
+    let dir = temp_dir();
+    let file = dir.path().join("file");
+    fs::write(&file, output.stdout).expect("failed to write the recording");
+    let player = play_to_end(&file);
+    let queries: Vec<_> = player.past().state().expect("the recording has no session").queries.iter().collect();
+    let [correcting_get, get, put] = queries[..] else { panic!("expected three queries: {queries:?}") };
+
+    assert_eq!((put.asked, put.answered, put.failed), (7, 5, 2));
+    assert_eq!(put.stored.len(), 2, "{:?}", put.said());
+    assert_eq!(put.unstored, 1, "{:?}", put.said());
+
+    assert_eq!((get.asked, get.answered, get.failed), (4, 3, 1));
+    let get_result = get.said().expect("the get did not finish");
+    assert!(get_result.contains("hello (found here and at 2 peers)"), "{get_result}");
+
+    assert_eq!((correcting_get.asked, correcting_get.answered, correcting_get.failed), (5, 4, 1));
+    assert_eq!(correcting_get.values.len(), 2, "{:?}", correcting_get.said());
+    assert_eq!(correcting_get.stored.len(), 1, "{:?}", correcting_get.said());
 }

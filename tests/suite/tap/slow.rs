@@ -1,4 +1,4 @@
-//! Builds a program with each older version of libp2p that the tap works with.
+//! Builds and runs a program against each older version of libp2p that the tap supports.
 
 use std::{
     env,
@@ -7,30 +7,44 @@ use std::{
     process::Command,
 };
 
-use super::{assert_complete, recorded};
+use super::{
+    assert_all_message_kinds_recorded,
+    support::{read_recording, temp_dir},
+};
+
+/// Returns a cargo command for the test program that uses the given libp2p version.
+fn cargo(subcommand: &str, version: &str) -> Command {
+    let manifest = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/versions").join(version).join("Cargo.toml");
+    let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
+    command.args([subcommand, "--locked", "--manifest-path"]).arg(manifest);
+    command
+}
 
 #[test]
 #[ignore = "builds libp2p twice: cargo test -- --ignored slow::"]
 fn program_with_an_older_libp2p_is_seen_completely() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let programs = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/versions");
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("versions"); // both share most crates
+    let dir = temp_dir();
+    // The two versions have most dependencies in common, so they share a target directory.
+    let target_dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("versions");
+
     for version in ["libp2p-0.55", "libp2p-0.56"] {
-        let [asking, asked] = ["asking", "asked"].map(|name| folder.path().join(format!("{version}-{name}")));
-        let cargo = |command: &str| {
-            let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-            cargo.args([command, "--locked", "--manifest-path"]).arg(programs.join(version).join("Cargo.toml"));
-            cargo
-        };
-        if !cargo("fetch").status().expect("cargo starts").success() {
+        let fetch_status = cargo("fetch", version).status().expect("failed to run cargo");
+        if !fetch_status.success() {
             let _ = writeln!(io::stderr(), "SKIPPED: the crates of {version} cannot be downloaded");
             return;
         }
-        let mut run = cargo("run");
-        run.args(["--jobs=1", "--target-dir"]).arg(&target).arg("--").args([&asking, &asked]);
-        let ran = run.output().expect("cargo starts");
-        let said = String::from_utf8_lossy(&ran.stderr);
-        assert!(ran.status.success(), "{version}: {said}");
-        assert_complete(&recorded(&asking), &recorded(&asked));
+
+        let requester_file = dir.path().join(format!("{version}-requester"));
+        let responder_file = dir.path().join(format!("{version}-responder"));
+        let output = cargo("run", version)
+            .args(["--jobs=1", "--target-dir"])
+            .arg(&target_dir)
+            .arg("--")
+            .args([&requester_file, &responder_file])
+            .output()
+            .expect("failed to run cargo");
+        assert!(output.status.success(), "{version}: {}", String::from_utf8_lossy(&output.stderr));
+
+        assert_all_message_kinds_recorded(&read_recording(&requester_file), &read_recording(&responder_file));
     }
 }
