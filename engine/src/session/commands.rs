@@ -1,12 +1,12 @@
-//! Numbers commands and sends them to the node, demo network or recording.
+//! Assigns IDs to commands and sends them to the node, the demo network or the player.
 
 use tokio::sync::mpsc::{self, error::TrySendError};
 
 use super::{
     Given, Hub,
-    hub::{Dispatch, NoRoom},
+    hub::{Dispatch, InboxFull, Scheduling},
     playback::PlayerCommand,
-    program::not_here,
+    program::unavailable_message,
     remote::Remote,
 };
 use crate::{
@@ -16,34 +16,37 @@ use crate::{
     node::{self, GivenCommand},
 };
 
-/// Why a command for a demo network was refused.
+/// The error message for a demo command in a session without a demo network.
 pub const NEEDS_DEMO: &str = "this command needs a demo network: start one with `kadscope demo`";
-/// Why a command for a network was refused.
+/// The error message for a network command during a replay.
 pub const IS_RECORDING: &str = "not possible in a recording: it has no network to query";
 
+/// The handle through which the user interface and scripts submit commands.
 pub struct Commands {
     inbox: Inbox,
-    given: u64,
-    /// The demo node whose details are reported.
-    inside: Option<PeerId>,
+    /// The ID of the last accepted command. IDs start at 1.
+    last_command_id: u64,
+    /// The demo node whose state is being inspected.
+    inspected: Option<PeerId>,
     pub hub: Hub,
 }
 
-/// The receiver of commands.
+/// The destination of commands.
 #[derive(Clone)]
 pub enum Inbox {
     Node(mpsc::Sender<node::NodeOrder>),
     Demo(mpsc::Sender<demo::DemoOrder>),
-    /// A recording, which takes only player commands, and the node that writes it, if it takes commands.
+    /// The player of a recording, which accepts only player commands. If the events come from a remote node, other
+    /// commands go to that node.
     Replay(mpsc::Sender<PlayerCommand>, Option<Remote>),
 }
 
 impl Commands {
     pub fn new(inbox: Inbox, hub: Hub) -> Self {
-        Self { inbox, given: 0, inside: None, hub }
+        Self { inbox, last_command_id: 0, inspected: None, hub }
     }
 
-    /// Completes when the node, the demo network or the recording has ended.
+    /// Completes when the node, the demo network or the player has stopped.
     pub async fn closed(&self) {
         match &self.inbox {
             Inbox::Node(inbox) => inbox.closed().await,
@@ -52,26 +55,33 @@ impl Commands {
         }
     }
 
-    /// Requests details from inside a demo node, while its page is open; `None` ends that.
+    /// Requests periodic snapshots of a demo node while its page is open. `None` stops them.
     pub fn look_into(&mut self, peer: Option<PeerId>) {
-        if let Inbox::Demo(inbox) = &self.inbox
-            && self.inside != peer
-            && inbox.try_send(demo::DemoOrder::LookInto(peer)).is_ok()
-        {
-            self.inside = peer; // if the inbox is full, the next frame tries again
+        let Inbox::Demo(inbox) = &self.inbox else { return };
+        if self.inspected == peer {
+            return;
+        }
+
+        // If the inbox is full, the call for the next frame tries again.
+        if inbox.try_send(demo::DemoOrder::LookInto(peer)).is_ok() {
+            self.inspected = peer;
         }
     }
 
-    /// Moves within the recording, if one is played.
-    pub fn play(&self, transport: PlayerCommand) {
-        if let Inbox::Replay(inbox, _) = &self.inbox {
-            let _ = inbox.try_send(transport); // a lost key press does no harm
+    /// Sends a command to the player. Does nothing in a live session.
+    pub fn play(&self, command: PlayerCommand) {
+        if let Inbox::Replay(player, _) = &self.inbox {
+            // A lost key press does no harm.
+            let _ = player.try_send(command);
         }
     }
 
-    /// Returns the node in another process, if this is a window into one.
+    /// Returns the node in another process that this session is attached to, if any.
     pub fn remote(&self) -> Option<&Remote> {
-        if let Inbox::Replay(_, remote) = &self.inbox { remote.as_ref() } else { None }
+        match &self.inbox {
+            Inbox::Replay(_, remote) => remote.as_ref(),
+            Inbox::Node(_) | Inbox::Demo(_) => None,
+        }
     }
 
     /// Returns whether events are being recorded.
@@ -79,77 +89,91 @@ impl Commands {
         self.hub.recording().is_some() || self.remote().is_some_and(Remote::is_recording)
     }
 
-    /// Returns whether the start of the last command was reported. The node reports it a moment after it was given.
+    /// Returns whether the node has reported the start of the last command, which it does shortly after submission.
     pub fn has_last_command_begun(&self) -> bool {
-        self.hub.begun() >= self.given
+        self.hub.last_started_command_id() >= self.last_command_id
     }
 
-    /// Handles a command in the program itself: reports its start, runs `act`, and reports the result.
-    pub fn answer(&mut self, line: String, act: impl FnOnce() -> Answer) -> Given {
-        let n = self.begin(line);
-        Given { n, answer: Some(self.hub.end(n, act())) }
+    /// Runs a command without involving a node: emits its start, calls `run`, and emits the result.
+    pub fn answer(&mut self, line: String, run: impl FnOnce() -> Answer) -> Given {
+        let command_id = self.start_local(line);
+        let answer = self.hub.finish_command(command_id, run());
+        Given { n: command_id, answer: Some(answer) }
     }
 
-    /// Reports the start of a command that the program handles itself. Returns its number.
-    pub(super) fn begin(&mut self, line: String) -> u64 {
-        self.given += 1;
-        self.hub.say(Event::Command { n: self.given, line });
-        self.given
+    /// Emits the start of a command that involves no node, and returns its ID.
+    pub(super) fn start_local(&mut self, line: String) -> u64 {
+        self.last_command_id += 1;
+        self.hub.say(Event::Command { n: self.last_command_id, line });
+        self.last_command_id
     }
 
-    /// Sends a command without waiting. Returns its number.
+    /// Sends a command immediately, and returns its ID.
     ///
     /// # Errors
-    /// Returns why the command was refused.
+    /// Returns a message that explains why the command was refused.
     pub fn give(&mut self, line: String, command: Command) -> Result<u64, String> {
-        self.send(line, command, false).map(|_| self.given)
+        self.send(line, command, Scheduling::Immediate)?;
+        Ok(self.last_command_id)
     }
 
-    /// Sends a command that was typed, perhaps quickly after another: if both are about the same key, it runs after that
-    /// one. Returns what to say then.
+    /// Sends a typed command once all earlier commands on the same key have finished.
+    ///
+    /// Returns a notice for the user if the command has to wait.
     ///
     /// # Errors
-    /// Returns why the command was refused.
+    /// Returns a message that explains why the command was refused.
     pub fn give_in_turn(&mut self, line: String, command: Command) -> Result<Option<String>, String> {
-        self.send(line, command, true)
+        self.send(line, command, Scheduling::InKeyOrder)
     }
 
-    fn send(&mut self, line: String, command: Command, in_turn: bool) -> Result<Option<String>, String> {
-        let (n, typed, given) = (self.given + 1, line.clone(), command.clone());
+    fn send(&mut self, line: String, command: Command, scheduling: Scheduling) -> Result<Option<String>, String> {
+        let command_id = self.last_command_id + 1;
+        let typed_line = line.clone();
+        let typed_command = command.clone();
+
         let dispatch = match (&self.inbox, command) {
             (Inbox::Node(inbox), Command::Node(command)) => {
-                dispatch(inbox, node::NodeOrder::Perform(GivenCommand { n, line, command }))
+                defer_send(inbox, node::NodeOrder::Perform(GivenCommand { n: command_id, line, command }))
             }
             (Inbox::Demo(inbox), Command::Node(command)) => {
-                dispatch(inbox, demo::DemoOrder::Node(GivenCommand { n, line, command }))
+                defer_send(inbox, demo::DemoOrder::Node(GivenCommand { n: command_id, line, command }))
             }
             (Inbox::Demo(inbox), Command::Demo(command)) => {
-                dispatch(inbox, demo::DemoOrder::Network { n, line, command })
+                defer_send(inbox, demo::DemoOrder::Network { n: command_id, line, command })
             }
-            (Inbox::Replay(player, Some(remote)), command @ (Command::Node(_) | Command::Demo(_))) => {
-                let _ = player.try_send(PlayerCommand::End); // the result must be visible
-                remote.send(&command)?;
-                self.given = n;
+            (Inbox::Replay(player, Some(remote)), Command::Node(_) | Command::Demo(_)) => {
+                // Jump to the present, so that the user sees the result.
+                let _ = player.try_send(PlayerCommand::End);
+                remote.send(&typed_command)?;
+                self.last_command_id = command_id;
                 return Ok(None);
             }
             (Inbox::Replay(..), Command::Node(_) | Command::Demo(_)) => return Err(IS_RECORDING.to_owned()),
             (Inbox::Node(_), Command::Demo(_)) => return Err(NEEDS_DEMO.to_owned()),
-            (_, Command::Session(command)) => return Err(not_here(&command)),
+            (_, Command::Session(command)) => return Err(unavailable_message(&command)),
         };
-        let waits_for = self
+
+        let blocked_by = self
             .hub
-            .give(n, &typed, &given, in_turn, dispatch)
-            .map_err(|NoRoom| format!("the node is busy and did not run this command: {typed}"))?;
-        self.given = n;
-        Ok(waits_for.map(|before| format!("`{typed}` starts when `{before}` has ended")))
+            .submit(command_id, &typed_line, &typed_command, scheduling, dispatch)
+            .map_err(|InboxFull| format!("the node is busy and did not run this command: {typed_line}"))?;
+        self.last_command_id = command_id;
+        Ok(blocked_by.map(|earlier_line| format!("`{typed_line}` starts when `{earlier_line}` has ended")))
     }
 }
 
-/// Returns a function that sends an order, if there is room for it. An order that waits does not keep the node running.
-fn dispatch<T: Send + 'static>(inbox: &mpsc::Sender<T>, order: T) -> Dispatch {
+/// Returns a closure that sends `order` to `inbox`.
+///
+/// The closure holds a weak sender, so a queued order does not keep the node running.
+fn defer_send<T: Send + 'static>(inbox: &mpsc::Sender<T>, order: T) -> Dispatch {
     let inbox = inbox.downgrade();
-    Box::new(move || match inbox.upgrade().map(|inbox| inbox.try_send(order)) {
-        Some(Err(TrySendError::Full(_))) => false,
-        Some(Ok(()) | Err(TrySendError::Closed(_))) | None => true, // the receiver reports its own end
+    Box::new(move || {
+        // A closed inbox is not an error here, because the receiver reports its own shutdown.
+        let Some(inbox) = inbox.upgrade() else { return Ok(()) };
+        match inbox.try_send(order) {
+            Err(TrySendError::Full(_)) => Err(InboxFull),
+            Ok(()) | Err(TrySendError::Closed(_)) => Ok(()),
+        }
     })
 }

@@ -1,8 +1,8 @@
-//! Exports the current state as a JSON document: peers, routing table, queries with their lookups, demo network.
+//! Exports the current state as a JSON document: peers, routing table, queries with their lookups, and demo network.
 
 mod crawl;
 
-use std::{fmt::Write as _, path::Path};
+use std::{fmt::Write as _, path::Path, time::Duration};
 
 use serde_json::{Value, json};
 
@@ -17,47 +17,63 @@ use crate::{
     },
 };
 
-/// Returns the content for a file of this name: the last crawl as a table (`.csv`) or a graph (`.dot`), or the current
-/// state as JSON, with `lines` of recent events if given.
+/// Renders the document to export to `path`, in the format that its extension selects.
+///
+/// `.csv` gives the last crawl as a table, and `.dot` gives it as a graph. Any other extension gives the current state
+/// as JSON, including `recent_events` (JSON Lines) if present.
 ///
 /// # Errors
 /// Returns an error if there was no crawl, or if a graph needs routing tables that the crawl did not read.
 pub fn document(
-    file: &Path,
+    path: &Path,
     (state, demo, now): (&State, &DemoNetwork, Timestamp),
-    lines: Option<&str>,
+    recent_events: Option<&str>,
 ) -> Result<String, String> {
-    let has_ending = |ending: &str| file.extension().is_some_and(|has| has.eq_ignore_ascii_case(ending));
-    let crawl = state.crawls.last.as_deref().ok_or_else(|| {
-        format!("export: {} not saved: there are no crawl results to export. Run `crawl` first", file.display())
-    });
-    if has_ending("csv") {
-        crawl.map(|crawl| crawl::csv(crawl, demo))
-    } else if has_ending("dot") {
-        let crawl = crawl?;
-        if crawl.plan.has_tables {
-            Ok(crawl::dot(crawl, demo))
-        } else {
-            Err(format!(
+    let has_extension = |expected: &str| path.extension().is_some_and(|actual| actual.eq_ignore_ascii_case(expected));
+    let last_crawl = || {
+        state.crawls.last.as_deref().ok_or_else(|| {
+            format!("export: {} not saved: there are no crawl results to export. Run `crawl` first", path.display())
+        })
+    };
+
+    if has_extension("csv") {
+        return Ok(crawl::format_csv(last_crawl()?, demo));
+    }
+    if has_extension("dot") {
+        let crawl = last_crawl()?;
+        if !crawl.plan.has_tables {
+            return Err(format!(
                 "export: {} not saved: this format shows routing tables, but the last crawl did not read any. Run \
                  `crawl --tables` first",
-                file.display()
-            ))
+                path.display()
+            ));
         }
-    } else {
-        Ok(export(state, demo, now, lines))
+        return Ok(crawl::format_dot(crawl, demo));
     }
+    Ok(format_json(state, demo, now, recent_events))
 }
 
-/// Returns the current state as a JSON document, with `lines` of recent events if given.
-fn export(state: &State, demo: &DemoNetwork, now: Timestamp, lines: Option<&str>) -> String {
+fn format_json(state: &State, demo: &DemoNetwork, now: Timestamp, recent_events: Option<&str>) -> String {
+    let mut document = state_json(state, demo, now);
+    if let Some(recent_events) = recent_events {
+        document["lines"] = recent_events.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()).collect();
+    }
+
+    let mut json = format!("{document:#}");
+    if json.contains(is_hostile) {
+        json = escape_for_terminal(&json);
+    }
+    json.push('\n');
+    json
+}
+
+fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
     let session = &state.session;
-    let name = |peer: &PeerId| demo.name(peer);
-    let mut document = json!({
+    json!({
         "version": VERSION,
-        "t": seconds(now),
-        "peer": text(&session.peer),
-        "name": name(&session.peer),
+        "t": to_seconds(now),
+        "peer": peer_id_string(&session.peer),
+        "name": demo.name(&session.peer),
         "protocol": session.protocol,
         "k": session.k,
         "alpha": session.alpha,
@@ -67,47 +83,47 @@ fn export(state: &State, demo: &DemoNetwork, now: Timestamp, lines: Option<&str>
         "paused": state.paused.is_some(),
         "listening": state.listening,
         "requests_served": state.requests.served(),
-        "peers": state.peers.iter().map(|peer| of_peer(peer, state, demo)).collect::<Vec<_>>(),
+        "peers": state.peers.iter().map(|peer| peer_json(peer, state, demo)).collect::<Vec<_>>(),
         "mdns": {
             "interfaces": state.mdns.interfaces,
             "ignored": state.mdns.ignored.iter().map(|(ignored, at)| json!({
                 "from": ignored.from,
-                "peer": ignored.peer.as_ref().map(text),
+                "peer": ignored.peer.as_ref().map(peer_id_string),
                 "reason": ignored.reason,
-                "at": seconds(*at),
+                "at": to_seconds(*at),
             })).collect::<Vec<_>>(),
         },
         "buckets": state.buckets.iter().collect::<Vec<_>>(),
-        "records": state.records.iter().map(|(_, record)| of_record(record, state, now)).collect::<Vec<_>>(),
+        "records": state.records.iter().map(|(_, record)| record_json(record, state, now)).collect::<Vec<_>>(),
         "gone": state.records.gone.iter().map(|past| json!({
             "key": &past.record.item.key,
-            "provider": past.record.item.provider().as_ref().map(text),
+            "provider": past.record.item.provider().as_ref().map(peer_id_string),
             "why": past.why,
-            "at": seconds(past.at),
+            "at": to_seconds(past.at),
         })).collect::<Vec<_>>(),
         "refused": state.records.refused.iter().map(|refused| json!({
             "key": &refused.item.key,
-            "provider": refused.item.provider().as_ref().map(text),
-            "from": text(&refused.from),
+            "provider": refused.item.provider().as_ref().map(peer_id_string),
+            "from": peer_id_string(&refused.from),
             "failure": refused.failure.code(),
-            "at": seconds(refused.at),
+            "at": to_seconds(refused.at),
         })).collect::<Vec<_>>(),
-        "requests": of_requests(&state.requests),
+        "requests": requests_json(&state.requests),
         "changes": state.changes.newest_first(now, None).map(|(at, change)| json!({
-            "peer": text(&change.peer),
+            "peer": peer_id_string(&change.peer),
             "cpl": change.cpl,
             "change": change.change.word(),
             "cause": json!(change.cause)["cause"],
-            "other": change.other().as_ref().map(text),
-            "at": seconds(*at),
+            "other": change.other().as_ref().map(peer_id_string),
+            "at": to_seconds(*at),
         })).collect::<Vec<_>>(),
-        "copies": crawl::of_copies(state),
-        "crawl": crawl::of_crawl(state, demo),
-        "queries": state.queries.iter().map(of_query).collect::<Vec<_>>(),
+        "copies": crawl::copies_json(state),
+        "crawl": crawl::crawl_json(state, demo),
+        "queries": state.queries.iter().map(query_json).collect::<Vec<_>>(),
         "keys": state.keys.iter().collect::<Vec<_>>(),
-        "network": demo.nodes.iter().zip(0..).map(|(node, number)| json!({
-            "name": format!("n{number}"),
-            "peer": text(&node.peer),
+        "network": demo.nodes.iter().zip(0..).map(|(node, node_index)| json!({
+            "name": format!("n{node_index}"),
+            "peer": peer_id_string(&node.peer),
             "life": node.life.word(),
             "connections": node.connections,
             "table": node.table,
@@ -115,42 +131,33 @@ fn export(state: &State, demo: &DemoNetwork, now: Timestamp, lines: Option<&str>
             "served": node.served,
         })).collect::<Vec<Value>>(),
         "guests": demo.guests.iter().map(|(peer, guest)| json!({
-            "peer": text(peer),
+            "peer": peer_id_string(peer),
             "address": guest.address,
             "agent": guest.agent,
-            "connected_to": guest.nodes.iter().map(|number| format!("n{number}")).collect::<Vec<_>>(),
+            "connected_to": guest.nodes.iter().map(|node_index| format!("n{node_index}")).collect::<Vec<_>>(),
             "gone": guest.is_gone,
         })).collect::<Vec<Value>>(),
-    });
-    if let Some(lines) = lines {
-        let lines = lines.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-        document["lines"] = lines.collect();
-    }
-    let mut text = format!("{document:#}");
-    if text.contains(is_hostile) {
-        text = escaped(&text);
-    }
-    text.push('\n');
-    text
+    })
 }
 
-/// Escapes characters that would move, hide or reorder text in a terminal. In the document, only line breaks can occur
-/// outside of strings.
-fn escaped(json: &str) -> String {
-    let mut safe = String::with_capacity(json.len());
+/// Escapes the characters that would move, hide or reorder text in a terminal.
+///
+/// Line breaks are left alone. They are the only such characters that can occur outside of JSON strings.
+fn escape_for_terminal(json: &str) -> String {
+    let mut escaped = String::with_capacity(json.len());
     for c in json.chars() {
         if is_hostile(c) && c != '\n' {
-            for unit in c.encode_utf16(&mut [0; 2]) {
-                let _ = write!(safe, "\\u{unit:04x}");
+            for code_unit in c.encode_utf16(&mut [0; 2]) {
+                let _ = write!(escaped, "\\u{code_unit:04x}");
             }
         } else {
-            safe.push(c);
+            escaped.push(c);
         }
     }
-    safe
+    escaped
 }
 
-fn of_peer(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
+fn peer_json(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
     json!({
         "peer": peer.text,
         "name": demo.name(&peer.id),
@@ -161,45 +168,45 @@ fn of_peer(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
         "agent": peer.agent,
         "protocols": peer.protocols,
         "server": peer.server,
-        "rtt_ms": peer.rtt.map(|rtt| rtt.as_secs_f64() * 1e3),
-        "seen": peer.seen.map(seconds),
-        "announced": state.mdns.peers.get(&peer.id).map(|heard| json!({
-            "from": heard.from,
-            "at": seconds(heard.at),
-            "lapses": seconds(heard.lapses),
-            "unusable": heard.unusable,
+        "rtt_ms": peer.rtt.map(to_millis),
+        "seen": peer.seen.map(to_seconds),
+        "announced": state.mdns.peers.get(&peer.id).map(|announcement| json!({
+            "from": announcement.from,
+            "at": to_seconds(announcement.at),
+            "lapses": to_seconds(announcement.lapses),
+            "unusable": announcement.unusable,
         })),
-        "since": seconds(peer.since),
+        "since": to_seconds(peer.since),
         "failure": peer.failure.as_ref().map(Failure::code),
         "reason": peer.failure.as_ref().map(ToString::to_string),
     })
 }
 
-fn of_record(record: &KeptRecord, state: &State, now: Timestamp) -> Value {
-    let again = match state.records.stores.again(record, &state.session, now) {
-        Again::At(at) => Some(seconds(at)),
+fn record_json(record: &KeptRecord, state: &State, now: Timestamp) -> Value {
+    let next_republish = match state.records.stores.again(record, &state.session, now) {
+        Again::At(at) => Some(to_seconds(at)),
         Again::Never => None,
     };
     json!({
         "key": &record.item.key,
-        "provider": record.item.provider().as_ref().map(text),
+        "provider": record.item.provider().as_ref().map(peer_id_string),
         "size": record.size,
-        "value": record.value.as_deref().map(of_bytes),
-        "publisher": record.publisher.as_ref().map(text),
+        "value": record.value.as_deref().map(bytes_json),
+        "publisher": record.publisher.as_ref().map(peer_id_string),
         "how": record.how(),
-        "from": record.from().as_ref().map(text),
-        "since": record.since.map(seconds),
-        "came": record.came().map(seconds),
+        "from": record.from().as_ref().map(peer_id_string),
+        "since": record.since.map(to_seconds),
+        "came": record.came().map(to_seconds),
         "times": record.times,
-        "expires": record.expires.map(seconds),
-        "again_reckoned": again,
+        "expires": record.expires.map(to_seconds),
+        "again_reckoned": next_republish,
     })
 }
 
-fn of_requests(log: &RequestLog) -> Value {
-    let of = |kind: RpcKind| {
-        let [p50, p90, p99] = log.quantiles(kind).map(|time| time.map(|time| time.as_secs_f64() * 1e3));
-        let connect = mean(log.took(kind).map(|took| took.connect.unwrap_or_default()));
+fn requests_json(log: &RequestLog) -> Value {
+    let kind_json = |kind: RpcKind| {
+        let [p50, p90, p99] = log.quantiles(kind).map(|quantile| quantile.map(to_millis));
+        let mean_connect_time = mean(log.took(kind).map(|timing| timing.connect.unwrap_or_default()));
         json!({
             "kind": kind,
             "in": log.total(Direction::In, kind),
@@ -207,15 +214,15 @@ fn of_requests(log: &RequestLog) -> Value {
             "p50_ms": p50,
             "p90_ms": p90,
             "p99_ms": p99,
-            "connect_mean_ms": connect.map(|time| time.as_secs_f64() * 1e3),
+            "connect_mean_ms": mean_connect_time.map(to_millis),
         })
     };
     json!({
-        "kinds": RpcKind::ALL.map(of),
+        "kinds": RpcKind::ALL.map(kind_json),
         "failed": log.failed(),
         "last": log.newest_first().map(|request| json!({
-            "at": seconds(request.at),
-            "peer": text(&request.peer),
+            "at": to_seconds(request.at),
+            "peer": peer_id_string(&request.peer),
             "kind": request.kind,
             "key": request.key,
             "answer": request.reply.map(Reply::word),
@@ -224,14 +231,14 @@ fn of_requests(log: &RequestLog) -> Value {
     })
 }
 
-fn of_query(query: &Query) -> Value {
+fn query_json(query: &Query) -> Value {
     json!({
         "query": query.id,
         "kind": query.kind,
         "key": &query.key,
         "cause": if query.is_commanded() { "command" } else { "automatic" },
-        "started": seconds(query.started),
-        "finished": query.finished.map(seconds),
+        "started": to_seconds(query.started),
+        "finished": query.finished.map(to_seconds),
         "asked": query.asked,
         "answered": query.answered,
         "failed": query.failed,
@@ -239,53 +246,60 @@ fn of_query(query: &Query) -> Value {
         "ok": query.verdict.as_ref().map(|verdict| verdict.is_ok()),
         "outcome": query.verdict.as_ref().map(|verdict| verdict.code),
         "verdict": query.said(),
-        "stored": peers(&query.stored),
+        "stored": peer_id_strings(&query.stored),
         "values": query.values.iter().map(|(value, holders)| json!({
-            "value": of_bytes(value),
-            "holders": holders.iter().map(|holder| holder.as_ref().map(text)).collect::<Vec<_>>(),
+            "value": bytes_json(value),
+            "holders": holders.iter().map(|holder| holder.as_ref().map(peer_id_string)).collect::<Vec<_>>(),
         })).collect::<Vec<_>>(),
-        "providers": peers(&query.providers),
+        "providers": peer_id_strings(&query.providers),
         "more_providers": query.more_providers,
         "without_address": query.without_address,
         "truth": query.truth.as_ref().map(|truth| json!({
-            "closest": peers(&truth.closest), "holders": peers(&truth.holders), "guests": peers(&truth.guests),
+            "closest": peer_id_strings(&truth.closest),
+            "holders": peer_id_strings(&truth.holders),
+            "guests": peer_id_strings(&truth.guests),
         })),
-        "lookups": query.lookups.iter().map(of_lookup).collect::<Vec<_>>(),
+        "lookups": query.lookups.iter().map(lookup_json).collect::<Vec<_>>(),
     })
 }
 
-fn of_lookup(lookup: &Lookup) -> Value {
+fn lookup_json(lookup: &Lookup) -> Value {
     json!({
         "key": &lookup.key,
         "rounds": lookup.rounds(),
-        "stalls": lookup.stalls.iter().map(|at| seconds(*at)).collect::<Vec<_>>(),
-        "hops": lookup.hops.values().map(of_hop).collect::<Vec<_>>(),
+        "stalls": lookup.stalls.iter().map(|at| to_seconds(*at)).collect::<Vec<_>>(),
+        "hops": lookup.hops.values().map(hop_json).collect::<Vec<_>>(),
     })
 }
 
-fn of_hop(hop: &Hop) -> Value {
+fn hop_json(hop: &Hop) -> Value {
     json!({
-        "peer": text(&hop.peer),
+        "peer": peer_id_string(&hop.peer),
         "hop": hop.hop,
-        "from": hop.source.as_ref().map(text),
+        "from": hop.source.as_ref().map(peer_id_string),
         "stage": hop.stage.word(),
-        "asked": hop.asked.map(seconds),
+        "asked": hop.asked.map(to_seconds),
     })
 }
 
-fn of_bytes(bytes: &[u8]) -> Value {
-    json!(Key::new(bytes)) // keys and values have the same form
+fn bytes_json(bytes: &[u8]) -> Value {
+    // Values are encoded in the same way as keys.
+    json!(Key::new(bytes))
 }
 
-fn peers<'a>(peers: impl IntoIterator<Item = &'a PeerId>) -> Vec<String> {
-    peers.into_iter().map(text).collect()
+fn peer_id_strings<'a>(peers: impl IntoIterator<Item = &'a PeerId>) -> Vec<String> {
+    peers.into_iter().map(peer_id_string).collect()
 }
 
-fn text(peer: &PeerId) -> String {
+fn peer_id_string(peer: &PeerId) -> String {
     peer.to_base58()
 }
 
-#[expect(clippy::cast_precision_loss, reason = "microseconds of less than 285 years")]
-fn seconds(at: Timestamp) -> f64 {
+fn to_millis(duration: Duration) -> f64 {
+    duration.as_secs_f64() * 1e3
+}
+
+#[expect(clippy::cast_precision_loss, reason = "an f64 holds 285 years of microseconds exactly")]
+fn to_seconds(at: Timestamp) -> f64 {
     at.0 as f64 / 1e6
 }

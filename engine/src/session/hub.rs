@@ -1,11 +1,11 @@
-//! Passes every event to the state it belongs to, and then to recordings and to scripts that wait for commands.
+//! Applies every event to the state of its node, then forwards it to recordings and to scripts that wait for commands.
 //!
 //! ```text
 //!   node ──► Event ──► State::apply ──► Derived ──► tapes: --json, --record
 //!   the program itself ──┘                     └──► Progress of commands
 //! ```
 //!
-//! Reporting an event never waits for a file or a reader. Only starting a recording and ending the session do.
+//! Emitting an event never blocks on a file or a reader. Only starting a recording and ending the session do.
 
 mod progress;
 mod recent;
@@ -34,26 +34,26 @@ use crate::{
     },
     time_of_day,
 };
-use progress::Listeners;
-use recent::Recent;
+use progress::CommandTracker;
+use recent::RecentEvents;
 use recording::Recording;
 
 pub use progress::{CommandOutcome, Progress};
 pub use recording::RecordTo;
-pub(super) use turns::{Dispatch, NoRoom};
+pub(super) use turns::{Dispatch, InboxFull, Scheduling};
 
-/// By how much the time of day must differ from the expected one to count as set. Clocks drift a little.
-const SET_BY: Duration = Duration::from_secs(2);
+/// The smallest jump of the wall clock that is reported as an adjustment. Smaller differences are drift.
+const MIN_CLOCK_JUMP: Duration = Duration::from_secs(2);
 
-/// How long a file may stall before it is abandoned.
+/// How long a write to a file may stall before the file is abandoned.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How printing and recording ended.
+/// Describes whether the printed events and the recording are complete at the end of a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Finish {
-    /// Whether all lines were printed; true if there was nothing to print.
+    /// Whether all events were printed. This is also true if there was nothing to print.
     pub is_printed: bool,
-    /// Why the recording is incomplete, unless `record off` has reported it.
+    /// Why the recording is incomplete, unless `record off` has already reported it.
     pub missing: Option<Warning>,
 }
 
@@ -63,274 +63,341 @@ pub struct Hub(Arc<HubState>);
 
 struct HubState {
     clock: Clock,
-    /// The system time when the clock was 0.
-    started: SystemTime,
+    /// The wall-clock time at which `clock` was zero.
+    start_time: SystemTime,
+    /// Like `start_time`, but updated whenever the wall clock is adjusted.
+    adjusted_start_time: Mutex<SystemTime>,
     demo: watch::Receiver<DemoNetwork>,
-    /// The time of day when the clock was 0, according to the last look.
-    dated: Mutex<SystemTime>,
-    /// The observed node.
-    here: Mutex<Option<(PeerId, watch::Sender<Arc<State>>)>>,
-    /// Demo nodes that stopped since the last call of `Hub::stopped`.
-    stopped: Mutex<HashSet<PeerId>>,
-    sinks: Mutex<Subscribers>,
+    observed: Mutex<Option<SelectedNode>>,
+    /// The demo nodes that stopped since the last call to [`Hub::take_stopped_nodes`].
+    stopped_nodes: Mutex<HashSet<PeerId>>,
+    subscribers: Mutex<Subscribers>,
 }
 
-/// The receivers of events.
+/// The node that is currently observed.
+#[derive(Clone)]
+struct SelectedNode {
+    peer: PeerId,
+    state: watch::Sender<Arc<State>>,
+}
+
+/// The receivers of events, and the bookkeeping that must change under the same lock.
 #[derive(Default)]
 struct Subscribers {
-    recent: Recent,
-    /// Standard output, for `--json`.
-    lines: Option<Tape>,
-    /// The file that is being recorded to.
-    file: Option<Recording>,
-    /// Windows in other processes.
-    windows: Vec<Tape>,
-    /// The previous recording, which may still be written.
-    ending: Option<JoinHandle<()>>,
-    /// The last warning about lines missing in the file.
-    missing: Option<Warning>,
-    listeners: Listeners,
-    /// Demo nodes whose start was reported, which happens a moment after they run.
-    started: HashSet<PeerId>,
-    /// How many of the first nodes started together.
-    settled: usize,
-    /// The highest number of a command whose start was reported.
-    begun: u64,
+    recent: RecentEvents,
+    /// The writer for `--json`, which prints to standard output.
+    json_output: Option<Tape>,
+    recording: Option<Recording>,
+    /// The writers for `kadscope attach` sessions.
+    viewers: Vec<Tape>,
+    /// The thread that waits for the previous recording to be written.
+    closing_recording: Option<JoinHandle<()>>,
+    /// The last warning about events that are missing from the recording.
+    recording_warning: Option<Warning>,
+    tracker: CommandTracker,
+    /// The demo nodes whose start has been reported, which happens shortly after they begin to run.
+    announced_nodes: HashSet<PeerId>,
+    /// The number of demo nodes that started together with the network.
+    initial_node_count: usize,
+    /// The highest ID among the commands whose start has been reported.
+    last_started_command_id: u64,
+}
+
+impl Subscribers {
+    /// Forwards an event that has already been applied to `state`.
+    fn publish(&mut self, peer: PeerId, state: &State, event: Event, now: Timestamp) {
+        let derived = self.tracker.on_event(state, &event);
+        let new_entry = || TapeEntry::Event { peer, at: now, event: event.clone(), derived: derived.clone() };
+
+        // These two tapes count the entries that they drop, whereas a viewer that falls behind is disconnected.
+        if let Some(tape) = &self.json_output {
+            tape.write(new_entry());
+        }
+        if let Some(recording) = &self.recording {
+            recording.tape.write(new_entry());
+        }
+        self.viewers.retain(|tape| tape.write(new_entry()));
+
+        match &event {
+            Event::Command { n: command_id, .. } => {
+                self.last_started_command_id = self.last_started_command_id.max(*command_id);
+            }
+            Event::NodeStarted { peer, .. } => {
+                self.announced_nodes.insert(*peer);
+            }
+            Event::NetworkStarted(started) => self.initial_node_count = started.peers.len(),
+            _ => {}
+        }
+        self.recent.push(peer, now, event, derived);
+    }
 }
 
 impl Hub {
     pub(super) fn new(clock: Clock, demo: watch::Receiver<DemoNetwork>) -> Self {
-        let (here, stopped, sinks) = (Mutex::default(), Mutex::default(), Mutex::default());
-        let started = whole_millis(time_of_day::now() - Duration::from_micros(clock().0));
-        let dated = Mutex::new(started);
-        Self(Arc::new(HubState { clock, started, demo, dated, here, stopped, sinks }))
+        let start_time = truncate_to_millis(time_of_day::now() - Duration::from_micros(clock().0));
+        Self(Arc::new(HubState {
+            clock,
+            start_time,
+            adjusted_start_time: Mutex::new(start_time),
+            demo,
+            observed: Mutex::default(),
+            stopped_nodes: Mutex::default(),
+            subscribers: Mutex::default(),
+        }))
     }
 
-    /// Returns a hub without a network, for tests.
+    /// Creates a hub without a network, for tests.
     pub fn of_nothing(clock: Clock) -> Self {
-        Self::new(clock, watch::channel(DemoNetwork::default()).1)
+        let (_, demo) = watch::channel(DemoNetwork::default());
+        Self::new(clock, demo)
     }
 
-    /// Subscribes to the progress of commands.
+    /// Subscribes to the progress of commands, replacing any earlier subscriber.
     pub fn progress(&self) -> mpsc::UnboundedReceiver<Progress> {
-        self.sinks().listeners.progress()
+        self.subscribers().tracker.subscribe_progress()
     }
 
-    /// Subscribes to warnings.
+    /// Subscribes to warnings, replacing any earlier subscriber.
     pub fn warnings(&self) -> mpsc::UnboundedReceiver<Warning> {
-        self.sinks().listeners.warnings()
+        self.subscribers().tracker.subscribe_warnings()
     }
 
-    /// Writes every event from now on as a line; `trouble` is called on errors.
+    /// Writes all future events to `writer` as JSON Lines.
     ///
     /// # Errors
-    /// Returns an error if no thread can be started.
+    /// Returns an error if the writer thread cannot be spawned. Later errors are passed to `on_error`.
     pub fn write_lines(
         &self,
-        to: impl io::Write + Send + 'static,
-        trouble: impl Fn(WriteError) + Send + 'static,
+        writer: impl io::Write + Send + 'static,
+        on_error: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<()> {
-        self.sinks().lines = Some(Tape::new(Out::Stream(Box::new(to)), Beginning::default(), trouble)?);
+        let tape = Tape::new(Out::Stream(Box::new(writer)), Beginning::default(), on_error)?;
+        self.subscribers().json_output = Some(tape);
         Ok(())
     }
 
-    /// Writes the lines of the last minutes to a window, and then those of every event. If the window falls behind, its
-    /// lines end; it can connect again.
+    /// Streams the events of the last few minutes to a viewer, followed by all future events.
+    ///
+    /// A viewer that falls behind is disconnected, and may connect again.
     ///
     /// # Errors
-    /// Returns an error if no thread can be started.
-    pub fn add_window(&self, to: impl io::Write + Send + 'static) -> io::Result<()> {
-        let mut sinks = self.sinks();
-        let mut before = sinks.recent.since(Timestamp::default());
-        before.retain(|entry| !matches!(entry, TapeEntry::Event { event: Event::Clock { .. }, .. })); // the last one counts
-        if let Some(TapeEntry::Event { peer, .. }) = before.last() {
-            let (event, derived) = (Event::Clock { time: whole_millis(time_of_day::now()) }, Derived::Nothing);
-            before.push(TapeEntry::Event { peer: *peer, at: self.now(), event, derived });
+    /// Returns an error if the writer thread cannot be spawned.
+    pub fn add_window(&self, writer: impl io::Write + Send + 'static) -> io::Result<()> {
+        let mut subscribers = self.subscribers();
+        let mut history = subscribers.recent.since(Timestamp::default());
+
+        // Only the latest wall-clock time matters, so one clock event at the end replaces all earlier ones.
+        history.retain(|entry| !matches!(entry, TapeEntry::Event { event: Event::Clock { .. }, .. }));
+        if let Some(&TapeEntry::Event { peer, .. }) = history.last() {
+            let event = Event::Clock { time: truncate_to_millis(time_of_day::now()) };
+            history.push(TapeEntry::Event { peer, at: self.now(), event, derived: Derived::Nothing });
         }
-        let tape = Tape::new(Out::Stream(Box::new(to)), self.beginning(before, &sinks), |_| ())?;
-        sinks.windows.push(tape);
+
+        let beginning = self.build_beginning(history, &subscribers);
+        let tape = Tape::new(Out::Stream(Box::new(writer)), beginning, |_| ())?;
+        subscribers.viewers.push(tape);
         Ok(())
     }
 
-    /// Ends the printed lines and the recording, both after the same event, and waits until they are written. Gives
-    /// up on the printed lines if none is written for `time_limit`.
-    pub fn finish(&self, time_limit: Duration) -> Finish {
-        self.end_crawl();
-        let (lines, file, ending) = {
-            let mut sinks = self.sinks(); // both under one lock: nodes may still report events
-            (sinks.lines.take(), sinks.file.take(), sinks.ending.take())
-        };
-        if let Some(ending) = ending {
-            let _ = ending.join(); // a panic has printed its message
+    /// Closes the JSON output and the recording after the same event, and waits until both are written.
+    ///
+    /// Gives up on the JSON output if it makes no progress for `timeout`.
+    pub fn finish(&self, timeout: Duration) -> Finish {
+        self.finish_crawl();
+
+        // Nodes may still emit events, so both writers must be removed under one lock.
+        let mut subscribers = self.subscribers();
+        let json_output = subscribers.json_output.take();
+        let recording = subscribers.recording.take();
+        let closing_recording = subscribers.closing_recording.take();
+        drop(subscribers);
+
+        if let Some(thread) = closing_recording {
+            // If the thread panicked, it has already printed its message.
+            let _ = thread.join();
         }
-        let cut_short = file.and_then(|Recording { path, tape, .. }| {
-            tape.close(STALL_TIMEOUT).is_none().then(|| Warning::Incomplete { file: path.display().to_string() })
-        });
-        let missing = self.sinks().missing.take().or(cut_short);
-        Finish { is_printed: lines.is_none_or(|tape| tape.close(time_limit).is_some()), missing }
+
+        let mut stall_warning = None;
+        if let Some(Recording { path, tape }) = recording
+            && tape.close(STALL_TIMEOUT).is_none()
+        {
+            stall_warning = Some(Warning::Incomplete { file: path.display().to_string() });
+        }
+        let missing = self.subscribers().recording_warning.take().or(stall_warning);
+
+        let is_printed = json_output.is_none_or(|tape| tape.close(timeout).is_some());
+        Finish { is_printed, missing }
     }
 
-    /// Reports the partial result of a running crawl, because the program ends.
-    fn end_crawl(&self) {
-        let here = self.0.here.lock().clone();
+    /// Emits the partial result of a crawl that is still running when the program exits.
+    fn finish_crawl(&self) {
+        let Some(node) = self.observed_node() else { return };
         let now = self.now();
-        let summary = here.and_then(|(_, state)| state.borrow().crawls.running().map(|crawl| crawl.stopped(now)));
+        let summary = node.state.borrow().crawls.running().map(|crawl| crawl.stopped(now));
         if let Some(summary) = summary {
             self.say(Event::CrawlFinished(summary));
         }
     }
 
-    /// Reports if the time of day was set since the last call.
+    /// Emits a clock event if the wall clock was adjusted since the last call.
     pub fn check_time_of_day(&self) {
-        let time = whole_millis(time_of_day::now());
-        let start = time - Duration::from_micros(self.now().0);
-        let mut dated = self.0.dated.lock();
-        let differs_by = start.duration_since(*dated).unwrap_or_else(|earlier| earlier.duration());
-        if differs_by >= SET_BY {
-            *dated = start;
-            drop(dated);
+        let time = truncate_to_millis(time_of_day::now());
+        let implied_start_time = time - Duration::from_micros(self.now().0);
+
+        let mut start_time = self.0.adjusted_start_time.lock();
+        let jump = implied_start_time.duration_since(*start_time).unwrap_or_else(|backwards| backwards.duration());
+        if jump >= MIN_CLOCK_JUMP {
+            *start_time = implied_start_time;
+            drop(start_time);
             self.say(Event::Clock { time });
         }
     }
 
-    /// Reports an event of the program itself, as if it came from the observed node.
+    /// Emits an event of the program itself, as if it came from the observed node.
     pub fn say(&self, event: Event) {
-        let here = self.0.here.lock().clone();
-        if let Some((peer, state)) = here {
-            self.deliver(peer, &state, event);
+        if let Some(node) = self.observed_node() {
+            self.deliver(node.peer, &node.state, event);
         }
     }
 
-    /// Reports the result of a command that the program handled itself.
-    pub(super) fn end(&self, n: u64, answer: Answer) -> Answer {
-        self.say(Event::CommandFinished { n, answer: answer.clone() });
+    /// Emits the result of a command that involved no node, and returns that result.
+    pub(super) fn finish_command(&self, command_id: u64, answer: Answer) -> Answer {
+        self.say(Event::CommandFinished { n: command_id, answer: answer.clone() });
         answer
     }
 
-    /// Sends a command, and registers it if it is done only after more than its query. If it has to wait for its turn,
-    /// returns the line that it waits for.
-    pub(super) fn give(
+    /// Dispatches or queues a command, and starts to track its completion.
+    ///
+    /// If the command is queued, returns the line of the command that it waits for.
+    pub(super) fn submit(
         &self,
-        n: u64,
+        command_id: u64,
         line: &str,
         command: &Command,
-        in_turn: bool,
+        scheduling: Scheduling,
         dispatch: Dispatch,
-    ) -> Result<Option<String>, NoRoom> {
-        let listeners = &mut self.sinks().listeners; // no event is reported meanwhile
-        let waits_for = listeners.turns.give(n, line, command, in_turn, dispatch)?;
+    ) -> Result<Option<String>, InboxFull> {
+        // The lock holds back the command's events until the command is tracked.
+        let tracker = &mut self.subscribers().tracker;
+        let blocked_by = tracker.queue.submit(command_id, line, command, scheduling, dispatch)?;
         if let Command::Node(command) = command {
-            listeners.expect_completion(n, command);
+            tracker.track(command_id, command);
         }
-        Ok(waits_for)
+        Ok(blocked_by)
     }
 
-    /// Returns the highest number of a command whose start was reported.
-    pub(super) fn begun(&self) -> u64 {
-        self.sinks().begun
+    /// Returns the highest ID among the commands whose start has been reported.
+    pub(super) fn last_started_command_id(&self) -> u64 {
+        self.subscribers().last_started_command_id
     }
 
-    /// Returns the session info with the system time of its start.
-    pub(super) fn dated(&self, session: &SessionInfo) -> SessionInfo {
-        SessionInfo { started: Some(self.0.started), ..session.clone() }
+    /// Returns a copy of `session` that includes the wall-clock time of its start.
+    pub(super) fn with_start_time(&self, session: &SessionInfo) -> SessionInfo {
+        SessionInfo { started: Some(self.0.start_time), ..session.clone() }
     }
 
     pub(super) fn set_observed(&self, peer: PeerId, state: watch::Sender<Arc<State>>) {
-        *self.0.here.lock() = Some((peer, state));
+        *self.0.observed.lock() = Some(SelectedNode { peer, state });
     }
 
     /// Returns the demo nodes that stopped since the last call.
-    pub(super) fn stopped(&self) -> HashSet<PeerId> {
-        std::mem::take(&mut self.0.stopped.lock())
+    pub(super) fn take_stopped_nodes(&self) -> HashSet<PeerId> {
+        std::mem::take(&mut self.0.stopped_nodes.lock())
     }
 
-    /// Applies an event to its state, and passes it on to all receivers.
+    /// Applies an event to the state of its node, and forwards it to all subscribers.
     pub(super) fn deliver(&self, peer: PeerId, state: &watch::Sender<Arc<State>>, mut event: Event) {
         let now = self.now();
         if let Event::Node(NodeEvent::Session(session)) = &mut event {
-            *session = self.dated(session);
+            *session = self.with_start_time(session);
         }
         if let Event::NodeStopped { peer, .. } = &event {
-            self.0.stopped.lock().insert(*peer);
+            self.0.stopped_nodes.lock().insert(*peer);
         }
+
         state.send_if_modified(|state| {
-            let state = Arc::make_mut(state); // copied only if a frozen screen keeps it
-            let mut sinks = self.sinks();
-            if sinks.recent.needs_part(now) {
-                let known = if matches!(event, Event::Node(NodeEvent::Session(_))) {
-                    Vec::new()
-                } else {
-                    self.known(state, now)
-                };
-                sinks.recent.begin(peer, now, known);
+            // This clones the state only while a frozen screen holds on to it.
+            let state = Arc::make_mut(state);
+            let mut subscribers = self.subscribers();
+
+            if subscribers.recent.needs_new_segment(now) {
+                let starts_session = matches!(event, Event::Node(NodeEvent::Session(_)));
+                let snapshot = if starts_session { Vec::new() } else { self.snapshot(state, now) };
+                subscribers.recent.start_segment(peer, now, snapshot);
             }
+
             let event = state.complete(event);
             let changed = state.apply(&event, now);
-            let derived = sinks.listeners.derive(state, &event);
-            let entry = || TapeEntry::Event { peer, at: now, event: event.clone(), derived: derived.clone() };
-            for tape in sinks.lines.iter().chain(sinks.file.iter().map(|file| &file.tape)) {
-                tape.write(entry()); // the tape counts what it loses
-            }
-            sinks.windows.retain(|tape| tape.write(entry()));
-            match &event {
-                Event::Command { n, .. } => sinks.begun = sinks.begun.max(*n),
-                Event::NodeStarted { peer, .. } => _ = sinks.started.insert(*peer),
-                Event::NetworkStarted(started) => sinks.settled = started.peers.len(),
-                _ => {}
-            }
-            sinks.recent.note(peer, now, event, derived);
+            subscribers.publish(peer, state, event, now);
             changed
         });
     }
 
-    /// Returns the time since the session's start; in a replay, the time that is shown.
+    /// Returns the time since the start of the session. In a replay, this is the displayed time.
     pub fn now(&self) -> Timestamp {
         (self.0.clock)()
     }
 
-    fn sinks(&self) -> MutexGuard<'_, Subscribers> {
-        self.0.sinks.lock()
+    fn observed_node(&self) -> Option<SelectedNode> {
+        self.0.observed.lock().clone()
     }
 
-    /// Adds the demo nodes that ran before these events. If a node starts or stops in them, its first such event
-    /// decides. Otherwise it must be running now, and its start must have been reported.
-    fn beginning(&self, entries: Vec<TapeEntry>, sinks: &Subscribers) -> Beginning {
-        let (mut ran_before, mut settles) = (HashMap::new(), false);
+    fn subscribers(&self) -> MutexGuard<'_, Subscribers> {
+        self.0.subscribers.lock()
+    }
+
+    /// Builds the beginning of a tape from `entries` and the demo nodes that were running before them.
+    ///
+    /// If a node starts or stops within `entries`, its first such event decides. Any other node counts if it is running
+    /// now and its start has been reported.
+    fn build_beginning(&self, entries: Vec<TapeEntry>, subscribers: &Subscribers) -> Beginning {
+        let mut was_running = HashMap::new();
+        let mut has_network_start = false;
         for entry in &entries {
             let TapeEntry::Event { event, .. } = entry else { continue };
-            let (peer, ran) = match event {
-                Event::NetworkStarted(_) => {
-                    settles = true; // it is the first event about nodes
-                    continue;
+            match event {
+                // This event precedes all other events about demo nodes.
+                Event::NetworkStarted(_) => has_network_start = true,
+                Event::NodeStarted { peer, .. } => {
+                    was_running.entry(*peer).or_insert(false);
                 }
-                Event::NodeStarted { peer, .. } => (peer, false),
-                Event::NodeStopped { peer, .. } => (peer, !settles),
-                _ => continue,
-            };
-            ran_before.entry(*peer).or_insert(ran); // only the first event counts
+                Event::NodeStopped { peer, .. } => {
+                    was_running.entry(*peer).or_insert(!has_network_start);
+                }
+                _ => {}
+            }
         }
-        let demo = self.0.demo.borrow();
-        let is_told =
-            |number: usize, peer| if number < sinks.settled { !settles } else { sinks.started.contains(peer) };
+
+        let was_announced = |node_index: usize, peer: &PeerId| {
+            if node_index < subscribers.initial_node_count {
+                !has_network_start
+            } else {
+                subscribers.announced_nodes.contains(peer)
+            }
+        };
+
+        // Nodes with consecutive indices share one range.
         let mut running: Vec<StartedNodes> = Vec::new();
-        for (number, DemoNode { peer, life, .. }) in demo.nodes.iter().enumerate() {
-            let runs = || *life == Life::Alive && is_told(number, peer);
-            if !ran_before.get(peer).copied().unwrap_or_else(runs) {
+        let demo = self.0.demo.borrow();
+        for (node_index, DemoNode { peer, life, .. }) in demo.nodes.iter().enumerate() {
+            let is_running = || *life == Life::Alive && was_announced(node_index, peer);
+            if !was_running.get(peer).copied().unwrap_or_else(is_running) {
                 continue;
             }
             match running.last_mut() {
-                Some(last) if last.first + last.peers.len() == number => last.peers.push(*peer),
-                _ => running.push(StartedNodes { first: number, peers: vec![*peer] }),
+                Some(range) if range.first + range.peers.len() == node_index => range.peers.push(*peer),
+                _ => running.push(StartedNodes { first: node_index, peers: vec![*peer] }),
             }
         }
         Beginning { entries, running }
     }
 }
 
-/// Truncates a time to milliseconds, the precision of recorded lines.
-fn whole_millis(time: SystemTime) -> SystemTime {
-    let since = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    SystemTime::UNIX_EPOCH + Duration::from_millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+/// Truncates a time to milliseconds, the precision of recordings.
+fn truncate_to_millis(time: SystemTime) -> SystemTime {
+    let since_epoch = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let millis = u64::try_from(since_epoch.as_millis()).unwrap_or(u64::MAX);
+    SystemTime::UNIX_EPOCH + Duration::from_millis(millis)
 }
 
 #[cfg(test)]

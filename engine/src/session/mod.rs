@@ -1,16 +1,17 @@
-//! The session shared by explorer and scripts: starts nodes, keeps a state for each observed node, and takes commands.
+//! The session that the explorer and scripts share. It starts nodes, keeps a state for each observed node, and accepts
+//! commands.
 //!
 //! ```text
-//!   commands   numbers commands and sends them to a node or the demo network
-//!   observed   the nodes observed so far, each with its state
-//!   hub        event → state → recordings, scripts
-//!   program    commands that the program runs itself: those that write files
-//!   snapshot   state → events that a recording begins with
-//!   past       rebuilds from a recording what `observed` keeps live
-//!   replay     a recording in place of a network
-//!   remote     the lines of a node in another process, for the replay
-//!   export     state → one JSON document
-//!   playback   position and speed of a replay, and the commands that change them
+//!   commands   assigns IDs to commands and sends them to a node or the demo network
+//!   observed   tracks the nodes observed so far, each with its state
+//!   hub        applies events to states, then forwards them to recordings and scripts
+//!   program    runs the commands that write files, which need no node
+//!   snapshot   converts a state into the events that a recording begins with
+//!   past       rebuilds from a recording what `observed` tracks live
+//!   replay     plays a recording in place of a network
+//!   remote     receives the events of a node in another process, for `replay`
+//!   export     converts a state into a JSON, CSV or Graphviz document
+//!   playback   holds the position and speed of a replay, and the commands that change them
 //! ```
 
 mod commands;
@@ -29,7 +30,7 @@ pub use commands::{Commands, IS_RECORDING, Inbox, NEEDS_DEMO};
 pub use export::document;
 pub use hub::{CommandOutcome, Finish, Hub, Progress, RecordTo};
 pub use past::Past;
-pub use program::{Documents, Given, perform};
+pub use program::{DocumentRenderer, Given, perform};
 pub use remote::{Place, Remote, ask, other_instances, pass_on};
 pub use replay::{Replayed, attach, each_stop, look_into, replay};
 pub use signals::{Hangups, Signal, stopped, stopped_service};
@@ -52,11 +53,13 @@ use crate::{
 };
 use observed::ObservedNodes;
 
-/// Playback keys that may be queued; more are dropped.
-const INBOX: usize = 16;
-/// Commands that may be queued for the node. Another program may type many at once; more are refused.
-const COMMANDS: usize = 4_096;
+/// Limit on queued player commands. Further ones are dropped.
+const PLAYER_QUEUE_CAPACITY: usize = 16;
+/// Limit on commands queued for the node. It is generous because another program may send many at once. Further ones
+/// are refused.
+const COMMAND_QUEUE_CAPACITY: usize = 4_096;
 
+/// What a live session runs.
 #[derive(Clone, Debug)]
 pub enum Config {
     /// A single node.
@@ -76,14 +79,15 @@ impl Config {
 
     /// Returns the peer ID of the demo node with this name, even before it starts.
     pub fn peer(&self, name: &str) -> Option<PeerId> {
-        let number = node_number(name).filter(|number| *number < demo::MAX_NODES)?;
+        let node_index = node_number(name).filter(|node_index| *node_index < demo::MAX_NODES)?;
         match self {
             Self::Node(_) => None,
-            Self::Demo(config) => Some(config.peer(number)),
+            Self::Demo(config) => Some(config.peer(node_index)),
         }
     }
 }
 
+/// The reason why a session ended early.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error(transparent)]
@@ -106,44 +110,55 @@ pub type Observed = watch::Receiver<watch::Receiver<Arc<State>>>;
 
 /// Passes the state of the observed node to `read`.
 pub fn read_state<T>(observed: &Observed, read: impl FnOnce(&State) -> T) -> T {
-    let state = observed.borrow().clone(); // one guard at a time
-    let state = state.borrow();
+    // Cloning the receiver releases the outer lock before the inner one is taken.
+    let receiver = observed.borrow().clone();
+    let state = receiver.borrow();
     read(&state)
 }
 
-/// Returns the time since the session's start.
+/// A function that returns the time since the start of the session.
 pub type Clock = Arc<dyn Fn() -> Timestamp + Send + Sync>;
 
-/// Starts a node or a demo network. First passes the hub to `prepare`, whose result is returned too.
+/// Starts a node or a demo network.
+///
+/// `prepare` receives the hub before any event is emitted. Its result is returned along with the session.
 ///
 /// # Errors
-/// Returns the error of `prepare`; then nothing is started.
+/// Returns the error of `prepare`, in which case nothing is started.
 pub fn start_with<T, E>(
     config: Config,
     clock: Clock,
     prepare: impl FnOnce(&Hub) -> Result<T, E>,
 ) -> Result<(Session, T), E> {
-    let mut planned = DemoNetwork::default();
+    let mut initial_demo = DemoNetwork::default();
     if let Config::Demo(config) = &config {
-        planned = DemoNetwork::of(config.nodes);
-        planned.seeded = config.seeded;
+        initial_demo = DemoNetwork::of(config.nodes);
+        initial_demo.seeded = config.seeded;
     }
-    let (sender, demo) = watch::channel(planned);
+    let (demo_tx, demo) = watch::channel(initial_demo);
     let hub = Hub::new(clock, demo.clone());
     let prepared = prepare(&hub)?;
-    let session = config.session();
-    let (mut nodes, observed) = ObservedNodes::new(&session, hub.clone());
+
+    let info = config.session();
+    let (mut nodes, observed) = ObservedNodes::new(&info, hub.clone());
     let (task, inbox) = match config {
         Config::Node(config) => {
-            spawn(async move { sender.closed().await }); // the demo network has no nodes, and never changes
-            let (orders, inbox) = mpsc::channel(COMMANDS);
-            (spawn(node::run(config, inbox, Some(nodes.observer_of(&session))).err_into()), Inbox::Node(orders))
+            // The demo network stays empty, but its channel must remain open for the receivers.
+            spawn(async move { demo_tx.closed().await });
+            let (orders_tx, orders_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+            let node_observer = nodes.observer_of(&info);
+            let task = spawn(node::run(config, orders_rx, Some(node_observer)).err_into());
+            (task, Inbox::Node(orders_tx))
         }
         Config::Demo(config) => {
-            hub.say(Event::Node(NodeEvent::Session(session))); // before its nodes start
-            let (orders, inbox) = mpsc::channel(COMMANDS);
-            (spawn(demo::run(config, sender, inbox, Box::new(nodes)).err_into()), Inbox::Demo(orders))
+            // The session event must precede the events of the starting nodes.
+            hub.say(Event::Node(NodeEvent::Session(info)));
+            let (orders_tx, orders_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+            let task = spawn(demo::run(config, demo_tx, orders_rx, Box::new(nodes)).err_into());
+            (task, Inbox::Demo(orders_tx))
         }
     };
-    Ok((Session { task, observed, demo, commands: Commands::new(inbox, hub) }, prepared))
+
+    let commands = Commands::new(inbox, hub);
+    Ok((Session { task, observed, demo, commands }, prepared))
 }

@@ -1,4 +1,4 @@
-//! The nodes observed in this session, each with its state.
+//! Tracks the nodes that were observed in this session, each with its state.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -12,48 +12,75 @@ use crate::{
     state::State,
 };
 
-/// How many nodes keep their state. Each may take many megabytes.
+/// Limit on the nodes whose state is retained. Each state may take many megabytes.
 pub(super) const MAX_OBSERVED: usize = 16;
 
 pub(super) struct ObservedNodes {
     hub: Hub,
-    /// Oldest first.
-    visited: VecDeque<(PeerId, watch::Sender<Arc<State>>)>,
-    shown: watch::Sender<watch::Receiver<Arc<State>>>,
+    /// The nodes in the order in which they were last selected. The last one is being observed.
+    visited: VecDeque<VisitedNode>,
+    /// Publishes the state channel of the observed node.
+    selected_tx: watch::Sender<watch::Receiver<Arc<State>>>,
+}
+
+struct VisitedNode {
+    peer: PeerId,
+    state: watch::Sender<Arc<State>>,
 }
 
 impl ObservedNodes {
     pub(super) fn new(session: &SessionInfo, hub: Hub) -> (Self, Observed) {
-        let (state, first) = watch::channel(Arc::new(State::new(hub.dated(session))));
-        let (shown, observed) = watch::channel(first);
+        let (state, state_rx) = watch::channel(Arc::new(State::new(hub.with_start_time(session))));
+        let (selected_tx, observed) = watch::channel(state_rx);
         hub.set_observed(session.peer, state.clone());
-        (Self { hub, visited: VecDeque::from([(session.peer, state)]), shown }, observed)
+
+        let visited = VecDeque::from([VisitedNode { peer: session.peer, state }]);
+        (Self { hub, visited, selected_tx }, observed)
+    }
+
+    /// Removes and returns the retained state of a node, or creates an empty one.
+    fn take_state(&mut self, session: &SessionInfo) -> watch::Sender<Arc<State>> {
+        if let Some(index) = self.visited.iter().position(|node| node.peer == session.peer)
+            && let Some(node) = self.visited.remove(index)
+        {
+            return node.state;
+        }
+        watch::Sender::new(Arc::new(State::new(self.hub.with_start_time(session))))
+    }
+
+    /// Drops the oldest state if there are too many, and returns a warning about it.
+    fn evict_oldest(&mut self) -> Option<Warning> {
+        if self.visited.len() <= MAX_OBSERVED {
+            return None;
+        }
+        let oldest = self.visited.pop_front()?;
+        Some(Warning::NodeForgotten { peer: oldest.peer, kept: MAX_OBSERVED })
     }
 }
 
 impl Observers for ObservedNodes {
-    /// Selects a node, with its previous state if it was observed before.
+    /// Selects a node, and restores its state if it was observed before.
     fn observer_of(&mut self, session: &SessionInfo) -> Box<dyn Observer> {
-        let is_shown = self.visited.back().is_some_and(|(peer, _)| *peer == session.peer);
-        let stopped = self.hub.stopped();
-        self.visited.retain(|(peer, _)| !stopped.contains(peer)); // a node that was restarted gets a new state
-        let at = self.visited.iter().position(|(peer, _)| *peer == session.peer);
-        let state = match at.and_then(|at| self.visited.remove(at)) {
-            Some((_, state)) => state,
-            None => watch::channel(Arc::new(State::new(self.hub.dated(session)))).0,
-        };
-        if !is_shown {
-            if let Some((_, former)) = self.visited.back() {
-                let crawls = former.borrow().crawls.clone();
+        let peer = session.peer;
+        let is_selected = self.visited.back().is_some_and(|node| node.peer == peer);
+
+        // A node that was restarted gets a new state.
+        let stopped = self.hub.take_stopped_nodes();
+        self.visited.retain(|node| !stopped.contains(&node.peer));
+
+        let state = self.take_state(session);
+        if !is_selected {
+            if let Some(previous) = self.visited.back() {
+                let crawls = previous.state.borrow().crawls.clone();
                 state.send_modify(|state| Arc::make_mut(state).crawls.take_over(&crawls));
             }
-            self.shown.send_replace(state.subscribe());
+            self.selected_tx.send_replace(state.subscribe());
         }
-        self.visited.push_back((session.peer, state.clone()));
-        self.hub.set_observed(session.peer, state.clone());
-        let oldest = if self.visited.len() > MAX_OBSERVED { self.visited.pop_front() } else { None };
-        let forgotten = oldest.map(|(peer, _)| Warning::NodeForgotten { peer, kept: MAX_OBSERVED });
-        Box::new(NodeObserver { hub: self.hub.clone(), peer: session.peer, state, forgotten })
+        self.visited.push_back(VisitedNode { peer, state: state.clone() });
+        self.hub.set_observed(peer, state.clone());
+
+        let pending_warning = self.evict_oldest();
+        Box::new(NodeObserver { hub: self.hub.clone(), peer, state, pending_warning })
     }
 
     fn now(&self) -> Timestamp {
@@ -66,14 +93,14 @@ struct NodeObserver {
     hub: Hub,
     peer: PeerId,
     state: watch::Sender<Arc<State>>,
-    /// To be reported after the first event, which identifies the node.
-    forgotten: Option<Warning>,
+    /// A warning to emit after the first event, which has to be the one that identifies the node.
+    pending_warning: Option<Warning>,
 }
 
 impl Observer for NodeObserver {
     fn observe(&mut self, event: Event) {
         self.hub.deliver(self.peer, &self.state, event);
-        if let Some(warning) = self.forgotten.take() {
+        if let Some(warning) = self.pending_warning.take() {
             self.hub.deliver(self.peer, &self.state, Event::Notice { warning });
         }
     }

@@ -1,5 +1,5 @@
-//! Rebuilds from a recording the states of the observed nodes and the demo network, as [`observed`](super::observed)
-//! keeps them live.
+//! Rebuilds the states of the observed nodes and the demo network from a recording. This mirrors what
+//! [`observed`](super::observed) does in a live session.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -12,273 +12,340 @@ use crate::{
     state::{
         DemoNetwork, Query, State,
         demo::{DemoNode, Holding, Life},
-        guests::Guests,
         lookup::RuleSet,
         notices::What,
     },
 };
 
-/// How far a query has got.
+/// The multihash code of SHA-256.
+const SHA2_256: u64 = 0x12;
+
+/// The stages that a query has reached.
 #[derive(Clone, Copy, Default)]
 struct QueryProgress {
-    /// The highest round in which a peer was asked.
+    /// The highest round in which a request was sent.
     round: u16,
-    /// The last responses returned no closer peers.
+    /// Whether the last responses returned no closer peers.
     is_stalled: bool,
-    /// The closest peers have responded.
-    is_at_end: bool,
-    /// A peer has acknowledged the value.
+    /// Whether the closest peers have responded.
+    has_converged: bool,
+    /// Whether a peer has acknowledged the value.
     has_stored: bool,
 }
 
 impl QueryProgress {
-    fn of(query: &Query, now: Timestamp) -> Self {
+    fn new(query: &Query, now: Timestamp) -> Self {
         let Some(lookup) = query.lookup() else { return Self::default() };
-        let (is_stalled, is_at_end) = (lookup.is_stalled(), lookup.ends(now).is_some());
-        Self { round: lookup.rounds(), is_stalled, is_at_end, has_stored: !query.stored.is_empty() }
+        Self {
+            round: lookup.rounds(),
+            is_stalled: lookup.is_stalled(),
+            has_converged: lookup.ends(now).is_some(),
+            has_stored: !query.stored.is_empty(),
+        }
     }
 
-    /// Returns whether a viewer should stop here.
-    fn is_turning_point(self, before: Self) -> bool {
-        self.round > before.round
-            || self.is_stalled && !before.is_stalled
-            || self.is_at_end && !before.is_at_end
-            || self.has_stored && !before.has_stored
+    /// Returns whether the query has reached a new stage, at which the player should stop.
+    fn has_advanced_since(self, previous: Self) -> bool {
+        self.round > previous.round
+            || (self.is_stalled && !previous.is_stalled)
+            || (self.has_converged && !previous.has_converged)
+            || (self.has_stored && !previous.has_stored)
     }
 }
 
-/// The observed nodes and the demo network at some point of a recording.
+#[derive(Clone)]
+struct NodeState {
+    peer: PeerId,
+    /// The player's snapshots share this state until it changes.
+    state: Arc<State>,
+}
+
+/// The observed nodes and the demo network at some point in a recording.
 #[derive(Clone, Default)]
 pub struct Past {
-    /// Oldest first; the last one is being observed. States are shared with the player's snapshots until they change.
-    visited: Vec<(PeerId, Arc<State>)>,
+    /// The nodes in the order in which they were last selected. The last one is being observed.
+    visited: Vec<NodeState>,
     demo: Arc<DemoNetwork>,
-    /// How far each running query has got.
+    /// The progress of each running query.
     progress: HashMap<QueryId, QueryProgress>,
-    /// Whether a command was entered since the caption changed.
-    has_acted: bool,
-    /// Warnings about lines before the one that identifies the node.
+    /// Whether a command was entered since the caption last changed.
+    has_command_since_caption: bool,
+    /// Warnings about lines that precede the event that identifies the node.
     early_warnings: Vec<String>,
-    /// The rules that lookups have to follow; `None` derives them from each session.
+    /// The rules that lookups are checked against. With `None`, they are derived from each session.
     rule_set: Option<RuleSet>,
 }
 
 impl Past {
-    /// Judges all lookups by these rules.
+    /// Creates an empty state in which all lookups are checked against `rule_set`.
     pub fn judged_by(rule_set: Option<RuleSet>) -> Self {
         Self { rule_set, ..Self::default() }
     }
 
-    /// Returns the state of the observed node; `None` before the first line.
+    /// Returns the state of the observed node, or `None` before the first event.
     pub fn state(&self) -> Option<&State> {
-        self.visited.last().map(|(_, state)| &**state)
+        self.visited.last().map(|node| &*node.state)
     }
 
-    /// Returns the same, to publish it without a copy.
+    /// Returns the state of the observed node as an `Arc`, which can be published without a copy.
     pub(super) fn shared_state(&self) -> Option<Arc<State>> {
-        self.visited.last().map(|(_, state)| Arc::clone(state))
+        self.visited.last().map(|node| Arc::clone(&node.state))
     }
 
     pub fn demo(&self) -> &DemoNetwork {
         &self.demo
     }
 
-    /// Returns the same, to find out whether it has changed.
+    /// Returns the demo network as an `Arc`, so that a pointer comparison can detect changes.
     pub(super) fn shared_demo(&self) -> &Arc<DemoNetwork> {
         &self.demo
     }
 
-    /// Selects a node, with its previous state if it was observed before.
-    fn look(&mut self, peer: PeerId) {
-        let at = self.visited.iter().position(|(visited, _)| *visited == peer);
-        let crawls = self.state().map(|former| former.crawls.clone());
-        let mut visit = match at {
-            Some(at) if at + 1 == self.visited.len() => return,
-            Some(at) => self.visited.remove(at),
-            None => (peer, Arc::new(State { rule_set: self.rule_set, ..State::new(self.session(peer)) })),
-        };
-        if let Some(crawls) = crawls.filter(|crawls| crawls.last.is_some()) {
-            Arc::make_mut(&mut visit.1).crawls.take_over(&crawls);
+    fn observed_peer(&self) -> Option<PeerId> {
+        self.visited.last().map(|node| node.peer)
+    }
+
+    fn demo_mut(&mut self) -> &mut DemoNetwork {
+        Arc::make_mut(&mut self.demo)
+    }
+
+    /// Selects a node, and restores its state if it was observed before.
+    fn select_node(&mut self, peer: PeerId) {
+        if self.observed_peer() == Some(peer) {
+            return;
         }
-        self.visited.push(visit);
+
+        let previous_crawls = self.state().map(|state| state.crawls.clone());
+        let mut node = if let Some(index) = self.visited.iter().position(|node| node.peer == peer) {
+            self.visited.remove(index)
+        } else {
+            let state = State { rule_set: self.rule_set, ..State::new(self.provisional_session(peer)) };
+            NodeState { peer, state: Arc::new(state) }
+        };
+        if let Some(crawls) = previous_crawls
+            && crawls.last.is_some()
+        {
+            Arc::make_mut(&mut node.state).crawls.take_over(&crawls);
+        }
+
+        self.visited.push(node);
         if self.visited.len() > MAX_OBSERVED {
             self.visited.remove(0);
         }
     }
 
-    /// Returns session info for a node that has not reported its own so far.
-    fn session(&self, peer: PeerId) -> SessionInfo {
+    /// Returns session info for a node that has not reported its own yet.
+    fn provisional_session(&self, peer: PeerId) -> SessionInfo {
         match self.state() {
             Some(state) => SessionInfo { peer, ..state.session.clone() },
             None => SessionInfo { protocol: String::new(), ..SessionInfo::of(peer) },
         }
     }
 
-    fn began(&mut self, session: &SessionInfo) {
-        self.look(session.peer);
+    fn on_session(&mut self, session: &SessionInfo) {
+        self.select_node(session.peer);
         if session.is_demo() && !self.demo.exists() {
-            let demo = Arc::make_mut(&mut self.demo);
-            (demo.wanted, demo.started) = (session.nodes, session.nodes);
+            let demo = self.demo_mut();
+            demo.wanted = session.nodes;
+            demo.started = session.nodes;
         } else if !session.is_demo() && self.demo.exists() {
-            self.demo = Arc::default(); // the file goes on with another session
+            // The file continues with another session, which has no demo network.
+            self.demo = Arc::default();
         }
     }
 
     fn set_life(&mut self, name: &str, peer: PeerId, life: Life) {
-        let Some(number) = node_number(name).filter(|number| *number < MAX_NODES) else { return };
-        let demo = Arc::make_mut(&mut self.demo);
-        if demo.nodes.len() <= number {
-            let missing = demo.nodes.len()..number; // they are not running, or the recording would say so
-            demo.extend(missing.clone().map(|number| DemoNode::of(unused_peer_id(number))));
-            missing.for_each(|number| demo.set_life(number, Life::Dead));
+        let Some(node_index) = node_number(name).filter(|index| *index < MAX_NODES) else { return };
+        let demo = self.demo_mut();
+
+        if demo.nodes.len() <= node_index {
+            // The nodes in between are not running, or the recording would have reported them.
+            let unreported = demo.nodes.len()..node_index;
+            demo.extend(unreported.clone().map(|index| DemoNode::of(placeholder_peer_id(index))));
+            for index in unreported {
+                demo.set_life(index, Life::Dead);
+            }
             demo.push(peer);
         }
-        demo.rename(number, peer);
-        demo.set_life(number, life);
+
+        demo.rename(node_index, peer);
+        demo.set_life(node_index, life);
     }
 
-    fn start_all(&mut self, started: &StartedNodes) {
-        let demo = Arc::make_mut(&mut self.demo);
+    fn on_network_started(&mut self, started: &StartedNodes) {
+        let demo = self.demo_mut();
         if demo.nodes.len() == started.first {
             demo.extend(started.peers.iter().copied().map(DemoNode::of));
         }
-        for (number, peer) in (started.first..).zip(&started.peers) {
-            self.set_life(&format!("n{number}"), *peer, Life::Alive);
+        for (node_index, peer) in (started.first..).zip(&started.peers) {
+            self.set_life(&format!("n{node_index}"), *peer, Life::Alive);
+        }
+    }
+
+    /// Marks a node as stopped, and drops its state unless it is being observed.
+    fn on_node_stopped(&mut self, name: &str, peer: PeerId) {
+        self.set_life(name, peer, Life::Dead);
+        if self.observed_peer() != Some(peer) {
+            self.visited.retain(|node| node.peer != peer);
         }
     }
 
     /// Applies the demo network's report of which nodes hold the key of a query.
-    fn record_holders(&mut self, query: QueryId, holders: &[PeerId]) {
-        let query = self.state().and_then(|state| state.queries.get(query));
-        let Some((what, key)) = query.map(|query| (Holding::of(query.kind), query.key.clone())) else { return };
-        Arc::make_mut(&mut self.demo).record_holders(what, &key, holders);
+    fn record_holders(&mut self, query_id: QueryId, holders: &[PeerId]) {
+        let Some(query) = self.state().and_then(|state| state.queries.get(query_id)) else { return };
+        let holding = Holding::of(query.kind);
+        let key = query.key.clone();
+        self.demo_mut().record_holders(holding, &key, holders);
     }
 
-    fn guests(&mut self) -> &mut Guests {
-        &mut Arc::make_mut(&mut self.demo).guests
-    }
+    /// Determines what an event means for navigation and the timeline. The event must already have been applied.
+    fn milestone(&mut self, event: &Event, at: Timestamp) -> Milestone {
+        let mut milestone = Milestone::default();
+        let Some(NodeState { state, .. }) = self.visited.last() else { return milestone };
 
-    fn moment(&mut self, event: &Event, at: Timestamp) -> Milestone {
-        let mut moment = Milestone::default();
-        let Some((_, state)) = self.visited.last() else { return moment };
         match event {
-            Event::Node(NodeEvent::DialFailed { peer, .. }) => moment.loss = state.has_lost(peer, at),
-            Event::Node(NodeEvent::QueryStarted { .. }) => (moment.query, moment.round) = (true, true),
-            Event::Node(NodeEvent::Session(_)) | Event::Clock { .. } => moment.clock = state.time_of_day(at),
-            Event::Stepped { .. } | Event::Caption { .. } => moment.round = true,
-            // peers are still being asked, so the query is not over
+            Event::Node(NodeEvent::DialFailed { peer, .. }) => milestone.loss = state.has_lost(peer, at),
+            Event::Node(NodeEvent::QueryStarted { .. }) => {
+                milestone.query = true;
+                milestone.round = true;
+            }
+            Event::Node(NodeEvent::Session(_)) | Event::Clock { .. } => milestone.clock = state.time_of_day(at),
+            Event::Stepped { .. } | Event::Caption { .. } => milestone.round = true,
+            // The query is not over while unconfirmed peers are being checked.
             Event::Node(NodeEvent::QueryFinished { outcome, .. }) if !outcome.unconfirmed.is_empty() => {}
             Event::Node(NodeEvent::QueryFinished { query, .. })
             | Event::StoreChecked { query, .. }
             | Event::Copies { query, .. } => {
                 self.progress.remove(query);
                 let verdict = state.queries.get(*query).and_then(|query| query.verdict.as_ref());
-                (moment.round, moment.failure) = (true, verdict.is_some_and(|verdict| !verdict.is_ok()));
+                milestone.round = true;
+                milestone.failure = verdict.is_some_and(|verdict| !verdict.is_ok());
             }
-            Event::Node(NodeEvent::Rpc(Rpc { direction: Direction::Out, query: Some(id), .. })) => {
-                let Some(query) = state.queries.get(*id).filter(|query| query.finished.is_none()) else {
-                    return moment;
+            Event::Node(NodeEvent::Rpc(Rpc { direction: Direction::Out, query: Some(query_id), .. })) => {
+                let Some(query) = state.queries.get(*query_id).filter(|query| query.finished.is_none()) else {
+                    return milestone;
                 };
-                let now = QueryProgress::of(query, at);
-                let before = self.progress.insert(*id, now).unwrap_or_default();
-                let before = if state.paused.is_some() { QueryProgress { round: now.round, ..before } } else { before };
-                moment.round = now.is_turning_point(before); // a step is one already
-                moment.press = moment.round && state.paused.is_none() && query.is_commanded(); // no key was needed
+                let is_paused = state.paused.is_some();
+                let current = QueryProgress::new(query, at);
+                let mut previous = self.progress.insert(*query_id, current).unwrap_or_default();
+                if is_paused {
+                    // Each step is already a milestone, so a new round does not add another.
+                    previous.round = current.round;
+                }
+
+                milestone.round = current.has_advanced_since(previous);
+                // An unpaused query needed no key presses, so its stages stand in for them.
+                milestone.press = milestone.round && !is_paused && query.is_commanded();
             }
             _ => {}
         }
-        moment
+        milestone
+    }
+
+    fn any_running_query(&self, predicate: impl Fn(&Query) -> bool) -> bool {
+        self.state().is_some_and(|state| state.queries.running().any(predicate))
     }
 }
 
 impl Replayable for Past {
     fn apply(&mut self, event: Event, at: Timestamp) -> Milestone {
         match &event {
-            Event::Node(NodeEvent::Session(session)) => self.began(session),
-            Event::Looking { peer, .. } => self.look(*peer),
+            Event::Node(NodeEvent::Session(session)) => self.on_session(session),
+            Event::Looking { peer, .. } => self.select_node(*peer),
             Event::Truth { query, truth } => self.record_holders(*query, &truth.holders),
             Event::Caption { text, guess } => {
-                self.has_acted = false;
-                let demo = Arc::make_mut(&mut self.demo);
+                self.has_command_since_caption = false;
+                let demo = self.demo_mut();
                 text.clone_into(&mut demo.caption);
                 demo.has_guess = *guess;
             }
-            Event::Command { .. } => self.has_acted = true,
+            Event::Command { .. } => self.has_command_since_caption = true,
             Event::NodeStarted { name, peer } => self.set_life(name, *peer, Life::Alive),
-            Event::NetworkStarted(started) => self.start_all(started),
-            Event::NodeRoles(roles) => Arc::make_mut(&mut self.demo).set_roles(roles),
-            Event::GuestJoined { peer, address } => _ = self.guests().met(0, *peer, address.clone()),
-            Event::GuestLeft { peer, .. } => {
-                self.guests().parted(0, peer);
-                self.guests().unreached(peer);
+            Event::NodeStopped { name, peer } => self.on_node_stopped(name, *peer),
+            Event::NetworkStarted(started) => self.on_network_started(started),
+            Event::NodeRoles(roles) => self.demo_mut().set_roles(roles),
+            Event::GuestJoined { peer, address } => {
+                self.demo_mut().guests.met(0, *peer, address.clone());
             }
-            Event::NodeStopped { name, peer } => {
-                self.set_life(name, *peer, Life::Dead);
-                let here = self.visited.last().map(|(peer, _)| *peer);
-                self.visited.retain(|(visited, _)| visited != peer || here == Some(*visited));
+            Event::GuestLeft { peer, .. } => {
+                let guests = &mut self.demo_mut().guests;
+                guests.parted(0, peer);
+                guests.unreached(peer);
             }
             _ => {}
         }
-        if let Some((_, state)) = self.visited.last_mut() {
-            let state = Arc::make_mut(state);
+
+        if let Some(node) = self.visited.last_mut() {
+            let state = Arc::make_mut(&mut node.state);
             state.apply(&event, at);
             for text in self.early_warnings.drain(..) {
                 state.notices.add(What::Warned(Warning::Recorded(text)), at);
             }
         }
-        self.moment(&event, at)
+        self.milestone(&event, at)
     }
 
     fn is_before_press(&self, event: &Event) -> bool {
-        let runs = || self.state().is_some_and(|state| state.queries.running().any(Query::is_commanded));
         match event {
-            // a script pauses and resumes by itself, and makes the step that only ends a query
-            Event::Command { line, .. } => match &line[..] {
+            // A script pauses and resumes without a key press, and also makes the step that merely ends a query.
+            Event::Command { line, .. } => match line.as_str() {
                 "pause" => false,
-                "resume" => runs(),
-                "step" => !self.state().is_some_and(|state| state.queries.running().any(Query::has_stored)),
+                "resume" => self.any_running_query(Query::is_commanded),
+                "step" => !self.any_running_query(Query::has_stored),
                 _ => true,
             },
-            // after a question, the next caption comes without a command
+            // After a question, a key press shows the next caption without running a command.
             Event::Caption { text, .. } => {
-                let shown = &self.demo.caption;
-                !self.has_acted && !shown.is_empty() && place(text) != place(shown)
+                let current = &self.demo.caption;
+                !self.has_command_since_caption
+                    && !current.is_empty()
+                    && caption_number(text) != caption_number(current)
             }
             _ => false,
         }
     }
 
     fn add_notice(&mut self, text: String, at: Timestamp) {
-        match self.visited.last_mut() {
-            Some((_, state)) => _ = Arc::make_mut(state).notices.add(What::Warned(Warning::Recorded(text)), at),
-            None => self.early_warnings.push(text),
+        if let Some(node) = self.visited.last_mut() {
+            Arc::make_mut(&mut node.state).notices.add(What::Warned(Warning::Recorded(text)), at);
+        } else {
+            self.early_warnings.push(text);
         }
     }
 }
 
-/// Returns the place of a caption in its script, with which it begins.
-fn place(caption: &str) -> Option<&str> {
+/// Returns the first word of a caption, which is its position in the script.
+fn caption_number(caption: &str) -> Option<&str> {
     caption.split(' ').next()
 }
 
-/// Returns a peer ID that no node has.
-fn unused_peer_id(number: usize) -> PeerId {
+/// Returns a peer ID that no real node has.
+fn placeholder_peer_id(node_index: usize) -> PeerId {
     let mut digest = [0; 32];
-    digest[..8].copy_from_slice(&(number as u64).to_be_bytes());
-    let hash = libp2p::multihash::Multihash::wrap(0x12, &digest);
+    digest[..8].copy_from_slice(&(node_index as u64).to_be_bytes());
+    let hash = libp2p::multihash::Multihash::wrap(SHA2_256, &digest);
     hash.ok().and_then(|hash| PeerId::from_multihash(hash).ok()).unwrap_or_else(PeerId::random)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::{Cause, Key, Kind, Outcome, Phase, RpcKind};
+    use crate::dht::{Cause, Key, Kind, Outcome, Phase, RpcKind, Via};
 
-    /// Returns which of these events are turning points.
-    fn turning_points(events: Vec<Event>) -> Vec<bool> {
+    fn started_session() -> Past {
         let mut past = Past::default();
         past.apply(Event::Node(NodeEvent::Session(SessionInfo::of(PeerId::random()))), Timestamp(0));
-        events.into_iter().zip(1..).map(|(event, at)| past.apply(event, Timestamp(at)).round).collect()
+        past
+    }
+
+    /// Applies the events, and returns for each whether the player stops there when it steps by rounds.
+    fn round_milestones(events: Vec<Event>) -> Vec<bool> {
+        let mut past = started_session();
+        let mut milestones = Vec::new();
+        for (micros, event) in (1..).zip(events) {
+            milestones.push(past.apply(event, Timestamp(micros)).round);
+        }
+        milestones
     }
 
     #[test]
@@ -292,13 +359,14 @@ mod tests {
     }
 
     #[test]
-    fn what_ended_in_gap_is_not_shown_as_running() {
-        let (mut past, peer) = (Past::default(), PeerId::random());
-        let session =
-            || NodeEvent::Session(SessionInfo::of(PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash")));
-        let connected =
-            || NodeEvent::Connected { peer, direction: Direction::Out, address: "/memory/1".parse().expect("one") };
-        let found = || NodeEvent::PeerDiscovered { peer, via: crate::dht::Via::Dial, addresses: Vec::new() };
+    fn query_that_ended_in_gap_is_not_shown_as_running() {
+        let mut past = Past::default();
+        let local_peer = PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
+        let peer = PeerId::random();
+        let session = || NodeEvent::Session(SessionInfo::of(local_peer));
+        let address = "/memory/1".parse().expect("a valid address");
+        let connected = NodeEvent::Connected { peer, direction: Direction::Out, address };
+        let discovered = NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: Vec::new() };
         let query = |id| NodeEvent::QueryStarted {
             query: QueryId(id),
             kind: Kind::Get,
@@ -306,22 +374,27 @@ mod tests {
             cause: Cause::Command(1),
             known: vec![peer],
         };
-        let arrived = || NodeEvent::Requests(Box::default());
-        let before = [session(), found(), connected(), query(1), query(2)]; // a new node sends no snapshot
-        let after = [session(), arrived(), query(2)];
+        // A node that has just started sends no snapshot, but after the gap it does.
+        let before_gap = vec![session(), discovered, connected, query(1), query(2)];
+        let after_gap = vec![session(), NodeEvent::Requests(Box::default()), query(2)];
+
         let mut states = Vec::new();
-        for events in [before.to_vec(), after.to_vec()] {
+        for events in [before_gap, after_gap] {
             for event in events {
                 past.apply(Event::Node(event), Timestamp(1));
             }
             states.push(past.state().expect("a node").clone());
         }
-        let seen = |state: &State| (state.peers.connected_count(), state.queries.in_flight(), state.queries.len());
-        assert_eq!(states.iter().map(seen).collect::<Vec<_>>(), [(1, 2, 2), (0, 1, 2)]);
-        let ended = states[1].queries.get(QueryId(1)).and_then(|query| query.verdict.clone()).expect("it has ended");
-        assert!(ended.text.starts_with("finished while no events arrived"), "{}", ended.text);
-        let said: Vec<_> = states[1].notices.newest_first().map(|notice| notice.what.said()).collect();
-        assert_eq!(said, Vec::<String>::new(), "it may still run");
+
+        let counts = |state: &State| (state.peers.connected_count(), state.queries.in_flight(), state.queries.len());
+        assert_eq!(states.iter().map(counts).collect::<Vec<_>>(), [(1, 2, 2), (0, 1, 2)]);
+
+        let first_query = states[1].queries.get(QueryId(1));
+        let verdict = first_query.and_then(|query| query.verdict.clone()).expect("the query has ended");
+        assert!(verdict.text.starts_with("finished while no events arrived"), "{}", verdict.text);
+
+        let notices: Vec<_> = states[1].notices.newest_first().map(|notice| notice.what.said()).collect();
+        assert_eq!(notices, Vec::<String>::new(), "the query may still be running");
     }
 
     #[test]
@@ -339,18 +412,23 @@ mod tests {
     }
 
     #[test]
-    fn each_press_of_a_presenter_ends_before_the_next() {
-        let mut past = Past::default();
-        past.apply(Event::Node(NodeEvent::Session(SessionInfo::of(PeerId::random()))), Timestamp(0));
+    fn key_presses_of_presenter_are_detected() {
+        let mut past = started_session();
         let command = |line: &str| Event::Command { n: 1, line: line.to_owned() };
         let caption = |text: &str| Event::Caption { text: text.to_owned(), guess: false };
-        let (key, cause, known) = (Key::new("a"), Cause::Command(1), Vec::new());
+        let query_started = Event::Node(NodeEvent::QueryStarted {
+            query: QueryId(1),
+            kind: Kind::Get,
+            key: Key::new("a"),
+            cause: Cause::Command(1),
+            known: Vec::new(),
+        });
         let events = [
             (caption("1 of 3  Where?"), false),
             (command("pause"), false),
             (Event::Paused, false),
             (command("get a"), true),
-            (Event::Node(NodeEvent::QueryStarted { query: QueryId(1), kind: Kind::Get, key, cause, known }), false),
+            (query_started, false),
             (command("step"), true),
             (Event::Stepped { step: 1, asks: Vec::new() }, false),
             (command("resume"), true),
@@ -359,26 +437,38 @@ mod tests {
             (caption("3 of 3  Two."), true),
             (command("kill n1"), true),
         ];
-        for (event, begins) in events {
-            assert_eq!(past.is_before_press(&event), begins, "{event:?}");
+
+        for (event, starts_press) in events {
+            assert_eq!(past.is_before_press(&event), starts_press, "{event:?}");
             past.apply(event, Timestamp(1));
         }
     }
 
     #[test]
-    fn query_has_turning_points() {
-        let (query, key) = (QueryId(1), Key::new("a"));
-        let [near, far] = [PeerId::random(), PeerId::random()];
+    fn query_has_milestone_at_each_stage() {
+        let query = QueryId(1);
+        let key = Key::new("a");
+        let near = PeerId::random();
+        let far = PeerId::random();
         let rpc = |peer, kind, phase| {
-            let (direction, key, query) = (Direction::Out, Some(key.clone()), Some(query));
-            Event::Node(NodeEvent::Rpc(Rpc { direction, kind, phase, peer, key, query, late: false, reply: None }))
+            Event::Node(NodeEvent::Rpc(Rpc {
+                direction: Direction::Out,
+                kind,
+                phase,
+                peer,
+                key: Some(key.clone()),
+                query: Some(query),
+                late: false,
+                reply: None,
+            }))
         };
         let asked = |peer| rpc(peer, RpcKind::FindNode, Phase::Asked { after_dial: false });
         let answered = |peer| rpc(peer, RpcKind::FindNode, Phase::Answered { closer: Vec::new(), unroutable: 0 });
         let known = vec![near, far];
         let cause = Cause::Command(1);
         let outcome = Outcome::default();
-        let points = turning_points(vec![
+
+        let milestones = round_milestones(vec![
             Event::Node(NodeEvent::QueryStarted { query, kind: Kind::Closest, key: key.clone(), cause, known }),
             asked(near),
             asked(far),
@@ -387,6 +477,7 @@ mod tests {
             Event::Node(NodeEvent::QueryFinished { query, asked: 2, answered: 2, failed: 0, outcome }),
             Event::Caption { text: "The end.".to_owned(), guess: false },
         ]);
-        assert_eq!(points, [true, true, false, false, true, true, true]);
+
+        assert_eq!(milestones, [true, true, false, false, true, true, true]);
     }
 }

@@ -1,4 +1,4 @@
-//! State of a replay: position, speed and timeline.
+//! The position, speed and timeline of a replay, and the commands that change them.
 
 use std::{
     sync::Arc,
@@ -7,55 +7,59 @@ use std::{
 
 use crate::{dht::Timestamp, recording::TimelineMark};
 
+/// The state of the player, as the user interface shows it.
 #[derive(Clone, PartialEq, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each says something else")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub struct Replay {
-    /// The time that is shown.
+    /// The displayed time.
     pub now: Timestamp,
-    /// Time of the first event.
+    /// The time of the first event.
     pub begin: Timestamp,
-    /// Time of the last event, as far as it is known.
+    /// The time of the last event read so far.
     pub end: Timestamp,
-    /// Number of events before the time shown.
+    /// The number of events before the displayed time.
     pub event: u64,
-    /// Number of events in total, as far as they are known.
+    /// The number of events read so far.
     pub events: u64,
     pub playing: bool,
-    /// Whether it is a lecture that is given again, press by press.
+    /// Whether the recording is a lecture, which advances one key press at a time.
     pub is_lecture: bool,
-    /// The socket, command or file of another process, if this is a window into one.
+    /// The name of the socket, command or file that the events come from, if attached to another process.
     pub place: Option<Arc<str>>,
-    /// Whether its present is shown.
+    /// Whether the player follows the latest events of the other process.
     pub is_live: bool,
-    /// The connection to the node in another process, if there should be one.
+    /// The state of the connection, if attached through a socket or a command.
     pub link: Option<Link>,
-    /// Speed as a power of two.
+    /// The base-2 logarithm of the playback speed.
     pub speed: i32,
     /// Whether the whole recording has been read.
     pub is_whole: bool,
     pub marks: Arc<Vec<TimelineMark>>,
-    /// Microseconds per mark.
+    /// The time that each timeline mark covers, in microseconds.
     pub mark: u64,
-    /// The time of day wherever a run begins or the clock is set.
+    /// The wall-clock time at each point where a run begins or the system clock was set.
     pub clocks: Vec<(Timestamp, SystemTime)>,
 }
 
 impl Replay {
-    /// Returns the moment at a time of day; between two runs, the start of the later one. `None` if it is before all.
+    /// Converts a wall-clock time to a timestamp in the recording.
+    ///
+    /// A time between two runs maps to the start of the later run. Returns `None` for a time before the first run.
     pub fn moment_at(&self, time: SystemTime) -> Option<Timestamp> {
-        let run = self.clocks.iter().rposition(|(_, began)| *began <= time)?;
-        let (at, began) = self.clocks[run];
-        let next = self.clocks.get(run + 1).map_or(self.end, |(next, _)| *next);
-        Some(at.after(time.duration_since(began).ok()?).min(next))
+        let run_index = self.clocks.iter().rposition(|(_, started)| *started <= time)?;
+        let (run_start, started) = self.clocks[run_index];
+        let run_end = self.clocks.get(run_index + 1).map_or(self.end, |(next_start, _)| *next_start);
+        let offset = time.duration_since(started).ok()?;
+        Some(run_start.after(offset).min(run_end))
     }
 
-    /// Returns whether the present would be shown if there were a connection.
+    /// Returns whether the player follows a remote node whose connection is lost.
     pub fn has_lost_node(&self) -> bool {
         self.is_live && self.link == Some(Link::Lost)
     }
 }
 
-/// A connection to a node that takes commands.
+/// The state of the connection to a remote node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Link {
     Connected,
@@ -69,15 +73,15 @@ pub enum PlayerCommand {
     Toggle,
     /// Move by this many events; negative is back.
     Events(i64),
-    /// Go to the next round of a lookup (true), or to the previous one.
+    /// Go to the next round of a lookup (`true`), or to the previous one.
     Round(bool),
-    /// Go to the end of what the presenter's next press of a key did (true), or back by one press.
+    /// Go forward (`true`) or back by the effect of one key press of the presenter.
     Press(bool),
-    /// Go to the next query (true), or to the previous one.
+    /// Go to the next query (`true`), or to the previous one.
     Query(bool),
-    /// Double the speed (true), or halve it.
+    /// Double the speed (`true`), or halve it.
     Speed(bool),
-    /// Set the speed, a power of two.
+    /// Set the speed to 2 raised to this power.
     SpeedTo(i32),
     /// Go to a time.
     To(Duration),

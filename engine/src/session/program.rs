@@ -1,4 +1,4 @@
-//! The commands that write files, which the program handles itself.
+//! Runs the commands that write files. They involve no node.
 
 use std::{io, path::Path};
 
@@ -9,105 +9,128 @@ use crate::{
     files,
 };
 
-/// Extensions of binary formats: a text must not be saved under them.
-const NO_TEXT: [&str; 21] = [
+/// File extensions of binary formats, under which text must not be saved.
+const BINARY_EXTENSIONS: [&str; 21] = [
     "png", "jpg", "jpeg", "gif", "bmp", "webp", "avif", "heic", "tif", "tiff", "ico", "pdf", "ps", "eps", "svgz",
     "xls", "xlsx", "ods", "gz", "zst", "zip",
 ];
 
-/// The endings of screens, and what to do for slides that take no SVG.
-const SCREENS: &str = ".svg or .txt. `rsvg-convert -o x.png x.svg` or a browser converts an SVG";
+/// The formats that `export` supports, as listed in its error message.
+const EXPORT_FORMATS_HINT: &str = ".json, .csv or .dot";
+/// The formats that `screen` supports, with advice for slide programs that cannot import SVG.
+const SCREEN_FORMATS_HINT: &str = ".svg or .txt. `rsvg-convert -o x.png x.svg` or a browser converts an SVG";
 
-/// Returns the document for a file of this name, with lines of recent events if given; or why there is none.
-pub type Documents<'a> = dyn Fn(&Path, Option<&str>) -> Result<String, String> + 'a;
+/// The error message for `record off` if there is no recording.
+pub(super) const NOT_RECORDING_MESSAGE: &str = "record: not recording";
 
-/// A command that the program handles itself.
+/// Renders the document to export to a path, optionally with recent events as JSON Lines. The error is a message for
+/// the user.
+pub type DocumentRenderer<'a> = dyn Fn(&Path, Option<&str>) -> Result<String, String> + 'a;
+
+/// The ID and result of a command that involves no node.
 pub struct Given {
     pub n: u64,
-    /// The result; `None` if it follows later.
+    /// The result, or `None` if it arrives later as an event.
     pub answer: Option<Answer>,
 }
 
-/// Handles one command. `document` and `screen` return what to write. The end of a recording is awaited on another
-/// thread, so that keys still work.
+/// Runs a command that writes a file. `render_document` and `render_screen` produce the contents.
+///
+/// `record off` waits for the file on another thread, so that the user interface stays responsive.
 pub fn perform(
     commands: &mut Commands,
     line: String,
     command: SessionCommand,
-    document: &Documents,
-    screen: &dyn Fn(Drawing) -> String,
+    render_document: &DocumentRenderer,
+    render_screen: &dyn Fn(Drawing) -> String,
 ) -> Given {
-    let hub = commands.hub.clone();
-    if let (SessionCommand::Record { file, .. }, Some(remote)) = (&command, commands.remote().cloned()) {
-        return commands
-            .answer(line, || file.as_ref().map_or_else(|| remote.stop_recording(), |file| remote.record(file)).into());
+    if let SessionCommand::Record { file, .. } = &command
+        && let Some(remote) = commands.remote().cloned()
+    {
+        return commands.answer(line, || match file {
+            Some(file) => remote.start_recording(file).into(),
+            None => remote.stop_recording().into(),
+        });
     }
+
     match command {
-        SessionCommand::Record { file: None, .. } => end_recording(commands, line),
+        SessionCommand::Record { file: None, .. } => stop_recording(commands, line),
         SessionCommand::Record { file: Some(file), last } => {
-            let done = hub.record(&file, last, None); // before the answer, so that the command is in the recording
-            commands.answer(line, || done.map(|()| format!("recording to {}", file.display())).into())
+            // The recording starts first, so that it includes this command.
+            let result = commands.hub.record(&file, last, None);
+            commands.answer(line, || result.map(|()| format!("recording to {}", file.display())).into())
         }
         SessionCommand::Export { file, last } => {
-            let lines = last.map(|last| hub.lines_of_last(last));
-            let endings = ".json, .csv or .dot";
-            let document = || supported("export", &file, endings).and_then(|()| document(&file, lines.as_deref()));
-            commands.answer(line, || document().and_then(|text| written("export", &file, &text)).into())
+            let recent_events = last.map(|period| commands.hub.recent_events_as_json(period));
+            let export = || {
+                check_extension("export", &file, EXPORT_FORMATS_HINT)?;
+                let document = render_document(&file, recent_events.as_deref())?;
+                save("export", &file, &document)
+            };
+            commands.answer(line, || export().into())
         }
-        SessionCommand::Screen { file, drawing } => commands.answer(line, || {
-            supported("screen", &file, SCREENS).and_then(|()| written("screen", &file, &screen(drawing))).into()
-        }),
-        other => commands.answer(line, || Answer::failed(not_here(&other))),
+        SessionCommand::Screen { file, drawing } => {
+            let save_screen = || {
+                check_extension("screen", &file, SCREEN_FORMATS_HINT)?;
+                save("screen", &file, &render_screen(drawing))
+            };
+            commands.answer(line, || save_screen().into())
+        }
+        other => commands.answer(line, || Answer::failed(unavailable_message(&other))),
     }
 }
 
-fn end_recording(commands: &mut Commands, line: String) -> Given {
-    let n = commands.begin(line);
-    let (hub, later) = (commands.hub.clone(), commands.hub.clone());
-    let answer = match hub.stop_recording(move |done| _ = later.end(n, done.into())) {
-        Ok(()) => None,
-        Err(why) => Some(hub.end(n, Answer::failed(why))),
+fn stop_recording(commands: &mut Commands, line: String) -> Given {
+    let command_id = commands.start_local(line);
+    let hub = commands.hub.clone();
+    let on_closed = move |result: Result<String, String>| {
+        hub.finish_command(command_id, result.into());
     };
-    Given { n, answer }
+
+    let answer = match commands.hub.stop_recording(on_closed) {
+        Ok(()) => None,
+        Err(message) => Some(commands.hub.finish_command(command_id, Answer::failed(message))),
+    };
+    Given { n: command_id, answer }
 }
 
-/// Refuses extensions of binary formats, and lists the supported ones.
-fn supported(command: &str, file: &Path, endings: &str) -> Result<(), String> {
-    let is_text = file.extension().is_none_or(|ending| !NO_TEXT.iter().any(|other| ending.eq_ignore_ascii_case(other)));
-    if is_text {
-        return Ok(());
+/// Rejects a path that has the extension of a binary format.
+fn check_extension(command: &str, path: &Path, supported: &str) -> Result<(), String> {
+    let Some(extension) = path.extension() else { return Ok(()) };
+    if BINARY_EXTENSIONS.iter().any(|binary| extension.eq_ignore_ascii_case(binary)) {
+        return Err(format!(
+            "{command}: {} not saved: this format is not supported. Use a name that ends in {supported}",
+            path.display()
+        ));
     }
-    let file = file.display();
-    Err(format!("{command}: {file} not saved: this format is not supported. Use a name that ends in {endings}"))
+    Ok(())
 }
 
-fn written(command: &str, file: &Path, text: &str) -> Result<String, String> {
-    files::replace(file, text.as_bytes()).map_err(|error| not_written(command, file, &error))?;
-    Ok(format!("{command}: saved {}", file.display()))
+/// Replaces the file at `path` with `contents`, and returns the result of the command.
+fn save(command: &str, path: &Path, contents: &str) -> Result<String, String> {
+    files::replace(path, contents.as_bytes()).map_err(|error| write_error_message(command, path, &error))?;
+    Ok(format!("{command}: saved {}", path.display()))
 }
 
-/// The answer to `record off` if there is no recording.
-pub(super) const NOT_RECORDING: &str = "record: not recording";
-
-pub(super) fn already_recording(file: &Path) -> String {
-    format!("record: already recording to {}: run `record off` first", file.display())
+pub(super) fn already_recording_message(path: &Path) -> String {
+    format!("record: already recording to {}: run `record off` first", path.display())
 }
 
-pub(super) fn not_written(command: &str, file: &Path, error: &io::Error) -> String {
-    format!("{command}: cannot write {}: {}", file.display(), in_words(error))
+pub(super) fn write_error_message(command: &str, path: &Path, error: &io::Error) -> String {
+    format!("{command}: cannot write {}: {}", path.display(), in_words(error))
 }
 
-/// Returns the answer when a recording has ended. Without a number of lines, some are missing.
-pub(super) fn recorded(file: &Path, lines: Option<u64>) -> Result<String, String> {
-    let file = file.display().to_string();
-    match lines {
-        Some(lines) => {
-            Ok(format!("recorded {} to {file}", times(usize::try_from(lines).unwrap_or(usize::MAX), "line")))
-        }
-        None => Err(Warning::Incomplete { file }.to_string()),
-    }
+/// Returns the result of `record off`. `line_count` is `None` if the recording is incomplete.
+pub(super) fn recording_result(path: &Path, line_count: Option<u64>) -> Result<String, String> {
+    let file = path.display().to_string();
+    let Some(line_count) = line_count else {
+        return Err(Warning::Incomplete { file }.to_string());
+    };
+
+    let line_count = usize::try_from(line_count).unwrap_or(usize::MAX);
+    Ok(format!("recorded {} to {file}", times(line_count, "line")))
 }
 
-pub(super) fn not_here(command: &SessionCommand) -> String {
+pub(super) fn unavailable_message(command: &SessionCommand) -> String {
     format!("{command}: not available here")
 }

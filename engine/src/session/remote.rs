@@ -1,5 +1,7 @@
-//! Looks into a node that runs in another process: receives its lines through a socket or from a command, keeps them in a
-//! temporary file for the player, and sends commands.
+//! Attaches to a node that runs in another process.
+//!
+//! The node's events arrive through a socket or from a child process, and are spooled to a temporary file for the
+//! player. Commands travel the other way.
 
 mod ask;
 mod connection;
@@ -10,7 +12,7 @@ mod pass_on;
 
 use std::{
     fs::File,
-    io::Write,
+    io::{self, Write},
     path::{Path, PathBuf},
     sync::{
         Arc,
@@ -23,117 +25,123 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::program::{NOT_RECORDING, already_recording, not_written};
+use super::program::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message};
 use crate::{command::Command, recording::Unreadable};
 pub use ask::ask;
 use connection::Connection;
-use copying::Copying;
+use copying::SpoolCopier;
 use feed::Feed;
 pub use instances::other_instances;
 pub(super) use instances::other_recordings;
 pub use pass_on::pass_on;
 
-/// Time between two attempts to connect.
-const AGAIN: Duration = Duration::from_secs(1);
-/// How a command that ended is started again.
-const AGAIN_WITH: &str = "Space starts it again";
-/// How often to check whether a command may be started again.
+/// The time between two attempts to connect, or to create a spool file.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// Tells the user how to restart a child process that has exited.
+const RESTART_HINT: &str = "Space starts it again";
+/// How often to check whether the user has requested a restart.
 const RESTART_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Where the lines of a node come from.
+/// How to reach a node in another process.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Place {
     /// The socket of `kadscope serve`.
     Socket(PathBuf),
-    /// A program that prints them, and reads commands, such as `ssh`.
+    /// The command line of a program that prints the node's events and reads commands, such as `ssh`.
     Command(Vec<String>),
 }
 
 impl Place {
-    /// Returns the place as it is typed.
+    /// Returns the path or command line as the user typed it.
     pub fn name(&self) -> String {
         match self {
             Self::Socket(path) => path.display().to_string(),
-            Self::Command(words) => words.join(" "),
+            Self::Command(arguments) => arguments.join(" "),
         }
     }
 }
 
-/// Tells a window from others and from scripts, and lets the node recognize it when it connects again. It is a line of
-/// blanks, which every version of kadscope ignores.
-struct WindowId(String);
+/// Distinguishes a viewer from other viewers and from scripts, and lets the node recognize it when it reconnects.
+///
+/// The ID is a line of random spaces and tabs, because every version of kadscope ignores blank lines.
+struct ViewerId(String);
 
-impl WindowId {
-    /// Blanks in an ID.
-    const LENGTH: usize = 32;
+impl ViewerId {
+    const CHAR_COUNT: usize = 32;
 
-    fn new() -> Self {
-        Self((0..Self::LENGTH).map(|_| if fastrand::bool() { ' ' } else { '\t' }).collect())
+    fn random() -> Self {
+        Self((0..Self::CHAR_COUNT).map(|_| if fastrand::bool() { ' ' } else { '\t' }).collect())
     }
 }
 
-/// A node in another process.
+/// A handle to a node in another process.
 #[derive(Clone)]
 pub struct Remote(Arc<Shared>);
 
+/// The state that the handles share with the threads that receive events and send commands.
 struct Shared {
     place: Place,
-    id: WindowId,
-    /// The program that the node is part of, if it is not kadscope. It takes no commands.
-    program: Option<String>,
-    /// The lines so far.
-    file: Mutex<Arc<File>>,
-    /// Receives commands, while there is a connection.
-    to: Mutex<Option<Box<dyn Write + Send>>>,
+    viewer_id: ViewerId,
+    /// The program that embeds the node, if it is not kadscope. Such a program accepts no commands.
+    host_program: Option<String>,
+    /// The file with the events received so far.
+    spool_file: Mutex<Arc<File>>,
+    /// The sending half of the latest connection.
+    writer: Mutex<Option<Box<dyn Write + Send>>>,
     is_connected: AtomicBool,
-    /// Whether a command that ended may be started again.
-    may_start: AtomicBool,
-    is_over: AtomicBool,
-    typed: Sender<String>,
-    copying: Mutex<Option<Copying>>,
+    /// Whether a child process that has exited should be started again.
+    restart_requested: AtomicBool,
+    is_closed: AtomicBool,
+    commands_tx: Sender<String>,
+    recording: Mutex<Option<SpoolCopier>>,
 }
 
 impl Remote {
-    /// Connects, and returns once the first line has arrived.
+    /// Connects to the node, and returns once its first event has arrived.
     ///
     /// # Errors
-    /// Returns why there is no connection.
+    /// Returns an error if the connection cannot be established.
     pub(super) fn connect(place: Place) -> Result<Self, Unreadable> {
-        let id = WindowId::new();
-        let mut connection = Connection::open(&place, Some(&id))?;
+        let viewer_id = ViewerId::random();
+        let mut connection = Connection::open(&place, Some(&viewer_id))?;
         let mut feed = Feed::new()?;
-        feed.begin(&connection.first)?;
+        feed.on_connected(&connection.first_line)?;
+
         if let Place::Socket(path) = &place {
-            let copies = other_instances(path);
-            if !copies.is_empty() {
-                feed.tell(&format!("other copies of the program run, too: {}", instances::commands(&copies)))?;
+            let others = other_instances(path);
+            if !others.is_empty() {
+                let commands = instances::format_attach_commands(&others);
+                feed.info(&format!("other copies of the program run, too: {commands}"))?;
             }
         }
-        let (typed, lines) = channel();
-        let remote = Self(Arc::new(Shared {
+
+        let (commands_tx, commands_rx) = channel();
+        let shared = Arc::new(Shared {
             place,
-            id,
-            program: connection.program.take(),
-            file: Mutex::new(feed.file()),
-            to: Mutex::new(connection.to.take()),
+            viewer_id,
+            host_program: connection.host_program.take(),
+            spool_file: Mutex::new(feed.file()),
+            writer: Mutex::new(connection.writer.take()),
             is_connected: AtomicBool::new(true),
-            may_start: AtomicBool::default(),
-            is_over: AtomicBool::default(),
-            typed,
-            copying: Mutex::default(),
-        }));
-        let (receiving, sending) = (Arc::clone(&remote.0), Arc::clone(&remote.0));
-        thread::Builder::new().name("remote".to_owned()).spawn(move || receiving.receive(connection, feed))?;
-        thread::Builder::new().name("typed".to_owned()).spawn(move || sending.send(&lines))?;
-        Ok(remote)
+            restart_requested: AtomicBool::new(false),
+            is_closed: AtomicBool::new(false),
+            commands_tx,
+            recording: Mutex::default(),
+        });
+
+        let receiver = Arc::clone(&shared);
+        thread::Builder::new().name("remote".to_owned()).spawn(move || receiver.receive_events(connection, feed))?;
+        let sender = Arc::clone(&shared);
+        thread::Builder::new().name("typed".to_owned()).spawn(move || sender.send_commands(&commands_rx))?;
+        Ok(Self(shared))
     }
 
-    /// Returns the file with the lines so far. Another one replaces it when it is full.
-    pub(super) fn file(&self) -> Arc<File> {
-        Arc::clone(&self.0.file.lock())
+    /// Returns the file with the events received so far. A new file replaces it when it is full.
+    pub(super) fn spool_file(&self) -> Arc<File> {
+        Arc::clone(&self.0.spool_file.lock())
     }
 
-    /// Returns where the node is, as it was typed.
+    /// Returns the path or command line as the user typed it.
     pub(super) fn name(&self) -> String {
         self.0.place.name()
     }
@@ -142,126 +150,153 @@ impl Remote {
         self.0.is_connected.load(Relaxed)
     }
 
-    /// Starts a command again if it has ended. A socket is tried again anyway.
-    pub(super) fn start_again(&self) {
-        self.0.may_start.store(true, Relaxed);
+    /// Restarts the child process if it has exited. Sockets reconnect without this.
+    pub(super) fn request_restart(&self) {
+        self.0.restart_requested.store(true, Relaxed);
     }
 
-    /// Sends a command; its result is an event.
+    /// Sends a command. Its result arrives as an event.
     ///
     /// # Errors
-    /// Returns an error if there is no connection, or if the node takes no commands.
+    /// Returns a message if there is no connection, or if the node accepts no commands.
     pub(super) fn send(&self, command: &Command) -> Result<(), String> {
-        if let Some(program) = &self.0.program {
+        if let Some(program) = &self.0.host_program {
             return Err(format!(
                 "{program} takes no commands from here. Use it where it runs; this window shows what it does"
             ));
         }
-        let is_sent = self.is_connected() && self.0.typed.send(command.to_string()).is_ok();
-        if is_sent {
-            return Ok(());
+
+        let not_connected =
+            || format!("not sent: there is no connection to {}. Try again when the header says LIVE", self.name());
+        if !self.is_connected() {
+            return Err(not_connected());
         }
-        Err(format!("not sent: there is no connection to {}. Try again when the header says LIVE", self.name()))
+        self.0.commands_tx.send(command.to_string()).map_err(|_| not_connected())
     }
 
-    /// Starts to save all lines so far, and those to come. Returns the answer.
-    pub(super) fn record(&self, path: &Path) -> Result<String, String> {
-        let mut copying = self.0.copying.lock();
-        if let Some(copying) = copying.as_ref().filter(|copying| copying.is_running()) {
-            return Err(already_recording(copying.path()));
+    /// Starts to save all past and future events to a file, and returns the result of the `record` command.
+    pub(super) fn start_recording(&self, path: &Path) -> Result<String, String> {
+        let mut recording = self.0.recording.lock();
+        if let Some(copier) = &*recording
+            && copier.is_running()
+        {
+            return Err(already_recording_message(copier.path()));
         }
+
         let remote = self.clone();
-        let started = Copying::start(path, move || remote.file());
-        *copying = Some(started.map_err(|error| not_written("record", path, &error))?);
+        let copier = SpoolCopier::start(path, move || remote.spool_file())
+            .map_err(|error| write_error_message("record", path, &error))?;
+        *recording = Some(copier);
         Ok(format!("recording to {}", path.display()))
     }
 
     pub(super) fn is_recording(&self) -> bool {
-        self.0.copying.lock().as_ref().is_some_and(Copying::is_running)
+        self.0.recording.lock().as_ref().is_some_and(SpoolCopier::is_running)
     }
 
-    /// Returns why a recording has ended by itself, but only once.
+    /// Removes a recording that has stopped by itself, and returns its result.
     pub fn recording_failed(&self) -> Option<Result<String, String>> {
-        self.0.copying.lock().take_if(|copying| !copying.is_running()).map(Copying::stop)
+        self.0.recording.lock().take_if(|copier| !copier.is_running()).map(SpoolCopier::stop)
     }
 
-    /// Ends what [`record`](Self::record) began. Returns the answer.
+    /// Stops the recording, and returns the result of the `record off` command.
     pub(super) fn stop_recording(&self) -> Result<String, String> {
-        self.0.copying.lock().take().map_or_else(|| Err(NOT_RECORDING.to_owned()), Copying::stop)
+        match self.0.recording.lock().take() {
+            Some(copier) => copier.stop(),
+            None => Err(NOT_RECORDING_MESSAGE.to_owned()),
+        }
     }
 
-    /// Ends the recording and the connection. Returns why the recording is incomplete, if it is.
+    /// Closes the connection and stops the recording. Returns a message if the recording is incomplete.
     pub fn end(&self) -> Option<String> {
-        self.0.is_over.store(true, Relaxed);
-        self.0.to.lock().take();
-        let copying = self.0.copying.lock().take();
-        copying.and_then(|copying| copying.stop().err())
+        self.0.is_closed.store(true, Relaxed);
+        *self.0.writer.lock() = None;
+
+        let copier = self.0.recording.lock().take()?;
+        copier.stop().err()
     }
 }
 
 impl Shared {
-    /// Receives lines, and connects again when they end.
-    fn receive(&self, mut connection: Connection, mut feed: Feed) {
+    /// Spools events until the remote is closed, and reconnects whenever the connection ends.
+    fn receive_events(&self, mut connection: Connection, mut feed: Feed) {
         loop {
-            let copied = feed.copy(&mut connection.from);
+            let copy_result = feed.copy_from(&mut connection.reader);
             self.is_connected.store(false, Relaxed);
-            let why = connection.end();
-            let is_full = copied.is_err() || feed.is_full();
-            if is_full {
-                let Some(empty) = self.new_feed() else { return };
-                feed = empty;
+            let reason = connection.close();
+
+            let needs_new_file = copy_result.is_err() || feed.is_full();
+            if needs_new_file {
+                let Some(new_feed) = self.wait_for_new_feed() else { return };
+                feed = new_feed;
             } else {
-                let _ = feed.warn(match &self.place {
+                let warning = match &self.place {
                     Place::Socket(path) => format!("lost the connection to {}; trying again", path.display()),
-                    Place::Command(_) => format!("{} ended: {why}. {AGAIN_WITH}", self.place.name()),
-                });
+                    Place::Command(_) => format!("{} ended: {reason}. {RESTART_HINT}", self.place.name()),
+                };
+                let _ = feed.warn(warning);
             }
-            self.may_start.store(is_full, Relaxed);
-            let Some(next) = self.connect_again(&mut feed) else { return };
-            connection = next;
+
+            // A child process that was only stopped to switch files restarts without the user's request.
+            self.restart_requested.store(needs_new_file, Relaxed);
+            let Some(new_connection) = self.reconnect(&mut feed) else { return };
+            connection = new_connection;
         }
     }
 
-    /// Returns a feed with an empty file, once the temporary folder has room for one. Returns `None` at the end.
-    fn new_feed(&self) -> Option<Feed> {
-        while !self.is_over.load(Relaxed) {
+    /// Creates an empty feed as soon as the temporary directory has room. Returns `None` if the remote is closed first.
+    fn wait_for_new_feed(&self) -> Option<Feed> {
+        while !self.is_closed.load(Relaxed) {
             if let Ok(feed) = Feed::new() {
                 return Some(feed);
             }
-            thread::sleep(AGAIN);
+            thread::sleep(RETRY_INTERVAL);
         }
         None
     }
 
-    /// Connects again: to a socket as soon as possible, to a command when the user says so. Returns `None` at the end.
-    fn connect_again(&self, feed: &mut Feed) -> Option<Connection> {
-        while !self.is_over.load(Relaxed) {
-            let is_command = matches!(self.place, Place::Command(_));
-            if is_command && !self.may_start.swap(false, Relaxed) {
+    /// Reconnects to a socket as soon as possible, or restarts the child process on request.
+    ///
+    /// Returns `None` if the remote is closed first.
+    fn reconnect(&self, feed: &mut Feed) -> Option<Connection> {
+        let is_child_process = matches!(self.place, Place::Command(_));
+        while !self.is_closed.load(Relaxed) {
+            if is_child_process && !self.restart_requested.swap(false, Relaxed) {
                 thread::sleep(RESTART_CHECK_INTERVAL);
                 continue;
             }
-            match Connection::open(&self.place, Some(&self.id)) {
-                Ok(mut connection) if feed.begin(&connection.first).is_ok() => {
-                    *self.file.lock() = feed.file();
-                    *self.to.lock() = connection.to.take();
-                    self.is_connected.store(true, Relaxed);
-                    return Some(connection);
+
+            match Connection::open(&self.place, Some(&self.viewer_id)) {
+                Ok(mut connection) => {
+                    if feed.on_connected(&connection.first_line).is_ok() {
+                        *self.spool_file.lock() = feed.file();
+                        *self.writer.lock() = connection.writer.take();
+                        self.is_connected.store(true, Relaxed);
+                        return Some(connection);
+                    }
                 }
-                Err(why) if is_command => _ = feed.warn(format!("{}: {why}. {AGAIN_WITH}", self.place.name())),
-                _ => {}
+                Err(error) if is_child_process => {
+                    let _ = feed.warn(format!("{}: {error}. {RESTART_HINT}", self.place.name()));
+                }
+                Err(_) => {}
             }
-            thread::sleep(AGAIN);
+            thread::sleep(RETRY_INTERVAL);
         }
         None
     }
 
-    /// Sends typed commands.
-    fn send(&self, typed: &Receiver<String>) {
-        for line in typed {
-            if let Some(to) = self.to.lock().as_mut() {
-                let _ = writeln!(to, "{line}").and_then(|()| to.flush()); // if it fails, the lines end too
+    fn send_commands(&self, commands: &Receiver<String>) {
+        for line in commands {
+            if let Some(writer) = self.writer.lock().as_mut() {
+                // If the write fails, the event stream ends too, and the receiving thread reports that.
+                let _ = write_line(writer, &line);
             }
         }
     }
+}
+
+/// Writes a line and flushes it.
+fn write_line(writer: &mut impl Write, line: &str) -> io::Result<()> {
+    writeln!(writer, "{line}")?;
+    writer.flush()
 }

@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::{
-    Commands, Hub, INBOX, Inbox, Place, Session,
+    Commands, Hub, Inbox, PLAYER_QUEUE_CAPACITY, Place, Session,
     past::Past,
     playback::{Link, PlayerCommand, Replay},
     remote::{Remote, other_recordings},
@@ -31,24 +31,24 @@ use crate::{
     text::Lines,
 };
 
-/// Time between frames while playing.
-const FRAME: Duration = Duration::from_millis(33);
-/// How long events may be applied before keys are checked again.
-const BUSY: Duration = Duration::from_millis(20);
-/// Time between frames while not playing, to show how far the recording has been read.
-const READING: Duration = Duration::from_millis(100);
+/// The time between frames while playing.
+const FRAME_INTERVAL: Duration = Duration::from_millis(33);
+/// The time between frames while paused. These frames show how much of the recording has been read.
+const PAUSED_FRAME_INTERVAL: Duration = Duration::from_millis(100);
+/// How long the player may apply events before it checks for commands again.
+const FRAME_BUDGET: Duration = Duration::from_millis(20);
+/// The number of events that are applied between two checks of [`FRAME_BUDGET`].
+const EVENTS_PER_BATCH: usize = 64;
 /// How often to check whether a followed file was replaced.
 const REPLACEMENT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
-/// A node that starts a demo network of thousands reports what it knows by then.
-const FIRST_PICTURE: Timestamp = Timestamp(30_000_000);
-/// Lines to look at for a command: the others of a script are comments.
-const MAX_SCRIPT: usize = 100;
-/// Events applied between two looks at the clock.
-const SOME: usize = 64;
+/// The time by which a node has reported its initial state, even if it first starts thousands of demo nodes.
+const INITIAL_STATE_DEADLINE: Timestamp = Timestamp(30_000_000);
+/// How many lines to search for a command when checking whether a file is a script. A script may begin with comments.
+const MAX_SCRIPT_PROBE_LINES: usize = 100;
 
-/// Where new lines come from, while a recording grows.
-enum Followed {
-    /// Another process writes them to this file.
+/// The source of new events for a recording that is still growing.
+enum LiveSource {
+    /// A file that another process is writing.
     File(PathBuf),
     Remote(Remote),
 }
@@ -57,348 +57,482 @@ enum Followed {
 pub struct Replayed {
     /// Stands in for the session of a live network.
     pub session: Session,
-    /// The playback position.
+    /// The state of the player.
     pub replay: watch::Receiver<Replay>,
 }
 
-/// Opens a recording, and starts to play it. With `presents`, that of a lecture waits for a key. `on_unpacked` is called
-/// with the number of bytes unpacked so far.
+/// Opens a recording and starts to play it.
+///
+/// If `present_lecture` is set and the recording is a lecture, playback waits for a key press. While a compressed file
+/// is being unpacked, `on_progress` receives the number of bytes unpacked so far.
 ///
 /// # Errors
-/// Returns why it cannot be played.
-pub fn replay(path: &Path, presents: bool, on_unpacked: &dyn Fn(u64)) -> Result<Replayed, Unreadable> {
-    start(open(path, on_unpacked)?, None, presents)
+/// Returns an error if the file cannot be read or is not a recording.
+pub fn replay(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> Result<Replayed, Unreadable> {
+    let mut player = open_recording(path, on_progress)?;
+    seek_to_initial_state(&mut player)?;
+    let is_lecture = present_lecture && seek_to_lecture_start(&mut player);
+    spawn_player(player, None, is_lecture)
 }
 
-/// Calls `stop` at each place where a presenter stops in a recording, until it returns false.
+/// Calls `visit` at each point where a presenter would stop in a recording, until it returns `false`.
 ///
 /// # Errors
-/// Returns why it cannot be played.
-pub fn each_stop(path: &Path, mut stop: impl FnMut(&State, &DemoNetwork, Timestamp) -> bool) -> Result<(), Unreadable> {
-    let mut player = open(path, &|_| ())?;
-    let is_lecture = to_beginning(&mut player, false, true)?;
-    while player.past().state().is_some_and(|state| stop(state, player.past().demo(), player.place().1))
-        && player.next_at().is_some()
-    {
-        player.forward_to(|moment| if is_lecture { moment.press } else { moment.round });
+/// Returns an error if the file cannot be read or is not a recording.
+pub fn each_stop(
+    path: &Path,
+    mut visit: impl FnMut(&State, &DemoNetwork, Timestamp) -> bool,
+) -> Result<(), Unreadable> {
+    let mut player = open_recording(path, &|_| ())?;
+    seek_to_initial_state(&mut player)?;
+    let is_lecture = seek_to_lecture_start(&mut player);
+
+    while let Some(state) = player.past().state() {
+        let should_continue = visit(state, player.past().demo(), event_time(&player));
+        if !should_continue || player.next_at().is_none() {
+            break;
+        }
+        player.forward_to(|milestone| if is_lecture { milestone.press } else { milestone.round });
     }
     Ok(())
 }
 
-fn open(path: &Path, on_unpacked: &dyn Fn(u64)) -> Result<Player<Past>, Unreadable> {
-    match Player::open_with_progress(path, Past::default(), on_unpacked) {
+/// Follows a recording that another process is writing. Its earlier events can be played too.
+///
+/// # Errors
+/// Returns an error if the file cannot be read or is not a recording.
+pub fn attach(path: &Path) -> Result<Replayed, Unreadable> {
+    let player = Player::follow(path, Past::default())?;
+    follow(player, LiveSource::File(path.to_owned()))
+}
+
+/// Attaches to a node that runs in another process and accepts commands.
+///
+/// # Errors
+/// Returns an error if the connection cannot be established.
+pub fn look_into(place: Place) -> Result<Replayed, Unreadable> {
+    let remote = Remote::connect(place)?;
+    let player = open_remote(&remote)?;
+    follow(player, LiveSource::Remote(remote))
+}
+
+fn follow(mut player: Player<Past>, source: LiveSource) -> Result<Replayed, Unreadable> {
+    seek_to_first_event(&mut player)?;
+    spawn_player(player, Some(source), false)
+}
+
+fn open_recording(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Player<Past>, Unreadable> {
+    match Player::open_with_progress(path, Past::default(), on_progress) {
         Err(Unreadable::Other(_)) if is_script(path) => Err(Unreadable::Script),
-        player => player,
+        result => result,
     }
+}
+
+fn open_remote(remote: &Remote) -> Result<Player<Past>, Unreadable> {
+    Player::follow_file(remote.spool_file(), Duration::ZERO, Past::default())
 }
 
 /// Returns whether one of the first lines of a file is a command.
 fn is_script(path: &Path) -> bool {
+    // Reading from a pipe could block.
     if !path.is_file() {
-        return false; // a pipe would be waited for
+        return false;
     }
-    let mut lines = Lines::open(path).into_iter().flatten().map_while(Result::ok).take(MAX_SCRIPT);
-    lines.any(|(_, line)| parse(&line, &|_| NameMatch::None).is_ok())
+    let Ok(lines) = Lines::open(path) else { return false };
+    lines.map_while(Result::ok).take(MAX_SCRIPT_PROBE_LINES).any(|(_, line)| parse(&line, &|_| NameMatch::None).is_ok())
 }
 
-/// Follows a recording that another process writes, from now on. The past can be played too.
-///
-/// # Errors
-/// Returns why it cannot be followed.
-pub fn attach(path: &Path) -> Result<Replayed, Unreadable> {
-    start(Player::follow(path, Past::default())?, Some(Followed::File(path.to_owned())), false)
+/// Returns the number of events that the player has applied.
+fn events_applied(player: &Player<Past>) -> u64 {
+    let (count, _) = player.place();
+    count
 }
 
-/// Looks into a node that runs in another process, and takes commands.
-///
-/// # Errors
-/// Returns why there is no connection.
-pub fn look_into(place: Place) -> Result<Replayed, Unreadable> {
-    let remote = Remote::connect(place)?;
-    start(Player::follow_file(remote.file(), Duration::ZERO, Past::default())?, Some(Followed::Remote(remote)), false)
+/// Returns the time of the last event that the player has applied.
+fn event_time(player: &Player<Past>) -> Timestamp {
+    let (_, time) = player.place();
+    time
 }
 
-/// Goes to what is shown first. Returns whether it is a lecture that is presented.
-fn to_beginning(player: &mut Player<Past>, is_growing: bool, presents: bool) -> Result<bool, Unreadable> {
-    player.to_event(1); // the first line identifies the node
+/// Applies the first event, which must identify the node.
+fn seek_to_first_event(player: &mut Player<Past>) -> Result<(), Unreadable> {
+    player.to_event(1);
     if player.past().state().is_none() {
         return Err(Unreadable::NoNode);
     }
-    if !is_growing {
-        to_first_picture(player);
-    }
-    let (first_event, _) = player.place();
-    if presents {
-        player.forward_to(|moment| moment.press); // the next press does what the first one did in the lecture
-    }
-    let is_lecture = presents && !player.past().demo().caption.is_empty();
-    if presents && !is_lecture {
-        player.to_event(first_event);
-    }
-    Ok(is_lecture)
+    Ok(())
 }
 
-fn start(mut player: Player<Past>, follows: Option<Followed>, presents: bool) -> Result<Replayed, Unreadable> {
-    let is_lecture = to_beginning(&mut player, follows.is_some(), presents)?;
-    let (shown, shown_demo) = (Some(player.place().0), Arc::clone(player.past().shared_demo()));
-    let now = Arc::new(AtomicU64::new(player.place().1.0));
-    let shown_time = Arc::clone(&now);
-    let (state, first) = watch::channel(player.past().shared_state().ok_or(Unreadable::NoNode)?);
-    let (selected, observed) = watch::channel(first);
-    let (demo, demo_observed) = watch::channel(player.past().demo().clone());
-    let (orders, inbox) = mpsc::channel(INBOX);
-    let hub = Hub::new(Arc::new(move || Timestamp(shown_time.load(Relaxed))), demo_observed.clone());
-    let (place, remote) = match &follows {
-        Some(Followed::File(path)) => (Some(place(path).into()), None),
-        Some(Followed::Remote(remote)) => (Some(remote.name().into()), Some(remote.clone())),
-        None => (None, None),
-    };
-    let playback = Replay { playing: !is_lecture, is_live: follows.is_some(), is_lecture, place, ..Replay::default() };
-    let (published, replay) = watch::channel(Replay::default());
-    let mut player_task = ReplayTask {
-        player,
-        state,
-        demo,
-        playback,
-        published,
-        now,
-        follows,
-        since: Instant::now(),
-        looked: Instant::now(),
-        shown,
-        shown_demo,
-    };
-    player_task.show();
-    // On a separate thread, because the player waits for files.
-    let task = spawn_blocking(move || {
-        Handle::current().block_on(player_task.run(inbox));
-        drop(selected);
-        Ok(())
-    });
-    let commands = Commands::new(Inbox::Replay(orders, remote), hub);
-    Ok(Replayed { session: Session { task, observed, demo: demo_observed, commands }, replay })
-}
+/// Seeks to where the node has reported its initial state, because the screen is empty until then.
+///
+/// Stays at the first event if that does not happen near the start of the recording.
+fn seek_to_initial_state(player: &mut Player<Past>) -> Result<(), Unreadable> {
+    seek_to_first_event(player)?;
 
-/// Returns the name of a followed file, and of those to which further copies of the program record.
-fn place(path: &Path) -> String {
-    let others = other_recordings(path);
-    let others: Vec<_> = others.iter().filter_map(|other| other.file_name()?.to_str()).collect();
-    let name = path.display();
-    if others.is_empty() { name.to_string() } else { format!("{name} (other copies: {})", others.join(", ")) }
-}
-
-/// Follows the file that has replaced the one of this player. If it continues the same session, what is known stays.
-fn follow_next(player: &mut Player<Past>, path: &Path) -> Result<Player<Past>, Unreadable> {
-    let mut next = Player::follow(path, Past::default())?;
-    next.to_event(1);
-    player.look_again();
-    while player.step() {}
-    let session =
-        |player: &Player<Past>| player.past().state().map(|state| (state.session.peer, state.session.started));
-    let continues = session(&next) == session(player) && next.place().1 >= player.place().1;
-    if continues { Player::follow(path, player.past().clone()) } else { Ok(next) }
-}
-
-/// Goes on until the node has reported what it knows, since there is nothing to see before. Stays at the start if a
-/// recording has no such state near it.
-fn to_first_picture(player: &mut Player<Past>) {
-    while player.next_at().is_some_and(|at| at < FIRST_PICTURE) {
+    let has_content = |state: &State| (state.has_arrived && state.program.has_table) || !state.queries.is_empty();
+    while player.next_at().is_some_and(|time| time < INITIAL_STATE_DEADLINE) {
         player.step();
-        let is_full = |state: &State| state.has_arrived && state.program.has_table || !state.queries.is_empty();
-        if player.past().state().is_some_and(is_full) {
-            return;
+        if player.past().state().is_some_and(has_content) {
+            return Ok(());
         }
     }
     player.to_event(1);
+    Ok(())
 }
 
-/// Plays the recording, and publishes states and position.
+/// Seeks to just before the presenter's first key press, so that the next press repeats it.
+///
+/// Returns `false` and restores the position if the recording is not a lecture.
+fn seek_to_lecture_start(player: &mut Player<Past>) -> bool {
+    let start = events_applied(player);
+    player.forward_to(|milestone| milestone.press);
+
+    let is_lecture = !player.past().demo().caption.is_empty();
+    if !is_lecture {
+        player.to_event(start);
+    }
+    is_lecture
+}
+
+/// Spawns the task that plays the recording from the player's current position.
+fn spawn_player(player: Player<Past>, source: Option<LiveSource>, is_lecture: bool) -> Result<Replayed, Unreadable> {
+    let state = player.past().shared_state().ok_or(Unreadable::NoNode)?;
+    let (state_tx, state_rx) = watch::channel(state);
+    let (selected_tx, observed) = watch::channel(state_rx);
+    let (demo_tx, demo) = watch::channel(player.past().demo().clone());
+    let (playback_tx, playback_rx) = watch::channel(Replay::default());
+    let (commands_tx, commands_rx) = mpsc::channel(PLAYER_QUEUE_CAPACITY);
+
+    let clock = DisplayClock::new(event_time(&player));
+    let hub_clock = clock.clone();
+    let hub = Hub::new(Arc::new(move || hub_clock.get()), demo.clone());
+
+    let (place, remote) = match &source {
+        Some(LiveSource::File(path)) => (Some(describe_followed_file(path).into()), None),
+        Some(LiveSource::Remote(remote)) => (Some(remote.name().into()), Some(remote.clone())),
+        None => (None, None),
+    };
+    let playback = Replay { playing: !is_lecture, is_live: source.is_some(), is_lecture, place, ..Replay::default() };
+
+    let mut replay_task = ReplayTask {
+        published_event: Some(events_applied(&player)),
+        published_demo: Arc::clone(player.past().shared_demo()),
+        player,
+        state_tx,
+        demo_tx,
+        playback,
+        playback_tx,
+        clock,
+        source,
+        last_advance: Instant::now(),
+        last_replacement_check: Instant::now(),
+    };
+    replay_task.publish();
+
+    // The player blocks on file reads, so it needs its own thread.
+    let task = spawn_blocking(move || {
+        Handle::current().block_on(replay_task.run(commands_rx));
+        drop(selected_tx);
+        Ok(())
+    });
+
+    let commands = Commands::new(Inbox::Replay(commands_tx, remote), hub);
+    Ok(Replayed { session: Session { task, observed, demo, commands }, replay: playback_rx })
+}
+
+/// Returns the name of a followed file, along with the files that other instances of the program record to.
+fn describe_followed_file(path: &Path) -> String {
+    let others = other_recordings(path);
+    let other_names: Vec<_> = others.iter().filter_map(|other| other.file_name()?.to_str()).collect();
+    let name = path.display();
+    if other_names.is_empty() { name.to_string() } else { format!("{name} (other copies: {})", other_names.join(", ")) }
+}
+
+/// Opens the file that has replaced the one that `current` follows.
+///
+/// If the new file continues the same session, the state carries over.
+fn follow_replacement(current: &mut Player<Past>, path: &Path) -> Result<Player<Past>, Unreadable> {
+    let mut replacement = Player::follow(path, Past::default())?;
+    replacement.to_event(1);
+
+    // Apply what is left of the old file.
+    current.look_again();
+    while current.step() {}
+
+    let session_id =
+        |player: &Player<Past>| player.past().state().map(|state| (state.session.peer, state.session.started));
+    let is_continuation =
+        session_id(&replacement) == session_id(current) && event_time(&replacement) >= event_time(current);
+    if is_continuation { Player::follow(path, current.past().clone()) } else { Ok(replacement) }
+}
+
+/// The displayed time, which the replay task sets and the hub reads.
+#[derive(Clone)]
+struct DisplayClock {
+    micros: Arc<AtomicU64>,
+}
+
+impl DisplayClock {
+    fn new(time: Timestamp) -> Self {
+        Self { micros: Arc::new(AtomicU64::new(time.0)) }
+    }
+
+    fn get(&self) -> Timestamp {
+        Timestamp(self.micros.load(Relaxed))
+    }
+
+    fn set(&self, time: Timestamp) {
+        self.micros.store(time.0, Relaxed);
+    }
+}
+
+/// Plays a recording, and publishes the states and the position.
 struct ReplayTask {
     player: Player<Past>,
-    state: watch::Sender<Arc<State>>,
-    demo: watch::Sender<DemoNetwork>,
-    /// What is published next.
+    state_tx: watch::Sender<Arc<State>>,
+    demo_tx: watch::Sender<DemoNetwork>,
+    /// The playback state to publish next.
     playback: Replay,
-    published: watch::Sender<Replay>,
-    /// The displayed time, in microseconds.
-    now: Arc<AtomicU64>,
-    follows: Option<Followed>,
-    /// When it was last checked whether the file was replaced.
-    looked: Instant,
-    /// When playback last advanced.
-    since: Instant,
-    /// The number of the displayed event.
-    shown: Option<u64>,
-    /// The displayed demo network. It rarely changes, and has thousands of nodes.
-    shown_demo: Arc<DemoNetwork>,
+    playback_tx: watch::Sender<Replay>,
+    clock: DisplayClock,
+    source: Option<LiveSource>,
+    last_advance: Instant,
+    last_replacement_check: Instant,
+    /// The number of events in the published state, or `None` if that state is outdated.
+    published_event: Option<u64>,
+    /// The published demo network. It has thousands of nodes and rarely changes, so it is only copied when it does.
+    published_demo: Arc<DemoNetwork>,
 }
 
 impl ReplayTask {
-    async fn run(mut self, mut orders: mpsc::Receiver<PlayerCommand>) {
+    async fn run(mut self, mut commands: mpsc::Receiver<PlayerCommand>) {
         loop {
-            self.show();
-            let rest = if self.playback.playing { FRAME } else { READING };
-            let is_reading = self.follows.is_some() || !self.playback.is_whole;
+            self.publish();
+
+            let interval = if self.playback.playing { FRAME_INTERVAL } else { PAUSED_FRAME_INTERVAL };
+            let is_reading = self.source.is_some() || !self.playback.is_whole;
             select! {
-                order = orders.recv() => match order {
-                    Some(order) => self.perform(order),
+                command = commands.recv() => match command {
+                    Some(command) => self.on_command(command),
                     None => return,
                 },
-                () = sleep(rest), if self.playback.playing || is_reading => self.advance(),
+                () = sleep(interval), if self.playback.playing || is_reading => self.advance(),
             }
         }
     }
 
-    fn perform(&mut self, order: PlayerCommand) {
-        let here = self.player.place().0;
-        if let (Some(Followed::Remote(remote)), PlayerCommand::Toggle, true) =
-            (&self.follows, order, self.playback.is_live)
+    fn on_command(&mut self, command: PlayerCommand) {
+        // While a live view is disconnected, the play key restarts the command that provided the connection.
+        if command == PlayerCommand::Toggle
+            && self.playback.is_live
+            && let Some(LiveSource::Remote(remote)) = &self.source
             && !remote.is_connected()
         {
-            return remote.start_again();
+            remote.request_restart();
+            return;
         }
-        let Replay { speed, is_live: was_live, .. } = self.playback;
-        self.playback.is_live = self.follows.is_some() && order == PlayerCommand::End;
-        match order {
-            PlayerCommand::Toggle
-                if !self.playback.playing && self.player.next_at().is_none() && self.follows.is_none() =>
-            {
-                self.player.to_event(1); // play again from the start
-                self.playback.playing = true;
-            }
-            PlayerCommand::Toggle => self.playback.playing = !self.playback.playing,
-            PlayerCommand::Speed(_) | PlayerCommand::SpeedTo(_) => {
-                let speed = match order {
-                    PlayerCommand::SpeedTo(power) => power,
-                    PlayerCommand::Speed(true) => speed + 1, // twice as fast
-                    _ => speed - 1,
-                };
-                self.playback.speed = speed.clamp(*SPEEDS.start(), *SPEEDS.end());
-                self.playback.is_live = was_live;
+
+        let previous_position = events_applied(&self.player);
+        match command {
+            // Changing the speed affects neither the position nor the live view.
+            PlayerCommand::Speed(faster) => {
+                self.set_speed(self.playback.speed + if faster { 1 } else { -1 });
                 return;
             }
-            PlayerCommand::Events(by) => {
-                self.playback.playing = false;
-                self.player.to_event(here.saturating_add_signed(by).max(1));
+            PlayerCommand::SpeedTo(exponent) => {
+                self.set_speed(exponent);
+                return;
             }
-            PlayerCommand::Round(on) => self.go_to(on, |moment| moment.round),
-            PlayerCommand::Press(on) => self.go_to(on, |moment| moment.press),
-            PlayerCommand::Query(on) => self.go_to(on, |moment| moment.query),
-            PlayerCommand::To(time) => self.jump(Timestamp::from(time)),
-            PlayerCommand::Part(part) => {
+            PlayerCommand::Toggle => self.toggle_playing(),
+            PlayerCommand::Events(offset) => {
+                self.playback.playing = false;
+                self.player.to_event(previous_position.saturating_add_signed(offset).max(1));
+            }
+            PlayerCommand::Round(forward) => self.seek_to_milestone(forward, |milestone| milestone.round),
+            PlayerCommand::Press(forward) => self.seek_to_milestone(forward, |milestone| milestone.press),
+            PlayerCommand::Query(forward) => self.seek_to_milestone(forward, |milestone| milestone.query),
+            PlayerCommand::To(time) => self.seek_to_time(Timestamp::from(time)),
+            PlayerCommand::Part(percent) => {
                 let end = self.player.end();
                 let begin = self.player.overview().begin;
-                self.jump(begin.after(end.since(begin) * u32::from(part) / 100));
+                self.seek_to_time(begin.after(end.since(begin) * u32::from(percent) / 100));
             }
             PlayerCommand::Start => self.player.to_event(1),
             PlayerCommand::End => self.player.to_end(),
         }
-        self.since = Instant::now();
-        let stays = matches!(order, PlayerCommand::Toggle) && self.player.place().0 == here;
-        if !stays && !matches!(order, PlayerCommand::To(_) | PlayerCommand::Part(_)) {
-            self.now.store(self.player.place().1.0, Relaxed);
+        self.playback.is_live = self.source.is_some() && command == PlayerCommand::End;
+        self.last_advance = Instant::now();
+
+        // The displayed time may lie between two events after a pause or a seek by time.
+        let snaps_to_event = match command {
+            PlayerCommand::Toggle => events_applied(&self.player) != previous_position,
+            PlayerCommand::To(_) | PlayerCommand::Part(_) => false,
+            _ => true,
+        };
+        if snaps_to_event {
+            self.clock.set(event_time(&self.player));
         }
     }
 
-    fn go_to(&mut self, on: bool, wanted: impl Fn(Milestone) -> bool) {
-        self.playback.playing = false;
-        if on {
-            self.player.forward_to(wanted);
-        } else {
-            self.player.back_to(wanted);
-        }
+    fn set_speed(&mut self, exponent: i32) {
+        self.playback.speed = exponent.clamp(*SPEEDS.start(), *SPEEDS.end());
     }
 
-    fn jump(&mut self, to: Timestamp) {
-        self.player.to_time(to);
-        if self.player.place().0 == 0 {
+    /// Plays or pauses. At the end of a finished recording, playback restarts from the beginning.
+    fn toggle_playing(&mut self) {
+        if !self.playback.playing && self.player.next_at().is_none() && self.source.is_none() {
             self.player.to_event(1);
         }
-        self.now.store(to.max(self.player.place().1).min(self.player.overview().end).0, Relaxed);
+        self.playback.playing = !self.playback.playing;
+    }
+
+    fn seek_to_milestone(&mut self, forward: bool, predicate: impl Fn(Milestone) -> bool) {
+        self.playback.playing = false;
+        if forward {
+            self.player.forward_to(predicate);
+        } else {
+            self.player.back_to(predicate);
+        }
+    }
+
+    fn seek_to_time(&mut self, time: Timestamp) {
+        self.player.to_time(time);
+        if events_applied(&self.player) == 0 {
+            self.player.to_event(1);
+        }
+        self.clock.set(time.max(event_time(&self.player)).min(self.player.overview().end));
     }
 
     /// Advances the displayed time, and applies the events up to it.
     fn advance(&mut self) {
-        let passed = self.since.elapsed();
-        self.since = Instant::now();
+        let elapsed = self.last_advance.elapsed();
+        self.last_advance = Instant::now();
+
         if let Some(present) = self.player.now() {
             self.player.look_again();
-            self.look_for_replacement();
+            self.reopen_if_replaced();
             if self.playback.is_live {
-                while self.player.next_at().is_some() && self.since.elapsed() < BUSY {
-                    self.player.step();
-                }
-                self.playback.playing = true;
-                return self.now.store(present.0, Relaxed);
+                self.catch_up(present);
+                return;
             }
         }
-        if !self.playback.playing {
-            return;
+        if self.playback.playing {
+            self.play_for(elapsed);
         }
-        let micros = passed.as_secs_f64() * 1e6 * 2_f64.powi(self.playback.speed);
-        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "at most hours in microseconds")]
-        let now = Timestamp(self.now.load(Relaxed).saturating_add(micros as u64));
-        while self.player.next_at().is_some_and(|next| next <= now) && self.since.elapsed() < BUSY {
-            for _ in 0..SOME {
-                if self.player.next_at().is_none_or(|next| next > now) {
+    }
+
+    /// Applies as many of the available events as fit into this frame, and displays the present.
+    fn catch_up(&mut self, present: Timestamp) {
+        while self.player.next_at().is_some() && self.has_time_left() {
+            self.player.step();
+        }
+        self.playback.playing = true;
+        self.clock.set(present);
+    }
+
+    /// Plays the part of the recording that takes `elapsed` at the current speed.
+    fn play_for(&mut self, elapsed: Duration) {
+        let micros = elapsed.as_secs_f64() * 1e6 * 2_f64.powi(self.playback.speed);
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a frame covers hours at most")]
+        let target = Timestamp(self.clock.get().0.saturating_add(micros as u64));
+
+        while self.has_event_until(target) && self.has_time_left() {
+            for _ in 0..EVENTS_PER_BATCH {
+                if !self.has_event_until(target) {
                     break;
                 }
                 self.player.step();
             }
         }
-        let (at, next) = (self.player.place().1, self.player.next_at());
-        self.playback.is_live = next.is_none() && self.follows.is_some();
-        self.playback.playing = next.is_some() || self.playback.is_live;
-        let shown = if next.is_none_or(|next| next <= now) { at } else { now }; // too much at once: time waits
-        self.now.store(shown.0, Relaxed);
+
+        let next_event_time = self.player.next_at();
+        self.playback.is_live = next_event_time.is_none() && self.source.is_some();
+        self.playback.playing = next_event_time.is_some() || self.playback.is_live;
+
+        // The clock stops at the last applied event if the recording has ended, or if not all events fit into the
+        // frame.
+        let reached_target = next_event_time.is_some_and(|time| time > target);
+        self.clock.set(if reached_target { target } else { event_time(&self.player) });
     }
 
-    /// Opens the file again if it was replaced or emptied.
-    fn look_for_replacement(&mut self) {
-        if self.looked.elapsed() < REPLACEMENT_CHECK_INTERVAL {
+    fn has_event_until(&mut self, time: Timestamp) -> bool {
+        self.player.next_at().is_some_and(|next| next <= time)
+    }
+
+    fn has_time_left(&self) -> bool {
+        self.last_advance.elapsed() < FRAME_BUDGET
+    }
+
+    /// Reopens the followed file if it was replaced or truncated.
+    fn reopen_if_replaced(&mut self) {
+        if self.last_replacement_check.elapsed() < REPLACEMENT_CHECK_INTERVAL {
             return;
         }
-        self.looked = Instant::now();
-        let next = match &self.follows {
-            Some(Followed::File(path)) if self.player.is_replaced_by(path) => follow_next(&mut self.player, path),
-            Some(Followed::Remote(remote)) if !self.player.follows(&remote.file()) => {
-                Player::follow_file(remote.file(), Duration::ZERO, Past::default())
+        self.last_replacement_check = Instant::now();
+
+        let reopened = match &self.source {
+            Some(LiveSource::File(path)) if self.player.is_replaced_by(path) => {
+                follow_replacement(&mut self.player, path)
             }
+            Some(LiveSource::Remote(remote)) if !self.player.follows(&remote.spool_file()) => open_remote(remote),
             _ => return,
         };
-        if let Ok(player) = next {
+        if let Ok(player) = reopened {
             self.player = player;
-            (self.playback.is_live, self.shown) = (true, None);
+            self.playback.is_live = true;
+            self.published_event = None;
         }
     }
 
-    fn show(&mut self) {
-        let (event, _) = self.player.place();
-        if self.shown != Some(event) {
-            self.shown = Some(event);
-            let past = self.player.past();
-            if let Some(state) = past.shared_state() {
-                self.state.send_replace(state);
-            }
-            if !Arc::ptr_eq(&self.shown_demo, past.shared_demo()) {
-                self.shown_demo = Arc::clone(past.shared_demo());
-                self.demo.send_replace(past.demo().clone());
+    /// Publishes whatever has changed since the last call.
+    fn publish(&mut self) {
+        let position = events_applied(&self.player);
+        if self.published_event != Some(position) {
+            self.published_event = Some(position);
+            self.publish_states();
+        }
+
+        self.update_playback(position);
+        if *self.playback_tx.borrow() != self.playback {
+            self.playback_tx.send_replace(self.playback.clone());
+        }
+    }
+
+    fn publish_states(&mut self) {
+        let past = self.player.past();
+        if let Some(state) = past.shared_state() {
+            self.state_tx.send_replace(state);
+        }
+        if !Arc::ptr_eq(&self.published_demo, past.shared_demo()) {
+            self.published_demo = Arc::clone(past.shared_demo());
+            self.demo_tx.send_replace(past.demo().clone());
+        }
+    }
+
+    fn update_playback(&mut self, position: u64) {
+        let overview = self.player.overview();
+        let mut now = self.clock.get();
+        let mut end = self.player.now().unwrap_or(overview.end);
+
+        // The present advances even while nothing happens. Rounding it down to seconds avoids needless redraws.
+        if self.source.is_some() {
+            end = end.before(end.subsecond());
+            if self.playback.is_live {
+                now = now.before(now.subsecond());
             }
         }
-        let overview = self.player.overview();
-        let (now, end) = (Timestamp(self.now.load(Relaxed)), self.player.now().unwrap_or(overview.end));
-        // the present goes on even if nothing happens: seconds are enough, and need no further frames
-        let shown = |at: Timestamp| if self.follows.is_some() { at.before(at.subsecond()) } else { at };
+
+        let link = match &self.source {
+            Some(LiveSource::Remote(remote)) if remote.is_connected() => Some(Link::Connected),
+            Some(LiveSource::Remote(_)) => Some(Link::Lost),
+            Some(LiveSource::File(_)) | None => None,
+        };
         self.playback = Replay {
-            now: if self.playback.is_live { shown(now) } else { now },
+            now,
             begin: overview.begin,
-            end: shown(end),
-            link: match &self.follows {
-                Some(Followed::Remote(remote)) if remote.is_connected() => Some(Link::Connected),
-                Some(Followed::Remote(_)) => Some(Link::Lost),
-                _ => None,
-            },
-            event,
+            end,
+            link,
+            event: position,
             events: overview.events,
             is_whole: overview.is_whole,
             marks: Arc::new(overview.marks),
@@ -406,8 +540,5 @@ impl ReplayTask {
             clocks: overview.clocks,
             ..std::mem::take(&mut self.playback)
         };
-        if *self.published.borrow() != self.playback {
-            self.published.send_replace(self.playback.clone());
-        }
     }
 }

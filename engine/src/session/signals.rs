@@ -1,9 +1,10 @@
-//! The signals that end the program.
+//! Handles the signals that terminate the program.
 
 use std::io;
 #[cfg(unix)]
 use std::process::{Command, Stdio};
 
+/// A termination signal, with its display name and its Unix signal number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Signal {
     pub name: &'static str,
@@ -15,31 +16,39 @@ impl Signal {
     pub const HANGUP: Self = Self { name: "SIGHUP", number: 1 };
 }
 
-/// Completes on a signal that ends the program. SIGHUP stays ignored if it was ignored at the start, as `nohup`
-/// requests. The other signals are always handled, because shells ignore some of them in background jobs of a script.
+/// Returns a future that completes on a termination signal.
+///
+/// SIGHUP stays ignored if it was ignored at startup, as `nohup` requests. The other signals are always handled,
+/// because shells ignore some of them in the background jobs of a script.
 ///
 /// # Errors
 /// Returns an error if a signal handler cannot be installed.
 #[cfg(unix)]
 pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
-    stopped_with(if is_hangup_ignored() { Hangups::none() } else { Hangups::new()? })
+    let hangups = if is_hangup_ignored() { Hangups::never() } else { Hangups::new()? };
+    termination_signal(hangups)
 }
 
-/// Completes on a signal that ends a node without a screen, and returns its other hangups. If it has no terminal that
-/// could be closed, or was started with `nohup`, SIGHUP does not end it: as for other services, it asks for new files.
+/// Returns a future that completes on a signal that terminates a headless node, and the hangups that do not.
+///
+/// SIGHUP does not terminate a node that has no controlling terminal or was started with `nohup`. As with other
+/// services, the signal then asks the node to reopen its files.
 ///
 /// # Errors
 /// Returns an error if a signal handler cannot be installed.
 #[cfg(unix)]
 pub fn stopped_service() -> io::Result<(impl Future<Output = Signal>, Hangups)> {
     let ends_with_terminal = std::fs::File::open("/dev/tty").is_ok() && !is_hangup_ignored();
-    let (hangups, none) = (Hangups::new()?, Hangups::none());
-    let (closed, rotated) = if ends_with_terminal { (hangups, none) } else { (none, hangups) };
-    Ok((stopped_with(closed)?, rotated))
+    let hangups = Hangups::new()?;
+    if ends_with_terminal {
+        Ok((termination_signal(hangups)?, Hangups::never()))
+    } else {
+        Ok((termination_signal(Hangups::never())?, hangups))
+    }
 }
 
 #[cfg(unix)]
-fn stopped_with(mut hangups: Hangups) -> io::Result<impl Future<Output = Signal>> {
+fn termination_signal(mut hangups: Hangups) -> io::Result<impl Future<Output = Signal>> {
     use tokio::signal::unix::{SignalKind, signal};
 
     let mut terminated = signal(SignalKind::terminate())?;
@@ -55,21 +64,25 @@ fn stopped_with(mut hangups: Hangups) -> io::Result<impl Future<Output = Signal>
     })
 }
 
-/// Signals that a terminal was closed, or that log files were rotated.
+/// A stream of SIGHUP signals, which mean that the terminal was closed or that log files were rotated.
 #[cfg(unix)]
 pub struct Hangups(Option<tokio::signal::unix::Signal>);
 
 #[cfg(unix)]
 impl Hangups {
     fn new() -> io::Result<Self> {
-        tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup()).map(|hangups| Self(Some(hangups)))
+        use tokio::signal::unix::{SignalKind, signal};
+
+        let hangups = signal(SignalKind::hangup())?;
+        Ok(Self(Some(hangups)))
     }
 
-    fn none() -> Self {
+    /// Returns a stream that never yields, without installing a signal handler.
+    fn never() -> Self {
         Self(None)
     }
 
-    /// Completes on the next one.
+    /// Waits for the next hangup.
     pub async fn next(&mut self) {
         match &mut self.0 {
             Some(hangups) => _ = hangups.recv().await,
@@ -78,8 +91,10 @@ impl Hangups {
     }
 }
 
-/// Returns whether this program was started with SIGHUP ignored. No safe function reports that, but child processes
-/// inherit it: a shell that sends itself the signal survives only if it is ignored.
+/// Returns whether this process was started with SIGHUP ignored.
+///
+/// No safe function reports the disposition of a signal, but child processes inherit it. A shell that sends itself
+/// SIGHUP therefore survives only if the signal is ignored.
 #[cfg(unix)]
 fn is_hangup_ignored() -> bool {
     let mut shell = Command::new("sh");
@@ -87,8 +102,10 @@ fn is_hangup_ignored() -> bool {
     shell.status().is_ok_and(|status| status.success())
 }
 
-/// Completes on Ctrl-C and Ctrl-Break, or when the window is closed, the user logs off or the machine shuts down. Windows then
-/// leaves some seconds to end a recording. The numbers are those of Unix.
+/// Returns a future that completes on Ctrl-C or Ctrl-Break, or when the console window is closed, the user logs off or
+/// the machine shuts down.
+///
+/// Windows then allows a few seconds to finish a recording. The signal numbers are the Unix equivalents.
 ///
 /// # Errors
 /// Returns an error if a handler cannot be installed.
@@ -96,8 +113,10 @@ fn is_hangup_ignored() -> bool {
 pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
     use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
 
-    let (mut interrupted, mut quit, mut closed, mut shut_down) =
-        (ctrl_c()?, ctrl_break()?, ctrl_close()?, ctrl_shutdown()?);
+    let mut interrupted = ctrl_c()?;
+    let mut quit = ctrl_break()?;
+    let mut closed = ctrl_close()?;
+    let mut shut_down = ctrl_shutdown()?;
     Ok(async move {
         tokio::select! {
             _ = interrupted.recv() => Signal { name: "Ctrl-C", number: 2 },
@@ -108,7 +127,7 @@ pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
     })
 }
 
-/// Like [`stopped`]: this system has no hangups.
+/// Behaves like [`stopped`], because this platform has no SIGHUP.
 ///
 /// # Errors
 /// Returns an error if a handler cannot be installed.
@@ -117,7 +136,7 @@ pub fn stopped_service() -> io::Result<(impl Future<Output = Signal>, Hangups)> 
     Ok((stopped()?, Hangups))
 }
 
-/// This system has none.
+/// A stream that never yields, because this platform has no SIGHUP.
 #[cfg(not(unix))]
 pub struct Hangups;
 

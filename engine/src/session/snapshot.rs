@@ -1,5 +1,6 @@
-//! Converts a state to the events that a late recording begins with. They contain what matters for later events, but
-//! nothing that has ended.
+//! Converts a state into the events that a recording begins with if it starts mid-session.
+//!
+//! The snapshot holds everything that later events depend on, and omits what has already finished.
 
 use std::{sync::Arc, time::Duration};
 
@@ -8,44 +9,42 @@ use crate::{
         Direction, Event, Failure, Multiaddr, NodeEvent, Quorum, RecordOrigin, RemoteTable, SessionInfo,
         StoredProvider, StoredRecord, Timestamp,
     },
-    state::{Peer, Query, State, Status, records::KeptRecord},
+    state::{Lookup, Peer, Query, State, Status, records::KeptRecord},
 };
 
-/// Returns events that rebuild this state.
-pub(super) fn of(state: &State, now: Timestamp) -> Vec<Event> {
-    let mut events = vec![Event::Node(NodeEvent::Session(SessionInfo {
-        up: Some(now.since(state.records.stores.start)),
-        ..state.session.clone()
-    }))];
-    if state.clock.is_some() {
-        events.extend(state.time_of_day(now).map(|time| Event::Clock { time }));
+/// Returns the events that rebuild `state`.
+pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
+    let uptime = now.since(state.records.stores.start);
+    let session = SessionInfo { up: Some(uptime), ..state.session.clone() };
+    let mut events = vec![Event::Node(NodeEvent::Session(session))];
+
+    if state.clock.is_some()
+        && let Some(time) = state.time_of_day(now)
+    {
+        events.push(Event::Clock { time });
     }
-    events.extend(state.listening.iter().map(|address| Event::Node(NodeEvent::Listening { address: address.clone() })));
+    for address in &state.listening {
+        events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));
+    }
     if state.quorum != Quorum::One {
         events.push(Event::QuorumChanged { quorum: state.quorum });
     }
-    state.peers.iter().for_each(|peer| of_peer(peer, &mut events));
+
+    for peer in state.peers.iter() {
+        push_peer_events(peer, &mut events);
+    }
     if !state.mdns.interfaces.is_empty() {
         events.push(Event::Mdns(state.mdns.report(now)));
     }
-    for read in state.tables.iter() {
-        let before = read.before.iter().map(|(_, table)| table);
-        events.extend(before.cloned().map(Event::RemoteTable));
-        if let Some(truth) = &read.truth {
-            events.push(Event::TrueTable { peer: read.table.peer, entries: truth.iter().copied().collect() });
-        }
-        events.push(Event::RemoteTable(read.table.clone()));
-    }
-    for (peer, (_, why)) in state.tables.all_unread() {
-        events.push(Event::RemoteTable(Arc::new(RemoteTable::unread(*peer, Duration::ZERO, why.clone()))));
-    }
+    push_remote_table_events(state, &mut events);
+
     events.push(Event::Node(NodeEvent::RoutingTable { buckets: state.buckets.iter().cloned().collect() }));
-    events.extend(state.records.iter().rev().map(|(_, record)| Event::Node(of_record(record, now))));
-    for record in state.unsent.iter() {
-        events.push(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query: None });
+    for (_, record) in state.records.iter().rev() {
+        events.push(Event::Node(record_event(record, now)));
     }
     events.push(Event::Node(NodeEvent::Requests(Box::new(state.requests.summary(now)))));
-    events.extend(state.queries.running().map(of_query).map(Event::Node));
+
+    events.extend(state.queries.running().map(query_started_event).map(Event::Node));
     if let Some(step) = state.paused {
         events.push(Event::Paused);
         if step > 0 {
@@ -55,7 +54,24 @@ pub(super) fn of(state: &State, now: Timestamp) -> Vec<Event> {
     events
 }
 
-fn of_peer(peer: &Peer, events: &mut Vec<Event>) {
+/// Appends the events for the routing tables that were read from other peers, and for the reads that failed.
+fn push_remote_table_events(state: &State, events: &mut Vec<Event>) {
+    for read in state.tables.iter() {
+        let earlier_tables = read.before.iter().map(|(_, table)| table);
+        events.extend(earlier_tables.cloned().map(Event::RemoteTable));
+        if let Some(truth) = &read.truth {
+            events.push(Event::TrueTable { peer: read.table.peer, entries: truth.iter().copied().collect() });
+        }
+        events.push(Event::RemoteTable(read.table.clone()));
+    }
+
+    for (peer, (_, reason)) in state.tables.all_unread() {
+        let table = RemoteTable::unread(*peer, Duration::ZERO, reason.clone());
+        events.push(Event::RemoteTable(Arc::new(table)));
+    }
+}
+
+fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
     let id = peer.id;
     for via in &peer.via {
         events.push(Event::Node(NodeEvent::PeerDiscovered { peer: id, via: *via, addresses: peer.addresses.clone() }));
@@ -63,6 +79,7 @@ fn of_peer(peer: &Peer, events: &mut Vec<Event>) {
     if peer.lapsed {
         events.push(Event::PeerExpired { peer: id });
     }
+
     match peer.status {
         Status::Connected => events.push(Event::Node(NodeEvent::Connected {
             peer: id,
@@ -75,6 +92,7 @@ fn of_peer(peer: &Peer, events: &mut Vec<Event>) {
         }
         Status::Known => {}
     }
+
     if let Some(agent) = &peer.agent {
         events.push(Event::Node(NodeEvent::Identified {
             peer: id,
@@ -88,10 +106,13 @@ fn of_peer(peer: &Peer, events: &mut Vec<Event>) {
     }
 }
 
-fn of_record(record: &KeptRecord, now: Timestamp) -> NodeEvent {
+fn record_event(record: &KeptRecord, now: Timestamp) -> NodeEvent {
     let KeptRecord { item, size, value, publisher, expires, .. } = record;
-    let (how, expires_in) = (Some(RecordOrigin::Held), expires.map(|at| at.since(now)));
-    let (key, from) = (item.key.clone(), record.from());
+    let key = item.key.clone();
+    let how = Some(RecordOrigin::Held);
+    let from = record.from();
+    let expires_in = expires.map(|expiry| expiry.since(now));
+
     match item.provider() {
         Some(peer) => NodeEvent::ProviderAdded(Box::new(StoredProvider { key, peer, expires_in, how, from })),
         None => NodeEvent::RecordStored(Box::new(StoredRecord {
@@ -106,12 +127,12 @@ fn of_record(record: &KeptRecord, now: Timestamp) -> NodeEvent {
     }
 }
 
-fn of_query(query: &Query) -> NodeEvent {
+fn query_started_event(query: &Query) -> NodeEvent {
     NodeEvent::QueryStarted {
         query: query.id,
         kind: query.kind,
         key: query.key.clone(),
         cause: query.cause,
-        known: query.lookups.first().into_iter().flat_map(crate::state::Lookup::known).collect(),
+        known: query.lookups.first().into_iter().flat_map(Lookup::known).collect(),
     }
 }

@@ -1,12 +1,12 @@
-//! Exports a crawl and the copies of keys as JSON, and a crawl as a table or a graph.
+//! Exports crawls as JSON, CSV or Graphviz, and the results of `copies` as JSON.
 
 use std::fmt::Write as _;
 
 use serde_json::{Value, json};
 
-use super::{seconds, text};
+use super::{peer_id_string, peer_id_strings, to_seconds};
 use crate::{
-    dht::{CopyMark, PeerId, is_hostile},
+    dht::{CopyMark, Failure, PeerId, is_hostile, tail},
     state::{
         DemoNetwork, State,
         copies::{CopyRounds, Round, RoundMarks},
@@ -14,125 +14,155 @@ use crate::{
     },
 };
 
-/// Returns the last crawl; null if there was none.
-pub(super) fn of_crawl(state: &State, demo: &DemoNetwork) -> Value {
+const CSV_HEADER: [&str; 9] =
+    ["peer", "name", "reach", "address", "agent", "protocols", "table", "known_by", "failure"];
+
+/// The characters with which spreadsheets begin a formula, including their full-width forms.
+const FORMULA_PREFIXES: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
+/// The characters after which a spreadsheet may begin a new cell, depending on its import settings.
+const CELL_SEPARATORS: [char; 6] = [',', ';', ':', '|', ' ', '"'];
+
+/// Returns the last crawl, or null if there was none.
+pub(super) fn crawl_json(state: &State, demo: &DemoNetwork) -> Value {
     let Some(crawl) = state.crawls.last.as_deref() else { return Value::Null };
     let finished = crawl.finished.as_ref();
     json!({
-        "started": seconds(crawl.started),
-        "finished": finished.map(|(at, _)| seconds(*at)),
+        "started": to_seconds(crawl.started),
+        "finished": finished.map(|(at, _)| to_seconds(*at)),
         "outcome": finished.map(|(_, summary)| summary.end),
         "tables": crawl.plan.has_tables,
         "requests": crawl.counts.requests,
-        "peers": crawl.peers.iter().map(|found| json!({
-            "peer": text(&found.peer),
-            "name": demo.name(&found.peer),
-            "reach": reach(crawl, found),
-            "address": found.address,
-            "agent": found.agent.map(|agent| crawl.agents.get(agent)),
-            "protocols": protocols(crawl, found),
-            "table": found.table.as_ref().map(|table| table.iter().map(|number| {
-                text(&crawl.peers[*number as usize].peer)
-            }).collect::<Vec<_>>()),
-            "known_by": crawl.plan.has_tables.then_some(found.named_by),
-            "failure": found.failure.as_ref().map(|failure| failure.code()),
-        })).collect::<Vec<_>>(),
-        "came": crawl.changes.as_ref().map(|[came, _]| came.iter().map(text).collect::<Vec<_>>()),
-        "went": crawl.changes.as_ref().map(|[_, went]| went.iter().map(text).collect::<Vec<_>>()),
+        "peers": crawl.peers.iter().map(|peer| crawled_peer_json(crawl, peer, demo)).collect::<Vec<_>>(),
+        "came": crawl.changes.as_ref().map(|[joined, _]| peer_id_strings(joined)),
+        "went": crawl.changes.as_ref().map(|[_, left]| peer_id_strings(left)),
     })
 }
 
-/// Returns which peers hold each key: the last round in full, and the marks of every round.
-pub(super) fn of_copies(state: &State) -> Vec<Value> {
-    let last = |round: &Round| {
+fn crawled_peer_json(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -> Value {
+    let table: Option<Vec<String>> = crawled
+        .table
+        .as_ref()
+        .map(|table| table.iter().map(|index| peer_id_string(&crawl.peers[*index as usize].peer)).collect());
+    json!({
+        "peer": peer_id_string(&crawled.peer),
+        "name": demo.name(&crawled.peer),
+        "reach": reach_label(crawl, crawled),
+        "address": crawled.address,
+        "agent": crawled.agent.map(|agent| crawl.agents.get(agent)),
+        "protocols": protocols(crawl, crawled),
+        "table": table,
+        "known_by": crawl.plan.has_tables.then_some(crawled.named_by),
+        "failure": crawled.failure.as_ref().map(|failure| failure.code()),
+    })
+}
+
+/// Returns which peers hold each key, with full details for the last round and a summary of every round.
+pub(super) fn copies_json(state: &State) -> Vec<Value> {
+    let details_json = |round: &Round| {
         json!({
-            "at": seconds(round.at),
+            "at": to_seconds(round.at),
             "query": round.query,
             "here": round.copies.here,
             "closest": round.copies.closest.iter().map(|copy| json!({
-                "peer": text(&copy.peer),
+                "peer": peer_id_string(&copy.peer),
                 "has": copy.has,
-                "expires_in": copy.expires_in.map(|left| left.as_secs_f64()),
-                "providers": copy.providers.iter().map(text).collect::<Vec<_>>(),
-                "failure": copy.failure.as_ref().map(crate::dht::Failure::code),
+                "expires_in": copy.expires_in.map(|remaining| remaining.as_secs_f64()),
+                "providers": peer_id_strings(&copy.providers),
+                "failure": copy.failure.as_ref().map(Failure::code),
             })).collect::<Vec<_>>(),
         })
     };
-    let marks = |round: &RoundMarks| {
-        let mark = |(peer, mark): &(PeerId, CopyMark)| json!({ "peer": text(peer), "mark": mark });
+    let summary_json = |round: &RoundMarks| {
+        let mark_json = |(peer, mark): &(PeerId, CopyMark)| json!({ "peer": peer_id_string(peer), "mark": mark });
         json!({
-            "at": seconds(round.at),
+            "at": to_seconds(round.at),
             "held": round.held,
             "answering": round.answering,
-            "closest": round.iter().map(mark).collect::<Vec<_>>(),
+            "closest": round.iter().map(mark_json).collect::<Vec<_>>(),
         })
     };
-    let of_key = |rounds: &CopyRounds| {
+    let key_json = |rounds: &CopyRounds| {
         json!({
             "key": rounds.key,
             "what": rounds.what,
-            "last": last(&rounds.last),
-            "rounds": rounds.marks.iter().map(marks).collect::<Vec<_>>(),
+            "last": details_json(&rounds.last),
+            "rounds": rounds.marks.iter().map(summary_json).collect::<Vec<_>>(),
         })
     };
-    state.copies.iter().map(of_key).collect()
+    state.copies.iter().map(key_json).collect()
 }
 
-/// Returns whether a peer was reached, or that it is the node that crawled.
-fn reach(crawl: &Crawl, found: &CrawledPeer) -> &'static str {
-    if found.peer == crawl.me { "walker" } else { found.reach.word() }
+/// Returns a word for whether the peer was reached, or "walker" for the node that ran the crawl.
+fn reach_label(crawl: &Crawl, crawled: &CrawledPeer) -> &'static str {
+    if crawled.peer == crawl.me { "walker" } else { crawled.reach.word() }
 }
 
-fn protocols<'a>(crawl: &'a Crawl, found: &CrawledPeer) -> Vec<&'a str> {
-    found.protocols.map(|set| crawl.protocols.get(set).split('\n').collect()).unwrap_or_default()
+fn protocols<'a>(crawl: &'a Crawl, crawled: &CrawledPeer) -> Vec<&'a str> {
+    crawled.protocols.map(|set| crawl.protocols.get(set).split('\n').collect()).unwrap_or_default()
 }
 
-/// Returns a crawl as comma-separated values, one line per peer (RFC 4180).
-pub(super) fn csv(crawl: &Crawl, demo: &DemoNetwork) -> String {
-    let mut table = "peer,name,reach,address,agent,protocols,table,known_by,failure\n".to_owned();
-    for found in &crawl.peers {
-        let cells = [
-            text(&found.peer),
-            demo.name(&found.peer).unwrap_or_default(),
-            reach(crawl, found).to_owned(),
-            found.address.as_ref().map(ToString::to_string).unwrap_or_default(),
-            found.agent.map(|agent| crawl.agents.get(agent).to_owned()).unwrap_or_default(),
-            protocols(crawl, found).join(" "),
-            found.table.as_ref().map(|table| table.len().to_string()).unwrap_or_default(),
-            if crawl.plan.has_tables { found.named_by.to_string() } else { String::new() },
-            found.failure.as_ref().map(|failure| failure.code().to_owned()).unwrap_or_default(),
-        ];
-        let line: Vec<String> = cells.iter().map(|cell| of_cell(cell)).collect();
-        let _ = writeln!(table, "{}", line.join(","));
+/// Formats a crawl as CSV (RFC 4180), with one row per peer.
+pub(super) fn format_csv(crawl: &Crawl, demo: &DemoNetwork) -> String {
+    let header = CSV_HEADER.map(str::to_owned);
+    let rows = crawl.peers.iter().map(|peer| csv_row(crawl, peer, demo));
+    encode_csv(std::iter::once(header).chain(rows))
+}
+
+fn csv_row(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -> [String; CSV_HEADER.len()] {
+    [
+        peer_id_string(&crawled.peer),
+        demo.name(&crawled.peer).unwrap_or_default(),
+        reach_label(crawl, crawled).to_owned(),
+        crawled.address.as_ref().map(ToString::to_string).unwrap_or_default(),
+        crawled.agent.map(|agent| crawl.agents.get(agent).to_owned()).unwrap_or_default(),
+        protocols(crawl, crawled).join(" "),
+        crawled.table.as_ref().map(|table| table.len().to_string()).unwrap_or_default(),
+        if crawl.plan.has_tables { crawled.named_by.to_string() } else { String::new() },
+        crawled.failure.as_ref().map(|failure| failure.code().to_owned()).unwrap_or_default(),
+    ]
+}
+
+/// Encodes rows as CSV that is safe to open in a spreadsheet.
+fn encode_csv<const N: usize>(rows: impl IntoIterator<Item = [String; N]>) -> String {
+    // Spreadsheets in many locales split cells at semicolons. The writer quotes every field that contains its comment
+    // character, so declaring `;` as that character keeps such fields in one cell.
+    let mut writer = csv::WriterBuilder::new().comment(Some(b';')).from_writer(Vec::new());
+    for row in rows {
+        writer.write_record(row.map(|field| escape_formulas(&field))).expect("all rows have the same length");
     }
-    table
+
+    let bytes = writer.into_inner().expect("writing to a vector cannot fail");
+    String::from_utf8(bytes).expect("all fields are UTF-8")
 }
 
-/// Returns a cell, quoted if needed. An agent is whatever a peer sends, so an apostrophe keeps spreadsheets from
-/// reading a formula, even if they also split the text at semicolons, blanks or the like.
-fn of_cell(text: &str) -> String {
-    let (mut cell, mut may_start) = (String::with_capacity(text.len()), true);
-    for c in text.chars() {
-        if may_start && matches!(c, '=' | '+' | '-' | '@' | '＝' | '＋' | '－' | '＠') {
-            cell.push('\'');
+/// Inserts an apostrophe wherever a spreadsheet might see the start of a formula, and replaces control characters.
+///
+/// Peers choose their own agent strings, so fields are untrusted. The `csv` crate only quotes fields, which does not
+/// stop spreadsheets from evaluating them.
+fn escape_formulas(field: &str) -> String {
+    let mut escaped = String::with_capacity(field.len());
+    let mut may_start_cell = true;
+    for c in field.chars() {
+        if may_start_cell && FORMULA_PREFIXES.contains(&c) {
+            escaped.push('\'');
         }
-        may_start = matches!(c, ',' | ';' | ':' | '|' | ' ' | '"') || is_hostile(c);
-        cell.push(if is_hostile(c) { '\u{fffd}' } else { c });
+        escaped.push(if is_hostile(c) { char::REPLACEMENT_CHARACTER } else { c });
+        may_start_cell = CELL_SEPARATORS.contains(&c) || is_hostile(c);
     }
-    if cell.contains([',', ';', '"']) { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell }
+    escaped
 }
 
-/// Returns a crawl as a Graphviz graph, with an edge from each peer to each entry of its routing table.
-pub(super) fn dot(crawl: &Crawl, demo: &DemoNetwork) -> String {
+/// Formats a crawl as a Graphviz graph, with an edge from each peer to each entry of its routing table.
+pub(super) fn format_dot(crawl: &Crawl, demo: &DemoNetwork) -> String {
     let mut graph = "digraph {\n".to_owned();
-    for (number, found) in crawl.peers.iter().enumerate() {
-        let name = demo.name(&found.peer).unwrap_or_else(|| crate::dht::tail(&found.peer));
-        let style = if found.reach == PeerReach::Unreached { ", style=dashed" } else { "" };
-        let _ = writeln!(graph, "  p{number} [label=\"{name}\", tooltip=\"{}\"{style}];", found.peer);
+    for (index, crawled) in crawl.peers.iter().enumerate() {
+        let name = demo.name(&crawled.peer).unwrap_or_else(|| tail(&crawled.peer));
+        let style = if crawled.reach == PeerReach::Unreached { ", style=dashed" } else { "" };
+        let _ = writeln!(graph, "  p{index} [label=\"{name}\", tooltip=\"{}\"{style}];", crawled.peer);
     }
-    for (number, found) in crawl.peers.iter().enumerate() {
-        for other in found.table.iter().flatten() {
-            let _ = writeln!(graph, "  p{number} -> p{other};");
+    for (index, crawled) in crawl.peers.iter().enumerate() {
+        for neighbor in crawled.table.iter().flatten() {
+            let _ = writeln!(graph, "  p{index} -> p{neighbor};");
         }
     }
     graph.push_str("}\n");
@@ -145,7 +175,7 @@ mod tests {
 
     #[test]
     fn csv_cell_is_never_a_formula() {
-        for (text, cell) in [
+        for (field, expected) in [
             ("kubo/0.32.1/abc-dirty", "kubo/0.32.1/abc-dirty"),
             ("=1+1", "'=1+1"),
             ("kubo;=1+1", "\"kubo;'=1+1\""),
@@ -154,7 +184,13 @@ mod tests {
             ("kubo\t-1", "kubo\u{fffd}'-1"),
             ("kubo ＝1+1", "kubo '＝1+1"),
         ] {
-            assert_eq!(of_cell(text), cell);
+            assert_eq!(encode_csv([[field.to_owned()]]), format!("{expected}\n"));
         }
+    }
+
+    #[test]
+    fn csv_quotes_only_where_needed() {
+        let row = ["", "a b", "a;b", "a\r\nb", ""].map(str::to_owned);
+        assert_eq!(encode_csv([row]), ",a b,\"a;b\",a\u{fffd}\u{fffd}b,\n");
     }
 }

@@ -1,16 +1,16 @@
-//! Tracks commands, and reports how far each got and its result.
+//! Tracks running commands, and reports their progress and results.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use tokio::sync::mpsc;
 
-use super::turns::Turns;
+use super::turns::KeyQueue;
 use crate::{
     command::NodeCommand,
     dht::{Answer, Cause, Detail, Event, Key, Kind, Multiaddr, NodeEvent, PeerId, QueryId, Warning, verdict::Code},
     node::LARGE,
     recording::line::{Derived, FinishedQuery},
-    state::{Query, State, Status, notices::What},
+    state::{Lookup, Query, State, Status, notices::What},
 };
 
 /// The result of a command.
@@ -24,90 +24,114 @@ pub struct CommandOutcome {
     pub peers: Vec<(PeerId, Vec<Multiaddr>)>,
 }
 
+impl CommandOutcome {
+    fn from_answer(command_id: u64, answer: &Answer) -> Self {
+        let what = What::Answered(answer.clone());
+        Self { n: command_id, code: answer.code, what, values: Vec::new(), peers: Vec::new() }
+    }
+}
+
+/// An update on a running command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Progress {
-    /// Its query has started.
+    /// The command with this ID has started its query.
     Started(u64),
     Ended(Box<CommandOutcome>),
 }
 
+/// Work that a command still waits for after its query has finished.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum Awaited {
-    /// Peers are asked what they hold.
-    Peers,
+enum PendingWork {
+    /// Peers that did not confirm the query are asked what they hold.
+    StoreCheck,
+    /// A large value is fetched again.
     ReadBack,
-    Region,
+    /// The value is stored on the peers in the region around its key.
+    RegionStore,
 }
 
-/// The subscribers to commands and warnings, and what is needed to tell when a command is done.
+/// A `step` command that has not finished.
+pub(super) struct PendingSteps {
+    pub(super) command_id: u64,
+    remaining: u64,
+}
+
+/// A `put` command whose query has not started. The node may first look for a newer record.
+struct PendingPut {
+    command_id: u64,
+    key: Key,
+}
+
+/// Determines from events when commands finish, and notifies the subscribers to progress and warnings.
 #[derive(Default)]
-pub(super) struct Listeners {
-    progress: Option<mpsc::UnboundedSender<Progress>>,
-    warnings: Option<mpsc::UnboundedSender<Warning>>,
-    /// The command of each running query.
-    running: HashMap<QueryId, u64>,
-    /// What commands wait for after the end of their query.
-    awaited: HashSet<(u64, Awaited)>,
-    /// `step` commands in order, each with the number of steps still to come.
-    pub(super) steps: VecDeque<(u64, u64)>,
-    pub(super) turns: Turns,
-    /// The last `put`, until its query starts. It may look for a newer record first.
-    unstarted_put: Option<(u64, Key)>,
+pub(super) struct CommandTracker {
+    progress_tx: Option<mpsc::UnboundedSender<Progress>>,
+    warnings_tx: Option<mpsc::UnboundedSender<Warning>>,
+    /// The ID of the command that started each running query.
+    command_ids: HashMap<QueryId, u64>,
+    /// Outstanding work, along with the ID of the command that waits for it.
+    pending_work: HashSet<(u64, PendingWork)>,
+    /// The unfinished `step` commands, oldest first.
+    pub(super) pending_steps: VecDeque<PendingSteps>,
+    /// The latest `put`, until its query starts.
+    pending_put: Option<PendingPut>,
+    pub(super) queue: KeyQueue,
 }
 
-impl Listeners {
-    pub(super) fn progress(&mut self) -> mpsc::UnboundedReceiver<Progress> {
-        let (progress, receiver) = mpsc::unbounded_channel();
-        self.progress = Some(progress);
+impl CommandTracker {
+    pub(super) fn subscribe_progress(&mut self) -> mpsc::UnboundedReceiver<Progress> {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        self.progress_tx = Some(sender);
         receiver
     }
 
-    pub(super) fn warnings(&mut self) -> mpsc::UnboundedReceiver<Warning> {
-        let (warnings, receiver) = mpsc::unbounded_channel();
-        self.warnings = Some(warnings);
+    pub(super) fn subscribe_warnings(&mut self) -> mpsc::UnboundedReceiver<Warning> {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        self.warnings_tx = Some(sender);
         receiver
     }
 
-    pub(super) fn expect_completion(&mut self, n: u64, command: &NodeCommand) {
+    /// Registers what a command has to wait for, apart from its query.
+    pub(super) fn track(&mut self, command_id: u64, command: &NodeCommand) {
         match command {
             NodeCommand::Put { key, value, in_region } => {
-                self.unstarted_put = Some((n, key.clone()));
-                self.awaited.extend((value.len() > LARGE).then_some((n, Awaited::ReadBack)));
-                self.awaited.extend(in_region.then_some((n, Awaited::Region)));
+                self.pending_put = Some(PendingPut { command_id, key: key.clone() });
+                if value.len() > LARGE {
+                    self.pending_work.insert((command_id, PendingWork::ReadBack));
+                }
+                if *in_region {
+                    self.pending_work.insert((command_id, PendingWork::RegionStore));
+                }
             }
-            NodeCommand::Step { steps } => self.steps.push_back((n, *steps)),
+            NodeCommand::Step { steps } => self.pending_steps.push_back(PendingSteps { command_id, remaining: *steps }),
             _ => {}
         }
     }
 
-    /// Returns what the state derives from an event, and reports the progress of its command.
-    pub(super) fn derive(&mut self, state: &State, event: &Event) -> Derived {
+    /// Reports the progress that an event implies, and returns the data that recordings add to the event.
+    ///
+    /// The event must already have been applied to `state`.
+    pub(super) fn on_event(&mut self, state: &State, event: &Event) -> Derived {
         match event {
             Event::Node(NodeEvent::RoutingChanged(change)) => {
                 let peer = state.peers.get(&change.peer);
                 return Derived::Connected(peer.is_some_and(|peer| peer.status == Status::Connected));
             }
             Event::Notice { warning } => {
-                let _ = self.warnings.as_ref().map(|to| to.send(warning.clone())); // the receiver may be gone
+                if let Some(sender) = &self.warnings_tx {
+                    // The subscriber may be gone.
+                    let _ = sender.send(warning.clone());
+                }
             }
-            Event::CommandFinished { n, answer } => {
-                self.steps.retain(|(waiting, _)| waiting != n); // it made no steps
-                self.awaited.retain(|(of, _)| of != n); // it stored nothing
-                self.unstarted_put.take_if(|(of, _)| of == n);
-                let peers = match &answer.detail {
-                    Some(Detail::TableRead(peer)) => entries_of(peer, state),
-                    _ => Vec::new(),
-                };
-                self.tell(Progress::Ended(Box::new(CommandOutcome { peers, ..*of_command(*n, answer) })));
-            }
-            Event::Node(NodeEvent::QueryStarted { query, cause: Cause::Command(n), .. }) => {
-                self.running.insert(*query, *n);
-                self.unstarted_put.take_if(|(of, _)| of == n);
-                self.tell(Progress::Started(*n));
+            Event::CommandFinished { n: command_id, answer } => self.on_command_finished(*command_id, answer, state),
+            Event::Node(NodeEvent::QueryStarted { query, cause: Cause::Command(command_id), .. }) => {
+                self.command_ids.insert(*query, *command_id);
+                self.pending_put.take_if(|put| put.command_id == *command_id);
+                self.emit(Progress::Started(*command_id));
             }
             Event::Node(NodeEvent::QueryStarted { key, kind: Kind::Get, .. }) => {
-                if let Some((n, _)) = self.unstarted_put.take_if(|(_, of)| of == key) {
-                    self.tell(Progress::Started(n));
+                if let Some(put) = self.pending_put.take_if(|put| put.key == *key) {
+                    self.emit(Progress::Started(put.command_id));
                 }
             }
             Event::Node(NodeEvent::QueryFinished { query, .. })
@@ -115,61 +139,87 @@ impl Listeners {
             | Event::RegionStored { query, .. }
             | Event::StoreChecked { query, .. }
             | Event::Copies { query, .. } => {
-                return state.queries.get(*query).map_or(Derived::Nothing, |query| self.ended(query, event, state));
-            }
-            Event::Stepped { step, asks } => {
-                return self.stepped(*step, &state.asked_in(*step, asks), state.queries.in_flight() == 0);
-            }
-            Event::Paused => self.turns.on_paused(),
-            Event::Looking { .. } => self.turns.forget(),
-            Event::NodeStopped { peer, .. } if *peer == state.session.peer => self.turns.forget(),
-            Event::Resumed => {
-                self.turns.on_resumed();
-                for (n, _) in std::mem::take(&mut self.steps) {
-                    self.tell(Progress::Ended(of_command(n, &Answer::ok("resumed before all steps were made"))));
+                if let Some(query) = state.queries.get(*query) {
+                    return self.on_query_result(query, event, state);
                 }
             }
+            Event::Stepped { step, asks } => return self.on_step(*step, &state.asked_in(*step, asks), state),
+            Event::Paused => self.queue.on_paused(),
+            Event::Resumed => self.on_resumed(),
+            Event::Looking { .. } => self.queue.flush(),
+            Event::NodeStopped { peer, .. } if *peer == state.session.peer => self.queue.flush(),
             _ => {}
         }
         Derived::Nothing
     }
 
-    /// Ends the command that requested the steps after the last of them, or when all queries have ended.
-    fn stepped(&mut self, step: u64, asks: &[PeerId], is_over: bool) -> Derived {
-        let Some((n, left)) = self.steps.front_mut() else { return Derived::Nothing };
-        *left = if is_over { 0 } else { left.saturating_sub(1) };
-        if *left > 0 {
-            return Derived::Nothing;
+    fn on_command_finished(&mut self, command_id: u64, answer: &Answer, state: &State) {
+        // A command that ends this way has made no steps and stored nothing.
+        self.pending_steps.retain(|steps| steps.command_id != command_id);
+        self.cancel_pending_work(command_id);
+        self.pending_put.take_if(|put| put.command_id == command_id);
+
+        let mut outcome = CommandOutcome::from_answer(command_id, answer);
+        if let Some(Detail::TableRead(peer)) = &answer.detail {
+            outcome.peers = remote_table_entries(peer, state);
         }
-        let (command, what) = (*n, What::Stepped { step, asked: asks.len() });
-        let verdict = what.said();
-        self.steps.pop_front();
-        let (values, peers) = (Vec::new(), asks.iter().map(|peer| (*peer, Vec::new())).collect());
-        self.tell(Progress::Ended(Box::new(CommandOutcome { n: command, code: Code::Ok, what, values, peers })));
-        Derived::Step { command, verdict }
+        self.emit_outcome(outcome);
     }
 
-    fn ended(&mut self, query: &Query, event: &Event, state: &State) -> Derived {
-        let command = self.running.get(&query.id).copied().filter(|n| self.is_done(*n, event));
-        if command.is_some() {
-            self.running.remove(&query.id);
+    fn on_resumed(&mut self) {
+        self.queue.on_resumed();
+        for steps in std::mem::take(&mut self.pending_steps) {
+            let answer = Answer::ok("resumed before all steps were made");
+            self.emit_outcome(CommandOutcome::from_answer(steps.command_id, &answer));
         }
-        let outcome = query.verdict.as_ref().map_or(Code::Failed, |verdict| verdict.code);
+    }
+
+    /// Finishes the oldest `step` command after its last step, or as soon as no query is left.
+    fn on_step(&mut self, step: u64, asked: &[PeerId], state: &State) -> Derived {
+        let Some(steps) = self.pending_steps.front_mut() else { return Derived::Nothing };
+        steps.remaining = steps.remaining.saturating_sub(1);
+        if steps.remaining > 0 && state.queries.in_flight() > 0 {
+            return Derived::Nothing;
+        }
+        let command_id = steps.command_id;
+        self.pending_steps.pop_front();
+
+        let what = What::Stepped { step, asked: asked.len() };
+        let verdict = what.said();
+        let peers = asked.iter().map(|peer| (*peer, Vec::new())).collect();
+        self.emit_outcome(CommandOutcome { n: command_id, code: Code::Ok, what, values: Vec::new(), peers });
+        Derived::Step { command: command_id, verdict }
+    }
+
+    /// Handles the end of a query, or of work that follows it.
+    fn on_query_result(&mut self, query: &Query, event: &Event, state: &State) -> Derived {
+        let mut finished_command = None;
+        if let Some(&command_id) = self.command_ids.get(&query.id) {
+            self.update_pending_work(command_id, event);
+            if !self.has_pending_work(command_id) {
+                self.command_ids.remove(&query.id);
+                finished_command = Some(command_id);
+            }
+        }
+
+        let code = query.verdict.as_ref().map_or(Code::Failed, |verdict| verdict.code);
         let what = query.ended();
         let verdict = what.as_ref().map(What::said).unwrap_or_default();
         let values: Vec<_> = query.values.iter().map(|(value, _)| value.clone()).collect();
-        if let (Some(n), Some(what)) = (command, what) {
-            let peers = peers_of(query, state);
-            let ended = CommandOutcome { n, code: outcome, what, values: values.clone(), peers };
-            self.tell(Progress::Ended(Box::new(ended)));
+        if let Some(command_id) = finished_command
+            && let Some(what) = what
+        {
+            let peers = found_peers(query, state);
+            self.emit_outcome(CommandOutcome { n: command_id, code, what, values: values.clone(), peers });
         }
+
         Derived::Query(Box::new(FinishedQuery {
             kind: query.kind,
             key: query.key.clone(),
-            command,
-            outcome,
+            command: finished_command,
+            outcome: code,
             verdict,
-            rounds: query.lookups.iter().map(crate::state::Lookup::rounds).max().unwrap_or(0),
+            rounds: query.lookups.iter().map(Lookup::rounds).max().unwrap_or(0),
             lasted: query.finished.unwrap_or(query.started).since(query.started),
             stored: query.stored.iter().copied().collect(),
             values,
@@ -179,52 +229,69 @@ impl Listeners {
         }))
     }
 
-    /// Returns whether a command is done with this event.
-    fn is_done(&mut self, n: u64, event: &Event) -> bool {
+    fn update_pending_work(&mut self, command_id: u64, event: &Event) {
         match event {
             Event::Node(NodeEvent::QueryFinished { outcome, .. }) if !outcome.unseen => {
-                self.awaited.extend((!outcome.unconfirmed.is_empty()).then_some((n, Awaited::Peers)));
+                if !outcome.unconfirmed.is_empty() {
+                    self.pending_work.insert((command_id, PendingWork::StoreCheck));
+                }
             }
-            Event::StoreChecked { .. } | Event::Copies { .. } => _ = self.awaited.remove(&(n, Awaited::Peers)),
-            Event::ReadBack { .. } => _ = self.awaited.remove(&(n, Awaited::ReadBack)),
-            Event::RegionStored { .. } => _ = self.awaited.remove(&(n, Awaited::Region)),
-            _ => self.awaited.retain(|(of, _)| *of != n), // it ended while no observer was set
+            Event::StoreChecked { .. } | Event::Copies { .. } => {
+                self.pending_work.remove(&(command_id, PendingWork::StoreCheck));
+            }
+            Event::ReadBack { .. } => {
+                self.pending_work.remove(&(command_id, PendingWork::ReadBack));
+            }
+            Event::RegionStored { .. } => {
+                self.pending_work.remove(&(command_id, PendingWork::RegionStore));
+            }
+            // The query finished while its node was not observed, so no further events will arrive.
+            _ => self.cancel_pending_work(command_id),
         }
-        self.awaited.iter().all(|(of, _)| *of != n)
     }
 
-    fn tell(&mut self, progress: Progress) {
-        if let Progress::Ended(outcome) = &progress {
-            self.turns.end(outcome.n);
-        }
-        if let Some(to) = &self.progress {
-            let _ = to.send(progress); // the receiver may be gone
+    fn has_pending_work(&self, command_id: u64) -> bool {
+        self.pending_work.iter().any(|(id, _)| *id == command_id)
+    }
+
+    fn cancel_pending_work(&mut self, command_id: u64) {
+        self.pending_work.retain(|(id, _)| *id != command_id);
+    }
+
+    /// Releases the next command on the same key, then reports the outcome.
+    fn emit_outcome(&mut self, outcome: CommandOutcome) {
+        self.queue.on_finished(outcome.n);
+        self.emit(Progress::Ended(Box::new(outcome)));
+    }
+
+    fn emit(&self, progress: Progress) {
+        if let Some(sender) = &self.progress_tx {
+            // The subscriber may be gone.
+            let _ = sender.send(progress);
         }
     }
 }
 
-/// Returns the peers that a query found, with their addresses, if it looks for peers.
-fn peers_of(query: &Query, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
-    let peers: Vec<PeerId> = match query.kind {
-        Kind::Closest => query.outcome.closest.clone(),
-        Kind::Providers => query.providers.iter().copied().collect(),
+/// Returns the peers that a `closest` or `providers` query found, with their addresses.
+fn found_peers(query: &Query, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
+    let with_addresses = |peer: &PeerId| {
+        let addresses = match state.peers.get(peer) {
+            Some(known) => known.addresses.clone(),
+            None if *peer == state.session.peer => state.listening.clone(),
+            None => Vec::new(),
+        };
+        (*peer, addresses)
+    };
+
+    match query.kind {
+        Kind::Closest => query.outcome.closest.iter().map(with_addresses).collect(),
+        Kind::Providers => query.providers.iter().map(with_addresses).collect(),
         _ => Vec::new(),
-    };
-    let at = |peer: &PeerId| match state.peers.get(peer) {
-        Some(known) => known.addresses.clone(),
-        None if *peer == state.session.peer => state.listening.clone(),
-        None => Vec::new(),
-    };
-    peers.into_iter().map(|peer| (peer, at(&peer))).collect()
+    }
 }
 
 /// Returns the entries of a peer's routing table, as last read.
-fn entries_of(peer: &PeerId, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
+fn remote_table_entries(peer: &PeerId, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
     let entries = state.tables.of(peer).into_iter().flat_map(|read| read.table.entries());
     entries.map(|entry| (entry.peer, entry.addresses.clone())).collect()
-}
-
-fn of_command(n: u64, answer: &Answer) -> Box<CommandOutcome> {
-    let (values, peers) = Default::default();
-    Box::new(CommandOutcome { n, code: answer.code, what: What::Answered(answer.clone()), values, peers })
 }

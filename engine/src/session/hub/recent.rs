@@ -1,5 +1,7 @@
-//! Keeps the events of the last minutes in memory, so that a recording can begin before it was started. They are kept
-//! in parts, each beginning with a snapshot of the state; the oldest part is dropped as a whole.
+//! Retains the events of the last few minutes in memory, so that a recording can include what preceded its start.
+//!
+//! The events are stored in segments, each of which begins with a snapshot of the state. Old events are dropped one
+//! segment at a time.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -8,80 +10,107 @@ use crate::{
     recording::{TapeEntry, line::Derived},
 };
 
-/// How long events are kept.
-const KEPT: Duration = Duration::from_secs(5 * 60);
-/// Approximate limit in bytes.
+/// How long events are retained.
+const RETENTION_PERIOD: Duration = Duration::from_secs(5 * 60);
+/// Approximate limit on the memory that all segments use.
 const MAX_BYTES: usize = 8 * 1024 * 1024;
-/// A part ends after this time, or when it has its share of the bytes. Each part needs a new snapshot.
-const PART: Duration = Duration::from_secs(60);
-const PARTS: usize = 4;
-/// Events that a part allocates at a time: a single growing list would be copied again and again.
-const PLACES: usize = 1_024;
-/// Estimated bytes of a peer ID, an address or a short text, with the overhead of its allocation.
-const NAME: usize = 80;
+/// The time after which a new segment starts. Shorter segments would need more snapshots.
+const MAX_SEGMENT_DURATION: Duration = Duration::from_secs(60);
+/// The size of the events after which a new segment starts.
+const MAX_SEGMENT_BYTES: usize = MAX_BYTES / 4;
+/// The number of events that a segment allocates at a time. A single growing vector would be copied repeatedly.
+const EVENTS_PER_CHUNK: usize = 1_024;
+/// The estimated size of a peer ID, an address or a short string, including the overhead of its allocation.
+const ITEM_BYTES: usize = 80;
 
 #[derive(Default)]
-pub(super) struct Recent {
-    /// Oldest first.
-    parts: VecDeque<Part>,
+pub(super) struct RecentEvents {
+    /// The segments, oldest first.
+    segments: VecDeque<Segment>,
 }
 
-struct Part {
-    began: Timestamp,
-    /// Events that rebuild the state at `began`, which is that of `peer`.
-    known: Vec<Event>,
-    known_bytes: usize,
+struct Segment {
+    start: Timestamp,
+    /// The events that rebuild the state of `peer` as it was at `start`.
+    snapshot: Vec<Event>,
+    snapshot_bytes: usize,
     peer: PeerId,
-    /// In lists of `PLACES` each.
-    entries: Vec<Vec<TapeEntry>>,
-    bytes: usize,
+    /// The events after the snapshot, in chunks of [`EVENTS_PER_CHUNK`].
+    chunks: Vec<Vec<TapeEntry>>,
+    event_bytes: usize,
 }
 
-impl Recent {
-    /// Returns whether a new part must begin before the next event.
-    pub(super) fn needs_part(&self, now: Timestamp) -> bool {
-        // The snapshot does not count: if it did, a large one would make every event begin a new part.
-        self.parts
-            .back()
-            .is_none_or(|part| now.since(part.began) >= PART || part.bytes - part.known_bytes >= MAX_BYTES / PARTS)
+impl Segment {
+    fn is_complete(&self, now: Timestamp) -> bool {
+        // The snapshot is not counted, because a large one would otherwise start a new segment for every event.
+        now.since(self.start) >= MAX_SEGMENT_DURATION || self.event_bytes >= MAX_SEGMENT_BYTES
+    }
+}
+
+impl RecentEvents {
+    /// Returns whether a new segment must start before the next event.
+    pub(super) fn needs_new_segment(&self, now: Timestamp) -> bool {
+        self.segments.back().is_none_or(|segment| segment.is_complete(now))
     }
 
-    /// Begins a part with a snapshot, and drops parts that are too old or exceed the limit.
-    pub(super) fn begin(&mut self, peer: PeerId, now: Timestamp, known: Vec<Event>) {
-        let bytes = known.iter().map(size).sum();
-        self.parts.push_back(Part { began: now, known, known_bytes: bytes, peer, entries: Vec::new(), bytes });
-        let ends_in_time = |next: &Part| now.since(next.began) < KEPT;
-        while self.parts.len() > 1
-            && (self.bytes() > MAX_BYTES * (PARTS - 1) / PARTS || !self.parts.get(1).is_some_and(ends_in_time))
-        {
-            self.parts.pop_front();
+    /// Starts a segment with a snapshot, and drops the segments that are too old or exceed the size limit.
+    pub(super) fn start_segment(&mut self, peer: PeerId, now: Timestamp, snapshot: Vec<Event>) {
+        let snapshot_bytes = snapshot.iter().map(estimate_size).sum();
+        self.segments.push_back(Segment {
+            start: now,
+            snapshot,
+            snapshot_bytes,
+            peer,
+            chunks: Vec::new(),
+            event_bytes: 0,
+        });
+
+        // The oldest segment ends where the second one starts.
+        while let Some(second) = self.segments.get(1) {
+            let is_expired = now.since(second.start) >= RETENTION_PERIOD;
+            let has_room_for_segment = self.total_bytes() <= MAX_BYTES - MAX_SEGMENT_BYTES;
+            if has_room_for_segment && !is_expired {
+                break;
+            }
+            self.segments.pop_front();
         }
     }
 
-    pub(super) fn note(&mut self, peer: PeerId, at: Timestamp, event: Event, derived: Derived) {
-        let Some(part) = self.parts.back_mut() else { return };
-        part.bytes += size(&event);
-        let not_full = part.entries.pop_if(|last| last.len() < PLACES);
-        let mut last = not_full.unwrap_or_else(|| Vec::with_capacity(PLACES));
-        last.push(TapeEntry::Event { peer, at, event, derived });
-        part.entries.push(last);
+    /// Appends an event to the current segment.
+    pub(super) fn push(&mut self, peer: PeerId, at: Timestamp, event: Event, derived: Derived) {
+        let Some(segment) = self.segments.back_mut() else { return };
+        segment.event_bytes += estimate_size(&event);
+
+        let entry = TapeEntry::Event { peer, at, event, derived };
+        match segment.chunks.last_mut() {
+            Some(chunk) if chunk.len() < EVENTS_PER_CHUNK => chunk.push(entry),
+            _ => {
+                let mut chunk = Vec::with_capacity(EVENTS_PER_CHUNK);
+                chunk.push(entry);
+                segment.chunks.push(chunk);
+            }
+        }
     }
 
-    /// Returns the events since `then`, as far as they are kept, after a snapshot of the state before them.
-    pub(super) fn since(&self, then: Timestamp) -> Vec<TapeEntry> {
-        let first = self.parts.iter().rposition(|part| part.began <= then).unwrap_or(0);
-        let Some(part) = self.parts.get(first) else { return Vec::new() };
-        let known = known(part.peer, part.began, part.known.iter().cloned());
-        known.chain(self.parts.iter().skip(first).flat_map(|part| part.entries.iter().flatten().cloned())).collect()
+    /// Returns the snapshot of the segment that contains `time`, followed by all later events.
+    ///
+    /// Starts at the oldest segment if `time` is no longer retained.
+    pub(super) fn since(&self, time: Timestamp) -> Vec<TapeEntry> {
+        let first_index = self.segments.iter().rposition(|segment| segment.start <= time).unwrap_or(0);
+        let Some(first) = self.segments.get(first_index) else { return Vec::new() };
+
+        let snapshot = snapshot_entries(first.peer, first.start, first.snapshot.iter().cloned());
+        let events = self.segments.range(first_index..).flat_map(|segment| segment.chunks.iter().flatten().cloned());
+        snapshot.chain(events).collect()
     }
 
-    fn bytes(&self) -> usize {
-        self.parts.iter().map(|part| part.bytes).sum()
+    fn total_bytes(&self) -> usize {
+        self.segments.iter().map(|segment| segment.snapshot_bytes + segment.event_bytes).sum()
     }
 }
 
-/// Converts the events of a snapshot to entries.
-pub(super) fn known(
+/// Converts the events of a snapshot to tape entries.
+pub(super) fn snapshot_entries(
     peer: PeerId,
     at: Timestamp,
     events: impl IntoIterator<Item = Event>,
@@ -90,100 +119,122 @@ pub(super) fn known(
 }
 
 /// Returns the approximate size of an event in bytes.
-fn size(event: &Event) -> usize {
-    let held = match event {
-        Event::Node(NodeEvent::Rpc(Rpc { phase: Phase::Answered { closer, .. }, .. })) => NAME * closer.len(),
-        Event::Node(NodeEvent::PeerDiscovered { addresses, .. }) => NAME * addresses.len(),
+fn estimate_size(event: &Event) -> usize {
+    let heap_bytes = match event {
+        Event::Node(NodeEvent::Rpc(Rpc { phase: Phase::Answered { closer, .. }, .. })) => ITEM_BYTES * closer.len(),
+        Event::Node(NodeEvent::PeerDiscovered { addresses, .. }) => ITEM_BYTES * addresses.len(),
         Event::Node(NodeEvent::Identified { protocols, addresses, .. }) => {
-            NAME * (1 + protocols.len() + addresses.len())
+            ITEM_BYTES * (1 + protocols.len() + addresses.len())
         }
         Event::Node(NodeEvent::RoutingTable { buckets }) => {
-            buckets.iter().map(|bucket| NAME * (1 + bucket.entries.len())).sum()
+            buckets.iter().map(|bucket| ITEM_BYTES * (1 + bucket.entries.len())).sum()
         }
-        Event::Node(NodeEvent::QueryStarted { key, known, .. }) => key.bytes().len() + NAME * known.len(),
+        Event::Node(NodeEvent::QueryStarted { key, known, .. }) => key.bytes().len() + ITEM_BYTES * known.len(),
         Event::Node(NodeEvent::QueryFinished { outcome, .. }) => {
-            NAME * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len()) // and derived data
+            // The estimate includes the derived data.
+            ITEM_BYTES * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len())
         }
-        Event::StoreChecked { held, .. } => NAME * held.len(),
+        Event::StoreChecked { held, .. } => ITEM_BYTES * held.len(),
         Event::Node(NodeEvent::RecordFound { value, .. }) => value.len(),
-        Event::Truth { truth, .. } => NAME * (truth.closest.len() + truth.holders.len() + truth.guests.len()),
-        Event::Mdns(report) => NAME * (report.interfaces.len() + report.announcements.len() + report.ignored.len()),
-        Event::RemoteTable(table) => table.entries().map(|entry| NAME * (1 + entry.addresses.len())).sum(),
+        Event::Truth { truth, .. } => ITEM_BYTES * (truth.closest.len() + truth.holders.len() + truth.guests.len()),
+        Event::Mdns(report) => {
+            ITEM_BYTES * (report.interfaces.len() + report.announcements.len() + report.ignored.len())
+        }
+        Event::RemoteTable(table) => table.entries().map(|entry| ITEM_BYTES * (1 + entry.addresses.len())).sum(),
         Event::Copies { copies, .. } => {
             let providers: usize = copies.closest.iter().map(|copy| copy.providers.len()).sum();
             let values: usize = copies.closest.iter().filter_map(|copy| copy.value.as_ref()).map(Vec::len).sum();
-            NAME * (copies.closest.len() + copies.providers.len() + providers) + values
+            ITEM_BYTES * (copies.closest.len() + copies.providers.len() + providers) + values
         }
-        Event::Crawled(found) => NAME * (2 + found.protocols.len() + found.table.as_ref().map_or(0, Vec::len)),
-        Event::TrueTable { entries, .. } => NAME * entries.len(),
-        Event::NetworkStarted(started) => NAME * started.peers.len(),
+        Event::Crawled(found) => ITEM_BYTES * (2 + found.protocols.len() + found.table.as_ref().map_or(0, Vec::len)),
+        Event::TrueTable { entries, .. } => ITEM_BYTES * entries.len(),
+        Event::NetworkStarted(started) => ITEM_BYTES * started.peers.len(),
         Event::KeyReport(report) => {
-            NAME * (report.providers.len() + report.closer.len()) + report.value.as_ref().map_or(0, Vec::len)
+            ITEM_BYTES * (report.providers.len() + report.closer.len()) + report.value.as_ref().map_or(0, Vec::len)
         }
         Event::Command { line, .. } => line.len(),
-        _ => NAME,
+        _ => ITEM_BYTES,
     };
-    size_of::<TapeEntry>() + held
+    size_of::<TapeEntry>() + heap_bytes
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn happen(recent: &mut Recent, seconds: std::ops::Range<u64>, line: &str) {
-        let peer = PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
+    fn test_peer() -> PeerId {
+        PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash")
+    }
+
+    /// Pushes one command per second, using the second as its ID.
+    fn push_commands(recent: &mut RecentEvents, seconds: std::ops::Range<u64>, line: &str) {
+        let peer = test_peer();
         for second in seconds {
             let at = Timestamp(second * 1_000_000);
-            if recent.needs_part(at) {
-                recent.begin(peer, at, vec![Event::Paused]);
+            if recent.needs_new_segment(at) {
+                recent.start_segment(peer, at, vec![Event::Paused]);
             }
-            recent.note(peer, at, Event::Command { n: second, line: line.to_owned() }, Derived::Nothing);
+            recent.push(peer, at, Event::Command { n: second, line: line.to_owned() }, Derived::Nothing);
         }
     }
 
-    fn commands(entries: &[TapeEntry]) -> Vec<u64> {
-        let commands = entries.iter().filter_map(|entry| match entry {
-            TapeEntry::Event { event: Event::Command { n, .. }, .. } => Some(*n),
-            _ => None,
-        });
-        commands.collect()
+    fn command_ids(entries: &[TapeEntry]) -> Vec<u64> {
+        entries
+            .iter()
+            .filter_map(|entry| match entry {
+                TapeEntry::Event { event: Event::Command { n: command_id, .. }, .. } => Some(*command_id),
+                _ => None,
+            })
+            .collect()
     }
 
     #[test]
     fn recent_events_follow_snapshot() {
-        let mut recent = Recent::default();
+        let mut recent = RecentEvents::default();
         assert!(recent.since(Timestamp(0)).is_empty());
-        happen(&mut recent, 0..1_000, "get a");
-        let all = recent.since(Timestamp(0));
-        assert!(matches!(all[0], TapeEntry::Event { event: Event::Paused, .. }));
-        let kept = commands(&all);
-        assert!(kept[0] <= 1_000 - KEPT.as_secs() && kept[0] > 1_000 - 2 * KEPT.as_secs(), "{}", kept[0]);
-        assert_eq!(kept, (kept[0]..1_000).collect::<Vec<_>>());
-        let last = commands(&recent.since(Timestamp(990 * 1_000_000)));
-        assert!(last[0] <= 990 && last[0] > 990 - 2 * PART.as_secs(), "{}", last[0]);
+
+        push_commands(&mut recent, 0..1_000, "get a");
+        let entries = recent.since(Timestamp(0));
+        assert!(matches!(entries[0], TapeEntry::Event { event: Event::Paused, .. }));
+
+        let retained = command_ids(&entries);
+        let oldest = retained[0];
+        assert!(oldest <= 1_000 - RETENTION_PERIOD.as_secs(), "too little is retained: starts at {oldest} s");
+        assert!(oldest > 1_000 - 2 * RETENTION_PERIOD.as_secs(), "too much is retained: starts at {oldest} s");
+        assert_eq!(retained, (oldest..1_000).collect::<Vec<_>>());
+
+        let first = command_ids(&recent.since(Timestamp(990 * 1_000_000)))[0];
+        assert!(first <= 990, "too little is returned: starts at {first} s");
+        assert!(first > 990 - 2 * MAX_SEGMENT_DURATION.as_secs(), "too much is returned: starts at {first} s");
     }
 
     #[test]
-    fn large_snapshot_does_not_begin_more_parts() {
-        let peer = PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
-        let much = || vec![Event::Command { n: 0, line: "x".repeat(MAX_BYTES) }];
-        let (mut recent, mut begun) = (Recent::default(), 0);
+    fn large_snapshot_does_not_start_more_segments() {
+        let peer = test_peer();
+        let large_snapshot = || vec![Event::Command { n: 0, line: "x".repeat(MAX_BYTES) }];
+        let mut recent = RecentEvents::default();
+        let mut segments_started = 0;
+
         for second in 0..100 {
             let at = Timestamp(second * 1_000_000);
-            if recent.needs_part(at) {
-                begun += 1;
-                recent.begin(peer, at, much());
+            if recent.needs_new_segment(at) {
+                segments_started += 1;
+                recent.start_segment(peer, at, large_snapshot());
             }
-            recent.note(peer, at, Event::Paused, Derived::Nothing);
+            recent.push(peer, at, Event::Paused, Derived::Nothing);
         }
-        assert_eq!(begun, 2, "one snapshot per minute");
+
+        assert_eq!(segments_started, 2, "one snapshot per minute");
     }
 
     #[test]
-    fn kept_events_stay_within_byte_limit() {
-        let mut recent = Recent::default();
-        happen(&mut recent, 0..2_000, &"x".repeat(64 * 1024));
-        assert!(recent.bytes() <= MAX_BYTES + MAX_BYTES / PARTS, "{}", recent.bytes());
-        assert!(commands(&recent.since(Timestamp(0))).ends_with(&[1_998, 1_999]));
+    fn retained_events_stay_within_byte_limit() {
+        let mut recent = RecentEvents::default();
+        push_commands(&mut recent, 0..2_000, &"x".repeat(64 * 1024));
+
+        let total_bytes = recent.total_bytes();
+        assert!(total_bytes <= MAX_BYTES + MAX_SEGMENT_BYTES, "{total_bytes} bytes are retained");
+        let retained = command_ids(&recent.since(Timestamp(0)));
+        assert!(retained.ends_with(&[1_998, 1_999]), "the newest events are missing: {retained:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! Starts and ends recordings, and tracks what is missing in them.
+//! Starts and stops recordings, and tracks whether they are complete.
 
 use std::{
     io,
@@ -11,154 +11,185 @@ use std::{
 use parking_lot::MutexGuard;
 
 use super::{
-    super::program::{NOT_RECORDING, already_recording, not_written, recorded},
+    super::program::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},
     Beginning, Event, Hub, Out, STALL_TIMEOUT, Subscribers, Tape, TapeEntry, WriteError,
-    recent::known,
+    recent::snapshot_entries,
     snapshot,
 };
 use crate::{
-    dht::{NodeRoles, PeerId, Timestamp, Warning},
+    dht::{NodeRoles, Timestamp, Warning},
     recording::{RecordedFile, damaged},
-    state::{State, guests::Guest},
+    state::State,
 };
 
-/// Where to record from the start.
+/// The settings of a recording that starts with the session.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RecordTo {
     pub file: PathBuf,
-    /// Bytes that the file and the one before it, `FILE.1`, may have together.
+    /// Limit on the combined size of the file and its rotated predecessor, `FILE.1`.
     pub max_bytes: Option<u64>,
 }
 
+/// A recording in progress.
 pub(super) struct Recording {
     pub(super) path: PathBuf,
     pub(super) tape: Tape,
 }
 
 impl Hub {
-    /// Returns the events within `last`, as far as they are kept, as lines of a recording.
-    pub fn lines_of_last(&self, last: Duration) -> String {
-        let (sinks, beginning) = self.lock_beginning(Some(self.now().before(last)));
-        drop(sinks); // encoding takes a while
+    /// Returns the retained events of the last `period` as JSON Lines, in the format of a recording.
+    pub(in crate::session) fn recent_events_as_json(&self, period: Duration) -> String {
+        let (subscribers, beginning) = self.lock_with_beginning(Some(self.now().before(period)));
+        // Encoding is slow, and must not block new events.
+        drop(subscribers);
         beginning.text()
     }
 
-    /// Records to a file, after its existing content. The recording begins with the events within `last`, as far as
-    /// they are kept, or with the current state. It goes on in a new file if the old one is moved or emptied, or if both
-    /// together would have more than `max_bytes`.
+    /// Starts to append events to a file.
+    ///
+    /// The recording begins with the retained events of the last `period`, or else with a snapshot of the current
+    /// state. It continues in a new file if the old one is moved or truncated, or if the two files together would
+    /// exceed `max_bytes`.
     ///
     /// # Errors
-    /// Returns why the recording cannot be started.
-    pub fn record(&self, path: &Path, last: Option<Duration>, max_bytes: Option<u64>) -> Result<(), String> {
-        let ending = self.sinks().ending.take();
-        if let Some(ending) = ending {
-            let _ = ending.join(); // it may be the same file, and still be written
+    /// Returns a message that explains why the recording cannot be started.
+    pub fn record(&self, path: &Path, period: Option<Duration>, max_bytes: Option<u64>) -> Result<(), String> {
+        // The previous recording may still be writing to the same file.
+        let closing_recording = self.subscribers().closing_recording.take();
+        if let Some(thread) = closing_recording {
+            let _ = thread.join();
         }
-        if let Some(recorded) = self.recording() {
-            return Err(already_recording(&recorded));
+        if let Some(current_path) = self.recording() {
+            return Err(already_recording_message(&current_path));
         }
-        let refused = |error: io::Error| not_written("record", path, &error);
-        let file = RecordedFile::open(path, max_bytes).map_err(refused)?; // before locking: opening a pipe waits for a reader
-        let (hub, here) = (self.clone(), path.to_owned());
-        let trouble = move |trouble| {
-            let continues = matches!(trouble, WriteError::Overflow(_));
-            let file = here.display().to_string();
-            let warning = match trouble {
-                WriteError::NeedsSnapshot(since) => return hub.renew_recording(since),
-                WriteError::Damaged(bytes) => {
-                    let moved_to = damaged(&here).display().to_string();
-                    return hub.say(Event::Notice { warning: Warning::DamagedEnd { file, bytes, moved_to } });
-                }
-                WriteError::NoLocks => return hub.say(Event::Notice { warning: Warning::NoLocks { file } }),
-                WriteError::Overflow(lines) => Warning::LinesLost { lines, file },
-                WriteError::ReaderClosed => Warning::NoReader { file },
-                WriteError::FileDeleted => Warning::FileDeleted { file },
-                WriteError::Failed(reason) => Warning::NotWritten { file, reason },
-            };
-            hub.misses(&here, warning.clone(), continues);
-            hub.say(Event::Notice { warning });
+
+        // Opening a pipe blocks until it has a reader, so the file is opened before the lock is taken.
+        let describe_error = |error: io::Error| write_error_message("record", path, &error);
+        let file = RecordedFile::open(path, max_bytes).map_err(describe_error)?;
+        let on_error = {
+            let hub = self.clone();
+            let path = path.to_owned();
+            move |error| hub.on_write_error(&path, error)
         };
-        let (mut sinks, beginning) = self.lock_beginning(last.map(|last| self.now().before(last)));
-        let tape = Tape::new(Out::File(file), beginning, trouble).map_err(refused)?;
-        sinks.file = Some(Recording { path: path.to_owned(), tape });
+
+        let since = period.map(|period| self.now().before(period));
+        let (mut subscribers, beginning) = self.lock_with_beginning(since);
+        let tape = Tape::new(Out::File(file), beginning, on_error).map_err(describe_error)?;
+        subscribers.recording = Some(Recording { path: path.to_owned(), tape });
         Ok(())
     }
 
-    /// Begins a new file if that of the recording was moved or emptied, or is full. It begins with all events after
-    /// `since`, as far as they are kept, or with the current state.
+    fn on_write_error(&self, path: &Path, error: WriteError) {
+        let file = path.display().to_string();
+        match error {
+            WriteError::NeedsSnapshot(since) => self.renew_recording(since),
+            WriteError::Damaged(bytes) => {
+                let moved_to = damaged(path).display().to_string();
+                self.say(Event::Notice { warning: Warning::DamagedEnd { file, bytes, moved_to } });
+            }
+            WriteError::NoLocks => self.say(Event::Notice { warning: Warning::NoLocks { file } }),
+            WriteError::Overflow(lines) => self.on_events_lost(path, Warning::LinesLost { lines, file }),
+            WriteError::ReaderClosed => self.on_events_lost(path, Warning::NoReader { file }),
+            WriteError::FileDeleted => self.on_events_lost(path, Warning::FileDeleted { file }),
+            WriteError::Failed(reason) => self.on_events_lost(path, Warning::NotWritten { file, reason }),
+        }
+    }
+
+    /// Marks the recording as incomplete, and emits the warning. Every error but an overflow also ends the recording.
+    fn on_events_lost(&self, path: &Path, warning: Warning) {
+        let mut subscribers = self.subscribers();
+        // If the recording was stopped in the meantime, its result has already been reported.
+        if subscribers.recording.as_ref().is_some_and(|recording| recording.path == path) {
+            subscribers.recording_warning = Some(warning.clone());
+            if !matches!(warning, Warning::LinesLost { .. }) {
+                subscribers.recording = None;
+            }
+        }
+        drop(subscribers);
+
+        self.say(Event::Notice { warning });
+    }
+
+    /// Continues the recording in a new file if the current one was moved or truncated, or is full.
+    ///
+    /// The new file begins with the retained events after `since`, or else with a snapshot of the current state.
     pub fn renew_recording(&self, since: Option<Timestamp>) {
-        if self.sinks().file.is_none() {
+        if self.subscribers().recording.is_none() {
             return;
         }
-        let (sinks, beginning) = self.lock_beginning(since);
-        if let Some(file) = sinks.file.as_ref().filter(|_| !beginning.entries.is_empty()) {
-            file.tape.write(TapeEntry::Snapshot(beginning)); // if it is too busy, it asks again
+
+        let (subscribers, beginning) = self.lock_with_beginning(since);
+        if !beginning.entries.is_empty()
+            && let Some(recording) = &subscribers.recording
+        {
+            // If the writer is too busy to accept the snapshot, it requests another one.
+            recording.tape.write(TapeEntry::Snapshot(beginning));
         }
     }
 
-    /// Returns the events after `since`, as far as they are kept, or the current state. No further event is reported while
-    /// the guard is held.
-    fn lock_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Beginning) {
-        let observed = self.0.here.lock().clone();
-        let observed = observed.as_ref().map(|(peer, state)| (*peer, state.borrow())); // locked before the sinks
-        let sinks = self.sinks();
+    /// Locks the subscribers, and collects the retained events after `since` or else a snapshot of the current state.
+    ///
+    /// No event is emitted while the returned guard is held.
+    fn lock_with_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Beginning) {
+        // As in `deliver`, the state must be locked before the subscribers.
+        let node = self.observed_node();
+        let observed = node.as_ref().map(|node| (node.peer, node.state.borrow()));
+        let subscribers = self.subscribers();
+
         let now = self.now();
         let entries = match (since, &observed) {
-            (Some(since), _) => sinks.recent.since(since),
-            (None, Some((peer, state))) => known(*peer, now, self.known(state, now)).collect(),
-            (None, None) => Vec::new(), // nothing has happened yet
+            (Some(since), _) => subscribers.recent.since(since),
+            (None, Some((peer, state))) => snapshot_entries(*peer, now, self.snapshot(state, now)).collect(),
+            // The session has not started yet.
+            (None, None) => Vec::new(),
         };
-        let beginning = self.beginning(entries, &sinks);
-        (sinks, beginning)
+        let beginning = self.build_beginning(entries, &subscribers);
+        (subscribers, beginning)
     }
 
-    /// Returns events that rebuild the current state: that of the node, and the guests that are still connected.
-    pub(super) fn known(&self, state: &State, now: Timestamp) -> Vec<Event> {
-        let mut events = snapshot::of(state, now);
+    /// Returns the events that rebuild `state`, the roles of demo nodes, and the guests that are still connected.
+    pub(super) fn snapshot(&self, state: &State, now: Timestamp) -> Vec<Event> {
+        let mut events = snapshot::to_events(state, now);
+
         let demo = self.0.demo.borrow();
-        let joined =
-            |(peer, guest): (&PeerId, &Guest)| Event::GuestJoined { peer: *peer, address: guest.address.clone() };
         if **demo.roles() != NodeRoles::default() {
             events.push(Event::NodeRoles(Arc::clone(demo.roles())));
         }
-        events.extend(demo.guests.iter().filter(|(_, guest)| !guest.is_gone).map(joined));
+        for (peer, guest) in demo.guests.iter().filter(|(_, guest)| !guest.is_gone) {
+            events.push(Event::GuestJoined { peer: *peer, address: guest.address.clone() });
+        }
         events
     }
 
-    /// Returns the file that is being recorded to, if any.
+    /// Returns the path of the recording in progress, if any.
     pub fn recording(&self) -> Option<PathBuf> {
-        self.sinks().file.as_ref().map(|recording| recording.path.clone())
+        self.subscribers().recording.as_ref().map(|recording| recording.path.clone())
     }
 
-    /// Ends the recording. Once everything is written, `then` receives the answer.
+    /// Stops the recording. Another thread calls `on_closed` with the result once everything is written.
     ///
     /// # Errors
-    /// Returns an error if nothing is being recorded, or if no thread can be started.
+    /// Returns a message if nothing is being recorded, or if the thread cannot be spawned.
     pub(in crate::session) fn stop_recording(
         &self,
-        then: impl FnOnce(Result<String, String>) + Send + 'static,
+        on_closed: impl FnOnce(Result<String, String>) + Send + 'static,
     ) -> Result<(), String> {
-        let mut sinks = self.sinks();
-        let Some(Recording { path, tape, .. }) = sinks.file.take() else {
-            return Err(NOT_RECORDING.to_owned());
+        let mut subscribers = self.subscribers();
+        let Some(Recording { path, tape }) = subscribers.recording.take() else {
+            return Err(NOT_RECORDING_MESSAGE.to_owned());
         };
-        sinks.missing = None; // `then` reports it
-        let file = path.clone();
-        let wait = move || then(recorded(&file, tape.close(STALL_TIMEOUT)));
-        let waits = thread::Builder::new().name("record off".to_owned()).spawn(wait);
-        sinks.ending = Some(waits.map_err(|error| not_written("record", &path, &error))?);
-        Ok(())
-    }
+        // The result passed to `on_closed` reports any missing events.
+        subscribers.recording_warning = None;
 
-    /// Notes why a recording is incomplete, and drops it unless it continues.
-    fn misses(&self, path: &Path, warning: Warning, continues: bool) {
-        let mut sinks = self.sinks();
-        if sinks.file.as_ref().is_none_or(|file| file.path != path) {
-            return; // it has ended meanwhile, and that was reported
-        }
-        sinks.missing = Some(warning);
-        if !continues {
-            sinks.file = None;
-        }
+        let close = {
+            let path = path.clone();
+            move || on_closed(recording_result(&path, tape.close(STALL_TIMEOUT)))
+        };
+        let thread = thread::Builder::new()
+            .name("record off".to_owned())
+            .spawn(close)
+            .map_err(|error| write_error_message("record", &path, &error))?;
+        subscribers.closing_recording = Some(thread);
+        Ok(())
     }
 }

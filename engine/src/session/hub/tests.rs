@@ -1,4 +1,4 @@
-//! Tests of the hub: lines, recordings, and when commands are done.
+//! Tests the hub's JSON output, its recordings, and when it considers commands finished.
 
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
@@ -10,11 +10,11 @@ use crate::{
     session::{Commands, Inbox},
 };
 
-/// Collects what is written.
+/// A writer whose clones share one buffer.
 #[derive(Clone, Default)]
-struct Kept(Arc<Mutex<Vec<u8>>>);
+struct SharedBuffer(Arc<Mutex<Vec<u8>>>);
 
-impl io::Write for Kept {
+impl io::Write for SharedBuffer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.lock().extend_from_slice(bytes);
         Ok(bytes.len())
@@ -25,107 +25,134 @@ impl io::Write for Kept {
     }
 }
 
+fn new_hub() -> Hub {
+    Hub::of_nothing(Arc::new(Timestamp::default))
+}
+
+fn new_state(peer: PeerId) -> watch::Sender<Arc<State>> {
+    watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))))
+}
+
 #[test]
-fn lines_and_recording_end_with_same_event() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("session.jsonl");
-    let (hub, kept, peer) = (Hub::of_nothing(Arc::new(Timestamp::default)), Kept::default(), PeerId::random());
-    let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
-    hub.write_lines(kept.clone(), |trouble| panic!("{trouble:?}")).expect("a thread");
-    hub.record(&path, None, None).expect("can be written");
+fn json_output_and_recording_end_with_same_event() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let path = dir.path().join("session.jsonl");
+    let hub = new_hub();
+    let output = SharedBuffer::default();
+    let peer = PeerId::random();
+    let state = new_state(peer);
+    hub.write_lines(output.clone(), |error| panic!("{error:?}")).expect("the writer starts");
+    hub.record(&path, None, None).expect("the recording starts");
     hub.deliver(peer, &state, Event::Node(NodeEvent::Session(SessionInfo::of(peer))));
-    let is_over = AtomicBool::new(false);
-    let (mut spoken, first) = (0_u64, std::sync::Barrier::new(2));
+
+    // Another thread keeps emitting events while the hub finishes.
+    let should_stop = AtomicBool::new(false);
+    let first_event_sent = std::sync::Barrier::new(2);
     std::thread::scope(|scope| {
         scope.spawn(|| {
-            while !is_over.load(Relaxed) {
-                hub.deliver(peer, &state, Event::Notice { warning: Warning::Recorded(format!("still here {spoken}")) });
-                spoken += 1;
-                if spoken == 1 {
-                    first.wait();
+            let mut sent_count = 0_u64;
+            while !should_stop.load(Relaxed) {
+                let warning = Warning::Recorded(format!("still here {sent_count}"));
+                hub.deliver(peer, &state, Event::Notice { warning });
+                sent_count += 1;
+                if sent_count == 1 {
+                    first_event_sent.wait();
                 }
                 std::thread::sleep(Duration::from_micros(100));
             }
         });
-        first.wait();
-        let finish = hub.finish(Duration::from_secs(60));
-        is_over.store(true, Relaxed);
-        assert_eq!(finish, Finish { is_printed: true, missing: None });
+
+        first_event_sent.wait();
+        let report = hub.finish(Duration::from_secs(60));
+        should_stop.store(true, Relaxed);
+        assert_eq!(report, Finish { is_printed: true, missing: None });
     });
-    let (lines, recorded) = (kept.0.lock().clone(), std::fs::read(&path).expect("is there"));
-    assert_eq!(String::from_utf8_lossy(&lines), String::from_utf8_lossy(&recorded));
-    assert!(lines.split(|byte| *byte == b'\n').count() > 2);
+
+    let printed = output.0.lock().clone();
+    let printed = String::from_utf8_lossy(&printed);
+    let recorded = std::fs::read(&path).expect("the recording exists");
+    assert_eq!(printed, String::from_utf8_lossy(&recorded));
+    assert!(printed.matches('\n').count() >= 2, "too few events were printed: {printed}");
 }
 
 #[test]
-fn refused_command_gets_no_number() {
-    let (orders, mut inbox) = mpsc::channel(1);
-    let mut commands = Commands::new(Inbox::Node(orders), Hub::of_nothing(Arc::new(Timestamp::default)));
-    let _progress = commands.hub.progress(); // a subscriber, as in a script
-    let hub = commands.hub.clone();
-    let waiting = || hub.sinks().listeners.steps.iter().map(|(n, _)| *n).collect::<Vec<_>>();
-    let mut give = || commands.give("step".to_owned(), Command::Node(NodeCommand::Step { steps: 1 }));
-    assert_eq!(give(), Ok(1));
-    assert_eq!(give(), Err("the node is busy and did not run this command: step".to_owned()));
-    assert_eq!(waiting(), [1], "a refused step is not awaited");
-    assert!(inbox.try_recv().is_ok());
-    assert_eq!(give(), Ok(2));
-    assert_eq!(waiting(), [1, 2]);
+fn refused_command_gets_no_id() {
+    let (orders_tx, mut orders_rx) = mpsc::channel(1);
+    let hub = new_hub();
+    let mut commands = Commands::new(Inbox::Node(orders_tx), hub.clone());
+    // Subscribe as a script would.
+    let _progress = hub.progress();
+    let pending_ids =
+        || -> Vec<_> { hub.subscribers().tracker.pending_steps.iter().map(|steps| steps.command_id).collect() };
+    let mut submit_step = || commands.give("step".to_owned(), Command::Node(NodeCommand::Step { steps: 1 }));
+
+    assert_eq!(submit_step(), Ok(1));
+    assert_eq!(submit_step(), Err("the node is busy and did not run this command: step".to_owned()));
+    assert_eq!(pending_ids(), [1], "a refused step is not awaited");
+
+    assert!(orders_rx.try_recv().is_ok(), "the first step is in the inbox");
+    assert_eq!(submit_step(), Ok(2));
+    assert_eq!(pending_ids(), [1, 2]);
 }
 
-/// A command is done when its query has ended, its value was read back, and unconfirmed peers were checked, in any
-/// order.
+/// A `put` finishes once its query has ended, its value was read back, and unconfirmed peers were checked. The last two
+/// may happen in either order.
 #[test]
-fn put_is_done_after_its_last_event() {
-    let put = NodeCommand::Put { key: Key::new("k"), value: vec![0; LARGE + 1], in_region: false };
-    let small = NodeCommand::Put { key: Key::new("k"), value: vec![0], in_region: false };
-    let (query, held) = (QueryId(1), Vec::new());
-    let ended = |unconfirmed: bool, unseen: bool| {
-        let unconfirmed = if unconfirmed { vec![PeerId::random()] } else { Vec::new() };
-        Event::Node(NodeEvent::QueryFinished {
-            query,
-            asked: 1,
-            answered: 1,
-            failed: 0,
-            outcome: Outcome { unseen, unconfirmed, ..Outcome::default() },
-        })
-    };
+fn put_finishes_after_its_last_event() {
+    const COMMAND_ID: u64 = 7;
+
+    let large_put = NodeCommand::Put { key: Key::new("k"), value: vec![0; LARGE + 1], in_region: false };
+    let small_put = NodeCommand::Put { key: Key::new("k"), value: vec![0], in_region: false };
+    let query = QueryId(1);
+    let finished = |outcome| Event::Node(NodeEvent::QueryFinished { query, asked: 1, answered: 1, failed: 0, outcome });
+    let confirmed = || finished(Outcome::default());
+    let unconfirmed = || finished(Outcome { unconfirmed: vec![PeerId::random()], ..Outcome::default() });
+    let unseen = || finished(Outcome { unseen: true, ..Outcome::default() });
     let read_back = || Event::ReadBack { query, holders: 1 };
-    let checked = || Event::StoreChecked { query, held: held.clone() };
+    let checked = || Event::StoreChecked { query, held: Vec::new() };
+
     for (command, events) in [
-        (&small, vec![ended(false, false)]),
-        (&small, vec![ended(true, false), checked()]),
-        (&put, vec![ended(false, false), read_back()]),
-        (&put, vec![ended(true, false), read_back(), checked()]),
-        (&put, vec![ended(true, false), checked(), read_back()]),
-        (&put, vec![ended(false, true)]), // it ended while another node was selected: nothing more follows
+        (&small_put, vec![confirmed()]),
+        (&small_put, vec![unconfirmed(), checked()]),
+        (&large_put, vec![confirmed(), read_back()]),
+        (&large_put, vec![unconfirmed(), read_back(), checked()]),
+        (&large_put, vec![unconfirmed(), checked(), read_back()]),
+        // No events follow a query that finished while another node was selected.
+        (&large_put, vec![unseen()]),
     ] {
-        let (hub, peer) = (Hub::of_nothing(Arc::new(Timestamp::default)), PeerId::random());
+        let hub = new_hub();
+        let peer = PeerId::random();
+        let state = new_state(peer);
         let mut progress = hub.progress();
-        let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
-        hub.sinks().listeners.expect_completion(7, command);
-        let (kind, key, cause) = (Kind::Put, Key::new("k"), Cause::Command(7));
-        hub.deliver(peer, &state, Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: Vec::new() }));
-        assert_eq!(progress.try_recv(), Ok(Progress::Started(7)));
-        let last = events.len() - 1;
-        for (nth, event) in events.into_iter().enumerate() {
-            assert!(progress.try_recv().is_err(), "the command ends with its last event");
+        hub.subscribers().tracker.track(COMMAND_ID, command);
+
+        let cause = Cause::Command(COMMAND_ID);
+        let started = NodeEvent::QueryStarted { query, kind: Kind::Put, key: Key::new("k"), cause, known: Vec::new() };
+        hub.deliver(peer, &state, Event::Node(started));
+        assert_eq!(progress.try_recv(), Ok(Progress::Started(COMMAND_ID)));
+
+        let last_index = events.len() - 1;
+        for (index, event) in events.into_iter().enumerate() {
+            assert!(progress.try_recv().is_err(), "unexpected progress before event {index}");
             hub.deliver(peer, &state, event);
-            let is_done = matches!(progress.try_recv(), Ok(Progress::Ended(ended)) if ended.n == 7);
-            assert_eq!(is_done, nth == last);
+            let is_finished = matches!(progress.try_recv(), Ok(Progress::Ended(outcome)) if outcome.n == COMMAND_ID);
+            assert_eq!(is_finished, index == last_index, "after event {index}");
         }
     }
 }
 
 #[test]
-fn command_has_begun_only_when_its_receiver_reports_it() {
-    let (hub, peer) = (Hub::of_nothing(Arc::new(Timestamp::default)), PeerId::random());
-    let state = watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))));
-    let (inbox, _orders) = mpsc::channel(1);
-    let mut commands = Commands::new(Inbox::Node(inbox), hub.clone());
-    assert!(commands.has_last_command_begun(), "there is none to wait for");
-    let n = commands.give("pause".to_owned(), Command::Node(NodeCommand::Pause)).expect("there is room");
+fn command_starts_only_when_node_reports_it() {
+    let hub = new_hub();
+    let peer = PeerId::random();
+    let state = new_state(peer);
+    let (orders_tx, _orders_rx) = mpsc::channel(1);
+    let mut commands = Commands::new(Inbox::Node(orders_tx), hub.clone());
+    assert!(commands.has_last_command_begun(), "there is no command to wait for");
+
+    let command_id = commands.give("pause".to_owned(), Command::Node(NodeCommand::Pause)).expect("the inbox has room");
     assert!(!commands.has_last_command_begun());
-    hub.deliver(peer, &state, Event::Command { n, line: "pause".to_owned() });
+
+    hub.deliver(peer, &state, Event::Command { n: command_id, line: "pause".to_owned() });
     assert!(commands.has_last_command_begun());
 }

@@ -1,7 +1,7 @@
 //! Runs commands on a node in another process, one after another, and waits for their results.
 
 use std::{
-    io::{BufRead as _, Write as _},
+    io::{self, BufRead as _},
     sync::mpsc::{Receiver, channel},
     thread,
     time::Duration,
@@ -9,66 +9,91 @@ use std::{
 
 use serde::Deserialize;
 
-use super::{Place, connection::Connection};
+use super::{Place, connection::Connection, write_line};
 use crate::{recording::Unreadable, text::MAX_LINE};
 
-/// A node first repeats its last minutes, and then says the time. Those of older versions do not: they are silent this long.
-const SILENCE: Duration = Duration::from_secs(2);
+/// How long the node must be silent before its history counts as complete.
+///
+/// A node first repeats its recent events and then sends a clock event, but older versions omit the clock event.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The fields that tell the result of a command.
+/// The fields of an event that are needed to find the result of a command.
 #[derive(Deserialize)]
-struct Line {
-    event: String,
+struct PartialEvent {
+    #[serde(rename = "event")]
+    kind: String,
+    #[serde(default, rename = "n")]
+    command_id: u64,
     #[serde(default)]
-    n: u64,
-    #[serde(default, rename = "line")]
-    typed: String,
+    line: String,
     #[serde(default)]
     ok: bool,
     #[serde(default)]
     verdict: String,
 }
 
-/// Runs commands, and passes each result to `print`. Returns whether all succeeded.
+/// Runs commands in order, and passes each result to `print`. Returns whether all of them succeeded.
 ///
 /// # Errors
-/// Returns why there is no connection, or why it ended before the last result.
+/// Returns an error if the connection cannot be established, or if it ends before the last result.
 pub fn ask(place: &Place, commands: &[String], print: &mut dyn FnMut(&str)) -> Result<bool, Unreadable> {
     let mut connection = Connection::open(place, None)?;
-    if let Some(program) = connection.program.take() {
+    if let Some(program) = connection.host_program.take() {
         print(&format!("{program} takes no commands from here. Use it where it runs"));
         return Ok(false);
     }
-    let mut to = connection.to.take().ok_or(Unreadable::Closed)?;
-    let (sender, lines) = channel();
+    let mut writer = connection.writer.take().ok_or(Unreadable::Closed)?;
+    let events = spawn_reader(connection)?;
+    skip_history(&events);
+
+    let mut all_succeeded = true;
+    for command in commands {
+        let command = command.trim();
+        if command.is_empty() || command.contains(['\n', '\r']) || command.len() >= MAX_LINE {
+            print("a command is one line, and not empty");
+            all_succeeded = false;
+            continue;
+        }
+
+        write_line(&mut writer, command).map_err(|_| Unreadable::Closed)?;
+        let started = wait_for(&events, |event| event.kind == "command" && event.line == command)?;
+        let result =
+            wait_for(&events, |event| event.kind == "command_finished" && event.command_id == started.command_id)?;
+        print(&result.verdict);
+        all_succeeded &= result.ok;
+    }
+    Ok(all_succeeded)
+}
+
+/// Spawns a thread that parses the events of a connection. It skips lines that it cannot parse.
+fn spawn_reader(mut connection: Connection) -> io::Result<Receiver<PartialEvent>> {
+    let (sender, receiver) = channel();
     thread::Builder::new().name("lines".to_owned()).spawn(move || {
         let mut line = Vec::new();
-        while connection.from.read_until(b'\n', &mut line).is_ok_and(|read| read > 0) {
-            let read = serde_json::from_slice::<Line>(&line);
-            if read.is_ok_and(|line| sender.send(line).is_err()) {
+        while connection.reader.read_until(b'\n', &mut line).is_ok_and(|length| length > 0) {
+            if let Ok(event) = serde_json::from_slice(&line)
+                && sender.send(event).is_err()
+            {
                 return;
             }
             line.clear();
         }
     })?;
-    while lines.recv_timeout(SILENCE).is_ok_and(|line| line.event != "clock") {}
-    let mut is_ok = true;
-    for command in commands {
-        let command = command.trim();
-        if command.is_empty() || command.contains(['\n', '\r']) || command.len() >= MAX_LINE {
-            print("a command is one line, and not empty");
-            is_ok = false;
-            continue;
-        }
-        writeln!(to, "{command}").and_then(|()| to.flush()).map_err(|_| Unreadable::Closed)?;
-        let n = next(&lines, |line| line.event == "command" && line.typed == command)?.n;
-        let result = next(&lines, |line| line.event == "command_finished" && line.n == n)?;
-        print(&result.verdict);
-        is_ok &= result.ok;
-    }
-    Ok(is_ok)
+    Ok(receiver)
 }
 
-fn next(lines: &Receiver<Line>, is_wanted: impl Fn(&Line) -> bool) -> Result<Line, Unreadable> {
-    lines.iter().find(is_wanted).ok_or(Unreadable::Closed)
+/// Discards the past events that a node sends to every new connection.
+fn skip_history(events: &Receiver<PartialEvent>) {
+    while let Ok(event) = events.recv_timeout(HISTORY_TIMEOUT) {
+        if event.kind == "clock" {
+            break;
+        }
+    }
+}
+
+fn wait_for(
+    events: &Receiver<PartialEvent>,
+    predicate: impl Fn(&PartialEvent) -> bool,
+) -> Result<PartialEvent, Unreadable> {
+    events.iter().find(predicate).ok_or(Unreadable::Closed)
 }

@@ -1,9 +1,10 @@
-//! A connection to a node in another process: its lines, and where commands go.
+//! A connection to a node in another process, through a Unix socket or the pipes of a child process.
 
 #[cfg(unix)]
 use std::fs;
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write},
+    path::Path,
     process::{Child, Command, Stdio},
     sync::Arc,
     thread::{self, JoinHandle},
@@ -13,8 +14,8 @@ use std::{
 use parking_lot::Mutex;
 
 #[cfg(unix)]
-use super::instances::{commands, other_instances};
-use super::{Place, WindowId};
+use super::instances::{format_attach_commands, other_instances};
+use super::{Place, ViewerId, write_line};
 use crate::{
     dht::{Event, NodeEvent, cut, system, visible},
     recording::{
@@ -23,161 +24,234 @@ use crate::{
     },
 };
 
-/// Bytes to read before the first line of a node: a server may greet first.
-const MAX_GREETING: u64 = 16 * 1024 * 1024;
-/// How each line of a node begins.
-const START: &[u8] = br#"{"t":"#;
-/// Characters to show of a greeting.
-const MAX_SHOWN: usize = 200;
-/// How long a command may take to end after its output. Until then it may still say why.
-const LAST_WORDS: Duration = Duration::from_secs(1);
-const POLL: Duration = Duration::from_millis(5);
+/// Limit on the output that may precede a node's first event, such as the login banner of a server.
+const MAX_BANNER_BYTES: u64 = 16 * 1024 * 1024;
+/// Limit on the part of a banner that an error message quotes.
+const MAX_QUOTED_BANNER_CHARS: usize = 200;
+/// The bytes with which every event begins.
+const EVENT_PREFIX: &[u8] = br#"{"t":"#;
+/// How long a child process may take to exit after its output has ended. It may still print the reason in that time.
+const EXIT_GRACE_PERIOD: Duration = Duration::from_secs(1);
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-pub(super) type Lines = BufReader<Box<dyn io::Read + Send>>;
+pub(super) type EventReader = BufReader<Box<dyn io::Read + Send>>;
 
 pub(super) struct Connection {
-    /// The first line, which was read already.
-    pub(super) first: Vec<u8>,
-    pub(super) from: Lines,
-    pub(super) to: Option<Box<dyn Write + Send>>,
-    /// The program that the node is part of, if it is not kadscope.
-    pub(super) program: Option<String>,
-    process: Option<Process>,
+    /// The first event, which has already been consumed from `reader`.
+    pub(super) first_line: Vec<u8>,
+    pub(super) reader: EventReader,
+    pub(super) writer: Option<Box<dyn Write + Send>>,
+    /// The program that embeds the node, if it is not kadscope.
+    pub(super) host_program: Option<String>,
+    process: Option<ChildProcess>,
 }
 
-/// A command that was started.
-struct Process {
+/// A child process that is killed when this is dropped.
+struct ChildProcess {
     child: Child,
-    /// The last line that it wrote to standard error.
-    last_words: Arc<Mutex<String>>,
-    /// Reads them.
-    errors: JoinHandle<()>,
+    /// The last non-blank line that the process wrote to standard error.
+    last_error_line: Arc<Mutex<String>>,
+    stderr_reader: JoinHandle<()>,
 }
 
-impl Process {
-    /// Waits a moment until this is so.
-    fn wait_until(&mut self, is_so: impl Fn(&mut Self) -> bool) {
-        let start = Instant::now();
-        while !is_so(self) && start.elapsed() < LAST_WORDS {
-            thread::sleep(POLL);
+impl ChildProcess {
+    /// Lets the process exit or kills it, and returns its last error message or else its exit status.
+    fn terminate(&mut self) -> String {
+        wait_briefly_until(|| !matches!(self.child.try_wait(), Ok(None)));
+        // This fails harmlessly if the process has already exited.
+        let _ = self.child.kill();
+        let status = self.child.wait();
+
+        // Another process may have inherited the pipe and keep it open, so the thread cannot be joined.
+        wait_briefly_until(|| self.stderr_reader.is_finished());
+        let last_error_line = visible(self.last_error_line.lock().trim());
+        if !last_error_line.is_empty() {
+            return last_error_line;
         }
-    }
-}
 
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.child.kill(); // it may have ended by itself
-        let _ = self.child.wait();
-    }
-}
-
-impl Connection {
-    /// Connects, and waits for the first line. A window says which one it is.
-    pub(super) fn open(place: &Place, window: Option<&WindowId>) -> Result<Self, Unreadable> {
-        let mut connection = match place {
-            Place::Socket(path) => socket(path)?,
-            Place::Command(words) => command(words)?,
-        };
-        if let (Some(to), Some(window)) = (&mut connection.to, window) {
-            let _ = writeln!(to, "{}", window.0).and_then(|()| to.flush()); // if it fails, the lines end too
-        }
-        let (mut greeting, mut left) = (String::new(), MAX_GREETING);
-        loop {
-            connection.first.clear();
-            let read = connection.from.by_ref().take(left).read_until(b'\n', &mut connection.first).unwrap_or(0);
-            if read == 0 {
-                let why = connection.end();
-                return Err(Unreadable::Silent(if greeting.is_empty() { why } else { format!("{why}: {greeting}") }));
-            }
-            if let Some(start) = connection.first.windows(START.len()).position(|bytes| bytes == START) {
-                connection.first.drain(..start); // a shell may have set the title of its terminal, which ends no line
-            }
-            match line::read(&connection.first) {
-                Ok(Read::Event(_, Event::Node(NodeEvent::Session(session)))) => connection.program = session.program,
-                Ok(_) => {}
-                Err(_) if !connection.first.trim_ascii_start().starts_with(b"{") => {
-                    left -= read as u64;
-                    let text = String::from_utf8_lossy(&connection.first);
-                    if !text.trim().is_empty() {
-                        greeting = cut(&visible(text.trim()), MAX_SHOWN);
-                    }
-                    continue;
-                }
-                Err(fault) => return Err(Unreadable::Other(fault)),
-            }
-            return Ok(connection);
-        }
-    }
-
-    fn new(from: impl io::Read + Send + 'static, to: impl Write + Send + 'static, process: Option<Process>) -> Self {
-        let from = BufReader::new(Box::new(from) as Box<dyn io::Read + Send>);
-        Self { first: Vec::new(), from, to: Some(Box::new(to)), program: None, process }
-    }
-
-    /// Ends the command, and returns why it has ended.
-    pub(super) fn end(&mut self) -> String {
-        self.to = None;
-        let Some(process) = &mut self.process else {
-            return "the connection was closed".to_owned();
-        };
-        process.wait_until(|process| !matches!(process.child.try_wait(), Ok(None)));
-        let _ = process.child.kill(); // it may have ended by itself
-        let status = process.child.wait();
-        process.wait_until(|process| process.errors.is_finished()); // another process may keep it open
-        let last_words = visible(process.last_words.lock().trim());
         match status {
-            _ if !last_words.is_empty() => last_words,
             Ok(status) => status.to_string(),
             Err(error) => system(&error),
         }
     }
 }
 
-#[cfg(unix)]
-fn socket(path: &std::path::Path) -> Result<Connection, Unreadable> {
-    let stream = std::os::unix::net::UnixStream::connect(path).map_err(|error| {
-        let copies = other_instances(path);
-        match owner(path) {
-            _ if !copies.is_empty() => Unreadable::OtherInstances(commands(&copies)),
-            Some(owner) if error.kind() == io::ErrorKind::PermissionDenied => Unreadable::OfOtherUser(owner),
-            _ => Unreadable::NotConnected(error),
-        }
-    })?;
-    let to = stream.try_clone()?;
-    Ok(Connection::new(stream, to, None))
+impl Drop for ChildProcess {
+    fn drop(&mut self) {
+        // This fails harmlessly if the process has already exited.
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
 }
 
-/// Returns the name of the user that a file belongs to, or the first folder on the way to it that can be seen.
+/// Polls `condition` until it holds, but for no longer than [`EXIT_GRACE_PERIOD`].
+fn wait_briefly_until(mut condition: impl FnMut() -> bool) {
+    let start = Instant::now();
+    while !condition() && start.elapsed() < EXIT_GRACE_PERIOD {
+        thread::sleep(EXIT_POLL_INTERVAL);
+    }
+}
+
+impl Connection {
+    /// Connects, sends the viewer's ID if there is one, and waits for the first event.
+    pub(super) fn open(place: &Place, viewer_id: Option<&ViewerId>) -> Result<Self, Unreadable> {
+        let mut connection = match place {
+            Place::Socket(path) => connect_socket(path)?,
+            Place::Command(command_line) => spawn_child(command_line)?,
+        };
+        if let Some(viewer_id) = viewer_id
+            && let Some(writer) = &mut connection.writer
+        {
+            // If the write fails, the read below fails too and reports the reason.
+            let _ = write_line(writer, &viewer_id.0);
+        }
+
+        connection.read_first_event()?;
+        Ok(connection)
+    }
+
+    fn new(
+        reader: impl io::Read + Send + 'static,
+        writer: impl Write + Send + 'static,
+        process: Option<ChildProcess>,
+    ) -> Self {
+        Self {
+            first_line: Vec::new(),
+            reader: BufReader::new(Box::new(reader)),
+            writer: Some(Box::new(writer)),
+            host_program: None,
+            process,
+        }
+    }
+
+    /// Skips any banner, and reads the first event into `first_line`.
+    fn read_first_event(&mut self) -> Result<(), Unreadable> {
+        let mut last_banner_line = String::new();
+        let mut remaining_bytes = MAX_BANNER_BYTES;
+        loop {
+            self.first_line.clear();
+            let length =
+                self.reader.by_ref().take(remaining_bytes).read_until(b'\n', &mut self.first_line).unwrap_or(0);
+            if length == 0 {
+                let reason = self.close();
+                let message =
+                    if last_banner_line.is_empty() { reason } else { format!("{reason}: {last_banner_line}") };
+                return Err(Unreadable::Silent(message));
+            }
+
+            // A shell may have printed an escape sequence that sets the terminal title, with no newline after it.
+            if let Some(start) = self.first_line.windows(EVENT_PREFIX.len()).position(|bytes| bytes == EVENT_PREFIX) {
+                self.first_line.drain(..start);
+            }
+
+            match line::read(&self.first_line) {
+                Ok(Read::Event(_, Event::Node(NodeEvent::Session(session)))) => {
+                    self.host_program = session.program;
+                    return Ok(());
+                }
+                Ok(_) => return Ok(()),
+                Err(error) if self.first_line.trim_ascii_start().starts_with(b"{") => {
+                    return Err(Unreadable::Other(error));
+                }
+                // A line that does not look like JSON is part of the banner.
+                Err(_) => {
+                    remaining_bytes -= length as u64;
+                    let text = String::from_utf8_lossy(&self.first_line);
+                    if !text.trim().is_empty() {
+                        last_banner_line = cut(&visible(text.trim()), MAX_QUOTED_BANNER_CHARS);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Closes the connection, and returns a description of why it ended.
+    pub(super) fn close(&mut self) -> String {
+        self.writer = None;
+        match &mut self.process {
+            Some(process) => process.terminate(),
+            None => "the connection was closed".to_owned(),
+        }
+    }
+}
+
 #[cfg(unix)]
-fn owner(path: &std::path::Path) -> Option<String> {
-    let seen = path.ancestors().find_map(|path| fs::metadata(path).ok())?;
-    let id = std::os::unix::fs::MetadataExt::uid(&seen).to_string();
-    let users = fs::read_to_string("/etc/passwd").unwrap_or_default();
-    let fields = users.lines().map(|user| user.split(':').collect::<Vec<_>>());
-    let name =
-        fields.filter(|fields| fields.get(2) == Some(&&*id)).find_map(|fields| Some((*fields.first()?).to_owned()));
-    Some(name.unwrap_or(id)) // systemd makes up users that are not in the file
+fn connect_socket(path: &Path) -> Result<Connection, Unreadable> {
+    let stream = std::os::unix::net::UnixStream::connect(path).map_err(|error| diagnose_connect_error(path, error))?;
+    let writer = stream.try_clone()?;
+    Ok(Connection::new(stream, writer, None))
 }
 
 #[cfg(not(unix))]
-fn socket(_: &std::path::Path) -> Result<Connection, Unreadable> {
+fn connect_socket(_: &Path) -> Result<Connection, Unreadable> {
     Err(Unreadable::NoSockets)
 }
 
-fn command(words: &[String]) -> Result<Connection, Unreadable> {
-    let (program, arguments) = words.split_first().ok_or(Unreadable::Empty)?;
-    let mut command = Command::new(program);
-    command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = command.spawn().map_err(Unreadable::NotConnected)?;
-    let (Some(to), Some(from), Some(errors)) = (child.stdin.take(), child.stdout.take(), child.stderr.take()) else {
-        return Err(io::Error::other("no pipes").into());
-    };
-    let last_words = Arc::new(Mutex::new(String::new()));
-    let heard = Arc::clone(&last_words);
-    let errors = thread::Builder::new().name("errors".to_owned()).spawn(move || {
-        for line in BufReader::new(errors).lines().map_while(Result::ok).filter(|line| !line.trim().is_empty()) {
-            *heard.lock() = line;
+/// Returns the most helpful explanation of a failure to connect to a socket.
+#[cfg(unix)]
+fn diagnose_connect_error(path: &Path, error: io::Error) -> Unreadable {
+    let others = other_instances(path);
+    if !others.is_empty() {
+        return Unreadable::OtherInstances(format_attach_commands(&others));
+    }
+    if error.kind() == io::ErrorKind::PermissionDenied
+        && let Some(owner) = owner_name(path)
+    {
+        return Unreadable::OfOtherUser(owner);
+    }
+    Unreadable::NotConnected(error)
+}
+
+/// Returns the name of the user who owns `path` or, if it is not accessible, its nearest accessible ancestor.
+#[cfg(unix)]
+fn owner_name(path: &Path) -> Option<String> {
+    use std::os::unix::fs::MetadataExt as _;
+
+    let metadata = path.ancestors().find_map(|ancestor| fs::metadata(ancestor).ok())?;
+    let uid = metadata.uid().to_string();
+
+    // Each line has the form `NAME:PASSWORD:UID:…`.
+    let passwd = fs::read_to_string("/etc/passwd").unwrap_or_default();
+    for entry in passwd.lines() {
+        let fields: Vec<_> = entry.split(':').collect();
+        if let [name, _, entry_uid, ..] = fields[..]
+            && entry_uid == uid
+        {
+            return Some(name.to_owned());
+        }
+    }
+
+    // The dynamic users of systemd are not listed in the file.
+    Some(uid)
+}
+
+fn spawn_child(command_line: &[String]) -> Result<Connection, Unreadable> {
+    let (program, arguments) = command_line.split_first().ok_or(Unreadable::Empty)?;
+    let mut child = Command::new(program)
+        .args(arguments)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .map_err(Unreadable::NotConnected)?;
+
+    let missing_pipe = || io::Error::other("no pipes");
+    let stdin = child.stdin.take().ok_or_else(missing_pipe)?;
+    let stdout = child.stdout.take().ok_or_else(missing_pipe)?;
+    let stderr = child.stderr.take().ok_or_else(missing_pipe)?;
+
+    let last_error_line = Arc::new(Mutex::new(String::new()));
+    let stderr_reader = thread::Builder::new().name("errors".to_owned()).spawn({
+        let last_error_line = Arc::clone(&last_error_line);
+        move || {
+            for line in BufReader::new(stderr).lines().map_while(Result::ok) {
+                if !line.trim().is_empty() {
+                    *last_error_line.lock() = line;
+                }
+            }
         }
     })?;
-    Ok(Connection::new(from, to, Some(Process { child, last_words, errors })))
+
+    let process = ChildProcess { child, last_error_line, stderr_reader };
+    Ok(Connection::new(stdout, stdin, Some(process)))
 }

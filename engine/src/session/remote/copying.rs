@@ -1,4 +1,4 @@
-//! Saves the lines of a window to a file: those so far, and those to come.
+//! Records a remote node by copying the viewer's spool file, including the events that arrive later.
 
 use std::{
     fs::File,
@@ -12,41 +12,47 @@ use std::{
     time::Duration,
 };
 
-use super::super::program::{not_written, recorded};
+use super::super::program::{recording_result, write_error_message};
 use crate::{
     files::{Patient, identity},
     recording::{Appended, Offset, append, damaged, join_writer},
 };
 
-/// How often to look for new lines.
-const LINE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
-/// How long nothing may be written at the end, before the rest is given up.
+/// How often to check for new events.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long the final writes may stall before the remaining events are abandoned.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
-/// Bytes to copy at a time.
-const CHUNK: usize = 256 * 1024;
+const COPY_BUFFER_BYTES: usize = 256 * 1024;
 
-pub(super) struct Copying {
+/// A handle to the thread that copies the spool file to a recording.
+pub(super) struct SpoolCopier {
     path: PathBuf,
-    /// Damaged bytes at the end of the file that were moved.
-    damaged: u64,
-    is_over: Arc<AtomicBool>,
-    /// Bytes copied so far.
-    copied: Arc<AtomicU64>,
-    /// Returns the number of lines.
+    /// The size of the damaged end that was moved out of the file before appending.
+    damaged_bytes: u64,
+    control: Arc<CopyControl>,
+    /// The thread returns the number of lines that it copied.
     thread: JoinHandle<io::Result<u64>>,
 }
 
-impl Copying {
-    /// Starts to copy what the window receives to the file at the path, after its content. `file` returns the file that
-    /// has the lines now.
-    pub(super) fn start(path: &Path, file: impl Fn() -> Arc<File> + Send + 'static) -> io::Result<Self> {
-        let Appended { to, damaged, .. } = append(path)?;
-        let (is_over, copied) = (Arc::new(AtomicBool::default()), Arc::new(AtomicU64::default()));
-        let (ends, count) = (Arc::clone(&is_over), Arc::clone(&copied));
-        let here = path.to_owned();
-        let copying = thread::Builder::new().name("copying".to_owned());
-        let thread = copying.spawn(move || copy(&file, &here, to, &ends, &count))?;
-        Ok(Self { path: path.to_owned(), damaged, is_over, copied, thread })
+/// The state that the handle shares with its thread.
+#[derive(Default)]
+struct CopyControl {
+    should_stop: AtomicBool,
+    copied_bytes: AtomicU64,
+}
+
+impl SpoolCopier {
+    /// Starts to append the spooled events to the file at `path`. `current_spool` returns the spool file in use.
+    pub(super) fn start(path: &Path, current_spool: impl Fn() -> Arc<File> + Send + 'static) -> io::Result<Self> {
+        let Appended { to: output, damaged: damaged_bytes, .. } = append(path)?;
+        let control = Arc::new(CopyControl::default());
+
+        let thread = thread::Builder::new().name("copying".to_owned()).spawn({
+            let path = path.to_owned();
+            let control = Arc::clone(&control);
+            move || copy_until_stopped(&current_spool, &path, output, &control)
+        })?;
+        Ok(Self { path: path.to_owned(), damaged_bytes, control, thread })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -57,54 +63,69 @@ impl Copying {
         !self.thread.is_finished()
     }
 
-    /// Copies the rest, and returns what to say. Gives up if nothing can be written for a while.
+    /// Copies the remaining events, and returns a message for the user. Gives up if writing stalls.
     pub(super) fn stop(self) -> Result<String, String> {
-        self.is_over.store(true, Relaxed);
-        let result = match join_writer(self.thread, &self.copied, STALL_TIMEOUT) {
-            Some(Ok(Ok(lines))) => recorded(&self.path, Some(lines)),
-            Some(Ok(Err(error))) => Err(not_written("record", &self.path, &error)),
-            _ => recorded(&self.path, None),
+        self.control.should_stop.store(true, Relaxed);
+        let result = match join_writer(self.thread, &self.control.copied_bytes, STALL_TIMEOUT) {
+            Some(Ok(Ok(line_count))) => recording_result(&self.path, Some(line_count)),
+            Some(Ok(Err(error))) => Err(write_error_message("record", &self.path, &error)),
+            // The thread panicked or stalled.
+            Some(Err(_)) | None => recording_result(&self.path, None),
         };
-        let add_damaged = |text| match self.damaged {
-            0 => text,
-            bytes => format!("{text}; {bytes} damaged bytes are in {}", damaged(&self.path).display()),
+
+        let mention_damage = |message| match self.damaged_bytes {
+            0 => message,
+            bytes => format!("{message}; {bytes} damaged bytes are in {}", damaged(&self.path).display()),
         };
-        result.map(add_damaged).map_err(add_damaged)
+        result.map(mention_damage).map_err(mention_damage)
     }
 }
 
-/// Copies until the end is asked for and everything is copied. Returns the number of lines.
-fn copy(
-    file: &dyn Fn() -> Arc<File>,
+/// Copies until a stop is requested and nothing is left. Returns the number of lines copied.
+fn copy_until_stopped(
+    current_spool: &dyn Fn() -> Arc<File>,
     path: &Path,
-    mut to: Patient,
-    is_over: &AtomicBool,
-    copied: &AtomicU64,
+    mut output: Patient,
+    control: &CopyControl,
 ) -> io::Result<u64> {
-    let (mut from, mut chunk, mut lines) = (file(), vec![0; CHUNK], 0);
-    let mut reader = Offset::start(Arc::clone(&from));
+    let mut spool = current_spool();
+    let mut reader = Offset::start(Arc::clone(&spool));
+    let mut buffer = vec![0; COPY_BUFFER_BYTES];
+    let mut line_count = 0;
+
     loop {
-        let (is_last, now) = (is_over.load(Relaxed), file()); // before reading, so that nothing is missed
-        let read = reader.read(&mut chunk)?;
-        to.write_all(&chunk[..read])?;
-        copied.fetch_add(read as u64, Relaxed);
-        lines += chunk[..read].split(|byte| *byte == b'\n').count() as u64 - 1;
-        if read > 0 {
+        // Checking these before the read ensures that no event written in between is missed.
+        let should_stop = control.should_stop.load(Relaxed);
+        let latest_spool = current_spool();
+
+        let length = reader.read(&mut buffer)?;
+        let chunk = &buffer[..length];
+        output.write_all(chunk)?;
+        control.copied_bytes.fetch_add(length as u64, Relaxed);
+        line_count += count_newlines(chunk);
+        if length > 0 {
             continue;
         }
-        let there = path.metadata().ok().map(|file| identity(&file));
-        if there != Some(identity(&to.file.metadata()?)) {
+
+        let file_at_path = path.metadata().ok().map(|metadata| identity(&metadata));
+        if file_at_path != Some(identity(&output.file.metadata()?)) {
             return Err(io::Error::other("the file was deleted or moved"));
         }
-        if !Arc::ptr_eq(&from, &now) {
-            reader = Offset::start(Arc::clone(&now)); // the window has begun another file
-            from = now;
-        } else if is_last {
-            return Ok(lines);
+
+        if !Arc::ptr_eq(&spool, &latest_spool) {
+            // The viewer has switched to a new spool file.
+            reader = Offset::start(Arc::clone(&latest_spool));
+            spool = latest_spool;
+        } else if should_stop {
+            return Ok(line_count);
         } else {
-            thread::sleep(LINE_CHECK_INTERVAL);
+            thread::sleep(POLL_INTERVAL);
         }
     }
+}
+
+fn count_newlines(bytes: &[u8]) -> u64 {
+    bytes.iter().map(|byte| u64::from(*byte == b'\n')).sum()
 }
 
 #[cfg(test)]
@@ -116,14 +137,17 @@ mod tests {
     #[test]
     fn moved_damaged_end_is_reported() {
         const LINE: &str = "{\"t\":0,\"event\":\"notice\",\"text\":\"a\"}\n";
-        let folder = tempfile::tempdir().expect("a folder");
-        let [from, to] = ["from", "to"].map(|name| folder.path().join(name));
-        fs::write(&from, LINE).expect("writes");
-        fs::write(&to, format!("{LINE}{}", &LINE[..9])).expect("writes");
-        let file = Arc::new(File::open(from).expect("opens"));
-        let copying = Copying::start(&to, move || Arc::clone(&file)).expect("starts");
-        let to = to.display();
-        let result = format!("recorded 1 line to {to}; 9 damaged bytes are in {to}.damaged");
-        assert_eq!(copying.stop(), Ok(result));
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let spool_path = dir.path().join("spool");
+        let output_path = dir.path().join("output");
+        fs::write(&spool_path, LINE).expect("the spool file is written");
+        fs::write(&output_path, format!("{LINE}{}", &LINE[..9])).expect("the damaged recording is written");
+
+        let spool = Arc::new(File::open(spool_path).expect("the spool file opens"));
+        let copier = SpoolCopier::start(&output_path, move || Arc::clone(&spool)).expect("the copier starts");
+
+        let output = output_path.display();
+        let expected = format!("recorded 1 line to {output}; 9 damaged bytes are in {output}.damaged");
+        assert_eq!(copier.stop(), Ok(expected));
     }
 }

@@ -1,4 +1,4 @@
-//! Joins the lines of several connections to one node, with notices about what is missing.
+//! Merges the events from successive connections to one node into a spool file, and adds notices about gaps.
 
 use std::{
     fs::File,
@@ -9,7 +9,7 @@ use std::{
 
 use humantime::format_duration;
 
-use super::connection::Lines;
+use super::connection::EventReader;
 use crate::{
     dht::{Answer, Event, Warning},
     recording::{
@@ -18,86 +18,89 @@ use crate::{
     },
 };
 
-/// Bytes in the temporary folder, after which the timeline begins again: weeks of most nodes.
-const MAX_BYTES: u64 = 4 << 30;
+/// The size of the spool file at which the timeline starts over. Most nodes take weeks to reach it.
+const MAX_SPOOL_BYTES: u64 = 4 << 30;
 
-/// Writes lines without those that a new connection repeats.
+/// Writes events to a spool file, and skips those that a new connection repeats.
 pub(super) struct Feed {
     seam: Seam,
-    to: Spool,
+    spool: Spool,
 }
 
 impl Feed {
     pub(super) fn new() -> Result<Self, Unreadable> {
-        Ok(Self { seam: Seam::default(), to: Spool::new()? })
+        Ok(Self { seam: Seam::default(), spool: Spool::new()? })
     }
 
-    /// Returns the file with the lines.
     pub(super) fn file(&self) -> Arc<File> {
-        self.to.file()
+        self.spool.file()
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.to.written() >= MAX_BYTES
+        self.spool.written() >= MAX_SPOOL_BYTES
     }
 
-    /// Begins a connection with its first line, and notes what is missing.
-    pub(super) fn begin(&mut self, first: &[u8]) -> io::Result<()> {
-        let continuation = self.seam.join(first);
+    /// Handles the first line of a new connection, and adds a notice that says whether events were missed.
+    pub(super) fn on_connected(&mut self, first_line: &[u8]) -> io::Result<()> {
+        let continuation = self.seam.join(first_line);
         match continuation {
             Continuation::First | Continuation::Restarted => {}
-            Continuation::Whole => self.tell("connected again; nothing is missing")?,
+            Continuation::Whole => self.info("connected again; nothing is missing")?,
             Continuation::Gap(gap) => {
                 let gap = format_duration(Duration::from_secs(gap.as_secs().max(1)));
                 self.warn(format!("connected again; {gap} are missing"))?;
             }
         }
-        if self.seam.is_new(first) {
-            self.to.write_all(first)?;
+
+        if self.seam.is_new(first_line) {
+            self.spool.write_all(first_line)?;
         }
+
+        // This notice must follow the first line, because a node with a new peer ID gets its own log.
         if continuation == Continuation::Restarted {
-            // after the first line, since a new peer ID has a log of its own
-            self.tell("connected again; the node was restarted")?;
+            self.info("connected again; the node was restarted")?;
         }
         Ok(())
     }
 
-    /// Copies lines until they end, or until the file is full.
+    /// Copies lines until the connection ends or the spool file is full.
     ///
     /// # Errors
-    /// Returns why they cannot be written.
-    pub(super) fn copy(&mut self, from: &mut Lines) -> io::Result<()> {
-        let (mut chunk, mut line) = (Vec::new(), Vec::new());
+    /// Returns an error if the spool file cannot be written. A read error counts as the end of the connection.
+    pub(super) fn copy_from(&mut self, reader: &mut EventReader) -> io::Result<()> {
+        let mut batch = Vec::new();
+        let mut line = Vec::new();
         while !self.is_full() {
             line.clear();
-            let is_whole = from.read_until(b'\n', &mut line).is_ok() && line.last() == Some(&b'\n');
-            if is_whole && self.seam.is_new(&line) {
-                chunk.extend_from_slice(&line);
+            let is_complete = reader.read_until(b'\n', &mut line).is_ok() && line.ends_with(b"\n");
+            if !is_complete {
+                return self.spool.write_all(&batch);
             }
-            let has_more = is_whole && from.buffer().contains(&b'\n');
-            if !has_more {
-                self.to.write_all(&chunk)?;
-                chunk.clear();
+            if self.seam.is_new(&line) {
+                batch.extend_from_slice(&line);
             }
-            if !is_whole {
-                return Ok(());
+
+            // Write the batch whenever the next read could block.
+            if !reader.buffer().contains(&b'\n') {
+                self.spool.write_all(&batch)?;
+                batch.clear();
             }
         }
         Ok(())
     }
 
-    /// Adds a notice about a problem.
-    pub(super) fn warn(&mut self, text: String) -> io::Result<()> {
-        self.add(&Event::Notice { warning: Warning::Recorded(text) })
+    /// Adds a warning to the timeline.
+    pub(super) fn warn(&mut self, message: String) -> io::Result<()> {
+        self.write_local_event(&Event::Notice { warning: Warning::Recorded(message) })
     }
 
-    /// Adds a notice that is not about a problem.
-    pub(super) fn tell(&mut self, text: &str) -> io::Result<()> {
-        self.add(&Event::CommandFinished { n: 0, answer: Answer::ok(text) })
+    /// Adds an informational notice to the timeline.
+    pub(super) fn info(&mut self, message: &str) -> io::Result<()> {
+        self.write_local_event(&Event::CommandFinished { n: 0, answer: Answer::ok(message) })
     }
 
-    /// Adds an event of this process.
-    fn add(&mut self, event: &Event) -> io::Result<()> {
-        self.to.write_all(Encoder::default().lines(self.seam.latest(), event, &Derived::Nothing))
+    /// Writes an event of this process, with the timestamp of the node's latest event.
+    fn write_local_event(&mut self, event: &Event) -> io::Result<()> {
+        self.spool.write_all(Encoder::default().lines(self.seam.latest(), event, &Derived::Nothing))
     }
 }

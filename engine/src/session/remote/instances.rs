@@ -1,4 +1,6 @@
-//! Further copies of a program: each listens at the path of the first, or records to it, with a dot and its process ID.
+//! Finds other running instances of a program.
+//!
+//! Each additional instance listens on, or records to, the path of the first one followed by a dot and its process ID.
 
 #[cfg(unix)]
 use std::fs::File;
@@ -7,32 +9,41 @@ use std::path::{Path, PathBuf};
 #[cfg(unix)]
 use crate::files;
 
-/// Returns the sockets of the further copies that run now.
+/// Returns the sockets of the other instances that are running.
 #[cfg(unix)]
 pub fn other_instances(path: &Path) -> Vec<PathBuf> {
-    beside(path, |file| std::os::unix::net::UnixStream::connect(file).is_ok())
+    find_instance_paths(path, |socket| std::os::unix::net::UnixStream::connect(socket).is_ok())
 }
 
-/// Returns the files to which further copies record now.
+/// Returns the files that other instances are recording to. An instance holds a lock on its file while it records.
 #[cfg(unix)]
 pub(in crate::session) fn other_recordings(path: &Path) -> Vec<PathBuf> {
-    beside(path, |file| file.is_file() && File::open(file).is_ok_and(|file| files::lock(&file).is_err()))
+    find_instance_paths(path, |candidate| {
+        candidate.is_file() && File::open(candidate).is_ok_and(|file| files::lock(&file).is_err())
+    })
 }
 
+/// Returns the paths of the form `PATH.PID` that are in use, in sorted order.
 #[cfg(unix)]
-fn beside(path: &Path, is_used: impl Fn(&PathBuf) -> bool) -> Vec<PathBuf> {
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let (Some(name), Ok(files)) = (path.file_name().and_then(|name| name.to_str()), folder.read_dir()) else {
-        return Vec::new();
-    };
-    let is_copy = |file: &PathBuf| {
-        let id = file.file_name().and_then(|other| other.to_str()?.strip_prefix(name)?.strip_prefix('.'));
-        id.is_some_and(|id| !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_digit()))
-    };
-    let files = files.filter_map(|file| Some(file.ok()?.path())).filter(is_copy);
-    let mut copies: Vec<PathBuf> = files.filter(is_used).collect();
-    copies.sort();
-    copies
+fn find_instance_paths(path: &Path, is_in_use: impl Fn(&Path) -> bool) -> Vec<PathBuf> {
+    let Some(base_name) = path.file_name().and_then(|name| name.to_str()) else { return Vec::new() };
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let Ok(entries) = dir.read_dir() else { return Vec::new() };
+
+    let mut paths: Vec<PathBuf> = entries
+        .filter_map(Result::ok)
+        .map(|entry| entry.path())
+        .filter(|candidate| has_pid_suffix(candidate, base_name) && is_in_use(candidate))
+        .collect();
+    paths.sort();
+    paths
+}
+
+/// Returns whether the file name of `path` consists of `base_name`, a dot and a number.
+#[cfg(unix)]
+fn has_pid_suffix(path: &Path, base_name: &str) -> bool {
+    let suffix = path.file_name().and_then(|name| name.to_str()?.strip_prefix(base_name)?.strip_prefix('.'));
+    suffix.is_some_and(|pid| !pid.is_empty() && pid.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 #[cfg(not(unix))]
@@ -45,7 +56,8 @@ pub(in crate::session) fn other_recordings(_: &Path) -> Vec<PathBuf> {
     Vec::new()
 }
 
-/// Returns their paths as a list of commands.
-pub(super) fn commands(copies: &[PathBuf]) -> String {
-    copies.iter().map(|copy| format!("`kadscope attach {}`", copy.display())).collect::<Vec<_>>().join(", ")
+/// Lists the commands that attach to each of these sockets.
+pub(super) fn format_attach_commands(sockets: &[PathBuf]) -> String {
+    let commands: Vec<_> = sockets.iter().map(|socket| format!("`kadscope attach {}`", socket.display())).collect();
+    commands.join(", ")
 }

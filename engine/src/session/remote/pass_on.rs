@@ -1,4 +1,4 @@
-//! The other end of a window that starts a command: passes on the lines of a socket, and what is typed.
+//! Relays between a node's socket and the standard streams. A viewer runs this on the node's machine, as over `ssh`.
 
 use std::{
     io::{self, BufRead as _, IsTerminal as _, Write},
@@ -9,58 +9,79 @@ use std::{
 use super::{Place, connection::Connection};
 use crate::recording::Unreadable;
 
-/// Prints the lines of a node to standard output, and sends it those of standard input. Returns when the output is
-/// closed. `on_sent` is called with each line of a pipe that is sent: in a loop such as `while read key`, it may be meant
-/// for the loop.
+/// Prints a node's events to standard output, and sends it the lines of standard input. Returns when standard output is
+/// closed.
+///
+/// `on_sent` receives each line that is forwarded from a pipe. Inside a shell loop such as `while read key`, that line
+/// may have been meant for the loop.
 ///
 /// # Errors
-/// Returns why it cannot connect, or why the connection ended.
+/// Returns an error if the connection cannot be established, or when the node closes it.
 pub fn pass_on(socket: &Path, on_sent: impl Fn(&str) + Send + 'static) -> Result<(), Unreadable> {
     let mut connection = Connection::open(&Place::Socket(socket.to_owned()), None)?;
-    let to = connection.to.take();
-    if input::is_ours() {
-        thread::Builder::new().name("typed".to_owned()).spawn(move || to.map(|to| send_input(to, &on_sent)))?;
+
+    if let Some(writer) = connection.writer.take()
+        && stdin::is_for_node()
+    {
+        thread::Builder::new().name("typed".to_owned()).spawn(move || forward_stdin(writer, &on_sent))?;
     }
     #[cfg(unix)]
-    thread::Builder::new().name("output".to_owned()).spawn(end_with_output)?;
-    let mut output = io::stdout();
-    match output.write_all(&connection.first).and_then(|()| io::copy(&mut connection.from, &mut output)) {
+    thread::Builder::new().name("output".to_owned()).spawn(exit_when_stdout_closes)?;
+
+    let mut stdout = io::stdout();
+    match stdout.write_all(&connection.first_line).and_then(|()| io::copy(&mut connection.reader, &mut stdout)) {
         Ok(_) => Err(Unreadable::Closed),
         Err(_) => Ok(()),
     }
 }
 
-/// Sends the lines of standard input. A window begins with a blank one. When it closes, so does this program; a script may
-/// send its commands and go on reading.
-fn send_input(mut to: Box<dyn Write + Send>, on_sent: &dyn Fn(&str)) {
-    let (mut input, mut line, mut is_window) = (io::stdin().lock(), Vec::new(), None);
-    let is_terminal = io::stdin().is_terminal();
-    while input::wait() && input.read_until(b'\n', &mut line).is_ok_and(|read| read > 0) {
-        if !*is_window.get_or_insert(line.trim_ascii().is_empty()) && !is_terminal {
+/// Sends the lines of standard input to the node.
+///
+/// A viewer identifies itself with a blank first line, and this process exits when a viewer's input ends. A script, in
+/// contrast, may close its input and continue to read events.
+fn forward_stdin(mut writer: Box<dyn Write + Send>, on_sent: &dyn Fn(&str)) {
+    let mut input = io::stdin().lock();
+    let is_terminal = input.is_terminal();
+    let mut line = Vec::new();
+    let mut starts_with_blank_line = None;
+
+    loop {
+        stdin::wait_for_foreground();
+        line.clear();
+        if matches!(input.read_until(b'\n', &mut line), Ok(0) | Err(_)) {
+            break;
+        }
+
+        let is_viewer = *starts_with_blank_line.get_or_insert(line.trim_ascii().is_empty());
+        if !is_viewer && !is_terminal {
             on_sent(String::from_utf8_lossy(&line).trim());
         }
-        if to.write_all(&line).and_then(|()| to.flush()).is_err() {
-            return; // the lines end too
+        if writer.write_all(&line).and_then(|()| writer.flush()).is_err() {
+            // The event stream ends too, and the main thread reports that.
+            return;
         }
-        line.clear();
     }
-    if is_window == Some(true) {
+
+    if starts_with_blank_line == Some(true) {
         std::process::exit(0);
     }
 }
 
-/// Ends the program when its output is closed. Writing would notice that only at the next line, which may take long.
+/// Exits the process when standard output is closed. A write would notice this only at the next event, which may be a
+/// long time away.
 #[cfg(unix)]
-fn end_with_output() {
+fn exit_when_stdout_closes() {
     use rustix::event::{PollFd, PollFlags, poll};
-    let output = io::stdout();
-    while poll(&mut [PollFd::new(&output, PollFlags::empty())], None).is_err() {} // interrupted by a signal
+
+    let stdout = io::stdout();
+    // A signal can interrupt the call.
+    while poll(&mut [PollFd::new(&stdout, PollFlags::empty())], None).is_err() {}
     std::process::exit(0);
 }
 
-/// Whether standard input is meant for the node.
+/// Decides whether and when this process may read standard input.
 #[cfg(unix)]
-mod input {
+mod stdin {
     use std::{io, thread, time::Duration};
 
     use rustix::{
@@ -69,35 +90,32 @@ mod input {
         termios::{isatty, tcgetpgrp},
     };
 
-    /// How often to check whether this program is in the foreground again.
+    /// How often to check whether this process is in the foreground again.
     const FOREGROUND_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
-    /// Returns false for a file that another program is reading: in `while read key; do …; done < keys.txt` it is the list
-    /// of the loop.
-    pub(super) fn is_ours() -> bool {
+    /// Returns `false` if standard input is a file that another program has begun to read.
+    ///
+    /// In `while read key; do …; done < keys.txt`, for example, the file belongs to the loop.
+    pub(super) fn is_for_node() -> bool {
         let input = io::stdin();
-        let is_file = fstat(&input).is_ok_and(|file| FileType::from_raw_mode(file.st_mode) == FileType::RegularFile);
-        !is_file || seek(&input, SeekFrom::Current(0)).is_ok_and(|at| at == 0)
+        let is_file = fstat(&input).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile);
+        !is_file || seek(&input, SeekFrom::Current(0)).is_ok_and(|offset| offset == 0)
     }
 
-    /// Waits until reading cannot stop this program: a terminal belongs to the programs in the foreground. Returns whether
-    /// there is anything to read.
-    pub(super) fn wait() -> bool {
+    /// Blocks while this process is in the background, where reading from the terminal would suspend it.
+    pub(super) fn wait_for_foreground() {
         let input = io::stdin();
         while isatty(&input) && tcgetpgrp(&input).is_ok_and(|group| group != getpgrp()) {
             thread::sleep(FOREGROUND_CHECK_INTERVAL);
         }
-        true
     }
 }
 
 #[cfg(not(unix))]
-mod input {
-    pub(super) fn is_ours() -> bool {
+mod stdin {
+    pub(super) fn is_for_node() -> bool {
         true
     }
 
-    pub(super) fn wait() -> bool {
-        true
-    }
+    pub(super) fn wait_for_foreground() {}
 }
