@@ -1,4 +1,4 @@
-//! Converts command-line arguments to a configuration, and reports mistakes before anything starts.
+//! Parses the command line into a [`Task`], and reports invalid arguments before anything starts.
 
 mod again;
 mod certificate;
@@ -25,17 +25,16 @@ use clap_complete::Shell;
 
 use crate::{
     app::{self, Opening, Shown},
-    check as rules,
-    headless::{self, Script},
+    headless::{self, ScriptSource},
     lessons,
     lifecycle::Error,
-    metrics::Listener,
+    metrics::{BindError, Listener},
     serve,
     stderr::say,
     ui,
 };
 pub use complete::complete;
-pub use config::UsualConfig;
+pub use config::ConfigLocation;
 use kadscope_engine::{
     data::User,
     dht::{Position, visible},
@@ -43,26 +42,25 @@ use kadscope_engine::{
     session::{self, Place, RecordTo},
 };
 
-use config::ConfigFile;
-use options::{DemoOptions, Options};
-use peers::{Peers, peers};
-use values::{duration, maybe_nothing, nodes, path};
+use config::{ConfigFile, SectionName};
+use options::{DemoOptions, DemoSetup, Options};
+use peers::{PeerList, parse_peers};
+use values::{parse_duration, parse_duration_or_zero, parse_node_count, path_parser};
 
-/// Default size of a demo network. With fewer than about 100 nodes, every node knows all others and lookups are
+/// The default size of a demo network. With fewer than about 100 nodes, every node knows all others and lookups are
 /// trivial.
-const NODES: usize = 200;
+const DEFAULT_NODE_COUNT: usize = 200;
 
-/// Default one-way latency of a demo network in the explorer: slow enough to follow a lookup by eye.
-const LATENCY: Duration = Duration::from_millis(150);
+/// The default one-way latency of a demo network in the explorer. It is high enough to follow a lookup by eye.
+const DEFAULT_DEMO_LATENCY: Duration = Duration::from_millis(150);
 
-/// Default time limit for each command of a script.
-const TIMEOUT: Duration = Duration::from_secs(120);
+/// The default time limit for each command of a script.
+const DEFAULT_COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Default time that a script waits for a first peer, if one can be found.
-const READY: Duration = Duration::from_secs(10);
+/// How long a script waits for its first peer by default, provided that there is a way to find one.
+const DEFAULT_READY_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How to install completions.
-const COMPLETIONS: &str = "\
+const COMPLETIONS_HELP: &str = "\
 bash:  install the package bash-completion, then
        mkdir -p ~/.local/share/bash-completion/completions
        kadscope completions bash > ~/.local/share/bash-completion/completions/kadscope
@@ -75,13 +73,11 @@ zsh:   mkdir -p ~/.zfunc
 PowerShell: add this line to $PROFILE:
        kadscope completions powershell | Out-String | Invoke-Expression";
 
-/// How to look into a node on another machine.
-const ATTACH: &str = "\
+const ATTACH_HELP: &str = "\
 On the same machine:   kadscope attach ~/node.socket
 On another machine:    kadscope attach -- ssh -o BatchMode=yes HOST kadscope attach --lines node.socket";
 
-/// How to begin with a configuration file.
-const CONFIG: &str = "\
+const CONFIG_HELP: &str = "\
 Save it as ~/.config/kadscope/config.toml (on Windows: %APPDATA%\\kadscope\\config.toml), and remove the # before the settings
 that you change.";
 
@@ -90,7 +86,7 @@ that you change.";
 #[command(name = "kadscope", version, about, args_conflicts_with_subcommands = false, args_override_self = true)]
 pub struct Arguments {
     /// Accepted for scripts of earlier versions: the texts are in English.
-    #[arg(long, global = true, hide = true, value_parser = values::language)]
+    #[arg(long, global = true, hide = true, value_parser = values::parse_language)]
     lang: Option<()>,
     /// Show less, for an audience: no addresses, agents or indices, and more room for the rest
     #[arg(long, global = true)]
@@ -102,20 +98,21 @@ pub struct Arguments {
     #[arg(long, global = true, value_name = "NAME")]
     theme: Option<String>,
     /// Read the configuration from FILE; `kadscope config` prints one with all settings
-    #[arg(long, global = true, value_name = "FILE", value_parser = path())]
+    #[arg(long, global = true, value_name = "FILE", value_parser = path_parser())]
     config: Option<PathBuf>,
     #[arg(skip)]
-    configured: ConfigFile,
-    /// The arguments as typed, without the program's name.
+    config_file: ConfigFile,
+    /// The arguments as the user typed them, without the program name.
     #[arg(skip)]
-    typed: Vec<String>,
-    /// Whether they name a network, or this node's place in it. The configuration file may name one for every start.
+    raw_args: Vec<String>,
+    /// Whether the user passed a network option. Options from the configuration file do not count, because they apply
+    /// to every start.
     #[arg(skip)]
-    name_network: bool,
+    has_network_options: bool,
     #[command(flatten)]
     options: Options,
     #[command(subcommand)]
-    scene: Option<Subcommands>,
+    subcommand: Option<Subcommands>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -136,24 +133,24 @@ enum Subcommands {
     /// Play a recording in the explorer
     Replay {
         /// File written by --record, `record` or `run --json`; may be gzipped
-        #[arg(value_name = "FILE", value_parser = path())]
+        #[arg(value_name = "FILE", value_parser = path_parser())]
         file: PathBuf,
 
         /// Save it as a web page that plays it step by step, instead of showing it
-        #[arg(long, value_name = "FILE", value_parser = path())]
+        #[arg(long, value_name = "FILE", value_parser = path_parser())]
         html: Option<PathBuf>,
     },
     /// Tell whether the lookups in a recording follow the rules of Kademlia
     #[command(after_help = check::EXAMPLES)]
     Check(check::Check),
     /// Look into a node that runs elsewhere
-    #[command(after_help = ATTACH)]
+    #[command(after_help = ATTACH_HELP)]
     Attach(Attach),
     /// Print a configuration file with all settings and their defaults
-    #[command(after_help = CONFIG)]
+    #[command(after_help = CONFIG_HELP)]
     Config,
     /// Print completions for a shell
-    #[command(after_help = COMPLETIONS)]
+    #[command(after_help = COMPLETIONS_HELP)]
     Completions {
         #[arg(value_name = "SHELL")]
         shell: Shell,
@@ -168,13 +165,13 @@ enum Subcommands {
 #[derive(Debug, Args)]
 struct Demo {
     /// Number of nodes [default: 200]
-    #[arg(value_name = "N", value_parser = nodes)]
+    #[arg(value_name = "N", value_parser = parse_node_count)]
     nodes: Option<usize>,
     /// Skip the guided tour
     #[arg(long)]
     expert: bool,
     /// Play this script instead of the guided tour: each Enter continues it. Its first line may name options
-    #[arg(long, value_name = "FILE", value_parser = path().map(Opening::File))]
+    #[arg(long, value_name = "FILE", value_parser = path_parser().map(Opening::File))]
     script: Option<Opening>,
     #[command(flatten)]
     setup: DemoOptions,
@@ -185,7 +182,7 @@ struct Demo {
 #[derive(Debug, Args)]
 struct Learn {
     /// Lesson to play, or a file with one; without it, list the lessons
-    #[arg(value_name = "NAME|FILE", value_parser = lesson)]
+    #[arg(value_name = "NAME|FILE", value_parser = parse_lesson)]
     lesson: Option<Opening>,
     #[command(flatten)]
     setup: DemoOptions,
@@ -197,8 +194,8 @@ struct Learn {
 struct Inspect {
     /// Address of a node in the network, e.g. /ip4/10.0.0.5/tcp/4001, or a file with addresses; more than one is better.
     /// With --network, none is needed
-    #[arg(value_name = "ADDR|@FILE", value_parser = peers)]
-    address: Vec<Peers>,
+    #[arg(value_name = "ADDR|@FILE", value_parser = parse_peers)]
+    address: Vec<PeerList>,
     #[command(flatten)]
     options: Options,
 }
@@ -206,13 +203,13 @@ struct Inspect {
 #[derive(Clone, Debug, Default, Args)]
 struct Run {
     /// File with one command per line, or - for standard input
-    #[arg(value_name = "SCRIPT", conflicts_with = "command", value_parser = path())]
+    #[arg(value_name = "SCRIPT", conflicts_with = "command", value_parser = path_parser())]
     script: Option<PathBuf>,
     /// Run this command; may be repeated; `-c help` lists all commands
     #[arg(short, long, value_name = "COMMAND")]
     command: Vec<String>,
     /// Run in a demo network of N nodes [default: 200]
-    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "200", value_parser = nodes)]
+    #[arg(long, value_name = "N", num_args = 0..=1, default_missing_value = "200", value_parser = parse_node_count)]
     demo: Option<usize>,
     /// Print every event as JSON, one object per line, instead of results
     #[arg(long)]
@@ -222,13 +219,13 @@ struct Run {
     captions: bool,
 
     /// Play the script as a lecture, and save it as a web page that shows it step by step
-    #[arg(long, value_name = "FILE", value_parser = path(), conflicts_with_all = ["json", "captions", "command", "metrics"])]
+    #[arg(long, value_name = "FILE", value_parser = path_parser(), conflicts_with_all = ["json", "captions", "command", "metrics"])]
     html: Option<PathBuf>,
     /// Time limit for each command [default: 2m]
-    #[arg(long, value_name = "DUR", value_parser = duration)]
+    #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     timeout: Option<Duration>,
     /// Wait up to DUR for a first peer that supports this protocol [default: 10s with mDNS or --peer, else 0]
-    #[arg(long, value_name = "DUR", value_parser = maybe_nothing)]
+    #[arg(long, value_name = "DUR", value_parser = parse_duration_or_zero)]
     ready: Option<Duration>,
     #[command(flatten)]
     setup: DemoOptions,
@@ -239,7 +236,7 @@ struct Run {
 #[derive(Debug, Args)]
 struct Attach {
     /// Socket of `kadscope serve` or of your own program, or a file that is being recorded
-    #[arg(value_name = "SOCKET|FILE", required_unless_present = "command", value_parser = path())]
+    #[arg(value_name = "SOCKET|FILE", required_unless_present = "command", value_parser = path_parser())]
     place: Option<PathBuf>,
     /// Print the node's lines instead of showing a screen, and send it the lines of standard input
     #[arg(long, requires = "place")]
@@ -255,7 +252,7 @@ struct Attach {
 #[derive(Debug, Args)]
 struct Serve {
     /// Let windows look in: `kadscope attach PATH` connects to this socket, which only this user can open
-    #[arg(long, value_name = "PATH", value_parser = path())]
+    #[arg(long, value_name = "PATH", value_parser = path_parser())]
     socket: Option<PathBuf>,
     /// Take no commands from windows
     #[arg(long, requires = "socket")]
@@ -264,142 +261,165 @@ struct Serve {
     options: Options,
 }
 
+/// The work that the command line asks for.
 pub enum Task {
+    /// Starts a node or a demo network, and opens the explorer.
     Explore(app::Config),
-    /// Show a recording, or a node in another process.
-    Show {
-        settings: app::Settings,
-        shown: Shown,
-    },
-    PageOfScript(app::lecture::Config),
-    PageOfRecording {
-        recording: PathBuf,
-        page: PathBuf,
-    },
-    /// Print the lines of the node behind this socket.
-    PassOn(PathBuf),
-    /// Run these commands on the node, and print their results.
-    Ask {
-        place: Place,
-        commands: Vec<String>,
-    },
+    /// Opens the explorer on a recording, or on a node in another process.
+    Show { settings: app::Settings, shown: Shown },
+    /// Plays a script and saves it as a web page.
+    ExportScript(app::lecture::Config),
+    /// Saves a recording as a web page.
+    ExportRecording { recording: PathBuf, page: PathBuf },
+    /// Connects standard input and output to the socket of a running node.
+    Forward(PathBuf),
+    /// Runs commands on a node in another process, and prints their results.
+    RunRemote { place: Place, commands: Vec<String> },
+    /// Runs a script without a screen.
     Run(headless::Config),
+    /// Runs the same commands in many demo networks.
     Compare(crate::compare::Config),
+    /// Runs a node as a service.
     Serve(serve::Config),
-    Check(rules::Config),
-    /// Print this text.
+    /// Checks recordings against the lookup rules.
+    Check(crate::check::Config),
+    /// Prints a text to standard output.
     Print(String),
 }
 
-/// Parses the arguments; the first is the program's name. Adds the settings of the configuration file: that of `--config`,
-/// or the usual one, if any.
+/// Parses the command line, whose first element is the program name.
+///
+/// Settings are added from the file that `--config` names, or else from `default_config`.
 ///
 /// # Errors
-/// Returns an error for invalid arguments, and also for `--help` and `--version`, with the text to print.
-pub fn parse<I>(arguments: I, usual_config: Option<&UsualConfig>) -> Result<Arguments, clap::Error>
+/// Returns an error if the arguments are invalid. As usual with clap, `--help` and `--version` also return an error,
+/// which holds the text to print.
+pub fn parse<I>(args: I, default_config: Option<&ConfigLocation>) -> Result<Arguments, clap::Error>
 where
     I: IntoIterator,
     I::Item: Into<OsString> + Clone,
 {
-    let given = values::with_dashes(&arguments.into_iter().map(Into::into).collect::<Vec<_>>());
-    let mut arguments = read_with_config(&given, usual_config)?;
-    arguments.typed = given.iter().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    if let Some(name) = &arguments.theme
-        && arguments.configured.themes.get(name).is_none()
-    {
-        let names = arguments.configured.themes.names().join(", ");
-        let why = format!("--theme: unknown theme {}; expected one of: {names}", visible(name));
-        return Err(Arguments::command().error(ErrorKind::InvalidValue, why));
-    }
-    arguments.options.find_network(&arguments.configured.networks)?;
-    arguments.options.read_certificate()?;
-    arguments.check()?;
+    let args: Vec<OsString> = args.into_iter().map(Into::into).collect();
+    let args = values::restore_double_dashes(&args);
+
+    let mut arguments = parse_with_config(&args, default_config)?;
+    arguments.raw_args = args.iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
+
+    arguments.check_theme()?;
+    arguments.options.resolve_network(&arguments.config_file.networks)?;
+    arguments.options.load_certificate()?;
+    arguments.check_conflicts()?;
     Ok(arguments)
 }
 
-/// Reads the arguments, and adds those of the configuration file.
-fn read_with_config(given: &[OsString], usual: Option<&UsualConfig>) -> Result<Arguments, clap::Error> {
-    let typed = config::without_off(given);
-    let mut arguments = read(&typed)?;
-    let first = arguments.first_line()?;
-    arguments.add_first_line(&first);
-    let name_network = arguments.options.name_network();
-    arguments.name_network = name_network;
-    let named = arguments.config.clone().map(|path| UsualConfig { path, must_exist: true });
-    let file = named.or(usual.cloned()).filter(|_| arguments.has_settings());
-    let refused = |why| clap::Error::raw(ErrorKind::InvalidValue, format!("{why}\n"));
-    let Some(UsualConfig { path, must_exist }) = file else { return Ok(arguments) };
-    let configured = ConfigFile::open(&path, must_exist).map_err(refused)?;
-    let added = configured.arguments(arguments.section(), &[given, &first.words].concat());
-    let mut arguments = if added.is_empty() {
-        arguments
-    } else {
-        let end = typed.iter().position(|word| word == "--").unwrap_or(typed.len());
-        let mut merged = read(&[&typed[..end], &added, &typed[end..]].concat())?;
-        merged.add_first_line(&first);
-        if arguments.check().is_ok()
-            && let Err(error) = merged.check()
-        {
-            let why = config::first_line_of(&error);
-            return Err(refused(format!("{why} (together with the options in {})", path.display())));
-        }
-        merged
+/// Parses the command line, and adds the options from the script's shebang line and from the configuration file.
+fn parse_with_config(args: &[OsString], default_config: Option<&ConfigLocation>) -> Result<Arguments, clap::Error> {
+    let cli_args = config::remove_disabled_flags(args);
+    let mut arguments = parse_args(&cli_args)?;
+    let shebang = arguments.read_shebang()?;
+    arguments.apply_shebang(&shebang);
+
+    let has_network_options = arguments.options.has_network_options();
+    arguments.has_network_options = has_network_options;
+    if !arguments.uses_config_file() {
+        return Ok(arguments);
+    }
+
+    let location = match (&arguments.config, default_config) {
+        (Some(path), _) => ConfigLocation { path: path.clone(), must_exist: true },
+        (None, Some(location)) => location.clone(),
+        (None, None) => return Ok(arguments),
     };
-    if let (Some("demo"), Some(Subcommands::Demo(demo))) = (arguments.section(), &mut arguments.scene) {
-        demo.nodes = demo.nodes.or(configured.nodes());
+    let config_error = |message| clap::Error::raw(ErrorKind::InvalidValue, format!("{message}\n"));
+    let config_file = ConfigFile::load(&location).map_err(config_error)?;
+
+    let explicit_args = [args, &shebang.args].concat();
+    let extra_args = config_file.extra_args(arguments.config_section(), &explicit_args);
+    if !extra_args.is_empty() {
+        // Everything after `--` is positional, so the extra options must come before it.
+        let options_end = cli_args.iter().position(|arg| arg == "--").unwrap_or(cli_args.len());
+        let (options, positionals) = cli_args.split_at(options_end);
+        let mut merged = parse_args(&[options, &extra_args, positionals].concat())?;
+        merged.apply_shebang(&shebang);
+
+        if arguments.check_conflicts().is_ok()
+            && let Err(error) = merged.check_conflicts()
+        {
+            let message = config::error_headline(&error);
+            return Err(config_error(format!("{message} (together with the options in {})", location.path.display())));
+        }
+        arguments = merged;
     }
-    Ok(Arguments { configured, name_network, ..arguments })
+
+    if arguments.config_section() == Some(SectionName::Demo)
+        && let Some(Subcommands::Demo(demo)) = &mut arguments.subcommand
+    {
+        demo.nodes = demo.nodes.or(config_file.demo_node_count());
+    }
+    Ok(Arguments { config_file, has_network_options, ..arguments })
 }
 
-/// Reads the options given before and after a subcommand.
-fn read(given: &[OsString]) -> Result<Arguments, clap::Error> {
-    let mut arguments = Arguments::try_parse_from(values::joined(given))?;
-    arguments.scene = arguments.scene.map(Subcommands::with_lesson);
-    if let Some(
-        Subcommands::Demo(Demo { options, .. })
-        | Subcommands::Learn(Learn { options, .. })
-        | Subcommands::Inspect(Inspect { options, .. })
-        | Subcommands::Run(Run { options, .. })
-        | Subcommands::Serve(Serve { options, .. }),
-    ) = &mut arguments.scene
-    {
-        arguments.options = arguments.options.with(std::mem::take(options));
+/// Runs clap's parser, and merges the options after the subcommand into those before it.
+fn parse_args(args: &[OsString]) -> Result<Arguments, clap::Error> {
+    let mut arguments = Arguments::try_parse_from(values::join_tcp_address(args))?;
+    arguments.subcommand = arguments.subcommand.map(Subcommands::expand_lesson);
+
+    if let Some(options) = arguments.subcommand.as_mut().and_then(Subcommands::options_mut) {
+        arguments.options = arguments.options.merge(std::mem::take(options));
     }
     Ok(arguments)
 }
 
-/// Finds a lesson by its name, or a file.
-fn lesson(name: &str) -> Result<Opening, String> {
-    match lessons::text(name) {
-        Some(text) => Ok(Opening::Lesson(text)),
-        None if name.contains(['.', '/', '\\']) || Path::new(name).exists() => Ok(Opening::File(typed_path(name))),
-        None => Err(format!("neither a lesson nor a file; the lessons are {}", lessons::names().join(", "))),
+/// Parses the name of a built-in lesson, or the path of a lesson file.
+fn parse_lesson(name: &str) -> Result<Opening, String> {
+    if let Some(text) = lessons::text(name) {
+        return Ok(Opening::Lesson(text));
     }
+    if name.contains(['.', '/', '\\']) || Path::new(name).exists() {
+        return Ok(Opening::File(typed_path(name)));
+    }
+    Err(format!("neither a lesson nor a file; the lessons are {}", lessons::names().join(", ")))
 }
 
 impl Subcommands {
-    /// Returns a lesson as what it is: a demo network with a script.
-    fn with_lesson(self) -> Self {
-        let Self::Learn(Learn { lesson: Some(lesson), setup, options }) = self else { return self };
-        Self::Demo(Demo { nodes: None, expert: false, script: Some(lesson), setup, options })
+    /// Turns `learn LESSON` into the equivalent `demo --script LESSON`.
+    fn expand_lesson(self) -> Self {
+        match self {
+            Self::Learn(Learn { lesson: Some(lesson), setup, options }) => {
+                Self::Demo(Demo { nodes: None, expert: false, script: Some(lesson), setup, options })
+            }
+            other => other,
+        }
+    }
+
+    /// Returns the node options that follow this subcommand, if it accepts any.
+    fn options_mut(&mut self) -> Option<&mut Options> {
+        match self {
+            Self::Demo(Demo { options, .. })
+            | Self::Learn(Learn { options, .. })
+            | Self::Inspect(Inspect { options, .. })
+            | Self::Run(Run { options, .. })
+            | Self::Serve(Serve { options, .. }) => Some(options),
+            _ => None,
+        }
     }
 }
 
 impl Arguments {
-    /// Returns whether this opens the full-screen explorer.
+    /// Returns whether the command opens the full-screen explorer.
     pub fn needs_terminal(&self) -> bool {
-        let has_screen = match &self.scene {
+        let has_screen = match &self.subcommand {
             Some(Subcommands::Run(_) | Subcommands::Replay { html: Some(_), .. } | Subcommands::Serve(_)) => false,
             Some(Subcommands::Attach(attach)) => !attach.lines && attach.run.is_empty(),
-            _ => self.has_settings(),
+            _ => self.uses_config_file(),
         };
-        has_screen && !self.asks_for_networks()
+        has_screen && !self.lists_networks()
     }
 
-    /// Returns whether the configuration file matters: not if this only prints a text.
-    fn has_settings(&self) -> bool {
+    /// Returns whether the command reads the configuration file. Commands that only print text do not.
+    fn uses_config_file(&self) -> bool {
         !matches!(
-            self.scene,
+            self.subcommand,
             Some(
                 Subcommands::Learn(Learn { lesson: None, .. })
                     | Subcommands::Check(_)
@@ -411,166 +431,247 @@ impl Arguments {
         )
     }
 
-    /// Returns whether this starts a node, or a demo network.
+    /// Returns whether the command starts a node or a demo network.
     fn starts_node(&self) -> bool {
         matches!(
-            self.scene,
+            self.subcommand,
             None | Some(Subcommands::Demo(_) | Subcommands::Inspect(_) | Subcommands::Run(_) | Subcommands::Serve(_))
         )
     }
 
-    /// Returns the section of the configuration file with the options for this, if any.
-    fn section(&self) -> Option<&'static str> {
-        match &self.scene {
-            None | Some(Subcommands::Run(Run { demo: None, .. }) | Subcommands::Serve(_)) => Some("node"),
-            Some(Subcommands::Demo(Demo { script: None, .. })) => Some("demo"), // a script sets up its own network
-            Some(Subcommands::Inspect(_)) => Some("inspect"),
+    /// Returns the section of the configuration file that applies to the command, if any.
+    fn config_section(&self) -> Option<SectionName> {
+        match &self.subcommand {
+            None | Some(Subcommands::Run(Run { demo: None, .. }) | Subcommands::Serve(_)) => Some(SectionName::Node),
+            // A script sets up its own network, so `[demo]` does not apply to it.
+            Some(Subcommands::Demo(Demo { script: None, .. })) => Some(SectionName::Demo),
+            Some(Subcommands::Inspect(_)) => Some(SectionName::Inspect),
             _ => None,
         }
     }
 
-    /// Checks that the arguments do not conflict.
-    fn check(&self) -> Result<(), clap::Error> {
-        let refused = |text| Arguments::command().error(ErrorKind::ArgumentConflict, text);
-        if matches!(self.scene, Some(Subcommands::Compare(_)))
-            && self.typed.first().is_some_and(|word| word != "compare")
+    /// Checks that `--theme` names a built-in theme or one from the configuration file.
+    fn check_theme(&self) -> Result<(), clap::Error> {
+        if let Some(name) = &self.theme
+            && self.config_file.themes.get(name).is_none()
         {
-            return Err(refused("the options of compare stand after it".to_owned()));
+            let names = self.config_file.themes.names().join(", ");
+            let message = format!("--theme: unknown theme {}; expected one of: {names}", visible(name));
+            return Err(Self::command().error(ErrorKind::InvalidValue, message));
         }
-        let error = self.contradiction().or_else(|| contradiction::missing_bootstrap_peers(self));
-        error.map_or(Ok(()), |text| Err(refused(text)))
+        Ok(())
     }
 
-    /// Returns whether `--network` has no name, which lists the known networks.
-    fn asks_for_networks(&self) -> bool {
+    fn check_conflicts(&self) -> Result<(), clap::Error> {
+        let conflict_error = |message| Self::command().error(ErrorKind::ArgumentConflict, message);
+
+        let is_compare = matches!(self.subcommand, Some(Subcommands::Compare(_)));
+        if is_compare && self.raw_args.first().is_some_and(|arg| arg != "compare") {
+            return Err(conflict_error("the options of compare stand after it".to_owned()));
+        }
+        match self.find_conflict() {
+            Some(message) => Err(conflict_error(message)),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns whether `--network` was passed without a name, which lists the known networks.
+    fn lists_networks(&self) -> bool {
         self.options.network == Some(None)
     }
 
-    /// Returns the options for colors and symbols as they were typed, for the next lesson.
-    pub fn display_options(&self) -> Vec<OsString> {
-        let mut options = Vec::new();
-        options.extend(self.present.then(|| "--present".into()));
-        options.extend(self.ascii.then(|| "--ascii".into()));
-        options.extend(self.theme.iter().flat_map(|theme| ["--theme".into(), theme.into()]));
-        options.extend(self.config.iter().flat_map(|file| ["--config".into(), file.into()]));
-        options
+    /// Returns the arguments that affect colors and symbols, so that they can be passed on to the next lesson.
+    pub fn display_args(&self) -> Vec<OsString> {
+        let mut args = Vec::new();
+        if self.present {
+            args.push("--present".into());
+        }
+        if self.ascii {
+            args.push("--ascii".into());
+        }
+        if let Some(theme) = &self.theme {
+            args.extend(["--theme".into(), theme.into()]);
+        }
+        if let Some(path) = &self.config {
+            args.extend(["--config".into(), path.into()]);
+        }
+        args
     }
 
     /// Returns the file for libp2p's log, if any.
-    pub fn log(&self) -> Option<&PathBuf> {
-        self.options.log.as_ref()
+    pub fn log_path(&self) -> Option<&Path> {
+        self.options.log.as_deref()
     }
 
-    /// Returns the task to run. Opens the data folder, and reads the identity file; creates them if missing. Opens the port
-    /// for metrics.
+    /// Converts the arguments into the task to run.
+    ///
+    /// This binds the metrics port, opens the data folder and loads the identity file. The folder and the file are
+    /// created if they do not exist.
     ///
     /// # Errors
-    /// Returns an error if one of them cannot be used.
+    /// Returns an error if the port, the folder or the file cannot be used.
     pub fn task(self) -> Result<Task, Error> {
-        if self.asks_for_networks() {
-            return Ok(Task::Print(networks::list(&self.configured.networks)));
+        if self.lists_networks() {
+            return Ok(Task::Print(networks::format_list(&self.config_file.networks)));
         }
-        if let Some(file) = &self.configured.empty {
-            say(&format!("{} is empty: all settings have their defaults", file.display()));
+        if let Some(path) = &self.config_file.empty_file {
+            say(&format!("{} is empty: all settings have their defaults", path.display()));
         }
-        let max_bytes = self.options.record_max;
-        let record = self.options.record.clone().map(|file| RecordTo { file, max_bytes });
-        let waits = matches!(self.scene, Some(Subcommands::Serve(_)));
-        let metrics = if self.starts_node() { self.options.metrics(waits)? } else { None };
-        let (scene, mut options) = (self.scene, self.options);
+
+        let record = self.options.record.clone().map(|file| RecordTo { file, max_bytes: self.options.record_max });
+        let metrics = self.bind_metrics()?;
+        let cli_theme = self.theme.as_deref().and_then(|name| self.config_file.themes.get(name));
         let settings = app::Settings {
-            theme: self.theme.as_deref().and_then(|name| self.configured.themes.get(name)).or(self.configured.theme),
-            leaves_mouse: self.configured.leaves_mouse(),
-            themes: self.configured.themes,
+            theme: cli_theme.or(self.config_file.theme),
+            leaves_mouse: self.config_file.is_mouse_disabled(),
+            themes: self.config_file.themes,
             presents: self.present,
             is_ascii: self.ascii,
         };
+        let options = self.options;
         let explorer = User::this("kadscope", None);
-        Ok(match scene {
+
+        let task = match self.subcommand {
             None => {
-                let session = options.session(&explorer, None)?;
+                let session = options.into_session(&explorer, None)?;
                 Task::Explore(app::Config { settings, session, opening: None, record, again: None, metrics })
             }
-            Some(Subcommands::Demo(Demo { nodes, expert, script, setup, .. })) => {
-                let opening = script.or((!expert).then_some(Opening::Tour));
-                let has_own_k = opening == Some(Opening::Tour) && options.set_up_tour(&setup);
-                let mut session = options.session(&explorer, Some((nodes.unwrap_or(NODES), setup, LATENCY)))?;
-                if has_own_k && let session::Config::Demo(demo) = &mut session {
-                    while !ui::Script::suits_tour(&Position::of_peer(&demo.session().peer)) {
-                        demo.seed = fastrand::u64(..); // the README has the same key
-                    }
-                }
-                let again = again::line(&self.typed, &session, has_own_k);
-                Task::Explore(app::Config { settings, session, opening, record, again, metrics })
+            Some(Subcommands::Demo(demo)) => {
+                let DemoSession { session, opening, rerun_command } =
+                    demo.into_session(options, &explorer, &self.raw_args)?;
+                Task::Explore(app::Config { settings, session, opening, record, again: rerun_command, metrics })
             }
             Some(Subcommands::Inspect(Inspect { address, .. })) => {
-                let session = options.inspecting(address);
+                let session = options.into_inspect_session(address);
                 Task::Explore(app::Config { settings, session, opening: None, record, again: None, metrics })
             }
             Some(Subcommands::Serve(Serve { socket, read_only, .. })) => {
-                let mut session = options.session(&User::this("kadscope serve", socket.as_deref()), None)?;
+                let mut session = options.into_session(&User::this("kadscope serve", socket.as_deref()), None)?;
                 if let session::Config::Node(node) = &mut session {
                     node.policy.awaits_addresses = true;
                 }
-                Task::Serve(serve::Config { session, record, socket, is_read_only: read_only, metrics })
+                Task::Serve(serve::Config { session, record, socket, read_only, metrics })
             }
-            Some(Subcommands::Replay { file, html: Some(page) }) => Task::PageOfRecording { recording: file, page },
+            Some(Subcommands::Replay { file, html: Some(page) }) => Task::ExportRecording { recording: file, page },
             Some(Subcommands::Replay { file, html: None }) => Task::Show { settings, shown: Shown::Recording(file) },
-            Some(Subcommands::Attach(Attach { place: Some(place), lines: true, .. })) => Task::PassOn(place),
-            Some(Subcommands::Attach(Attach { place, command, run, .. })) if !run.is_empty() => {
-                Task::Ask { place: place.map_or(Place::Command(command), Place::Socket), commands: run }
-            }
-            Some(Subcommands::Attach(Attach { place, command, .. })) => {
-                Task::Show { settings, shown: place.map_or(Shown::Remote(Place::Command(command)), Shown::at) }
-            }
-            Some(Subcommands::Check(check)) => Task::Check(check.config(&options)),
+            Some(Subcommands::Attach(attach)) => attach.into_task(settings),
+            Some(Subcommands::Check(check)) => Task::Check(check.into_config(&options)),
             Some(Subcommands::Compare(compare)) => {
-                Task::Compare(compare.config(self.ascii || !crate::terminal::has_utf8()))
+                let ascii = self.ascii || !crate::terminal::has_utf8();
+                Task::Compare(compare.into_config(ascii))
             }
             Some(Subcommands::Learn(_)) => Task::Print(lessons::list()),
             Some(Subcommands::Config) => Task::Print(config::TEMPLATE.to_owned()),
-            Some(Subcommands::Completions { shell }) => Task::Print(complete::script(shell)),
-            Some(Subcommands::Man) => Task::Print(man::page()),
-            Some(Subcommands::Run(run)) => run.task(options, record, metrics, self.name_network)?,
-        })
+            Some(Subcommands::Completions { shell }) => Task::Print(complete::registration_script(shell)),
+            Some(Subcommands::Man) => Task::Print(man::render()),
+            Some(Subcommands::Run(run)) => run.into_task(options, record, metrics, self.has_network_options)?,
+        };
+        Ok(task)
+    }
+
+    /// Binds the port of `--metrics`, if the command starts a node.
+    fn bind_metrics(&self) -> Result<Option<Listener>, BindError> {
+        match self.options.metrics {
+            // A service may start before the machine has its address.
+            Some(address) if matches!(self.subcommand, Some(Subcommands::Serve(_))) => {
+                Listener::bind_or_defer(address).map(Some)
+            }
+            Some(address) if self.starts_node() => Listener::bind(address).map(Some),
+            _ => Ok(None),
+        }
+    }
+}
+
+/// The parts of the explorer's configuration that `kadscope demo` determines.
+struct DemoSession {
+    session: session::Config,
+    opening: Option<Opening>,
+    /// The command line that starts the same network again.
+    rerun_command: Option<String>,
+}
+
+impl Demo {
+    fn into_session(self, mut options: Options, user: &User, raw_args: &[String]) -> Result<DemoSession, Error> {
+        let opening = match self.script {
+            None if !self.expert => Some(Opening::Tour),
+            script => script,
+        };
+        let uses_tour_k = opening == Some(Opening::Tour) && options.allows_tour_k(&self.setup);
+        if uses_tour_k {
+            options.k = Some(options::TOUR_K);
+        }
+
+        let setup = DemoSetup {
+            node_count: self.nodes.unwrap_or(DEFAULT_NODE_COUNT),
+            options: self.setup,
+            default_latency: DEFAULT_DEMO_LATENCY,
+        };
+        let mut session = options.into_session(user, Some(setup))?;
+        if uses_tour_k && let session::Config::Demo(demo) = &mut session {
+            // The tour uses the same key as the README, so the seed has to fit the key.
+            while !ui::Script::suits_tour(&Position::of_peer(&demo.session().peer)) {
+                demo.seed = fastrand::u64(..);
+            }
+        }
+
+        let rerun_command = again::rerun_command(raw_args, &session, uses_tour_k);
+        Ok(DemoSession { session, opening, rerun_command })
+    }
+}
+
+impl Attach {
+    fn into_task(self, settings: app::Settings) -> Task {
+        match self.place {
+            Some(socket) if self.lines => Task::Forward(socket),
+            Some(socket) if !self.run.is_empty() => {
+                Task::RunRemote { place: Place::Socket(socket), commands: self.run }
+            }
+            None if !self.run.is_empty() => Task::RunRemote { place: Place::Command(self.command), commands: self.run },
+            Some(path) => Task::Show { settings, shown: Shown::at(path) },
+            None => Task::Show { settings, shown: Shown::Remote(Place::Command(self.command)) },
+        }
     }
 }
 
 impl Run {
-    fn task(
+    fn into_task(
         self,
         options: Options,
         record: Option<RecordTo>,
         metrics: Option<Listener>,
-        names_network: bool,
+        has_network_options: bool,
     ) -> Result<Task, Error> {
-        let Self { script, command, demo, setup, json, captions, html, timeout, ready, .. } = self;
-        let has_peers = !options.peer.is_empty() || options.network.is_some() || !options.no_mdns;
-        let (timeout, waits_in_full) = (timeout.unwrap_or(TIMEOUT), ready.is_some());
-        let ready = ready.unwrap_or(if has_peers { READY } else { Duration::ZERO });
-        let session =
-            options.session(&User::this("kadscope run", None), demo.map(|nodes| (nodes, setup, Duration::ZERO)))?;
-        let script = match (script, html) {
+        let can_find_peers = !options.peer.is_empty() || options.network.is_some() || !options.no_mdns;
+        let default_ready = if can_find_peers { DEFAULT_READY_TIMEOUT } else { Duration::ZERO };
+        let ready = self.ready.unwrap_or(default_ready);
+        let timeout = self.timeout.unwrap_or(DEFAULT_COMMAND_TIMEOUT);
+
+        let demo =
+            self.demo.map(|node_count| DemoSetup { node_count, options: self.setup, default_latency: Duration::ZERO });
+        let session = options.into_session(&User::this("kadscope run", None), demo)?;
+
+        let script = match (self.script, self.html) {
             (Some(script), Some(page)) => {
-                return Ok(Task::PageOfScript(app::lecture::Config { session, script, page, record, ready, timeout }));
+                return Ok(Task::ExportScript(app::lecture::Config { session, script, page, record, ready, timeout }));
             }
-            (Some(file), _) if file.as_os_str() == "-" => Script::Input,
-            (Some(file), _) if captions => Script::Lecture(file),
-            (Some(file), _) => Script::File(file),
-            (None, _) => Script::Given(command),
+            (Some(path), None) if path.as_os_str() == "-" => ScriptSource::Stdin,
+            (Some(path), None) if self.captions => ScriptSource::Lecture(path),
+            (Some(path), None) => ScriptSource::File(path),
+            (None, _) => ScriptSource::Inline(self.command),
         };
-        let runs_without_commands = names_network || demo.is_some() || record.is_some() || metrics.is_some();
+        let runs_without_commands = has_network_options || self.demo.is_some() || record.is_some() || metrics.is_some();
+
         Ok(Task::Run(headless::Config {
             session,
             script,
             runs_without_commands,
-            json,
-            timeout,
-            ready,
-            waits_in_full,
+            json: self.json,
+            command_timeout: timeout,
+            ready_timeout: ready,
+            waits_for_late_peers: self.ready.is_some(),
             record,
             metrics,
-            picture: app::picture,
+            render_screen: app::picture,
         }))
     }
 }

@@ -2,29 +2,34 @@
 
 use kadscope_engine::session;
 
-/// Returns the command line with the network's seed, or `None` if this is not a demo network. `has_own_k` tells that k was
-/// chosen for the guided tour, which a seed would change.
-pub(super) fn line(typed: &[String], session: &session::Config, has_own_k: bool) -> Option<String> {
+/// Returns `args` as a command line that includes the seed of the network, or `None` if this is not a demo network.
+///
+/// `uses_tour_k` says that the guided tour has chosen k. The command line must then include k too, because the tour
+/// does not choose it when a seed is given.
+pub(super) fn rerun_command(args: &[String], session: &session::Config, uses_tour_k: bool) -> Option<String> {
     let session::Config::Demo(demo) = session else { return None };
-    let mut words = Vec::new();
-    let mut typed = typed.iter();
-    while let Some(word) = typed.next() {
-        match word.as_str() {
-            "--record" | "--record-max" => _ = typed.next(), // that recording exists already
-            record if record.starts_with("--record=") || record.starts_with("--record-max=") => {}
-            word => words.push(quoted(word)),
+
+    // The recording options are left out, because that recording already exists.
+    let mut kept_args = Vec::new();
+    let mut args = args.iter();
+    while let Some(arg) = args.next() {
+        if arg == "--record" || arg == "--record-max" {
+            args.next();
+        } else if !arg.starts_with("--record=") && !arg.starts_with("--record-max=") {
+            kept_args.push(shell_quote(arg));
         }
     }
+
+    let k = if uses_tour_k { format!(" --k {}", demo.node.k) } else { String::new() };
     let seed = if demo.seeded { String::new() } else { format!(" --seed {}", demo.seed) };
-    let k = if has_own_k { format!(" --k {}", demo.node.k) } else { String::new() };
-    Some(format!("kadscope {}{k}{seed}", words.join(" ")))
+    Some(format!("kadscope {}{k}{seed}", kept_args.join(" ")))
 }
 
-/// Quotes a word for a POSIX shell, if needed.
-fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./:,=@%+".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
+/// Quotes an argument for a POSIX shell, unless it is safe without quotes.
+fn shell_quote(arg: &str) -> String {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || "-_./:,=@%+".contains(c);
+    if !arg.is_empty() && arg.chars().all(is_safe) {
+        return arg.to_owned();
     }
-    format!("'{}'", word.replace('\'', "'\\''"))
+    format!("'{}'", arg.replace('\'', "'\\''"))
 }

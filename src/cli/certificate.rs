@@ -1,4 +1,4 @@
-//! Reads the certificate of secure WebSocket.
+//! Loads the TLS certificate for secure WebSocket connections.
 
 use std::{fs::File, path::Path};
 
@@ -10,58 +10,99 @@ use rustls_pki_types::{
 
 use kadscope_engine::{dht::in_words, text};
 
-/// Bytes of the largest file to read: far more than a chain of certificates has.
-const MAX_FILE: u64 = 1 << 20;
-/// The end of the label of a private key, also of an encrypted one.
-const PRIVATE: &str = "PRIVATE KEY-----";
+/// The size limit for a certificate file. It is far more than any certificate chain needs.
+const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// Reads a chain of certificates, which peers may present, too. With its private key, this node can listen.
-pub(super) fn read(path: &Path) -> Result<tls::Config, String> {
-    let bytes = File::open(path).and_then(|file| text::read(&file, MAX_FILE)).map_err(|error| in_words(&error))?;
-    let text = text::decode(&bytes).unwrap_or_default();
-    let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
-    let chain = chain.ok().filter(|chain| !chain.is_empty());
-    let chain =
-        chain.ok_or("expected a certificate in PEM format, with the lines BEGIN CERTIFICATE and END CERTIFICATE")?;
-    let chain: Vec<_> = chain.iter().map(|certificate| tls::Certificate::new(certificate.to_vec())).collect();
-    let mut config = tls::Config::builder();
+/// The end of the PEM label of any private key, including an encrypted one.
+const PRIVATE_KEY_LABEL_END: &str = "PRIVATE KEY-----";
+
+/// Loads a certificate chain from a PEM file.
+///
+/// The node trusts peers that present these certificates. If the file also contains the private key, the node can use
+/// the chain to accept connections.
+pub(super) fn load(path: &Path) -> Result<tls::Config, String> {
+    let bytes =
+        File::open(path).and_then(|file| text::read(&file, MAX_FILE_BYTES)).map_err(|error| in_words(&error))?;
+    let pem = text::decode(&bytes).unwrap_or_default();
+
+    let chain = parse_chain(&pem)?;
+    let mut builder = tls::Config::builder();
     for certificate in &chain {
-        config.add_trust(certificate).map_err(|_| "a certificate is damaged")?;
+        builder.add_trust(certificate).map_err(|_| "a certificate is damaged")?;
     }
-    let key = match PrivateKeyDer::from_pem_slice(text.as_bytes()) {
-        Err(pem::Error::NoItemsFound) if !text.contains(PRIVATE) => return Ok(config.finish()),
-        key => key.ok().map(|key| key.secret_der().to_vec()),
-    };
-    let key = key.filter(|key| PrivateKeyDer::try_from(key.as_slice()).is_ok()); // libp2p panics at others
-    let key = tls::PrivateKey::new(key.ok_or("the private key is damaged or encrypted")?);
-    config.server(key, chain).map_err(|_| "the private key is not that of the first certificate, or is too short")?;
-    Ok(config.finish())
+
+    if let Some(key) = parse_private_key(&pem)? {
+        builder
+            .server(key, chain)
+            .map_err(|_| "the private key is not that of the first certificate, or is too short")?;
+    }
+    Ok(builder.finish())
+}
+
+fn parse_chain(pem: &str) -> Result<Vec<tls::Certificate>, &'static str> {
+    match CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>() {
+        Ok(chain) if !chain.is_empty() => Ok(chain.iter().map(|der| tls::Certificate::new(der.to_vec())).collect()),
+        _ => Err("expected a certificate in PEM format, with the lines BEGIN CERTIFICATE and END CERTIFICATE"),
+    }
+}
+
+/// Returns the private key in `pem`, or `None` if there are only certificates.
+fn parse_private_key(pem: &str) -> Result<Option<tls::PrivateKey>, &'static str> {
+    match PrivateKeyDer::from_pem_slice(pem.as_bytes()) {
+        // libp2p panics if it cannot recognize the DER format of a key, so the format is checked here first.
+        Ok(key) if PrivateKeyDer::try_from(key.secret_der()).is_ok() => {
+            Ok(Some(tls::PrivateKey::new(key.secret_der().to_vec())))
+        }
+        Err(pem::Error::NoItemsFound) if !pem.contains(PRIVATE_KEY_LABEL_END) => Ok(None),
+        _ => Err("the private key is damaged or encrypted"),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// Returns the certificate and the private key of the sample file.
+    fn sample() -> (&'static str, &'static str) {
+        let pem = include_str!("../../tests/keys/localhost.pem");
+        pem.split_at(pem.find("-----BEGIN PRIVATE").expect("the sample has a key"))
+    }
+
+    fn load_bytes(bytes: &[u8]) -> Result<(), String> {
+        let file = tempfile::NamedTempFile::new().expect("create a temporary file");
+        std::fs::write(&file, bytes).expect("write the file");
+        load(file.path()).map(drop)
+    }
+
     #[test]
-    fn files_are_read_as_people_save_them_or_refused_with_a_reason() {
-        let whole = include_str!("../../tests/keys/localhost.pem");
-        let (certificate, key) = whole.split_at(whole.find("-----BEGIN PRIVATE").expect("it has a key"));
-        let with = |key: &str| format!("{certificate}{key}");
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        let mistake = |bytes: &[u8]| {
-            std::fs::write(&file, bytes).expect("can be written");
-            read(file.path()).err().unwrap_or_default()
-        };
-        let windows = format!("\u{feff}{key}{certificate}").replace('\n', "\r\n");
-        assert_eq!(mistake(&windows.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()), "");
-        assert_eq!([mistake(windows.as_bytes()), mistake(certificate.as_bytes())], ["", ""]);
-        for (text, words) in [
+    fn windows_encodings_are_accepted() {
+        let (certificate, key) = sample();
+        let utf8 = format!("\u{feff}{key}{certificate}").replace('\n', "\r\n");
+        let utf16: Vec<u8> = utf8.encode_utf16().flat_map(u16::to_le_bytes).collect();
+
+        assert_eq!(load_bytes(utf8.as_bytes()), Ok(()));
+        assert_eq!(load_bytes(&utf16), Ok(()));
+    }
+
+    #[test]
+    fn private_key_is_optional() {
+        let (certificate, _) = sample();
+        assert_eq!(load_bytes(certificate.as_bytes()), Ok(()));
+    }
+
+    #[test]
+    fn invalid_files_are_rejected_with_a_reason() {
+        let (certificate, key) = sample();
+        let with_key = |key: &str| format!("{certificate}{key}");
+
+        for (pem, expected) in [
             (key.to_owned(), "expected a certificate"),
-            (with(include_str!("../../tests/keys/p256.pem")), "not that of the first certificate"),
-            (with(include_str!("../../tests/keys/encrypted.pem")), "encrypted"),
-            (with("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"), "damaged"),
+            (with_key(include_str!("../../tests/keys/p256.pem")), "not that of the first certificate"),
+            (with_key(include_str!("../../tests/keys/encrypted.pem")), "encrypted"),
+            (with_key("-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n"), "damaged"),
         ] {
-            assert!(mistake(text.as_bytes()).contains(words), "{words}");
+            let message = load_bytes(pem.as_bytes()).expect_err(expected);
+            assert!(message.contains(expected), "expected {expected:?} in {message:?}");
         }
     }
 }

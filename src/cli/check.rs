@@ -4,11 +4,10 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use super::{options::Options, values::path};
+use super::{options::Options, values::path_parser};
 use crate::check;
 use kadscope_engine::state::lookup::RuleSet;
 
-/// How to check, and what the exit status means.
 pub(super) const EXAMPLES: &str = "\
 Check a hand-in:            kadscope check student.jsonl
 Check a running program:    my-node | kadscope check -
@@ -26,16 +25,16 @@ enum Rules {
 #[derive(Clone, Debug, Args)]
 pub(super) struct Check {
     /// File written by --record, `run --json` or your own program, or - for standard input; may be gzipped
-    #[arg(value_name = "FILE", required = true, value_parser = path())]
+    #[arg(value_name = "FILE", required = true, value_parser = path_parser())]
     files: Vec<PathBuf>,
     /// Judge by these rules [default: libp2p, or simple if peers have names of their own]
     #[arg(long, value_name = "RULES")]
     rules: Option<Rules>,
     /// Number of closest peers to find, instead of that in the first line
-    #[arg(long, value_name = "N", value_parser = count)]
+    #[arg(long, value_name = "N", value_parser = parse_positive_count)]
     k: Option<usize>,
     /// Requests at a time, instead of that in the first line
-    #[arg(long, value_name = "N", value_parser = count)]
+    #[arg(long, value_name = "N", value_parser = parse_positive_count)]
     alpha: Option<usize>,
     /// Print JSON, one object per lookup, broken rule and command, and a sum per file
     #[arg(long)]
@@ -45,18 +44,32 @@ pub(super) struct Check {
     quiet: bool,
 }
 
-impl Check {
-    /// Returns the configuration. `given` has the options before the subcommand.
-    pub(super) fn config(self, given: &Options) -> check::Config {
-        let Self { files, rules, k, alpha, json, quiet } = self;
-        let rules = rules.map(|rules| match rules {
-            Rules::Simple => RuleSet::Simple,
-            Rules::Libp2p => RuleSet::Libp2p,
-        });
-        check::Config { files, rules, k: k.or(given.k), alpha: alpha.or(given.alpha), is_json: json, is_quiet: quiet }
+impl From<Rules> for RuleSet {
+    fn from(rules: Rules) -> Self {
+        match rules {
+            Rules::Simple => Self::Simple,
+            Rules::Libp2p => Self::Libp2p,
+        }
     }
 }
 
-fn count(text: &str) -> Result<usize, String> {
-    text.parse().ok().filter(|count| *count > 0).ok_or_else(|| "expected a number from 1 on".to_owned())
+impl Check {
+    /// Builds the configuration. `global` holds the options before the subcommand, which serve as fallbacks.
+    pub(super) fn into_config(self, global: &Options) -> check::Config {
+        check::Config {
+            files: self.files,
+            rules: self.rules.map(RuleSet::from),
+            k: self.k.or(global.k),
+            alpha: self.alpha.or(global.alpha),
+            is_json: self.json,
+            is_quiet: self.quiet,
+        }
+    }
+}
+
+fn parse_positive_count(text: &str) -> Result<usize, String> {
+    match text.parse() {
+        Ok(count) if count > 0 => Ok(count),
+        _ => Err("expected a number from 1 on".to_owned()),
+    }
 }

@@ -6,7 +6,7 @@ use clap::{ArgMatches, Args, FromArgMatches};
 
 use super::{
     Run,
-    values::{maybe_nothing, nodes},
+    values::{parse_duration_or_zero, parse_node_count},
 };
 use crate::compare::{Condition, Config, Format};
 use kadscope_engine::demo::room_for_networks;
@@ -15,11 +15,16 @@ pub(super) const EXAMPLES: &str = "\
 Does k = 4 lose values when half of the nodes stop?
   kadscope compare --demo 50,200 --k 4,20 -c \"put {word} x\" -c \"kill random:half\" -c \"be random:1\" -c \"get {word}\"";
 
-/// The options of `run` that each run gets as they were typed. The others would open ports, or write to one file.
-const PASSED_ON: [&str; 8] =
+/// The options of `run` that are forwarded to each run unchanged. The other options would open ports, or make all runs
+/// write to the same file.
+const FORWARDED_OPTIONS: [&str; 8] =
     ["disjoint_paths", "record_ttl", "republish", "max_records", "mode", "join", "plain", "timeout"];
-/// Networks per processor if they mostly wait. With more, the times would be those of this machine.
-const WAITING: usize = 4;
+
+/// Fragments of commands that make a network spend most of its time waiting.
+const IDLE_MARKERS: [&str; 5] = ["wait ", "latency ", "loss ", "partition ", "--silent"];
+
+/// How many mostly idle networks may share a CPU. With more, the measured times would reflect the load of this machine.
+const IDLE_JOBS_PER_CPU: usize = 4;
 
 #[derive(Debug, Args)]
 pub(super) struct Compare {
@@ -28,7 +33,7 @@ pub(super) struct Compare {
     command: Vec<String>,
 
     /// Numbers of nodes
-    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "200", value_parser = nodes)]
+    #[arg(long, value_name = "N,…", value_delimiter = ',', default_value = "200", value_parser = parse_node_count)]
     demo: Vec<usize>,
 
     /// Bucket sizes, and copies of a record
@@ -40,7 +45,7 @@ pub(super) struct Compare {
     alpha: Vec<usize>,
 
     /// One-way latencies between nodes
-    #[arg(long, value_name = "DUR,…", value_delimiter = ',', default_value = "0", value_parser = maybe_nothing)]
+    #[arg(long, value_name = "DUR,…", value_delimiter = ',', default_value = "0", value_parser = parse_duration_or_zero)]
     latency: Vec<Duration>,
 
     /// Run each combination N times, with the seeds 1 to N
@@ -60,42 +65,62 @@ pub(super) struct Compare {
     json: bool,
 
     #[command(flatten)]
-    passed_on: PassedOn,
+    forwarded: ForwardedArgs,
 }
 
 impl Compare {
-    pub(super) fn config(self, is_ascii: bool) -> Config {
+    pub(super) fn into_config(self, ascii: bool) -> Config {
+        let conditions = self.conditions();
+        let jobs = self.jobs.map_or_else(|| self.default_jobs(), usize::from);
+        let format = if self.csv {
+            Format::Csv
+        } else if self.json {
+            Format::Json
+        } else {
+            Format::Table { ascii }
+        };
+
+        Config { conditions, commands: self.command, extra_args: self.forwarded.0, runs: self.runs, jobs, format }
+    }
+
+    /// Returns every combination of network size, k, alpha and latency.
+    fn conditions(&self) -> Vec<Condition> {
         let mut conditions = Vec::new();
-        for (&nodes, &k) in self.demo.iter().flat_map(|nodes| self.k.iter().map(move |k| (nodes, k))) {
-            for alpha in if self.alpha.is_empty() { vec![k.min(kadscope_tap::ALPHA)] } else { self.alpha.clone() } {
-                conditions.extend(self.latency.iter().map(|&latency| Condition { nodes, k, alpha, latency }));
+        for &nodes in &self.demo {
+            for &k in &self.k {
+                let default_alpha = [k.min(kadscope_tap::ALPHA)];
+                let alphas: &[usize] = if self.alpha.is_empty() { &default_alpha } else { &self.alpha };
+                for &alpha in alphas {
+                    conditions.extend(self.latency.iter().map(|&latency| Condition { nodes, k, alpha, latency }));
+                }
             }
         }
-        let (commands, PassedOn(options)) = (self.command, self.passed_on);
-        let waits = |line: &String| {
-            ["wait ", "latency ", "loss ", "partition ", "--silent"].iter().any(|word| line.contains(word))
-        };
-        let each = if commands.iter().any(waits) || !self.latency.iter().all(Duration::is_zero) { WAITING } else { 1 };
-        let do_all_run = options.iter().any(|option| option == "--join" || option == "--plain");
-        let room = room_for_networks(self.demo.into_iter().max().unwrap_or(0), do_all_run);
-        let jobs = room.clamp(1, each * thread::available_parallelism().map_or(1, NonZero::get));
-        let format = match (self.csv, self.json) {
-            (true, _) => Format::Csv,
-            (_, true) => Format::Json,
-            _ => Format::Table { is_ascii },
-        };
-        Config { conditions, commands, options, runs: self.runs, jobs: self.jobs.map_or(jobs, usize::from), format }
+        conditions
+    }
+
+    /// Returns how many networks this machine has the memory and the CPUs to run at the same time.
+    fn default_jobs(&self) -> usize {
+        let has_idle_command = self.command.iter().any(|line| IDLE_MARKERS.iter().any(|marker| line.contains(marker)));
+        let has_latency = self.latency.iter().any(|latency| !latency.is_zero());
+        let jobs_per_cpu = if has_idle_command || has_latency { IDLE_JOBS_PER_CPU } else { 1 };
+        let cpu_limit = jobs_per_cpu * thread::available_parallelism().map_or(1, NonZero::get);
+
+        let starts_all_nodes = self.forwarded.0.iter().any(|arg| arg == "--join" || arg == "--plain");
+        let max_nodes = self.demo.iter().copied().max().unwrap_or(0);
+        let memory_limit = room_for_networks(max_nodes, starts_all_nodes);
+
+        memory_limit.clamp(1, cpu_limit)
     }
 }
 
-/// Options of `run`, with its help and checks.
+/// The arguments for [`FORWARDED_OPTIONS`]. The options reuse the help and the validation of `run`.
 #[derive(Debug)]
-struct PassedOn(Vec<String>);
+struct ForwardedArgs(Vec<String>);
 
-impl Args for PassedOn {
+impl Args for ForwardedArgs {
     fn augment_args(command: clap::Command) -> clap::Command {
         let run = Run::augment_args(clap::Command::new("run"));
-        let options = run.get_arguments().filter(|option| PASSED_ON.contains(&option.get_id().as_str()));
+        let options = run.get_arguments().filter(|option| FORWARDED_OPTIONS.contains(&option.get_id().as_str()));
         command.args(options.map(|option| option.clone().help_heading("Options of each run")))
     }
 
@@ -104,17 +129,23 @@ impl Args for PassedOn {
     }
 }
 
-impl FromArgMatches for PassedOn {
+impl FromArgMatches for ForwardedArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let typed = |id: &str| match (id.replace('_', "-"), matches.get_raw(id)?.next_back()?.to_str()?) {
-            (_, "false") => None,
-            (name, "true") => Some(format!("--{name}")),
-            (name, value) => Some(format!("--{name}={value}")),
-        };
-        Ok(Self(PASSED_ON.into_iter().filter_map(typed).collect()))
+        Ok(Self(FORWARDED_OPTIONS.into_iter().filter_map(|id| reconstruct_arg(matches, id)).collect()))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        Self::from_arg_matches(matches).map(|new| *self = new)
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+/// Turns a parsed option back into a command-line argument. Returns `None` if the option is not set.
+fn reconstruct_arg(matches: &ArgMatches, id: &str) -> Option<String> {
+    let name = id.replace('_', "-");
+    match matches.get_raw(id)?.next_back()?.to_str()? {
+        "false" => None,
+        "true" => Some(format!("--{name}")),
+        value => Some(format!("--{name}={value}")),
     }
 }

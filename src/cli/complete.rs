@@ -1,6 +1,11 @@
-//! Completion of the arguments in a shell, by the program itself: so it knows the user's themes, networks and files.
+//! Shell completion.
+//!
+//! The shell calls back into the program for candidates, so they include the user's themes, networks and files.
 
-use std::{ffi::OsStr, io::Write as _};
+use std::{
+    ffi::{OsStr, OsString},
+    io::Write as _,
+};
 
 use clap::{Arg, Command, CommandFactory as _};
 use clap_complete::{
@@ -9,95 +14,126 @@ use clap_complete::{
     env::Shells,
 };
 
-use super::{Arguments, UsualConfig, config::ConfigFile};
+use super::{Arguments, ConfigLocation, config::ConfigFile};
 use crate::lessons;
 use kadscope_engine::{command::COMMANDS, dht::PROTOCOL};
 
-/// The environment variable with which a shell asks for completions.
-const VARIABLE: &str = "_KADSCOPE_COMPLETE";
+/// The environment variable that a shell sets to request completions.
+const COMPLETE_ENV_VAR: &str = "_KADSCOPE_COMPLETE";
 
-/// Responds to a shell that asks for completions, and ends the program then.
-pub fn complete() {
-    CompleteEnv::with_factory(described).var(VARIABLE).complete();
-}
+/// Bash has its own script, because it splits words at more characters than other shells do.
+const BASH_SCRIPT: &str = include_str!("../../assets/completions.bash");
 
-/// The script for bash, which splits words at more characters than other shells.
-const BASH: &str = include_str!("../../assets/completions.bash");
-
-/// What the scripts for other shells pass on as it was typed, and the same without quotes and backslashes.
-const TYPED: [(&str, &str); 2] = [
-    (r#""${words[@]}""#, r#""${(@Q)words[1,CURRENT-1]}" "${${(Q)words[CURRENT]}#[\"\']}""#),
-    (
-        "(commandline --current-token)",
-        r#"(commandline --current-token | string replace --regex --all '^[\"\\']|\\\\\\\\' '')"#,
-    ),
+/// Changes to the scripts that `clap_complete` generates. The original scripts pass words on exactly as they were
+/// typed; the replacements remove quotes and backslashes first.
+const SCRIPT_PATCHES: [ScriptPatch; 2] = [
+    ScriptPatch {
+        shell: Shell::Zsh,
+        original: r#""${words[@]}""#,
+        replacement: r#""${(@Q)words[1,CURRENT-1]}" "${${(Q)words[CURRENT]}#[\"\']}""#,
+    },
+    ScriptPatch {
+        shell: Shell::Fish,
+        original: "(commandline --current-token)",
+        replacement: r#"(commandline --current-token | string replace --regex --all '^[\"\\']|\\\\\\\\' '')"#,
+    },
 ];
 
-/// Returns the script that makes a shell ask for completions.
-pub(super) fn script(shell: Shell) -> String {
+const LISTEN_EXAMPLES: [&str; 3] = ["/ip4/127.0.0.1/tcp/0", "/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/udp/4001/quic-v1"];
+
+struct ScriptPatch {
+    shell: Shell,
+    original: &'static str,
+    replacement: &'static str,
+}
+
+/// Prints completions and exits the process if a shell has requested them. Otherwise, this does nothing.
+pub fn complete() {
+    CompleteEnv::with_factory(command_with_completers).var(COMPLETE_ENV_VAR).complete();
+}
+
+/// Returns the script that registers kadscope's completions with `shell`.
+pub(super) fn registration_script(shell: Shell) -> String {
     if shell == Shell::Bash {
-        return BASH.to_owned();
+        return BASH_SCRIPT.to_owned();
     }
-    let mut script = Vec::new();
+
     let shells = Shells::builtins();
-    let completer = shells.completer(&shell.to_string()).expect("each of clap's shells has one");
-    let _ = completer.write_registration(VARIABLE, "kadscope", "kadscope", "kadscope", &mut script); // cannot fail
+    let completer = shells.completer(&shell.to_string()).expect("clap has a completer for each of its shells");
+
+    // Writing to a `Vec` cannot fail.
+    let mut buffer = Vec::new();
+    let _ = completer.write_registration(COMPLETE_ENV_VAR, "kadscope", "kadscope", "kadscope", &mut buffer);
     if shell == Shell::Zsh {
-        // zsh runs the file at the first Tab, which must already complete
-        let _ = writeln!(script, "[[ $funcstack[1] = _kadscope ]] && _clap_dynamic_completer_kadscope \"$@\"; true");
+        // Zsh loads the file when Tab is first pressed, and that key press must already complete.
+        let _ = writeln!(buffer, "[[ $funcstack[1] = _kadscope ]] && _clap_dynamic_completer_kadscope \"$@\"; true");
     }
-    let script = String::from_utf8_lossy(&script).into_owned();
-    TYPED.into_iter().fold(script, |script, (typed, plain)| script.replace(typed, plain))
+
+    let mut script = String::from_utf8_lossy(&buffer).into_owned();
+    for patch in SCRIPT_PATCHES.iter().filter(|patch| patch.shell == shell) {
+        script = script.replace(patch.original, patch.replacement);
+    }
+    script
 }
 
-/// Returns the description of the arguments, with the values that each can have.
-fn described() -> Command {
-    Arguments::command().mut_args(with_values).mut_subcommands(|command| command.mut_args(with_values))
+fn command_with_completers() -> Command {
+    Arguments::command().mut_args(add_completer).mut_subcommands(|command| command.mut_args(add_completer))
 }
 
-/// Adds the values of an argument, as its help names them. Those with other names are numbers and durations, which cannot
-/// be completed, or files, which clap recognizes.
-fn with_values(argument: Arg) -> Arg {
-    let id = argument.get_id().as_str();
-    let values: fn(&OsStr) -> Vec<CompletionCandidate> = match id {
-        "theme" => |typed| named(typed, config().themes.names().into_iter().map(|name| (name, None))),
-        "network" => |typed| named(typed, config().networks.into_iter().map(|network| (network.name, None))),
-        "lesson" => |typed| {
-            let lessons = named(typed, lessons::aims().map(|(name, aim)| (name.to_owned(), Some(aim))));
-            lessons.into_iter().chain(PathCompleter::file().complete(typed)).collect()
-        },
-        "command" if argument.get_short().is_some() => {
-            |typed| named(typed, COMMANDS.iter().map(|spec| (spec.name.to_owned(), Some(spec.about))))
-        }
-        "protocol" => |typed| named(typed, [(PROTOCOL.to_owned(), None)].into_iter()),
-        "peer" | "bootstrap" | "address" => addresses,
-        "listen" => |typed| {
-            let places = ["/ip4/127.0.0.1/tcp/0", "/ip4/0.0.0.0/tcp/4001", "/ip4/0.0.0.0/udp/4001/quic-v1"];
-            named(typed, places.map(|address| (address.to_owned(), None)).into_iter())
-        },
-        _ => return argument,
+/// Attaches a completer to an argument whose values can be listed.
+///
+/// The remaining arguments take numbers and durations, which cannot be completed, or files, which clap completes
+/// itself.
+fn add_completer(arg: Arg) -> Arg {
+    let completer: fn(&OsStr) -> Vec<CompletionCandidate> = match arg.get_id().as_str() {
+        "theme" => |prefix| matching_names(prefix, load_config().themes.names()),
+        "network" => |prefix| matching_names(prefix, load_config().networks.into_iter().map(|network| network.name)),
+        "lesson" => complete_lesson,
+        "command" if arg.get_short().is_some() => complete_command,
+        "protocol" => |prefix| matching_names(prefix, [PROTOCOL]),
+        "peer" | "bootstrap" | "address" => complete_peer_file,
+        "listen" => |prefix| matching_names(prefix, LISTEN_EXAMPLES),
+        _ => return arg,
     };
-    argument.add(ArgValueCompleter::new(values))
+    arg.add(ArgValueCompleter::new(completer))
 }
 
-/// Returns the usual configuration, or the defaults if it has a mistake.
-fn config() -> ConfigFile {
-    let file = UsualConfig::find();
-    file.and_then(|usual| ConfigFile::open(&usual.path, usual.must_exist).ok()).unwrap_or_default()
+/// Loads the default configuration file. Falls back to the default settings if the file is invalid.
+fn load_config() -> ConfigFile {
+    ConfigLocation::from_env().and_then(|location| ConfigFile::load(&location).ok()).unwrap_or_default()
 }
 
-fn named<'a>(typed: &OsStr, values: impl Iterator<Item = (String, Option<&'a str>)>) -> Vec<CompletionCandidate> {
-    let typed = typed.to_string_lossy();
-    let like = values.filter(|(name, _)| name.starts_with(&*typed));
-    like.map(|(name, about)| CompletionCandidate::new(name).help(about.map(|about| about.to_owned().into()))).collect()
+fn complete_lesson(prefix: &OsStr) -> Vec<CompletionCandidate> {
+    let lessons = lessons::aims().map(|(name, aim)| candidate_with_help(name, aim));
+    let mut candidates = filter_by_prefix(prefix, lessons);
+    candidates.extend(PathCompleter::file().complete(prefix));
+    candidates
 }
 
-/// Completes a file with addresses after `@`. Addresses themselves cannot be guessed.
-fn addresses(typed: &OsStr) -> Vec<CompletionCandidate> {
-    let typed = typed.to_string_lossy();
-    let Some(file) = typed.strip_prefix('@') else { return Vec::new() };
-    let files = PathCompleter::file().complete(OsStr::new(file));
+fn complete_command(prefix: &OsStr) -> Vec<CompletionCandidate> {
+    filter_by_prefix(prefix, COMMANDS.iter().map(|spec| candidate_with_help(spec.name, spec.about)))
+}
+
+/// Completes the path in `@FILE`. Addresses themselves cannot be completed.
+fn complete_peer_file(prefix: &OsStr) -> Vec<CompletionCandidate> {
+    let prefix = prefix.to_string_lossy();
+    let Some(path) = prefix.strip_prefix('@') else { return Vec::new() };
+
+    let files = PathCompleter::file().complete(OsStr::new(path));
     files.into_iter().map(|file| file.add_prefix("@")).collect()
+}
+
+fn candidate_with_help(name: &str, help: &str) -> CompletionCandidate {
+    CompletionCandidate::new(name).help(Some(help.to_owned().into()))
+}
+
+fn matching_names(prefix: &OsStr, names: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<CompletionCandidate> {
+    filter_by_prefix(prefix, names.into_iter().map(CompletionCandidate::new))
+}
+
+fn filter_by_prefix(prefix: &OsStr, candidates: impl Iterator<Item = CompletionCandidate>) -> Vec<CompletionCandidate> {
+    let prefix = prefix.to_string_lossy();
+    candidates.filter(|candidate| candidate.get_value().to_string_lossy().starts_with(&*prefix)).collect()
 }
 
 #[cfg(test)]
@@ -106,35 +142,42 @@ mod tests {
 
     use super::*;
 
+    /// Returns the candidates for the last of `args`.
+    fn completions(args: &[&str]) -> Vec<String> {
+        let args: Vec<_> = ["kadscope"].iter().chain(args).map(OsString::from).collect();
+        let last_index = args.len() - 1;
+        let candidates = clap_complete::engine::complete(&mut command_with_completers(), args, last_index, None)
+            .expect("completion should succeed");
+        candidates.iter().map(|candidate| candidate.get_value().to_string_lossy().into_owned()).collect()
+    }
+
     #[test]
     fn each_shell_has_a_script() {
         for shell in Shell::value_variants() {
-            assert!(script(*shell).contains(VARIABLE), "{shell}");
+            assert!(registration_script(*shell).contains(COMPLETE_ENV_VAR), "{shell}");
         }
-        for (shell, (_, plain)) in [Shell::Zsh, Shell::Fish].into_iter().zip(TYPED) {
-            assert!(script(shell).contains(plain), "{shell}: clap_complete writes another script now");
+        for ScriptPatch { shell, replacement, .. } in SCRIPT_PATCHES {
+            let script = registration_script(shell);
+            assert!(script.contains(replacement), "the patch for {shell} no longer applies to:\n{script}");
         }
     }
 
     #[test]
-    fn help_names_what_each_shell_needs() {
+    fn help_lists_shell_prerequisites() {
         let help = Arguments::try_parse_from(["kadscope", "completions", "--help"]).expect_err("help").to_string();
-        assert!(help.contains("the package bash-completion") && help.contains("autoload -Uz compinit && compinit"));
+        assert!(help.contains("the package bash-completion"), "{help}");
+        assert!(help.contains("autoload -Uz compinit && compinit"), "{help}");
     }
 
     #[test]
-    fn real_values_are_offered() {
-        let offered = |words: &[&str]| {
-            let words: Vec<_> = ["kadscope"].iter().chain(words).map(std::ffi::OsString::from).collect();
-            let last = words.len() - 1;
-            let found = clap_complete::engine::complete(&mut described(), words, last, None).expect("it completes");
-            found.iter().map(|found| found.get_value().to_string_lossy().into_owned()).collect::<Vec<_>>()
-        };
-        assert_eq!(offered(&["learn", "cop"]), ["copies"]);
-        assert_eq!(offered(&["--theme", "high"]), ["high-contrast", "high-contrast-light"]);
-        assert_eq!(offered(&["run", "--network", "ipfs-"]), ["ipfs-lan"]);
-        assert_eq!(offered(&["run", "-c", "prov"]), ["provide", "providers"]);
-        assert_eq!(offered(&["--mode", "s"]), ["server"]);
-        assert!(!offered(&["--l"]).contains(&"--lang".to_owned()));
+    fn option_values_are_completed() {
+        assert_eq!(completions(&["learn", "cop"]), ["copies"]);
+        assert_eq!(completions(&["--theme", "high"]), ["high-contrast", "high-contrast-light"]);
+        assert_eq!(completions(&["run", "--network", "ipfs-"]), ["ipfs-lan"]);
+        assert_eq!(completions(&["run", "-c", "prov"]), ["provide", "providers"]);
+        assert_eq!(completions(&["--mode", "s"]), ["server"]);
+
+        let options = completions(&["--l"]);
+        assert!(!options.contains(&"--lang".to_owned()), "a hidden option is offered: {options:?}");
     }
 }

@@ -1,5 +1,7 @@
-//! The configuration file: default options for each command, and the user's own networks and themes. Its options are added
-//! to the arguments as if they were typed, unless they were.
+//! The configuration file, which holds default options for each command and the user's own networks and themes.
+//!
+//! Options from the file are converted to command-line arguments, so that clap parses and validates both in the same
+//! way. An option on the command line takes precedence over the file.
 
 use std::{
     collections::BTreeMap,
@@ -9,6 +11,7 @@ use std::{
     fs::File,
     ops::Range,
     path::{Path, PathBuf},
+    slice,
 };
 
 use clap::{
@@ -19,43 +22,43 @@ use etcetera::BaseStrategy as _;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
-use super::{Arguments, networks::NamedNetwork, read, values};
+use super::{Arguments, networks::NamedNetwork, parse_args, values};
 use crate::view::{Colors, Themes};
 use kadscope_engine::{
+    command::ModeChoice,
     dht::{in_words, visible},
     files::typed_path,
     text,
 };
 
-/// The file that `kadscope config` prints: every setting with its default.
+/// The file that `kadscope config` prints. It lists every setting with its default.
 pub(super) const TEMPLATE: &str = include_str!("../../assets/config.toml");
 
-/// The environment variable with the path of another file. Empty means none.
-const VARIABLE: &str = "KADSCOPE_CONFIG";
+/// The environment variable that overrides the path of the file. An empty value disables the file.
+const CONFIG_ENV_VAR: &str = "KADSCOPE_CONFIG";
 
-/// Bytes of the largest file to read: far more than all settings need.
-const MAX_BYTES: u64 = 1 << 20;
+/// The size limit for the file. It is far more than all settings need.
+const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// The sections with options, and a command line that takes these options.
-const SECTIONS: [(&str, &[&str]); 3] = [
-    ("node", &["kadscope"]),
-    ("demo", &["kadscope", "demo"]),
-    ("inspect", &["kadscope", "inspect", "/ip4/127.0.0.1/tcp/1"]),
-];
+/// The settings at the top of the file, before the first section.
+const TOP_LEVEL_SETTINGS: [&str; 4] = ["theme", "mouse", "ascii", "present"];
 
-/// Options that are not set in a section: they have a place of their own, or say what to do.
-const NOT_IN_SECTIONS: [&str; 8] = ["help", "version", "lang", "config", "theme", "ascii", "present", "script"];
+/// The options that a section cannot set, because they are top-level settings or select what the program does.
+const EXCLUDED_OPTIONS: [&str; 8] = ["help", "version", "lang", "config", "theme", "ascii", "present", "script"];
 
-/// Options that describe a network: one that is named on the command line replaces them all.
-const OF_NETWORK: [&str; 5] = ["network", "protocol", "bootstrap", "mode", "peer"];
+/// The options that describe a network. `--network` on the command line overrides all of them.
+const NETWORK_OPTIONS: [&str; 5] = ["network", "protocol", "bootstrap", "mode", "peer"];
 
-/// Options whose values are paths. In others, a path follows an `@`.
-const PATHS: [&str; 5] = ["certificate", "data", "identity", "log", "record"];
+/// The options whose values are paths. In other options, a path follows an `@`.
+const PATH_OPTIONS: [&str; 5] = ["certificate", "data", "identity", "log", "record"];
 
-/// The number of demo nodes, which has no option.
-const NODES: &str = "nodes";
+/// The setting for the size of a demo network. On the command line, the size is a positional argument.
+const NODES_SETTING: &str = "nodes";
 
-/// The file as it is written.
+/// The largest edit distance at which a known setting is suggested for an unknown one.
+const MAX_SUGGESTION_DISTANCE: usize = 2;
+
+/// The contents of the file before validation.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct Content {
@@ -67,11 +70,16 @@ struct Content {
     demo: Section,
     inspect: Section,
     networks: BTreeMap<String, Spanned<Network>>,
-    themes: BTreeMap<String, Spanned<BTreeMap<String, Spanned<String>>>>,
+    themes: BTreeMap<String, Spanned<ColorTable>>,
 }
 
+/// Option values by the long name of the option.
 type Section = BTreeMap<String, Spanned<Value>>;
 
+/// The colors of a theme by their role.
+type ColorTable = BTreeMap<String, Spanned<String>>;
+
+/// A `[networks.NAME]` table.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Network {
@@ -81,314 +89,481 @@ struct Network {
     mode: Option<Spanned<String>>,
 }
 
-/// The settings of a configuration file, checked.
+/// A section of the file that holds the options for some commands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum SectionName {
+    Node,
+    Demo,
+    Inspect,
+}
+
+impl SectionName {
+    const ALL: [Self; 3] = [Self::Node, Self::Demo, Self::Inspect];
+
+    /// Returns a minimal command line to which the options of the section can be appended.
+    fn base_args(self) -> &'static [&'static str] {
+        match self {
+            Self::Node => &["kadscope"],
+            Self::Demo => &["kadscope", "demo"],
+            Self::Inspect => &["kadscope", "inspect", "/ip4/127.0.0.1/tcp/1"],
+        }
+    }
+
+    /// Returns the options that the section may set.
+    fn options(self) -> Vec<Arg> {
+        let program = Arguments::command();
+        let subcommand = match self {
+            Self::Node => None,
+            Self::Demo => program.find_subcommand("demo"),
+            Self::Inspect => program.find_subcommand("inspect"),
+        };
+
+        subcommand
+            .unwrap_or(&program)
+            .get_arguments()
+            .filter(|option| option.get_long().is_some_and(|name| !EXCLUDED_OPTIONS.contains(&name)))
+            .cloned()
+            .collect()
+    }
+}
+
+/// An error at a byte range of the file.
+struct SpanError {
+    span: Range<usize>,
+    message: String,
+}
+
+impl SpanError {
+    fn new<T>(value: &Spanned<T>, message: impl Into<String>) -> Self {
+        Self { span: value.span(), message: message.into() }
+    }
+
+    /// Converts a TOML error. If a character in the line only looks like TOML syntax, the message explains that
+    /// instead.
+    fn from_toml(error: &toml::de::Error, text: &str) -> Self {
+        let span = error.span().unwrap_or_default();
+        let line = text.lines().nth(line_index(text, span.start));
+        let message = line.and_then(describe_lookalike).unwrap_or_else(|| error.message().replace('\n', "; "));
+        Self { span, message }
+    }
+
+    /// Finds the line of the error in `text`, and quotes it in the message.
+    fn locate(self, text: &str) -> ConfigError {
+        let index = line_index(text, self.span.start);
+        let line = text.lines().nth(index).unwrap_or_default();
+        ConfigError { line_number: index + 1, message: format!("`{}`: {}", visible(line.trim()), self.message) }
+    }
+}
+
+/// Returns the zero-based index of the line that contains the byte at `offset`.
+fn line_index(text: &str, offset: usize) -> usize {
+    text[..offset.min(text.len())].matches('\n').count()
+}
+
+/// An error in a line of the file.
+#[derive(Debug, thiserror::Error)]
+#[error("line {line_number}: {message}")]
+struct ConfigError {
+    line_number: usize,
+    message: String,
+}
+
+/// The location of a configuration file.
+#[derive(Clone, Debug)]
+pub struct ConfigLocation {
+    pub path: PathBuf,
+    /// Whether a missing file is an error. It is if the user has chosen the path.
+    pub must_exist: bool,
+}
+
+impl ConfigLocation {
+    /// Returns the path in `KADSCOPE_CONFIG`, or else the platform's default path.
+    ///
+    /// Returns `None` if the variable is empty, or if the home folder is unknown.
+    pub fn from_env() -> Option<Self> {
+        match env::var_os(CONFIG_ENV_VAR) {
+            Some(path) if path.is_empty() => None,
+            Some(path) => Some(Self { path: typed_path(path), must_exist: true }),
+            None => {
+                let config_dir = etcetera::choose_base_strategy().ok()?.config_dir();
+                Some(Self { path: config_dir.join("kadscope").join("config.toml"), must_exist: false })
+            }
+        }
+    }
+}
+
+/// The validated settings of a configuration file.
 #[derive(Debug)]
 pub(super) struct ConfigFile {
     content: Content,
     pub(super) networks: Vec<NamedNetwork>,
     pub(super) themes: Themes,
     pub(super) theme: Option<Colors>,
-    /// The file, if the user named it and it is empty.
-    pub(super) empty: Option<PathBuf>,
+    /// The path of the file, if the user has chosen it and it is empty.
+    pub(super) empty_file: Option<PathBuf>,
 }
 
 impl Default for ConfigFile {
     fn default() -> Self {
-        let (content, networks) = (Content::default(), NamedNetwork::built_in());
-        Self { content, networks, themes: Themes::default(), theme: None, empty: None }
-    }
-}
-
-/// Where the configuration file is, unless an option names another.
-#[derive(Clone, Debug)]
-pub struct UsualConfig {
-    pub path: PathBuf,
-    /// Whether the user named it.
-    pub must_exist: bool,
-}
-
-impl UsualConfig {
-    /// Returns the file of the environment variable, or that of this system; `None` if none is wanted.
-    pub fn find() -> Option<Self> {
-        match env::var_os(VARIABLE) {
-            Some(path) if path.is_empty() => None,
-            Some(path) => Some(Self { path: typed_path(path), must_exist: true }),
-            None => {
-                let folder = etcetera::choose_base_strategy().ok()?.config_dir();
-                Some(Self { path: folder.join("kadscope").join("config.toml"), must_exist: false })
-            }
+        Self {
+            content: Content::default(),
+            networks: NamedNetwork::built_in(),
+            themes: Themes::default(),
+            theme: None,
+            empty_file: None,
         }
     }
 }
 
 impl ConfigFile {
-    /// Reads and checks a file. Without one, all settings have their defaults.
-    pub(super) fn open(path: &Path, is_required: bool) -> Result<Self, String> {
-        if !is_required && !path.try_exists().unwrap_or(false) {
-            return Ok(Self::default()); // a service may not even see the home folder
+    /// Reads and validates a file. Returns the default settings if an optional file does not exist.
+    pub(super) fn load(location: &ConfigLocation) -> Result<Self, String> {
+        let path = location.path.as_path();
+        // An error counts as a missing file, because a service may have no access to the home folder.
+        if !location.must_exist && !path.try_exists().unwrap_or(false) {
+            return Ok(Self::default());
         }
-        let unreadable = |reason: &str| format!("cannot read the configuration file {}: {reason}", path.display());
-        let bytes = File::open(path)
-            .and_then(|file| text::read(&file, MAX_BYTES))
-            .map_err(|error| unreadable(&in_words(&error)))?;
-        let text = text::decode(&bytes).ok_or_else(|| {
-            unreadable(if bytes.contains(&0) { "not a text file" } else { "not UTF-8 text; save the file as UTF-8" })
-        })?;
-        let config = Self::parse(&text, path.parent().unwrap_or(path))
-            .map_err(|(line, why)| format!("{} line {line}: {why}", path.display()))?;
-        let is_empty = is_required && text.trim().is_empty() && path.is_file();
-        Ok(Self { empty: is_empty.then(|| path.to_owned()), ..config })
-    }
 
-    /// Parses the text of a file in this folder. An error comes with the number of its line.
-    pub(super) fn parse(text: &str, folder: &Path) -> Result<Self, (usize, String)> {
-        let at = |span: Range<usize>, why: &str| {
-            let number = text[..span.start.min(text.len())].matches('\n').count();
-            let line = text.lines().nth(number).unwrap_or_default();
-            (number + 1, format!("`{}`: {why}", visible(line.trim())))
-        };
-        let mut content: Content = toml::from_str(text).map_err(|error| {
-            let span = error.span().unwrap_or_default();
-            let (line, why) = at(span.clone(), &error.message().replace('\n', "; "));
-            match text.lines().nth(line - 1).and_then(lookalike) {
-                Some(cause) => at(span, &cause),
-                None => (line, why),
-            }
-        })?;
-        for section in [&mut content.node, &mut content.demo, &mut content.inspect] {
-            find_files(section, folder);
-        }
-        let mut config = Self::default();
-        for (name, network) in &content.networks {
-            let own = network.get_ref().read(name).map_err(|(span, why)| at(span, &why))?;
-            match config.networks.iter_mut().find(|other| other.name == *name) {
-                Some(built_in) => *built_in = own,
-                None => config.networks.push(own),
-            }
-        }
-        for (name, colors) in &content.themes {
-            let read = colors_of(colors.get_ref()).map_err(|(span, why)| at(span, &why))?;
-            if !config.themes.add(name, read) {
-                return Err(at(colors.span(), &format!("kadscope has a theme {name} already: choose another name")));
-            }
-        }
-        if let Some(name) = &content.theme {
-            let known = || format!("unknown theme; expected one of: {}", config.themes.names().join(", "));
-            config.theme = Some(config.themes.get(name.get_ref()).ok_or_else(|| at(name.span(), &known()))?);
-        }
-        config.content = content;
-        for (section, command) in SECTIONS {
-            config.check(section, command).map_err(|(span, why)| at(span, &why))?;
+        let text = read_text(path)
+            .map_err(|reason| format!("cannot read the configuration file {}: {reason}", path.display()))?;
+        let base_dir = path.parent().unwrap_or(path);
+        let mut config = Self::parse(&text, base_dir).map_err(|error| format!("{} {error}", path.display()))?;
+
+        if location.must_exist && text.trim().is_empty() && path.is_file() {
+            config.empty_file = Some(path.to_owned());
         }
         Ok(config)
     }
 
-    /// Returns whether clicks and the wheel are left to the terminal.
-    pub(super) fn leaves_mouse(&self) -> bool {
+    /// Parses the text of a file. Relative paths in it are resolved against `base_dir`.
+    fn parse(text: &str, base_dir: &Path) -> Result<Self, ConfigError> {
+        toml::from_str(text)
+            .map_err(|error| SpanError::from_toml(&error, text))
+            .and_then(|content| Self::from_content(content, base_dir))
+            .map_err(|error| error.locate(text))
+    }
+
+    fn from_content(mut content: Content, base_dir: &Path) -> Result<Self, SpanError> {
+        for section in [&mut content.node, &mut content.demo, &mut content.inspect] {
+            resolve_paths(section, base_dir);
+        }
+
+        let mut config = Self::default();
+        for (name, table) in &content.networks {
+            let network = table.get_ref().to_named_network(name)?;
+            match config.networks.iter_mut().find(|known| known.name == *name) {
+                Some(built_in) => *built_in = network,
+                None => config.networks.push(network),
+            }
+        }
+
+        for (name, table) in &content.themes {
+            let colors = parse_colors(table.get_ref())?;
+            if !config.themes.add(name, colors) {
+                return Err(SpanError::new(table, format!("kadscope has a theme {name} already: choose another name")));
+            }
+        }
+
+        if let Some(name) = &content.theme {
+            let colors = config.themes.get(name.get_ref()).ok_or_else(|| {
+                SpanError::new(name, format!("unknown theme; expected one of: {}", config.themes.names().join(", ")))
+            })?;
+            config.theme = Some(colors);
+        }
+
+        config.content = content;
+        for section in SectionName::ALL {
+            config.validate_section(section)?;
+        }
+        Ok(config)
+    }
+
+    /// Returns whether clicks and the mouse wheel are left to the terminal.
+    pub(super) fn is_mouse_disabled(&self) -> bool {
         self.content.mouse == Some(false)
     }
 
-    /// Returns the size of a demo network.
-    pub(super) fn nodes(&self) -> Option<usize> {
-        let value = self.content.demo.get(NODES)?.get_ref();
-        words(NODES, value).first().and_then(|word| word.to_str()?.parse().ok())
+    pub(super) fn demo_node_count(&self) -> Option<usize> {
+        let value = self.content.demo.get(NODES_SETTING)?.get_ref();
+        setting_to_args(NODES_SETTING, value).first()?.to_str()?.parse().ok()
     }
 
-    /// Returns the arguments to add to the typed ones, with the options of this section, if any.
-    pub(super) fn arguments(&self, section: Option<&str>, typed: &[OsString]) -> Vec<OsString> {
-        let is_typed = |name: &str| {
-            let option = format!("--{name}");
-            let mut words = typed.iter().map(|word| word.to_string_lossy());
-            words.any(|word| word.strip_prefix(&option).is_some_and(|rest| rest.is_empty() || rest.starts_with('=')))
-        };
-        let is_replaced = |name: &str| {
-            let with = match name {
-                NODES => return true,     // it has no option
-                "alpha" => is_typed("k"), // it must not be greater
-                name => OF_NETWORK.contains(&name) && is_typed("network"),
-            };
-            with || is_typed(name)
-        };
-        let screen = [("ascii", self.content.ascii), ("present", self.content.present)];
-        let screen = screen.into_iter().filter(|(name, is_on)| *is_on && !is_typed(name));
-        let screen = screen.map(|(name, _)| format!("--{name}").into());
-        let options = section.map(|section| self.section(section)).into_iter().flatten();
-        let options = options.filter(|(name, _)| !is_replaced(name));
-        screen.chain(options.flat_map(|(name, value)| words(name, value.get_ref()))).collect()
+    /// Returns the arguments for the top-level flags and for the options in `section`, except those that
+    /// `explicit_args` overrides.
+    pub(super) fn extra_args(&self, section: Option<SectionName>, explicit_args: &[OsString]) -> Vec<OsString> {
+        let mut args = Vec::new();
+        for (name, is_enabled) in [("ascii", self.content.ascii), ("present", self.content.present)] {
+            if is_enabled && !has_option(explicit_args, name) {
+                args.push(format!("--{name}").into());
+            }
+        }
+
+        if let Some(section) = section {
+            for (name, value) in self.section(section) {
+                // The node count is positional, so the caller applies it separately.
+                if name != NODES_SETTING && !is_overridden(name, explicit_args) {
+                    args.extend(setting_to_args(name, value.get_ref()));
+                }
+            }
+        }
+        args
     }
 
-    fn section(&self, name: &str) -> &Section {
+    fn section(&self, name: SectionName) -> &Section {
         match name {
-            "demo" => &self.content.demo,
-            "inspect" => &self.content.inspect,
-            _ => &self.content.node,
+            SectionName::Node => &self.content.node,
+            SectionName::Demo => &self.content.demo,
+            SectionName::Inspect => &self.content.inspect,
         }
     }
 
-    /// Checks the options of a section as if they were typed.
-    fn check(&self, section: &str, command: &[&str]) -> Result<(), (Range<usize>, String)> {
-        let entries = self.section(section);
-        if entries.is_empty() {
+    /// Validates the settings of a section as if they were on the command line.
+    fn validate_section(&self, section: SectionName) -> Result<(), SpanError> {
+        let settings: Vec<Setting> =
+            self.section(section).iter().map(|(name, value)| Setting { name, value }).collect();
+        if settings.is_empty() {
             return Ok(());
         }
-        let options = options_of(section);
-        for (name, value) in entries {
-            let option = options.iter().find(|option| option.get_long() == Some(name));
-            if option.is_none() && (section, name.as_str()) != ("demo", NODES) {
-                return Err((value.span(), unknown(name, section, &options)));
-            }
-            let is_switch = option.is_some_and(|option| !option.get_action().takes_values());
-            match (is_switch, value.get_ref()) {
-                (true, Value::Boolean(_)) | (false, Value::String(_) | Value::Integer(_)) => {}
-                (false, Value::Array(all)) if all.iter().all(Value::is_str) => {}
-                (true, _) => return Err((value.span(), "expected true or false".to_owned())),
-                (false, _) => return Err((value.span(), "expected a text in quotes, or a number".to_owned())),
+
+        let options = section.options();
+        for setting in &settings {
+            setting.check_name_and_type(section, &options)?;
+        }
+
+        let Err(error) = self.try_settings(section, &settings) else { return Ok(()) };
+
+        // clap does not say which setting is at fault. Usually, one of them is invalid on its own.
+        for setting in &settings {
+            if let Err(error) = self.try_settings(section, slice::from_ref(setting)) {
+                return Err(SpanError::new(setting.value, describe_clap_error(&error)));
             }
         }
-        let checked = |entries: &[(&String, &Spanned<Value>)]| {
-            let typed = command.iter().map(OsString::from);
-            let added = entries.iter().flat_map(|(name, value)| words(name, value.get_ref()));
-            let mut arguments = read(&typed.chain(added).collect::<Vec<_>>())?;
-            arguments.options.find_network(&self.networks)?;
-            arguments.check()
-        };
-        let all: Vec<_> = entries.iter().collect();
-        let Err(error) = checked(&all) else { return Ok(()) };
-        // Most mistakes are in one setting; the others are in how two of them fit.
-        let alone = all.iter().find_map(|entry| Some((entry.1.span(), reason(&checked(&[*entry]).err()?))));
-        Err(alone.unwrap_or_else(|| {
-            let fits = |count: &usize| checked(&all[..*count]).is_ok();
-            let last = (1..all.len()).take_while(fits).count();
-            (all[last].1.span(), reason(&error))
-        }))
+
+        // Otherwise, the error is reported at the first setting that conflicts with those before it.
+        let valid_count =
+            (1..settings.len()).take_while(|&count| self.try_settings(section, &settings[..count]).is_ok()).count();
+        Err(SpanError::new(settings[valid_count].value, describe_clap_error(&error)))
+    }
+
+    /// Parses and checks a command line that consists of `settings`.
+    fn try_settings(&self, section: SectionName, settings: &[Setting]) -> Result<(), clap::Error> {
+        let mut args: Vec<OsString> = section.base_args().iter().map(OsString::from).collect();
+        for setting in settings {
+            args.extend(setting_to_args(setting.name, setting.value.get_ref()));
+        }
+
+        let mut arguments = parse_args(&args)?;
+        arguments.options.resolve_network(&self.networks)?;
+        arguments.check_conflicts()
+    }
+}
+
+/// One entry of a [`Section`].
+struct Setting<'a> {
+    name: &'a str,
+    value: &'a Spanned<Value>,
+}
+
+impl Setting<'_> {
+    /// Checks that the setting is one of `options`, and that its value has the right TOML type.
+    fn check_name_and_type(&self, section: SectionName, options: &[Arg]) -> Result<(), SpanError> {
+        let option = options.iter().find(|option| option.get_long() == Some(self.name));
+        let is_node_count = section == SectionName::Demo && self.name == NODES_SETTING;
+        if option.is_none() && !is_node_count {
+            return Err(SpanError::new(self.value, describe_unknown_setting(self.name, section, options)));
+        }
+
+        let is_flag = option.is_some_and(|option| !option.get_action().takes_values());
+        match self.value.get_ref() {
+            Value::Boolean(_) if is_flag => Ok(()),
+            _ if is_flag => Err(SpanError::new(self.value, "expected true or false")),
+            Value::String(_) | Value::Integer(_) => Ok(()),
+            Value::Array(items) if items.iter().all(Value::is_str) => Ok(()),
+            _ => Err(SpanError::new(self.value, "expected a text in quotes, or a number")),
+        }
     }
 }
 
 impl Network {
-    fn read(&self, name: &str) -> Result<NamedNetwork, (Range<usize>, String)> {
-        let protocol = values::protocol(self.protocol.get_ref()).map_err(|why| (self.protocol.span(), why))?;
-        let address = |text: &Spanned<String>| values::multiaddr(text.get_ref()).map_err(|why| (text.span(), why));
-        let bootstrap = self.bootstrap.iter().map(address).collect::<Result<_, _>>()?;
-        let mode = self.mode.as_ref().map_or("server", |mode| mode.get_ref());
-        let mode = mode.parse().map_err(|_| {
-            let span = self.mode.as_ref().map(Spanned::span).unwrap_or_default();
-            (span, format!("expected one of: {}", values::MODES.join(", ")))
-        })?;
-        Ok(NamedNetwork::own(name.to_owned(), protocol, bootstrap, mode))
+    fn to_named_network(&self, name: &str) -> Result<NamedNetwork, SpanError> {
+        let protocol = parse_spanned(&self.protocol, values::parse_protocol)?;
+        let bootstrap = self
+            .bootstrap
+            .iter()
+            .map(|address| parse_spanned(address, values::parse_multiaddr))
+            .collect::<Result<_, _>>()?;
+        let mode = match &self.mode {
+            Some(mode) => parse_spanned(mode, parse_mode)?,
+            None => ModeChoice::Server,
+        };
+
+        Ok(NamedNetwork::user_defined(name.to_owned(), protocol, bootstrap, mode))
     }
 }
 
-/// Reads the colors of a theme. Those that are missing are the terminal's.
-fn colors_of(written: &BTreeMap<String, Spanned<String>>) -> Result<Colors, (Range<usize>, String)> {
+fn parse_spanned<T>(text: &Spanned<String>, parse: fn(&str) -> Result<T, String>) -> Result<T, SpanError> {
+    parse(text.get_ref()).map_err(|message| SpanError::new(text, message))
+}
+
+fn parse_mode(text: &str) -> Result<ModeChoice, String> {
+    text.parse().map_err(|_| format!("expected one of: {}", values::MODES.join(", ")))
+}
+
+/// Parses the colors of a theme. Roles that the table leaves out keep the terminal's colors.
+fn parse_colors(table: &ColorTable) -> Result<Colors, SpanError> {
     let mut colors = Colors::TERMINAL;
-    for (name, color) in written {
-        colors.set(name, color.get_ref()).map_err(|why| (color.span(), why.to_owned()))?;
+    for (role, color) in table {
+        colors.set(role, color.get_ref()).map_err(|message| SpanError::new(color, message))?;
     }
     Ok(colors)
 }
 
-/// Makes the paths of a section independent of where the program starts: they are relative to the file's folder. One that
-/// exists in the current folder is used as it is.
-fn find_files(section: &mut Section, folder: &Path) {
-    let found = |path: &str| {
-        let is_refused = values::after_variable(path).is_some();
-        let path = typed_path(path);
-        if is_refused || path.exists() { path } else { folder.join(path) }.to_string_lossy().into_owned()
-    };
+/// Reads a text file. The error is the reason why it cannot be read.
+fn read_text(path: &Path) -> Result<String, String> {
+    let bytes =
+        File::open(path).and_then(|file| text::read(&file, MAX_FILE_BYTES)).map_err(|error| in_words(&error))?;
+    match text::decode(&bytes) {
+        Some(text) => Ok(text),
+        None if bytes.contains(&0) => Err("not a text file".to_owned()),
+        None => Err("not UTF-8 text; save the file as UTF-8".to_owned()),
+    }
+}
+
+/// Resolves the paths in a section against `base_dir`, so that they do not depend on where the program is started.
+fn resolve_paths(section: &mut Section, base_dir: &Path) {
     for (name, value) in section {
         let values = match value.get_mut() {
-            Value::Array(all) => all.iter_mut().collect(),
-            value => vec![value],
+            Value::Array(items) => items.as_mut_slice(),
+            value => slice::from_mut(value),
         };
+
         for value in values {
             let Value::String(text) = value else { continue };
-            if PATHS.contains(&name.as_str()) {
-                *text = found(text);
-            } else if let Some(list) = text.strip_prefix('@') {
-                *text = format!("@{}", found(list));
+            if PATH_OPTIONS.contains(&name.as_str()) {
+                *text = resolve_path(text, base_dir);
+            } else if let Some(path) = text.strip_prefix('@') {
+                *text = format!("@{}", resolve_path(path, base_dir));
             }
         }
     }
 }
 
-/// Describes what in a line, outside of strings and comments, only looks like TOML: the first such character, or the edge of
-/// a block in Markdown.
-fn lookalike(line: &str) -> Option<String> {
-    if line.trim_start().starts_with("```") {
-        return Some("this line is from Markdown: remove it, and the one at the end".to_owned());
-    }
-    let mut quote = None;
-    let is_outside = |c: &char| {
-        match (quote, c) {
-            (None, '"' | '\'') => quote = Some(*c),
-            (Some(open), c) if open == *c => quote = None,
-            _ => {}
-        }
-        quote.is_none()
-    };
-    line.chars().filter(is_outside).take_while(|c| *c != '#').find_map(|c| match c {
-        '“' | '”' | '„' | '‟' | '‘' | '’' | '‚' | '«' | '»' => {
-            Some(format!("{c} is a curly quote (U+{:04X}): use \" instead", u32::from(c)))
-        }
-        '\u{a0}' | '\u{202f}' => {
-            Some(format!("there is a no-break space (U+{:04X}): replace it with a normal one", u32::from(c)))
-        }
-        c if !c.is_ascii() && c.is_whitespace() => {
-            Some(format!("there is an unusual space (U+{:04X}): replace it with a normal one", u32::from(c)))
-        }
-        _ => None,
+/// Resolves a path against `base_dir`, unless it exists relative to the current folder.
+fn resolve_path(text: &str, base_dir: &Path) -> String {
+    // A path such as `$HOME/key` is left alone, so that the path parser can reject it with a hint.
+    let has_home_variable = values::strip_home_variable(text).is_some();
+    let path = typed_path(text);
+    let resolved = if has_home_variable || path.exists() { path } else { base_dir.join(path) };
+    resolved.to_string_lossy().into_owned()
+}
+
+/// Returns whether `args` contains `--name` or `--name=VALUE`.
+fn has_option(args: &[OsString], name: &str) -> bool {
+    let option = format!("--{name}");
+    args.iter().any(|arg| {
+        arg.to_string_lossy().strip_prefix(&option).is_some_and(|rest| rest.is_empty() || rest.starts_with('='))
     })
 }
 
-/// Returns the arguments for an option of the file.
-fn words(name: &str, value: &Value) -> Vec<OsString> {
-    let word = |value: &Value| match value {
+/// Returns whether `args` overrides the setting `name`, either directly or through a related option.
+fn is_overridden(name: &str, args: &[OsString]) -> bool {
+    // The configured alpha could exceed a k from the command line.
+    let is_overridden_by_k = name == "alpha" && has_option(args, "k");
+    let is_overridden_by_network = NETWORK_OPTIONS.contains(&name) && has_option(args, "network");
+    has_option(args, name) || is_overridden_by_k || is_overridden_by_network
+}
+
+/// Converts a setting to the equivalent command-line arguments.
+fn setting_to_args(name: &str, value: &Value) -> Vec<OsString> {
+    let option_with_value = |value| OsString::from(format!("--{name}={}", format_scalar(value)));
+    match value {
+        Value::Boolean(true) => vec![format!("--{name}").into()],
+        Value::Boolean(false) => Vec::new(),
+        Value::Array(items) => items.iter().map(option_with_value).collect(),
+        value if name == NODES_SETTING => vec![format_scalar(value).into()],
+        value => vec![option_with_value(value)],
+    }
+}
+
+fn format_scalar(value: &Value) -> String {
+    match value {
         Value::String(text) => text.clone(),
         Value::Integer(number) => number.to_string(),
-        _ => String::new(), // refused before
-    };
-    match value {
-        Value::Boolean(is_on) => is_on.then(|| format!("--{name}").into()).into_iter().collect(),
-        Value::Array(all) => all.iter().map(|value| format!("--{name}={}", word(value)).into()).collect(),
-        value if name == NODES => vec![word(value).into()], // it has no option
-        value => vec![format!("--{name}={}", word(value)).into()],
+        // Validation rejects all other types.
+        _ => String::new(),
     }
 }
 
-/// Returns the options that a section may set.
-fn options_of(section: &str) -> Vec<Arg> {
-    let program = Arguments::command();
-    let command = program.find_subcommand(section).unwrap_or(&program);
-    let options =
-        command.get_arguments().filter(|option| option.get_long().is_some_and(|name| !NOT_IN_SECTIONS.contains(&name)));
-    options.cloned().collect()
+/// Describes text that was probably pasted from a document and only looks like TOML: a Markdown code fence, or the
+/// first typographic character outside of strings and comments.
+fn describe_lookalike(line: &str) -> Option<String> {
+    if line.trim_start().starts_with("```") {
+        return Some("this line is from Markdown: remove it, and the one at the end".to_owned());
+    }
+
+    let mut open_quote = None;
+    for c in line.chars() {
+        match open_quote {
+            Some(quote) if c == quote => open_quote = None,
+            Some(_) => {}
+            None if c == '"' || c == '\'' => open_quote = Some(c),
+            None if c == '#' => break,
+            None => {
+                if let Some(description) = describe_typographic_char(c) {
+                    return Some(description);
+                }
+            }
+        }
+    }
+    None
 }
 
-/// Returns what a setting that a section does not have was meant to be.
-fn unknown(name: &str, section: &str, options: &[Arg]) -> String {
-    if ["theme", "mouse", "ascii", "present"].contains(&name) {
+fn describe_typographic_char(c: char) -> Option<String> {
+    let code_point = u32::from(c);
+    match c {
+        '“' | '”' | '„' | '‟' | '‘' | '’' | '‚' | '«' | '»' => {
+            Some(format!("{c} is a curly quote (U+{code_point:04X}): use \" instead"))
+        }
+        '\u{a0}' | '\u{202f}' => {
+            Some(format!("there is a no-break space (U+{code_point:04X}): replace it with a normal one"))
+        }
+        _ if !c.is_ascii() && c.is_whitespace() => {
+            Some(format!("there is an unusual space (U+{code_point:04X}): replace it with a normal one"))
+        }
+        _ => None,
+    }
+}
+
+/// Explains that `section`, which accepts `options`, has no setting `name`, and suggests what the user may have meant.
+fn describe_unknown_setting(name: &str, section: SectionName, options: &[Arg]) -> String {
+    if TOP_LEVEL_SETTINGS.contains(&name) {
         return "this setting belongs above all sections".to_owned();
     }
-    let opposite = format!("no-{name}");
-    if options.iter().any(|option| option.get_long() == Some(&opposite)) {
-        return format!("{name} is on, unless you set {opposite} = true");
+
+    let mut known_names: Vec<&str> = options.iter().filter_map(Arg::get_long).collect();
+    let negated = format!("no-{name}");
+    if known_names.contains(&negated.as_str()) {
+        return format!("{name} is on, unless you set {negated} = true");
     }
-    let names = |options: &[Arg]| options.iter().filter_map(|option| option.get_long().map(str::to_owned)).collect();
-    let mut known: Vec<String> = names(options);
-    if section == "demo" {
-        known.push(NODES.to_owned());
-    } else if name == NODES || names(&options_of("demo")).iter().any(|other| other == name) {
+
+    if section == SectionName::Demo {
+        known_names.push(NODES_SETTING);
+    } else if name == NODES_SETTING || SectionName::Demo.options().iter().any(|option| option.get_long() == Some(name))
+    {
         return format!("{name} belongs in the section [demo]");
     }
-    let near = known.iter().map(|known| (strsim::osa_distance(known, name), known)).min();
-    match near.filter(|(distance, _)| *distance <= 2) {
-        Some((_, known)) => format!("unknown setting; did you mean {known}?"),
-        None => format!("unknown setting; expected one of: {}", known.join(", ")),
+
+    let closest = known_names.iter().map(|known| (strsim::osa_distance(known, name), known)).min();
+    match closest {
+        Some((distance, known)) if distance <= MAX_SUGGESTION_DISTANCE => {
+            format!("unknown setting; did you mean {known}?")
+        }
+        _ => format!("unknown setting; expected one of: {}", known_names.join(", ")),
     }
 }
 
-/// Returns why arguments are refused, without the usage.
-fn reason(error: &clap::Error) -> String {
+/// Returns the reason for a clap error, without the usage text.
+fn describe_clap_error(error: &clap::Error) -> String {
     if let Some(ContextValue::Strings(valid)) = error.get(ContextKind::ValidValue) {
         return format!("expected one of: {}", valid.join(", "));
     }
@@ -397,23 +572,30 @@ fn reason(error: &clap::Error) -> String {
     {
         return format!("also needs {}", missing.join(", "));
     }
-    error.source().map_or_else(|| first_line_of(error), ToString::to_string)
+    error.source().map_or_else(|| error_headline(error), ToString::to_string)
 }
 
-/// Returns the first line of an error, without its label.
-pub(super) fn first_line_of(error: &clap::Error) -> String {
+/// Returns the first line of a clap error, without the `error:` label.
+pub(super) fn error_headline(error: &clap::Error) -> String {
     let text = error.to_string();
-    let first = text.lines().next().unwrap_or_default();
-    visible(first.split_once(' ').map_or(first, |(_, why)| why))
+    let first_line = text.lines().next().unwrap_or_default();
+    visible(first_line.split_once(' ').map_or(first_line, |(_label, message)| message))
 }
 
-/// Removes switches that are turned off, such as `--ascii=false`. They only matter to the configuration file.
-pub(super) fn without_off(given: &[OsString]) -> Vec<OsString> {
+/// Removes flags that are explicitly turned off, such as `--ascii=false`. Their only purpose is to override the
+/// configuration file.
+pub(super) fn remove_disabled_flags(args: &[OsString]) -> Vec<OsString> {
     let program = Arguments::command();
-    let all = program.get_subcommands().chain([&program]).flat_map(clap::Command::get_arguments);
-    let switches = all.filter(|option| !option.get_action().takes_values()).filter_map(Arg::get_long);
-    let off: Vec<String> = switches.map(|name| format!("--{name}=false")).collect();
-    given.iter().filter(|word| !off.iter().any(|off| *word == off.as_str())).cloned().collect()
+    let disabled_flags: Vec<OsString> = program
+        .get_subcommands()
+        .chain([&program])
+        .flat_map(clap::Command::get_arguments)
+        .filter(|option| !option.get_action().takes_values())
+        .filter_map(Arg::get_long)
+        .map(|name| format!("--{name}=false").into())
+        .collect();
+
+    args.iter().filter(|arg| !disabled_flags.contains(arg)).cloned().collect()
 }
 
 #[cfg(test)]

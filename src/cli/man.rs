@@ -1,49 +1,62 @@
-//! The man page.
+//! Generates the man page from the command-line definitions.
 
 use std::io;
 
-use clap::{Command, CommandFactory as _};
+use clap::{Arg, Command, CommandFactory as _};
 use clap_mangen::Man;
 
 use super::Arguments;
 
-/// The sections that do not follow from the options.
-const MORE: &str = include_str!("../../assets/man.roff");
+/// The hand-written sections that follow the generated ones.
+const EXTRA_SECTIONS: &str = include_str!("../../assets/man.roff");
 
-/// Returns the man page, with a section for each subcommand.
-pub(super) fn page() -> String {
+/// Renders the man page as roff, with a section for each subcommand.
+pub(super) fn render() -> String {
     let program = Arguments::command();
-    let mut page = written(&program, |man, page| {
-        man.render_title(page)?;
-        man.render_name_section(page)?;
-        page.extend_from_slice(b".SH SYNOPSIS\n\\fBkadscope\\fR [\\fIOPTIONS\\fR] [\\fICOMMAND\\fR]\n");
-        man.render_options_section(page)
+    let mut page = render_to_string(&program, |man, buffer| {
+        man.render_title(buffer)?;
+        man.render_name_section(buffer)?;
+        buffer.extend_from_slice(b".SH SYNOPSIS\n\\fBkadscope\\fR [\\fIOPTIONS\\fR] [\\fICOMMAND\\fR]\n");
+        man.render_options_section(buffer)
     });
+
     for subcommand in program.get_subcommands() {
-        page.push_str(&section(subcommand, &program));
+        page.push_str(&render_subcommand(subcommand, &program));
     }
-    page + MORE
+    page.push_str(EXTRA_SECTIONS);
+    page
 }
 
-/// Returns the section of a subcommand, without the options that it shares with the program.
-fn section(subcommand: &Command, program: &Command) -> String {
-    let mut own = subcommand.clone().disable_help_flag(true);
-    for shared in program.get_arguments().map(|argument| argument.get_id().clone()) {
-        if own.get_arguments().any(|argument| *argument.get_id() == shared) {
-            own = own.mut_arg(shared, |argument| argument.hide(true));
+/// Renders the section for a subcommand, without the options that it shares with the top-level command.
+fn render_subcommand(subcommand: &Command, program: &Command) -> String {
+    let mut command = subcommand.clone().disable_help_flag(true);
+    for id in program.get_arguments().map(Arg::get_id) {
+        if command.get_arguments().any(|arg| arg.get_id() == id) {
+            command = command.mut_arg(id, |arg| arg.hide(true));
         }
     }
-    let (name, about) = (subcommand.get_name().to_uppercase(), subcommand.get_about().cloned().unwrap_or_default());
-    let options = written(&own, |man, page| man.render_options_section(page)).replace(".SH OPTIONS\n", "");
-    let usage = own.clone().bin_name(format!("kadscope {}", own.get_name())).render_usage().to_string();
-    let usage = usage.split_once(' ').map_or_else(String::new, |(_, usage)| usage.replace('-', "\\-")); // a label first
+
+    let name = subcommand.get_name().to_uppercase();
+    let about = subcommand.get_about().cloned().unwrap_or_default();
+    let usage = render_usage(&command);
+    let options = render_to_string(&command, |man, buffer| man.render_options_section(buffer));
+    let options = options.replace(".SH OPTIONS\n", "");
+
     format!(".SH KADSCOPE {name}\n{about}.\n.PP\n{usage}\n{options}")
 }
 
-fn written(command: &Command, render: impl FnOnce(&Man, &mut Vec<u8>) -> io::Result<()>) -> String {
-    let mut page = Vec::new();
-    let _ = render(&Man::new(command.clone()), &mut page); // writing to memory cannot fail
-    String::from_utf8_lossy(&page).into_owned()
+/// Renders the usage line of a subcommand without its leading label.
+fn render_usage(subcommand: &Command) -> String {
+    let bin_name = format!("kadscope {}", subcommand.get_name());
+    let line = subcommand.clone().bin_name(bin_name).render_usage().to_string();
+    line.split_once(' ').map_or_else(String::new, |(_label, usage)| usage.replace('-', "\\-"))
+}
+
+fn render_to_string(command: &Command, render: impl FnOnce(&Man, &mut Vec<u8>) -> io::Result<()>) -> String {
+    let mut buffer = Vec::new();
+    // Writing to a `Vec` cannot fail.
+    let _ = render(&Man::new(command.clone()), &mut buffer);
+    String::from_utf8_lossy(&buffer).into_owned()
 }
 
 #[cfg(test)]
@@ -52,7 +65,7 @@ mod tests {
 
     #[test]
     fn man_page_has_all_arguments() {
-        let text = page().replace("\\-", "-").to_lowercase();
+        let text = render().replace("\\-", "-").to_lowercase();
         for word in ["inspect", "replay", "disjoint-paths", "expert"] {
             assert!(text.contains(word), "{word} is missing in {text}");
         }

@@ -1,4 +1,4 @@
-//! The networks known by name: their protocol, bootstrap peers and mode.
+//! The networks that `--network` can join by name, with their protocols, bootstrap peers and modes.
 
 use std::collections::BTreeSet;
 
@@ -6,85 +6,98 @@ use serde::Deserialize;
 
 use kadscope_engine::{command::ModeChoice, dht::Multiaddr, node::RecordRules};
 
-const BUILT_IN: &str = include_str!("../../assets/networks.toml");
+const BUILT_IN_NETWORKS: &str = include_str!("../../assets/networks.toml");
 
+/// The contents of [`BUILT_IN_NETWORKS`].
 #[derive(Deserialize)]
-struct BuiltIn {
-    network: Vec<Network>,
+struct BuiltInNetworks {
+    network: Vec<BuiltInNetwork>,
 }
 
-/// A network that needs no configuration.
 #[derive(Deserialize)]
-struct Network {
+struct BuiltInNetwork {
     name: String,
     about: String,
     protocol: String,
     #[serde(default)]
     bootstrap: Vec<Multiaddr>,
-    /// Whether its peers find each other by mDNS, and can dial this node.
+    /// Whether the peers find each other by mDNS and can dial this node.
     #[serde(default)]
     is_local: bool,
     #[serde(default)]
     stores_ipfs_records: bool,
 }
 
-/// A network that `--network` joins by its name.
+/// A network that is built in or defined in the configuration file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct NamedNetwork {
     pub(super) name: String,
     pub(super) protocol: String,
     pub(super) bootstrap: Vec<Multiaddr>,
     pub(super) mode: ModeChoice,
-    /// Whether its peers are all over the internet: then mDNS cannot find them, and few of them could dial this node.
+    /// Whether the peers are spread over the internet. If so, mDNS cannot find them, and few of them can dial this
+    /// node.
     pub(super) is_public: bool,
-    /// Which records its nodes accept.
+    /// Which records the nodes of the network accept.
     pub(super) records: RecordRules,
-    about: String,
+    description: String,
+}
+
+impl From<BuiltInNetwork> for NamedNetwork {
+    fn from(network: BuiltInNetwork) -> Self {
+        Self {
+            name: network.name,
+            protocol: network.protocol,
+            bootstrap: network.bootstrap,
+            mode: if network.is_local { ModeChoice::Server } else { ModeChoice::Client },
+            is_public: !network.is_local,
+            records: if network.stores_ipfs_records { RecordRules::Ipfs } else { RecordRules::Signed },
+            description: network.about,
+        }
+    }
 }
 
 impl NamedNetwork {
     /// Returns the networks that need no configuration.
     pub(super) fn built_in() -> Vec<Self> {
-        let BuiltIn { network } = toml::from_str(BUILT_IN).expect("a test reads it");
-        let named = |Network { name, about, protocol, bootstrap, is_local, stores_ipfs_records }| Self {
+        let file: BuiltInNetworks = toml::from_str(BUILT_IN_NETWORKS).expect("the built-in network list is valid");
+        file.network.into_iter().map(Self::from).collect()
+    }
+
+    /// Creates a network that the user has defined in the configuration file.
+    pub(super) fn user_defined(name: String, protocol: String, bootstrap: Vec<Multiaddr>, mode: ModeChoice) -> Self {
+        Self {
             name,
             protocol,
             bootstrap,
-            mode: if is_local { ModeChoice::Server } else { ModeChoice::Client },
-            is_public: !is_local,
-            records: if stores_ipfs_records { RecordRules::Ipfs } else { RecordRules::Signed },
-            about,
-        };
-        network.into_iter().map(named).collect()
+            mode,
+            is_public: false,
+            records: RecordRules::Signed,
+            description: "from the configuration file".to_owned(),
+        }
     }
 
-    /// Returns a network of the configuration file.
-    pub(super) fn own(name: String, protocol: String, bootstrap: Vec<Multiaddr>, mode: ModeChoice) -> Self {
-        let (is_public, about) = (false, "from the configuration file".to_owned());
-        Self { name, protocol, bootstrap, mode, is_public, records: RecordRules::Signed, about }
-    }
-
-    /// Returns a line that describes the network, with its name in a column of this width.
-    fn summary(&self, width: usize) -> String {
-        let Self { name, protocol, about, mode, .. } = self;
+    /// Formats the network as one line, with its name padded to `name_width`.
+    fn format_line(&self, name_width: usize) -> String {
+        let Self { name, protocol, description, mode, .. } = self;
         let mdns = if self.is_public { ", without mDNS" } else { ", and finds peers by mDNS" };
-        let through = match peers(&self.bootstrap) {
+        let bootstrap = match self.bootstrap_peer_count() {
             0 => String::new(),
             1 => ", through 1 bootstrap peer".to_owned(),
-            peers => format!(", through {peers} bootstrap peers"),
+            count => format!(", through {count} bootstrap peers"),
         };
-        format!("{name:width$}  {about}: {protocol}. Joins in {mode} mode{mdns}{through}\n")
+        format!("{name:name_width$}  {description}: {protocol}. Joins in {mode} mode{mdns}{bootstrap}\n")
+    }
+
+    /// Counts the distinct bootstrap peers. Addresses that end in the same component belong to the same peer.
+    fn bootstrap_peer_count(&self) -> usize {
+        let last_components = self.bootstrap.iter().filter_map(|address| address.iter().last());
+        last_components.map(|component| component.to_string()).collect::<BTreeSet<_>>().len()
     }
 }
 
-/// Returns a list of these networks, one line each.
-pub(super) fn list(networks: &[NamedNetwork]) -> String {
-    let width = networks.iter().map(|network| network.name.chars().count()).max().unwrap_or_default();
-    networks.iter().map(|network| network.summary(width)).collect()
-}
-
-/// Returns the number of distinct peers at these addresses.
-fn peers(all: &[Multiaddr]) -> usize {
-    let names: BTreeSet<_> = all.iter().filter_map(|address| Some(address.iter().last()?.to_string())).collect();
-    names.len()
+/// Formats the networks as a list with one line each.
+pub(super) fn format_list(networks: &[NamedNetwork]) -> String {
+    let name_width = networks.iter().map(|network| network.name.chars().count()).max().unwrap_or_default();
+    networks.iter().map(|network| network.format_line(name_width)).collect()
 }

@@ -1,4 +1,4 @@
-//! Options for a node or a demo network.
+//! The options for a node or a demo network, and their conversion into a session configuration.
 
 use std::{
     net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket},
@@ -17,12 +17,15 @@ use parking_lot::Mutex;
 
 use super::{
     Arguments, certificate,
-    contradiction::here,
+    contradiction::local_ip,
     networks::NamedNetwork,
-    peers::{Peers, peers},
-    values::{MODES, bucket_size, dialable, duration, maybe_nothing, metrics_address, multiaddr, path, protocol, size},
+    peers::{PeerList, parse_peers},
+    values::{
+        MODES, parse_bucket_size, parse_dialable_address, parse_duration, parse_duration_or_zero,
+        parse_metrics_address, parse_multiaddr, parse_protocol, parse_size, path_parser,
+    },
 };
-use crate::{identity, lifecycle::Error, metrics, stderr::say};
+use crate::{identity, lifecycle::Error, stderr::say};
 use kadscope_engine::{
     command::ModeChoice,
     data::{Data, User},
@@ -31,45 +34,50 @@ use kadscope_engine::{
     node, session,
 };
 
-/// Any free port on all interfaces.
-pub(super) const LISTEN: [&str; 2] = ["/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/udp/0/quic-v1"];
-/// The same for IPv6, which not every machine has.
-pub(super) const LISTEN_IPV6: [&str; 2] = ["/ip6/::/tcp/0", "/ip6/::/udp/0/quic-v1"];
-/// k in the guided tour: so few copies that each step of a search shows its nodes by name.
-const TOUR_K: usize = 4;
-/// How long `inspect` keeps idle connections: it notices at once that a peer has stopped only while they are connected.
-/// Longer than the five minutes between automatic bootstraps, whose traffic keeps connections open.
-const INSPECTED: Duration = Duration::from_secs(10 * 60);
+/// The default listen addresses: any free port on all IPv4 interfaces.
+pub(super) const DEFAULT_LISTEN_IPV4: [&str; 2] = ["/ip4/0.0.0.0/tcp/0", "/ip4/0.0.0.0/udp/0/quic-v1"];
+
+/// The additional default listen addresses on machines that support IPv6.
+pub(super) const DEFAULT_LISTEN_IPV6: [&str; 2] = ["/ip6/::/tcp/0", "/ip6/::/udp/0/quic-v1"];
+
+/// The value of k in the guided tour. It is small enough that each step of a lookup can show its nodes by name.
+pub(super) const TOUR_K: usize = 4;
+
+/// How long `inspect` keeps idle connections open.
+///
+/// A node only notices at once that a peer has stopped if they are connected. The timeout is longer than the five
+/// minutes between automatic bootstraps, so their traffic keeps the connections open.
+const INSPECT_IDLE_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct Options {
     /// Listen on this address; may be repeated [default: any free TCP and QUIC port; in demo: none]
-    #[arg(long, value_name = "MULTIADDR", value_parser = multiaddr)]
+    #[arg(long, value_name = "MULTIADDR", value_parser = parse_multiaddr)]
     pub(super) listen: Vec<Multiaddr>,
     /// Connect to this peer at startup, or to all in FILE, one per line; may be repeated
-    #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = peers)]
-    pub(super) peer: Vec<Peers>,
+    #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
+    pub(super) peer: Vec<PeerList>,
     /// Announce this address to other peers, e.g. one that a router forwards here; may be repeated
-    #[arg(long, value_name = "MULTIADDR", value_parser = dialable)]
+    #[arg(long, value_name = "MULTIADDR", value_parser = parse_dialable_address)]
     pub(super) external: Vec<Multiaddr>,
     /// Trust the certificate in this PEM file for secure WebSocket; if its private key is there too, --listen takes /wss
-    #[arg(long, value_name = "FILE", value_parser = path())]
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
     certificate: Option<PathBuf>,
-    /// What that file has.
+    /// The TLS configuration that was loaded from `certificate`.
     #[arg(skip)]
     tls: Option<tls::Config>,
     /// Join a named network: ipfs, filecoin, or one of the configuration file; without NAME, list them
     #[arg(long, value_name = "NAME", num_args = 0..=1)]
-    #[expect(clippy::option_option, reason = "a question, where the value is left out")]
+    #[expect(clippy::option_option, reason = "the option may be passed without a value")]
     pub(super) network: Option<Option<String>>,
-    /// The network with that name.
+    /// The network that `network` names, once it has been looked up.
     #[arg(skip)]
-    pub(super) joined: Option<NamedNetwork>,
+    resolved_network: Option<NamedNetwork>,
     /// Join --network through this peer instead of its own bootstrap peers; may be repeated
-    #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = peers)]
-    pub(super) bootstrap: Vec<Peers>,
+    #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
+    pub(super) bootstrap: Vec<PeerList>,
     /// Name of the Kademlia protocol [default: /ipfs/kad/1.0.0]
-    #[arg(long, value_name = "NAME", value_parser = protocol)]
+    #[arg(long, value_name = "NAME", value_parser = parse_protocol)]
     pub(super) protocol: Option<String>,
     /// Respond to other peers (server), or only send requests (client); auto: server only with
     /// --external [default: server]
@@ -79,13 +87,13 @@ pub(super) struct Options {
     #[arg(long)]
     pub(super) no_mdns: bool,
     /// Load this node's private key from FILE, which is created if missing
-    #[arg(long, value_name = "FILE", value_parser = path())]
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
     pub(super) identity: Option<PathBuf>,
     /// Keep this node's identity, values and provided keys in folder DIR for the next start
-    #[arg(long, value_name = "DIR", value_parser = path())]
+    #[arg(long, value_name = "DIR", value_parser = path_parser())]
     pub(super) data: Option<PathBuf>,
     /// Bucket size, and number of peers that store a record [default: 20]
-    #[arg(long, value_name = "1..20", value_parser = bucket_size)]
+    #[arg(long, value_name = "1..20", value_parser = parse_bucket_size)]
     pub(super) k: Option<usize>,
     /// Number of peers that a lookup queries at a time [default: 3]
     #[arg(long, value_name = "N")]
@@ -94,25 +102,25 @@ pub(super) struct Options {
     #[arg(long)]
     pub(super) disjoint_paths: bool,
     /// TTL of records, e.g. 90s, 5m [default: 48h]
-    #[arg(long, value_name = "DUR", value_parser = duration)]
+    #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     pub(super) record_ttl: Option<Duration>,
     /// Republish interval for this node's own records [default: 22h]
-    #[arg(long, value_name = "DUR", value_parser = duration)]
+    #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     pub(super) republish: Option<Duration>,
     /// Store at most N values per node, and providers of at most N keys [default: 1024]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub(super) max_records: Option<u32>,
     /// Record events to FILE, for `kadscope replay`
-    #[arg(long, value_name = "FILE", value_parser = path())]
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
     pub(super) record: Option<PathBuf>,
     /// Keep the recording at most this large, e.g. 500MB, 1GB: older events are in FILE.1, then removed
-    #[arg(long, value_name = "SIZE", value_parser = size)]
+    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
     pub(super) record_max: Option<u64>,
     /// Serve metrics for Prometheus at this address and port; a port alone, e.g. 9464, is for this machine only
-    #[arg(long, value_name = "ADDR", value_parser = metrics_address)]
+    #[arg(long, value_name = "ADDR", value_parser = parse_metrics_address)]
     pub(super) metrics: Option<SocketAddr>,
     /// Write libp2p's log to FILE; filter it with `KADSCOPE_LOG`, e.g. debug
-    #[arg(long, value_name = "FILE", value_parser = path())]
+    #[arg(long, value_name = "FILE", value_parser = path_parser())]
     pub(super) log: Option<PathBuf>,
 }
 
@@ -123,7 +131,7 @@ pub(super) struct DemoOptions {
     #[arg(long, value_name = "N")]
     pub(super) seed: Option<u64>,
     /// One-way latency between nodes [default: 150ms in demo, 0 in run]
-    #[arg(long, value_name = "DUR", value_parser = maybe_nothing)]
+    #[arg(long, value_name = "DUR", value_parser = parse_duration_or_zero)]
     pub(super) latency: Option<Duration>,
     /// Let nodes join one after another by bootstrapping, to watch the network form
     #[arg(long)]
@@ -134,204 +142,255 @@ pub(super) struct DemoOptions {
     /// Listen on TCP at this machine's address ADDR, so that other machines can join [default: its LAN or public
     /// address]
     #[arg(long, value_name = "ADDR", num_args = 0..=1, require_equals = true)]
-    #[expect(clippy::option_option, reason = "a flag whose value may be left out")]
+    #[expect(clippy::option_option, reason = "the option may be passed without a value")]
     pub(super) tcp: Option<Option<IpAddr>>,
     /// Announce this node by mDNS, so that other peers find the network; needs --tcp
     #[arg(long, requires = "tcp")]
     pub(super) mdns: bool,
 }
 
+/// Everything that a demo network needs in addition to the node options.
+pub(super) struct DemoSetup {
+    pub(super) node_count: usize,
+    pub(super) options: DemoOptions,
+    /// The latency to use without `--latency`, which depends on the subcommand.
+    pub(super) default_latency: Duration,
+}
+
 impl DemoOptions {
-    pub(super) fn is_any(&self) -> bool {
+    /// Returns whether any option is set. `--mdns` needs no check, because it requires `--tcp`.
+    pub(super) fn is_any_set(&self) -> bool {
         self.seed.is_some() || self.latency.is_some() || self.join || self.plain || self.tcp.is_some()
     }
 
-    /// Merges two sets of options; of two values the later wins.
-    pub(super) fn with(self, later: &Self) -> Self {
+    /// Merges two sets of options. Values in `overrides` take precedence.
+    pub(super) fn merge(self, overrides: &Self) -> Self {
         Self {
-            seed: later.seed.or(self.seed),
-            latency: later.latency.or(self.latency),
-            join: later.join || self.join,
-            plain: later.plain || self.plain,
-            tcp: later.tcp.or(self.tcp),
-            mdns: later.mdns || self.mdns,
+            seed: overrides.seed.or(self.seed),
+            latency: overrides.latency.or(self.latency),
+            join: overrides.join || self.join,
+            plain: overrides.plain || self.plain,
+            tcp: overrides.tcp.or(self.tcp),
+            mdns: overrides.mdns || self.mdns,
         }
     }
 }
 
 impl Options {
-    /// Merges the options given after a subcommand into those given before it; of two values the later wins.
-    pub(super) fn with(mut self, later: Self) -> Self {
-        self.listen.extend(later.listen);
-        self.peer.extend(later.peer);
-        self.bootstrap.extend(later.bootstrap);
-        self.external.extend(later.external);
+    /// Merges two sets of options. Lists are concatenated; for other options, `overrides` takes precedence.
+    pub(super) fn merge(mut self, overrides: Self) -> Self {
+        self.listen.extend(overrides.listen);
+        self.peer.extend(overrides.peer);
+        self.bootstrap.extend(overrides.bootstrap);
+        self.external.extend(overrides.external);
+
         Self {
-            certificate: later.certificate.or(self.certificate),
-            network: later.network.or(self.network),
-            protocol: later.protocol.or(self.protocol),
-            mode: later.mode.or(self.mode),
-            no_mdns: later.no_mdns || self.no_mdns,
-            identity: later.identity.or(self.identity),
-            data: later.data.or(self.data),
-            k: later.k.or(self.k),
-            alpha: later.alpha.or(self.alpha),
-            disjoint_paths: later.disjoint_paths || self.disjoint_paths,
-            record_ttl: later.record_ttl.or(self.record_ttl),
-            republish: later.republish.or(self.republish),
-            max_records: later.max_records.or(self.max_records),
-            record: later.record.or(self.record),
-            record_max: later.record_max.or(self.record_max),
-            metrics: later.metrics.or(self.metrics),
-            log: later.log.or(self.log),
+            certificate: overrides.certificate.or(self.certificate),
+            network: overrides.network.or(self.network),
+            protocol: overrides.protocol.or(self.protocol),
+            mode: overrides.mode.or(self.mode),
+            no_mdns: overrides.no_mdns || self.no_mdns,
+            identity: overrides.identity.or(self.identity),
+            data: overrides.data.or(self.data),
+            k: overrides.k.or(self.k),
+            alpha: overrides.alpha.or(self.alpha),
+            disjoint_paths: overrides.disjoint_paths || self.disjoint_paths,
+            record_ttl: overrides.record_ttl.or(self.record_ttl),
+            republish: overrides.republish.or(self.republish),
+            max_records: overrides.max_records.or(self.max_records),
+            record: overrides.record.or(self.record),
+            record_max: overrides.record_max.or(self.record_max),
+            metrics: overrides.metrics.or(self.metrics),
+            log: overrides.log.or(self.log),
             ..self
         }
     }
 
-    /// Returns whether any of them is about a real network or this node's place in it.
-    pub(super) fn name_network(&self) -> bool {
-        let has_addresses = !(self.listen.is_empty() && self.peer.is_empty() && self.bootstrap.is_empty());
-        let has_name =
-            self.network.is_some() || self.protocol.is_some() || self.identity.is_some() || self.data.is_some();
-        has_addresses || has_name || self.no_mdns
+    /// Returns whether any option selects a real network, or this node's address or identity in one.
+    pub(super) fn has_network_options(&self) -> bool {
+        let has_addresses = !self.listen.is_empty() || !self.peer.is_empty() || !self.bootstrap.is_empty();
+        let has_network = self.network.is_some() || self.protocol.is_some();
+        let has_identity = self.identity.is_some() || self.data.is_some();
+        has_addresses || has_network || has_identity || self.no_mdns
     }
 
-    pub(super) fn read_certificate(&mut self) -> Result<(), clap::Error> {
-        let Some(file) = &self.certificate else { return Ok(()) };
-        let name = visible(&file.display().to_string());
-        let refused = |why| Arguments::command().error(ErrorKind::Io, format!("--certificate {name}: {why}"));
-        self.tls = Some(certificate::read(file).map_err(refused)?);
+    /// Loads the file that `--certificate` names, if any.
+    pub(super) fn load_certificate(&mut self) -> Result<(), clap::Error> {
+        let Some(path) = &self.certificate else { return Ok(()) };
+
+        let tls = certificate::load(path).map_err(|reason| {
+            let name = visible(&path.display().to_string());
+            Arguments::command().error(ErrorKind::Io, format!("--certificate {name}: {reason}"))
+        })?;
+        self.tls = Some(tls);
         Ok(())
     }
 
-    /// Finds the network that is to be joined by its name.
-    pub(super) fn find_network(&mut self, networks: &[NamedNetwork]) -> Result<(), clap::Error> {
+    /// Looks up the network that `--network` names, if any.
+    pub(super) fn resolve_network(&mut self, networks: &[NamedNetwork]) -> Result<(), clap::Error> {
         let Some(Some(name)) = &self.network else { return Ok(()) };
-        self.joined = networks.iter().find(|network| network.name == *name).cloned();
-        if self.joined.is_some() {
-            return Ok(());
+
+        self.resolved_network = networks.iter().find(|network| network.name == *name).cloned();
+        if self.resolved_network.is_none() {
+            return Err(unknown_network_error(name, networks));
         }
-        let names = || networks.iter().map(|network| network.name.as_str());
-        let far = if name.chars().count() < 6 { 1 } else { 2 }; // two typos in a long name, one in a short one
-        let distance = |known: &&str| strsim::osa_distance(known, &name.to_lowercase());
-        let near = names().min_by_key(distance).filter(|known| distance(known) <= far);
-        let near = near.map_or(String::new(), |near| format!(". Did you mean {near}?"));
-        let known = names().collect::<Vec<_>>().join(", ");
-        let why = format!("--network: unknown network {}; expected one of: {known}{near}", visible(name));
-        Err(Arguments::command().error(ErrorKind::InvalidValue, why))
+        Ok(())
     }
 
-    /// Returns what to start. Opens the data folder for this user, and reads the identity file; creates them if missing.
-    pub(super) fn session(
-        self,
-        user: &User,
-        setup: Option<(usize, DemoOptions, Duration)>,
-    ) -> Result<session::Config, Error> {
+    /// Builds the configuration of a single node or, with `demo`, of a demo network.
+    ///
+    /// This opens the data folder on behalf of `user` and loads the identity file. Both are created if they do not
+    /// exist.
+    pub(super) fn into_session(self, user: &User, demo: Option<DemoSetup>) -> Result<session::Config, Error> {
         let data = self.data.as_deref().map(|folder| Data::open(folder, user)).transpose()?;
-        let file = self.identity.clone().or(data.as_ref().map(Data::identity));
-        let identity = file.as_deref().map_or_else(|| Ok(Keypair::generate_ed25519()), identity::of_file)?;
-        let Some((nodes, setup, usual_latency)) = setup else {
-            let mut node = self.node(identity);
-            let readable = file.filter(|file| identity::is_readable_by_others(file));
-            node.warnings.extend(readable.map(|file| Warning::KeyReadable { file: file.display().to_string() }));
-            if let Some(data) = data {
-                data.check_room(node.max_records)?;
-                node.data = Some(Arc::new(Mutex::new(data)));
-            }
-            return Ok(session::Config::Node(node));
+        let key_path = self.identity.clone().or(data.as_ref().map(Data::identity));
+        let keypair = match &key_path {
+            Some(path) => identity::load_or_create(path)?,
+            None => Keypair::generate_ed25519(),
         };
-        let DemoOptions { seed, latency, join, plain, tcp, mdns } = setup;
-        let listen = self.listen.clone(); // no port, unless it is asked for
-        let node = node::Config { listen, mdns, seed, nodes, ..self.node(identity) };
-        let (seeded, seed) = (seed.is_some(), seed.unwrap_or_else(|| fastrand::u64(..)));
-        let latency = latency.unwrap_or(usual_latency);
-        let tcp = tcp.and_then(|address| address.or_else(here));
-        let mut network = demo::Config { seeded, join, latency, tcp, ..demo::Config::new(nodes, seed, node) };
-        if plain {
-            network.node.policy = node::Policy::PLAIN;
+
+        if let Some(setup) = demo {
+            return Ok(session::Config::Demo(self.into_demo_config(keypair, setup)));
         }
-        Ok(session::Config::Demo(network))
-    }
 
-    /// Opens the port for metrics, if one is wanted. With `waits`, this machine may get its address later.
-    pub(super) fn metrics(&self, waits: bool) -> Result<Option<metrics::Listener>, metrics::NotServed> {
-        let bind = if waits { metrics::Listener::bind_or_wait } else { metrics::Listener::bind };
-        self.metrics.map(bind).transpose()
-    }
-
-    /// Sets k for the guided tour, unless the options say which network it is. Returns whether it did.
-    pub(super) fn set_up_tour(&mut self, setup: &DemoOptions) -> bool {
-        let is_chosen = setup.seed.is_some() || setup.plain || setup.tcp.is_some();
-        let is_special = self.k.is_some() || self.record.is_some() || !self.listen.is_empty();
-        let is_usual = !is_chosen && !is_special && self.alpha.is_none_or(|alpha| alpha <= TOUR_K);
-        self.k = if is_usual { Some(TOUR_K) } else { self.k };
-        is_usual
-    }
-
-    pub(super) fn k(&self) -> usize {
-        self.k.unwrap_or(MAX_K)
-    }
-
-    fn node(self, identity: Keypair) -> node::Config {
-        let k = self.k();
-        let usual = node::Config::new(identity);
-        let network = self.joined;
-        let is_public = network.as_ref().is_some_and(|network| network.is_public);
-        let all = |peers: Vec<Peers>| {
-            peers.iter().filter_map(|peers| peers.notice.as_deref()).for_each(say);
-            peers.into_iter().flat_map(|peers| peers.addresses)
-        };
-        let mut peers: Vec<_> = all(self.peer).collect();
-        let bootstrap = match &network {
-            Some(network) if self.bootstrap.is_empty() => network.bootstrap.clone(),
-            _ => all(self.bootstrap).collect(),
-        };
-        let network_peers = bootstrap.iter().filter(|address| !peers.contains(address)).cloned().collect();
-        peers.extend(bootstrap);
-        node::Config {
-            listen: if self.listen.is_empty() { anywhere() } else { self.listen },
-            peers,
-            network_peers,
-            external: self.external,
-            tls: self.tls,
-            records: network.as_ref().map_or(usual.records, |network| network.records),
-            mode: self.mode.or(network.as_ref().map(|network| network.mode)).unwrap_or(usual.mode),
-            protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(usual.protocol),
-            mdns: !self.no_mdns && !is_public,
-            k,
-            alpha: self.alpha.unwrap_or(usual.alpha.min(k)),
-            disjoint_paths: self.disjoint_paths,
-            record_ttl: self.record_ttl.unwrap_or(usual.record_ttl),
-            republish: self.republish.unwrap_or(usual.republish),
-            max_records: self.max_records.map_or(usual.max_records, |most| most as usize),
-            is_reachable: !is_public,
-            ..usual
+        let mut node = self.into_node_config(keypair);
+        if let Some(path) = key_path
+            && identity::is_world_readable(&path)
+        {
+            node.warnings.push(Warning::KeyReadable { file: path.display().to_string() });
         }
+        if let Some(data) = data {
+            data.check_room(node.max_records)?;
+            node.data = Some(Arc::new(Mutex::new(data)));
+        }
+        Ok(session::Config::Node(node))
     }
 
-    /// Returns a client that joins through these peers and leaves no trace: it has a new identity, no mDNS, and no port
-    /// unless `--listen` asks for one.
-    pub(super) fn inspecting(mut self, peers: Vec<Peers>) -> session::Config {
+    /// Builds the configuration of a client that joins through `peers` and leaves no trace.
+    ///
+    /// The client has a new identity, does not use mDNS, and opens no port unless `--listen` asks for one.
+    pub(super) fn into_inspect_session(mut self, peers: Vec<PeerList>) -> session::Config {
         self.peer.extend(peers);
         let listen = self.listen.clone();
+
         session::Config::Node(node::Config {
             listen,
             mode: ModeChoice::Client,
             mdns: false,
             is_reachable: false,
-            policy: node::Policy { idle: INSPECTED, ..node::Policy::PLAIN },
-            ..self.node(Keypair::generate_ed25519())
+            policy: node::Policy { idle: INSPECT_IDLE_TIMEOUT, ..node::Policy::PLAIN },
+            ..self.into_node_config(Keypair::generate_ed25519())
         })
+    }
+
+    /// Returns whether the guided tour may use [`TOUR_K`]. It may not if the options ask for a specific network.
+    pub(super) fn allows_tour_k(&self, demo: &DemoOptions) -> bool {
+        let has_demo_options = demo.seed.is_some() || demo.plain || demo.tcp.is_some();
+        let has_node_options = self.k.is_some() || self.record.is_some() || !self.listen.is_empty();
+        !has_demo_options && !has_node_options && self.alpha.is_none_or(|alpha| alpha <= TOUR_K)
+    }
+
+    pub(super) fn k_or_default(&self) -> usize {
+        self.k.unwrap_or(MAX_K)
+    }
+
+    fn into_demo_config(self, identity: Keypair, setup: DemoSetup) -> demo::Config {
+        let DemoSetup { node_count, options, default_latency } = setup;
+
+        // Unlike a single node, a demo node has no default listen addresses.
+        let listen = self.listen.clone();
+        let node = node::Config {
+            listen,
+            mdns: options.mdns,
+            seed: options.seed,
+            nodes: node_count,
+            ..self.into_node_config(identity)
+        };
+
+        let seed = options.seed.unwrap_or_else(|| fastrand::u64(..));
+        let mut config = demo::Config {
+            seeded: options.seed.is_some(),
+            join: options.join,
+            latency: options.latency.unwrap_or(default_latency),
+            tcp: options.tcp.and_then(|address| address.or_else(local_ip)),
+            ..demo::Config::new(node_count, seed, node)
+        };
+        if options.plain {
+            config.node.policy = node::Policy::PLAIN;
+        }
+        config
+    }
+
+    fn into_node_config(self, identity: Keypair) -> node::Config {
+        let k = self.k_or_default();
+        let defaults = node::Config::new(identity);
+        let network = self.resolved_network;
+        let is_public = network.as_ref().is_some_and(|network| network.is_public);
+
+        let mut peers = collect_addresses(self.peer);
+        match &network {
+            Some(network) if self.bootstrap.is_empty() => peers.extend_from_slice(&network.bootstrap),
+            _ => peers.extend(collect_addresses(self.bootstrap)),
+        }
+
+        node::Config {
+            listen: if self.listen.is_empty() { default_listen_addresses() } else { self.listen },
+            peers,
+            external: self.external,
+            tls: self.tls,
+            records: network.as_ref().map_or(defaults.records, |network| network.records),
+            mode: self.mode.or(network.as_ref().map(|network| network.mode)).unwrap_or(defaults.mode),
+            protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
+            mdns: !self.no_mdns && !is_public,
+            k,
+            alpha: self.alpha.unwrap_or(defaults.alpha.min(k)),
+            disjoint_paths: self.disjoint_paths,
+            record_ttl: self.record_ttl.unwrap_or(defaults.record_ttl),
+            republish: self.republish.unwrap_or(defaults.republish),
+            max_records: self.max_records.map_or(defaults.max_records, |limit| limit as usize),
+            is_reachable: !is_public,
+            ..defaults
+        }
     }
 }
 
-/// Returns the default listen addresses.
-fn anywhere() -> Vec<Multiaddr> {
-    let has_ipv6 = UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok();
-    let ipv6 = if has_ipv6 { addresses(&LISTEN_IPV6) } else { Vec::new() };
-    addresses(&LISTEN).into_iter().chain(ipv6).collect()
+/// Builds the error for an unknown network name, and suggests a known name if one is similar.
+fn unknown_network_error(name: &str, networks: &[NamedNetwork]) -> clap::Error {
+    let known_names: Vec<&str> = networks.iter().map(|network| network.name.as_str()).collect();
+
+    let max_typos = if name.chars().count() < 6 { 1 } else { 2 };
+    let typos = |known: &str| strsim::osa_distance(known, &name.to_lowercase());
+    let suggestion = match known_names.iter().min_by_key(|known| typos(known)) {
+        Some(closest) if typos(closest) <= max_typos => format!(". Did you mean {closest}?"),
+        _ => String::new(),
+    };
+
+    let expected = known_names.join(", ");
+    let message = format!("--network: unknown network {}; expected one of: {expected}{suggestion}", visible(name));
+    Arguments::command().error(ErrorKind::InvalidValue, message)
 }
 
-pub(super) fn addresses(texts: &[&str]) -> Vec<Multiaddr> {
-    texts.iter().map(|text| text.parse().expect("written down above, and tested")).collect()
+/// Concatenates the addresses of several peer lists, and prints their warnings about skipped entries.
+fn collect_addresses(lists: Vec<PeerList>) -> Vec<Multiaddr> {
+    let mut addresses = Vec::new();
+    for list in lists {
+        if let Some(warning) = &list.warning {
+            say(warning);
+        }
+        addresses.extend(list.addresses);
+    }
+    addresses
+}
+
+fn default_listen_addresses() -> Vec<Multiaddr> {
+    let mut addresses = parse_static_addresses(&DEFAULT_LISTEN_IPV4);
+    let supports_ipv6 = UdpSocket::bind((Ipv6Addr::UNSPECIFIED, 0)).is_ok();
+    if supports_ipv6 {
+        addresses.extend(parse_static_addresses(&DEFAULT_LISTEN_IPV6));
+    }
+    addresses
+}
+
+pub(super) fn parse_static_addresses(addresses: &[&'static str]) -> Vec<Multiaddr> {
+    addresses.iter().map(|address| address.parse().expect("built-in addresses are valid")).collect()
 }

@@ -1,4 +1,4 @@
-//! Peer addresses in option values: a single one, or a file of them.
+//! Parses option values that hold either one peer address or, as `@FILE`, a file of addresses.
 
 use std::{
     net::{IpAddr, SocketAddr},
@@ -7,149 +7,251 @@ use std::{
 
 use libp2p::multiaddr::Protocol;
 
-use super::values::multiaddr;
+use super::values::parse_multiaddr;
 use kadscope_engine::{
     dht::{Multiaddr, name, peer_of, printable, times},
     files::typed_path,
     text::Lines,
 };
 
-/// Marks a value as the name of a file with addresses.
-const FILE: char = '@';
-/// Words that a notice names.
-const MAX_NAMED: usize = 3;
+/// The prefix that marks a value as the path of a file.
+const FILE_PREFIX: char = '@';
+
+/// How many skipped entries the warning about a file lists.
+const MAX_SKIPPED_SHOWN: usize = 3;
 
 /// The addresses in one option value.
 #[derive(Clone, Debug)]
-pub(super) struct Peers {
+pub(super) struct PeerList {
     pub(super) addresses: Vec<Multiaddr>,
-    /// Which addresses of a file are not among them.
-    pub(super) notice: Option<String>,
+    /// A warning about entries of the file that were skipped.
+    pub(super) warning: Option<String>,
 }
 
-/// Parses an address, or reads those in the file of `@FILE`.
-pub(super) fn peers(value: &str) -> Result<Peers, String> {
-    match value.strip_prefix(FILE) {
-        Some(file) => list(&typed_path(file)),
-        None => multiaddr(value).map(|address| Peers { addresses: vec![address], notice: None }),
+/// Parses a single address, or reads the addresses in `@FILE`.
+pub(super) fn parse_peers(value: &str) -> Result<PeerList, String> {
+    match value.strip_prefix(FILE_PREFIX) {
+        Some(path) => PeerFile::read(&typed_path(path))?.into_peer_list(),
+        None => Ok(PeerList { addresses: vec![parse_multiaddr(value)?], warning: None }),
     }
 }
 
-/// Reads the addresses in a file of any format: none of them needs more than its words. A file with nothing but addresses
-/// is a list, and so is a table with a column for them. In any other, such as the configuration of Kubo, only those of peers
-/// count. In an exported table, only the column of addresses counts: peers choose the text of others.
-fn list(path: &Path) -> Result<Peers, String> {
-    let unreadable = |error| format!("{}: {error}", path.display());
-    let (mut found, mut passed_over, mut first_other, mut is_table) = (Vec::new(), Vec::new(), None, false);
-    let mut table = None;
-    for line in Lines::open(path).map_err(unreadable)? {
-        let (nth, line) = line.map_err(unreadable)?;
-        if table.is_none() && found.is_empty() {
-            table = Table::of(&line);
-            if table.is_some() {
-                is_table = true;
+/// The addresses and other words that were found in a file.
+///
+/// The file may have any format, because it is only split into words. Which addresses are used depends on what else the
+/// file contains:
+///
+/// - In a plain list, or in a table with an `address` column, all addresses are used.
+/// - In a table that kadscope has exported, only the `address` column is read, because remote peers control the text in
+///   the other columns.
+/// - In any other file, such as Kubo's configuration, only addresses that identify a peer are used.
+struct PeerFile<'a> {
+    path: &'a Path,
+    addresses: Vec<Located<Multiaddr>>,
+    /// The words that look like addresses but are not used.
+    skipped: Vec<Located<String>>,
+    first_invalid_word: Option<InvalidWord>,
+    has_address_column: bool,
+}
+
+/// A value with the number of the line on which it was found.
+struct Located<T> {
+    value: T,
+    line_number: usize,
+}
+
+/// A word that is not a valid address.
+struct InvalidWord {
+    /// The error to report if the file has no usable address.
+    message: String,
+    looks_like_address: bool,
+}
+
+impl<'a> PeerFile<'a> {
+    fn read(path: &'a Path) -> Result<Self, String> {
+        let read_error = |error| format!("{}: {error}", path.display());
+        let mut file = Self {
+            path,
+            addresses: Vec::new(),
+            skipped: Vec::new(),
+            first_invalid_word: None,
+            has_address_column: false,
+        };
+        let mut table = None;
+
+        for line in Lines::open(path).map_err(read_error)? {
+            let (line_number, line) = line.map_err(read_error)?;
+
+            if table.is_none()
+                && file.addresses.is_empty()
+                && let Some(layout) = TableLayout::from_header(&line)
+            {
+                table = Some(layout);
+                file.has_address_column = true;
                 continue;
             }
-        }
-        let cell = table.as_ref().map(|table| table.address(&line));
-        for word in words(cell.as_deref().unwrap_or(&line)) {
-            if let Some(address) = name::address(word) {
-                found.push((address, nth));
-                continue;
-            }
-            is_table |= word.eq_ignore_ascii_case("address");
-            let wrong = || {
-                let reason = multiaddr(word).err().unwrap_or_default();
-                format!("{} line {nth}: {}: {reason}", path.display(), printable(word))
+
+            let text = match &table {
+                Some(layout) => layout.address_cell(&line),
+                None => line,
             };
-            if word.starts_with('/') && word.contains("/p2p/") {
-                return Err(wrong()); // a mistyped peer must not be missed
+            for word in split_words(&text) {
+                file.add_word(word, line_number)?;
             }
-            if is_place(word) {
-                passed_over.push((printable(word), nth));
+        }
+        Ok(file)
+    }
+
+    fn add_word(&mut self, word: &str, line_number: usize) -> Result<(), String> {
+        if let Some(address) = name::address(word) {
+            self.addresses.push(Located { value: address, line_number });
+            return Ok(());
+        }
+
+        // A mistyped peer address is always an error, so that it does not go unnoticed.
+        if word.starts_with('/') && word.contains("/p2p/") {
+            return Err(self.invalid_address_error(word, line_number));
+        }
+        if word.eq_ignore_ascii_case("address") {
+            self.has_address_column = true;
+        }
+
+        let looks_like_address = looks_like_address(word);
+        if looks_like_address {
+            self.skipped.push(Located { value: printable(word), line_number });
+        }
+        if self.first_invalid_word.is_none() {
+            let message = self.invalid_address_error(word, line_number);
+            self.first_invalid_word = Some(InvalidWord { message, looks_like_address });
+        }
+        Ok(())
+    }
+
+    fn invalid_address_error(&self, word: &str, line_number: usize) -> String {
+        let reason = parse_multiaddr(word).err().unwrap_or_default();
+        format!("{} line {line_number}: {}: {reason}", self.path.display(), printable(word))
+    }
+
+    /// Selects the addresses to use. Returns an error if there are none.
+    fn into_peer_list(self) -> Result<PeerList, String> {
+        let Self { path, addresses, mut skipped, first_invalid_word, has_address_column } = self;
+        let has_addresses = !addresses.is_empty();
+        let uses_all = first_invalid_word.is_none() || has_address_column;
+
+        let mut used = Vec::new();
+        for Located { value: address, line_number } in addresses {
+            if uses_all || identifies_peer(&address) {
+                used.push(address);
+            } else {
+                skipped.push(Located { value: address.to_string(), line_number });
             }
-            first_other.get_or_insert_with(|| (wrong(), is_place(word)));
         }
-    }
-    let is_list = first_other.is_none() || is_table;
-    let (peers, others): (Vec<_>, Vec<_>) = found.into_iter().partition(|(address, _)| is_list || is_of_peer(address));
-    match first_other {
-        _ if !peers.is_empty() => {}
-        Some((_, false)) if !others.is_empty() => {
-            let file = path.display();
-            return Err(format!(
-                "{file}: no address in it ends in a peer (/p2p/ID). Write only addresses, one per line"
-            ));
+
+        if used.is_empty() {
+            let path = path.display();
+            return Err(match first_invalid_word {
+                Some(word) if has_addresses && !word.looks_like_address => {
+                    format!("{path}: no address in it ends in a peer (/p2p/ID). Write only addresses, one per line")
+                }
+                Some(word) => word.message,
+                None => format!("{path} has no address in it"),
+            });
         }
-        Some((wrong, _)) => return Err(wrong),
-        None => return Err(format!("{} has no address in it", path.display())),
+
+        skipped.sort_by_key(|entry| entry.line_number);
+        let warning = format_skipped_warning(path, used.len(), &skipped);
+        Ok(PeerList { addresses: used, warning })
     }
-    passed_over.extend(others.into_iter().map(|(address, nth)| (address.to_string(), nth)));
-    passed_over.sort_by_key(|(_, nth)| *nth);
-    let named: Vec<_> = passed_over.iter().take(MAX_NAMED).map(|(word, nth)| format!("line {nth}: {word}")).collect();
-    let notice = (!named.is_empty()).then(|| {
-        let more = if passed_over.len() > MAX_NAMED { ", …" } else { "" };
-        let (file, read) = (path.display(), times(peers.len(), "peer"));
-        format!("{file}: {read} read. Passed over, without a peer ID: {}{more}", named.join(", "))
-    });
-    Ok(Peers { addresses: peers.into_iter().map(|(address, _)| address).collect(), notice })
 }
 
-/// Returns whether an address names a peer, or is a name for several.
-fn is_of_peer(address: &Multiaddr) -> bool {
+/// Formats the warning about skipped entries. Returns `None` if nothing was skipped.
+fn format_skipped_warning(path: &Path, used_count: usize, skipped: &[Located<String>]) -> Option<String> {
+    if skipped.is_empty() {
+        return None;
+    }
+
+    let entries: Vec<String> = skipped
+        .iter()
+        .take(MAX_SKIPPED_SHOWN)
+        .map(|Located { value, line_number }| format!("line {line_number}: {value}"))
+        .collect();
+    let ellipsis = if skipped.len() > MAX_SKIPPED_SHOWN { ", …" } else { "" };
+    let path = path.display();
+    let peers = times(used_count, "peer");
+    Some(format!("{path}: {peers} read. Passed over, without a peer ID: {}{ellipsis}", entries.join(", ")))
+}
+
+/// Returns whether an address contains a peer ID, or is a `/dnsaddr` name that resolves to peers.
+fn identifies_peer(address: &Multiaddr) -> bool {
     peer_of(address).is_some() || matches!(address.iter().next(), Some(Protocol::Dnsaddr(_)))
 }
 
-/// Returns whether a word may be meant as the address of a peer, although it is not a valid one.
-fn is_place(word: &str) -> bool {
-    let is_number = word.parse::<SocketAddr>().is_ok() || word.parse::<IpAddr>().is_ok();
-    is_number || ["/ip4/", "/ip6/", "/dns"].iter().any(|start| word.starts_with(start))
+/// Returns whether a word that is not a valid multiaddr was probably meant as an address.
+fn looks_like_address(word: &str) -> bool {
+    let is_ip_address = word.parse::<SocketAddr>().is_ok() || word.parse::<IpAddr>().is_ok();
+    is_ip_address || ["/ip4/", "/ip6/", "/dns"].iter().any(|prefix| word.starts_with(prefix))
 }
 
-/// Returns the words of a line before any comment, without what belongs to a list or table in JSON, YAML, CSV or Markdown:
-/// quotes, brackets, separators, bullets, and names that end in a colon.
-fn words(line: &str) -> impl Iterator<Item = &str> {
-    let is_between = |c: char| c.is_whitespace() || "\"'“”‘’`,;=[](){}<>|".contains(c);
-    let is_number = |word: &str| word.strip_suffix(['.', ')']).is_some_and(|nth| nth.parse::<u32>().is_ok());
-    let is_mark = move |word: &&str| matches!(*word, "" | "-" | "*" | "+" | "•" | "---") || is_number(word);
-    let is_name = |word: &&str| word.ends_with(':') && !word.starts_with('/');
-    line.split(is_between)
+/// Splits a line into words, up to the start of a comment.
+///
+/// The syntax of lists and tables in JSON, YAML, CSV and Markdown is dropped: quotes, brackets, separators, bullets,
+/// and keys that end in a colon.
+fn split_words(line: &str) -> impl Iterator<Item = &str> {
+    line.split(|c: char| c.is_whitespace() || "\"'“”‘’`,;=[](){}<>|".contains(c))
         .take_while(|word| !word.starts_with('#'))
-        .filter(move |word| !is_mark(word) && !is_name(word))
+        .filter(|word| !word.is_empty() && !is_list_marker(word) && !is_key(word))
 }
 
-/// A table of peers as `export peers.csv` writes it. Spreadsheets may have changed its separator.
-struct Table {
+fn is_list_marker(word: &str) -> bool {
+    let is_item_number = word.strip_suffix(['.', ')']).is_some_and(|number| number.parse::<u32>().is_ok());
+    is_item_number || matches!(word, "-" | "*" | "+" | "•" | "---")
+}
+
+fn is_key(word: &str) -> bool {
+    word.ends_with(':') && !word.starts_with('/')
+}
+
+/// The layout of a table that `export peers.csv` has written. A spreadsheet may have changed the separator since.
+struct TableLayout {
     separator: char,
-    /// The column with the addresses.
-    column: usize,
+    address_column: usize,
 }
 
-impl Table {
-    /// Reads a line with the titles of the columns.
-    fn of(line: &str) -> Option<Self> {
+impl TableLayout {
+    /// Recognizes an exported table by the `agent` and `address` columns in its header.
+    fn from_header(line: &str) -> Option<Self> {
         [',', ';', '\t'].into_iter().find_map(|separator| {
-            let titles = cells(line, separator);
-            let column_of = |name: &str| titles.iter().position(|title| title.trim().eq_ignore_ascii_case(name));
-            column_of("agent")?;
-            Some(Self { separator, column: column_of("address")? })
+            let titles = split_cells(line, separator);
+            let find_column = |name: &str| titles.iter().position(|title| title.trim().eq_ignore_ascii_case(name));
+
+            find_column("agent")?;
+            Some(Self { separator, address_column: find_column("address")? })
         })
     }
 
-    /// Returns the address in a line; empty if there is none.
-    fn address(&self, line: &str) -> String {
-        cells(line, self.separator).into_iter().nth(self.column).unwrap_or_default()
+    /// Returns the address cell of a row, or an empty string if the row is too short.
+    fn address_cell(&self, row: &str) -> String {
+        split_cells(row, self.separator).into_iter().nth(self.address_column).unwrap_or_default()
     }
 }
 
-/// Splits a line of a table. Quotes may enclose a separator.
-fn cells(line: &str, separator: char) -> Vec<String> {
-    let (mut cells, mut cell, mut is_quoted) = (Vec::new(), String::new(), false);
-    for c in line.chars() {
-        match c {
-            '"' => is_quoted = !is_quoted,
-            c if c == separator && !is_quoted => cells.push(std::mem::take(&mut cell)),
-            c => cell.push(c),
+/// Splits a row into cells. A separator between quotes does not end a cell.
+///
+/// This does not use the `csv` crate, which only recognizes a quote as the very first character of a cell. It would
+/// split an edited row such as `n1, "kubo, /ip4/…", /ip4/…` inside the quotes, and text that a remote peer controls
+/// would end up in the address column.
+fn split_cells(row: &str, separator: char) -> Vec<String> {
+    let mut cells = Vec::new();
+    let mut cell = String::new();
+    let mut in_quotes = false;
+
+    for c in row.chars() {
+        if c == '"' {
+            in_quotes = !in_quotes;
+        } else if c == separator && !in_quotes {
+            cells.push(std::mem::take(&mut cell));
+        } else {
+            cell.push(c);
         }
     }
     cells.push(cell);
@@ -162,28 +264,32 @@ mod tests {
 
     use super::*;
 
-    const ID: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
+    const PEER_ID: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 
-    fn open(content: &str) -> Result<Peers, String> {
-        let folder = tempfile::tempdir().expect("a folder");
-        let file = folder.path().join("peers.txt");
-        fs::write(&file, content).expect("can be written");
-        let unnamed = |text: String| text.replace(&file.display().to_string(), "FILE");
-        let found = peers(&format!("@{}", file.display())).map_err(unnamed)?;
-        Ok(Peers { notice: found.notice.map(unnamed), ..found })
+    /// Parses a file with this content. Its path is replaced with `FILE` in all messages.
+    fn parse_file(content: &str) -> Result<PeerList, String> {
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("peers.txt");
+        fs::write(&path, content).expect("write the file");
+
+        let hide_path = |message: String| message.replace(&path.display().to_string(), "FILE");
+        let list = parse_peers(&format!("@{}", path.display())).map_err(hide_path)?;
+        Ok(PeerList { warning: list.warning.map(hide_path), ..list })
     }
 
-    fn read(content: &str) -> Result<Vec<String>, String> {
-        open(content).map(|peers| peers.addresses.iter().map(ToString::to_string).collect())
+    fn addresses(content: &str) -> Result<Vec<String>, String> {
+        parse_file(content).map(|list| list.addresses.iter().map(ToString::to_string).collect())
     }
 
-    fn notice(content: &str) -> Option<String> {
-        open(content).expect("has peers").notice
+    fn warning(content: &str) -> Option<String> {
+        parse_file(content).expect("the file has peers").warning
     }
 
     #[test]
     fn peer_list_is_read_in_any_format() {
-        let (first, second) = (format!("/ip4/10.0.0.1/tcp/4001/p2p/{ID}"), "/dnsaddr/example.org".to_owned());
+        let first = format!("/ip4/10.0.0.1/tcp/4001/p2p/{PEER_ID}");
+        let second = "/dnsaddr/example.org".to_owned();
+
         for list in [
             format!("{first}\n{second}\n"),
             format!("\u{feff}# ours\r\n\r\n  {first}  # the first\r\n\t{second}"),
@@ -195,36 +301,47 @@ mod tests {
             format!("1. <{first}>\n2. {second}\n"),
             format!("---\npeers:\n  - \"{first}\"\n  - address: {second}\n"),
             format!(
-                "peer,name,reach,address,agent\n{ID},n1,reached,{first},\"kubo, /a\"\nx,,unreached,,\ny,,reached,{second},\n"
+                "peer,name,reach,address,agent\n{PEER_ID},n1,reached,{first},\"kubo, /a\"\nx,,unreached,,\ny,,reached,{second},\n"
             ),
-            format!("peer;address;protocols\r\n{ID};{first};/ipfs/kad/1.0.0\r\n{ID};{second};/ipfs/id/1.0.0\r\n"),
+            format!(
+                "peer;address;protocols\r\n{PEER_ID};{first};/ipfs/kad/1.0.0\r\n{PEER_ID};{second};/ipfs/id/1.0.0\r\n"
+            ),
         ] {
-            assert_eq!(read(&list), Ok(vec![first.clone(), second.clone()]), "{list:?}");
+            assert_eq!(addresses(&list), Ok(vec![first.clone(), second.clone()]), "{list:?}");
         }
     }
 
     #[test]
     fn exported_table_has_addresses_in_one_column_only() {
-        let (first, chosen) = (format!("/ip4/10.0.0.1/tcp/4001/p2p/{ID}"), format!("/ip4/10.6.6.6/tcp/1/p2p/{ID}"));
-        let titles = "peer,name,reach,address,agent,protocols,table,known_by,failure";
+        let first = format!("/ip4/10.0.0.1/tcp/4001/p2p/{PEER_ID}");
+        let injected = format!("/ip4/10.6.6.6/tcp/1/p2p/{PEER_ID}");
+        let header = "peer,name,reach,address,agent,protocols,table,known_by,failure";
         let table = format!(
-            "{titles}\n{ID},,unreached,,a;address;agent,,,,\n{ID},,reached,{first},\"a, {chosen}\",/p2p/id/delta/1.0.0 \
+            "{header}\n{PEER_ID},,unreached,,a;address;agent,,,,\n{PEER_ID},,reached,{first},\"a, {injected}\",/p2p/id/delta/1.0.0 \
              /ipfs/kad/1.0.0,,,\n"
         );
-        assert_eq!(read(&table), Ok(vec![first]));
-        assert_eq!(notice(&table), None);
+        assert_eq!(addresses(&table), Ok(vec![first]));
+        assert_eq!(warning(&table), None);
+    }
+
+    #[test]
+    fn quoted_cell_may_follow_a_space() {
+        let first = format!("/ip4/10.0.0.1/tcp/4001/p2p/{PEER_ID}");
+        let table = format!("name, agent, address\nn1, \"kubo, /ip4/10.6.6.6/tcp/1/p2p/{PEER_ID}\", {first}\n");
+        assert_eq!(addresses(&table), Ok(vec![first]));
     }
 
     #[test]
     fn peers_in_other_files_are_found() {
-        let other = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
-        let [first, second] = [(1, ID), (2, other)].map(|(n, id)| format!("/ip4/10.0.0.{n}/tcp/4001/p2p/{id}"));
-        let own = "/ip4/127.0.0.1/tcp/5001";
-        for (list, has_others) in [
+        let other_id = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
+        let first = format!("/ip4/10.0.0.1/tcp/4001/p2p/{PEER_ID}");
+        let second = format!("/ip4/10.0.0.2/tcp/4001/p2p/{other_id}");
+        let api_address = "/ip4/127.0.0.1/tcp/5001";
+        for (list, has_warning) in [
             (format!("{{\"Bootstrap\": [\"{first}\", \"{second}\"]}}"), false),
             (
                 format!(
-                    "{{\n \"Addresses\": {{\"API\": \"{own}\"}},\n \"Bootstrap\": [\n  \"{first}\",\n  \"{second}\"\n ],\n \
+                    "{{\n \"Addresses\": {{\"API\": \"{api_address}\"}},\n \"Bootstrap\": [\n  \"{first}\",\n  \"{second}\"\n ],\n \
                      \"Mounts\": {{\"IPFS\": \"/ipfs\"}}\n}}"
                 ),
                 true,
@@ -243,27 +360,33 @@ mod tests {
             ),
             (format!("{first}\n10.0.0.2:4001\n{second}\n"), true),
         ] {
-            assert_eq!(read(&list), Ok(vec![first.clone(), second.clone()]), "{list}");
-            assert_eq!(notice(&list).is_some(), has_others, "{list}");
+            assert_eq!(addresses(&list), Ok(vec![first.clone(), second.clone()]), "{list}");
+            assert_eq!(warning(&list).is_some(), has_warning, "{list}");
         }
-        let notice = notice(&format!("{first}\n10.0.0.2:4001\n")).expect("one is no multiaddr");
-        assert_eq!(notice, "FILE: 1 peer read. Passed over, without a peer ID: line 2: 10.0.0.2:4001");
+        let warning = warning(&format!("{first}\n10.0.0.2:4001\n")).expect("one is no multiaddr");
+        assert_eq!(warning, "FILE: 1 peer read. Passed over, without a peer ID: line 2: 10.0.0.2:4001");
     }
 
     #[test]
     fn peer_list_error_names_file_and_line() {
-        for (list, said) in [
+        for (list, expected) in [
             ("# none\n\n", "FILE has no address in it"),
             ("/ip4/10.0.0.1/tcp/1\n\n10.0.0.2:4001\n", "FILE line 3: 10.0.0.2:4001: "),
-            (ID, "FILE line 1: "),
-            (&*format!("/ip4/10.0.0.1/tcp/1/p2p/{ID}\n/ip4/10.0.0.2/tcp/1/p2p/{ID}x"), "FILE line 2: /ip4/10.0.0.2"),
+            (PEER_ID, "FILE line 1: "),
+            (
+                &*format!("/ip4/10.0.0.1/tcp/1/p2p/{PEER_ID}\n/ip4/10.0.0.2/tcp/1/p2p/{PEER_ID}x"),
+                "FILE line 2: /ip4/10.0.0.2",
+            ),
             ("{\"peers\": [\"/ip4/10.0.0.1/tcp/1\"]}", "FILE: no address in it ends in a peer"),
             ("\x1b[2J", "FILE line 1: \\u{1b}"),
             (&*"x".repeat(1 << 20), "FILE line 1: xxx"),
         ] {
-            let error = read(list).expect_err(list);
-            assert!(error.starts_with(said) && error.len() < 1000, "{error}");
+            let error = addresses(list).expect_err(list);
+            assert!(error.starts_with(expected), "{error}");
+            assert!(error.len() < 1000, "the message has {} bytes", error.len());
         }
-        assert!(peers("@/nowhere/list").is_err_and(|error| error.starts_with("/nowhere/list: cannot read the file: ")));
+
+        let error = parse_peers("@/nowhere/list").expect_err("the file does not exist");
+        assert!(error.starts_with("/nowhere/list: cannot read the file: "), "{error}");
     }
 }

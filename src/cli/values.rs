@@ -1,7 +1,7 @@
 //! Parsers for option values, with their error messages.
 
 use std::{
-    ffi::OsString,
+    ffi::{OsStr, OsString},
     fmt::Display,
     net::{IpAddr, Ipv4Addr, SocketAddr},
     path::PathBuf,
@@ -20,76 +20,104 @@ use kadscope_engine::{
     files::typed_path,
 };
 
-/// Joins `--tcp` and an IP address after it into one argument. Any other word after it is separate (`demo --tcp 60`).
-pub(super) fn joined(given: &[OsString]) -> Vec<OsString> {
-    let mut joined: Vec<OsString> = Vec::with_capacity(given.len());
-    for word in given {
-        let is_address = word.to_str().is_some_and(|word| word.parse::<IpAddr>().is_ok());
+/// The values of `--mode`.
+pub(super) const MODES: [&str; 3] = ["server", "client", "auto"];
+
+/// The smallest size limit for a recording, in bytes. Each file begins with a snapshot, which takes several megabytes
+/// in a large network.
+const MIN_RECORDING_BYTES: u64 = 10_000_000;
+
+/// The ways to refer to the home folder in common shells.
+const HOME_VARIABLES: [&str; 4] = ["$HOME", "${HOME}", "%USERPROFILE%", "$env:USERPROFILE"];
+
+/// Rewrites `--tcp IP` to `--tcp=IP`. Any other argument after `--tcp` stays separate, as in `demo --tcp 60`.
+pub(super) fn join_tcp_address(args: &[OsString]) -> Vec<OsString> {
+    let mut joined: Vec<OsString> = Vec::with_capacity(args.len());
+    for arg in args {
+        let is_ip_address = arg.to_str().is_some_and(|arg| arg.parse::<IpAddr>().is_ok());
         match joined.last_mut() {
-            Some(last) if last == "--tcp" && is_address => {
-                last.push("=");
-                last.push(word);
+            Some(previous) if previous == "--tcp" && is_ip_address => {
+                previous.push("=");
+                previous.push(arg);
             }
-            _ => joined.push(word.clone()),
+            _ => joined.push(arg.clone()),
         }
     }
     joined
 }
 
-/// Restores the `--` of options that an editor has turned into a single dash. The value of an option stays as typed.
-pub(super) fn with_dashes(given: &[OsString]) -> Vec<OsString> {
-    let dashed = |word: &OsString| Some(word.to_str()?.strip_prefix(['–', '—'])?.to_owned());
-    if !given.iter().any(|word| dashed(word).is_some()) {
-        return given.to_vec();
+/// Restores the `--` of options where an editor has replaced it with an en dash or an em dash. Option values are left
+/// unchanged.
+pub(super) fn restore_double_dashes(args: &[OsString]) -> Vec<OsString> {
+    if args.iter().all(|arg| strip_typographic_dash(arg).is_none()) {
+        return args.to_vec();
     }
+
     let program = Arguments::command();
-    let options: Vec<_> = program.get_subcommands().chain([&program]).flat_map(Command::get_arguments).collect();
-    let takes_next = |word: &OsString| {
-        let word = word.to_string_lossy();
-        let is_named = |option: &&&Arg| match word.strip_prefix("--") {
-            Some(name) => option.get_long() == Some(name),
-            None => option.get_short().is_some_and(|short| *word == format!("-{short}")),
-        };
-        let needs_value = |option: &&Arg| option.get_num_args().is_none_or(|number| number.min_values() > 0);
-        options.iter().find(is_named).is_some_and(|option| option.get_action().takes_values() && needs_value(option))
-    };
-    let mut restored: Vec<OsString> = Vec::with_capacity(given.len());
-    for word in given {
-        let is_option = |name: &String| {
-            let name = name.split('=').next();
-            options.iter().any(|option| option.get_long() == name) && !restored.last().is_some_and(takes_next)
-        };
-        let option = dashed(word).filter(is_option).map(|name| format!("--{name}").into());
-        restored.push(option.unwrap_or_else(|| word.clone()));
+    let options: Vec<&Arg> = program.get_subcommands().chain([&program]).flat_map(Command::get_arguments).collect();
+
+    let mut restored: Vec<OsString> = Vec::with_capacity(args.len());
+    for arg in args {
+        let is_value = restored.last().is_some_and(|previous| requires_value(previous, &options));
+        match strip_typographic_dash(arg) {
+            Some(option) if !is_value && is_long_option(option, &options) => {
+                restored.push(format!("--{option}").into());
+            }
+            _ => restored.push(arg.clone()),
+        }
     }
     restored
 }
 
-/// Parses a path, which may begin with `~/`: shells replace that only at the start of a word, not in `--log=~/a`. Only
-/// shells replace variables: a configuration file, for example, has none.
-pub(super) fn path() -> impl TypedValueParser<Value = PathBuf> {
-    PathBufValueParser::new().try_map(|path| match path.to_str().and_then(after_variable) {
+fn strip_typographic_dash(arg: &OsStr) -> Option<&str> {
+    arg.to_str()?.strip_prefix(['–', '—'])
+}
+
+/// Returns whether `text`, which has the form `name` or `name=value`, refers to one of `options`.
+fn is_long_option(text: &str, options: &[&Arg]) -> bool {
+    let name = text.split('=').next();
+    options.iter().any(|option| option.get_long() == name)
+}
+
+/// Returns whether `arg` is an option that takes the next argument as its value.
+fn requires_value(arg: &OsStr, options: &[&Arg]) -> bool {
+    let arg = arg.to_string_lossy();
+    let option = options.iter().find(|option| match arg.strip_prefix("--") {
+        Some(name) => option.get_long() == Some(name),
+        None => option.get_short().is_some_and(|short| *arg == format!("-{short}")),
+    });
+
+    option.is_some_and(|option| {
+        option.get_action().takes_values() && option.get_num_args().is_none_or(|range| range.min_values() > 0)
+    })
+}
+
+/// Returns a parser for paths that expands a leading `~/`.
+///
+/// Shells expand the tilde only at the start of a word, so they miss it in `--log=~/a`. Variables such as `$HOME` are
+/// rejected with a hint, because only a shell expands them, and the path may come from the configuration file.
+pub(super) fn path_parser() -> impl TypedValueParser<Value = PathBuf> {
+    PathBufValueParser::new().try_map(|path| match path.to_str().and_then(strip_home_variable) {
         Some(rest) if !path.exists() => Err(format!("variables are not replaced here: write ~/{rest}")),
         _ => Ok(typed_path(path)),
     })
 }
 
-/// Returns what follows the variable of the home folder with which a path begins.
-pub(super) fn after_variable(path: &str) -> Option<&str> {
-    let homes = ["$HOME", "${HOME}", "%USERPROFILE%", "$env:USERPROFILE"];
-    homes.into_iter().find_map(|home| path.strip_prefix(home)?.strip_prefix(['/', '\\']))
+/// Returns the rest of `path` if it begins with a variable for the home folder.
+pub(super) fn strip_home_variable(path: &str) -> Option<&str> {
+    HOME_VARIABLES.into_iter().find_map(|variable| path.strip_prefix(variable)?.strip_prefix(['/', '\\']))
 }
 
-pub(super) fn nodes(text: &str) -> Result<usize, String> {
+pub(super) fn parse_node_count(text: &str) -> Result<usize, String> {
     match text.parse() {
-        Ok(nodes @ 1..=MAX_NODES) => Ok(nodes),
+        Ok(count @ 1..=MAX_NODES) => Ok(count),
         Ok(0) => Err("a network needs at least one node".to_owned()),
         Ok(_) => Err(format!("at most {MAX_NODES}: each needs memory, even before it starts")),
         Err(_) => Err(format!("expected a number of nodes, 1 to {MAX_NODES}")),
     }
 }
 
-pub(super) fn bucket_size(text: &str) -> Result<usize, String> {
+pub(super) fn parse_bucket_size(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(k @ 1..=MAX_K) => Ok(k),
         Ok(0) => Err("a bucket must hold at least one peer".to_owned()),
@@ -100,37 +128,54 @@ pub(super) fn bucket_size(text: &str) -> Result<usize, String> {
     }
 }
 
-pub(super) fn multiaddr(text: &str) -> Result<Multiaddr, String> {
-    name::address(text).ok_or_else(|| match (name::with_dns(text), parse_address(text)) {
-        (Some(right), _) => format!("/ip4/ and /ip6/ take an IP address, not a name: use {right}"),
-        (None, Err(error)) => address_expected(&error),
-        (None, Ok(_)) => address_expected(&unspoken(Way::NoPlace)),
-    })
-}
-
-/// Parses an address that other peers can dial.
-pub(super) fn dialable(text: &str) -> Result<Multiaddr, String> {
-    let address = without_peer(multiaddr(text)?);
-    match Way::of(&address) {
-        Way::Spoken => Ok(address),
-        way => Err(address_expected(&unspoken(way))),
+pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
+    if let Some(address) = name::address(text) {
+        return Ok(address);
+    }
+    if let Some(corrected) = name::with_dns(text) {
+        return Err(format!("/ip4/ and /ip6/ take an IP address, not a name: use {corrected}"));
+    }
+    match parse_address(text) {
+        Ok(_) => Err(unsupported_transport_error(Way::NoPlace)),
+        Err(error) => Err(multiaddr_error(&error)),
     }
 }
 
-/// Parses where to serve metrics. A port alone is one of the loopback address.
-pub(super) fn metrics_address(text: &str) -> Result<SocketAddr, String> {
+/// Parses an address that other peers can dial.
+pub(super) fn parse_dialable_address(text: &str) -> Result<Multiaddr, String> {
+    let address = without_peer(parse_multiaddr(text)?);
+    match Way::of(&address) {
+        Way::Spoken => Ok(address),
+        transport => Err(unsupported_transport_error(transport)),
+    }
+}
+
+fn unsupported_transport_error(transport: Way) -> String {
+    multiaddr_error(&Failure::NoTransport(vec![transport]))
+}
+
+fn multiaddr_error(reason: &dyn Display) -> String {
+    format!("{reason}; expected a multiaddr, e.g. /ip4/192.168.1.7/tcp/4001")
+}
+
+/// Parses the address of the metrics server. A port without a host refers to the loopback address.
+pub(super) fn parse_metrics_address(text: &str) -> Result<SocketAddr, String> {
     let port = text.strip_prefix("localhost:").or(text.strip_prefix(':')).unwrap_or(text);
-    let address = port.parse().map(|port: u16| (Ipv4Addr::LOCALHOST, port).into()).or_else(|_| text.parse());
-    address.ok().filter(|address: &SocketAddr| address.port() != 0).ok_or_else(|| {
-        "expected a port from 1 to 65535, e.g. 9464, or an address with a port, e.g. 192.168.1.7:9464".to_owned()
-    })
+    let address = match port.parse::<u16>() {
+        Ok(port) => Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port))),
+        Err(_) => text.parse(),
+    };
+
+    match address {
+        Ok(address) if address.port() != 0 => Ok(address),
+        _ => {
+            Err("expected a port from 1 to 65535, e.g. 9464, or an address with a port, e.g. 192.168.1.7:9464"
+                .to_owned())
+        }
+    }
 }
 
-fn unspoken(way: Way) -> String {
-    (Failure::NoTransport(vec![way])).to_string()
-}
-
-pub(super) fn protocol(text: &str) -> Result<String, String> {
+pub(super) fn parse_protocol(text: &str) -> Result<String, String> {
     if text.starts_with('/') {
         Ok(text.to_owned())
     } else {
@@ -138,15 +183,15 @@ pub(super) fn protocol(text: &str) -> Result<String, String> {
     }
 }
 
-/// Parses a duration that may be zero.
-pub(super) fn maybe_nothing(text: &str) -> Result<Duration, String> {
+pub(super) fn parse_duration_or_zero(text: &str) -> Result<Duration, String> {
     match text {
         "0" | "0s" | "0ms" => Ok(Duration::ZERO),
-        _ => duration(text),
+        _ => parse_duration(text),
     }
 }
 
-pub(super) fn duration(text: &str) -> Result<Duration, String> {
+/// Parses a duration that is longer than zero.
+pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     match humantime::parse_duration(text) {
         Ok(Duration::ZERO) => Err("must be longer than zero".to_owned()),
         Ok(duration) => Ok(duration),
@@ -154,39 +199,32 @@ pub(super) fn duration(text: &str) -> Result<Duration, String> {
     }
 }
 
-/// The smallest limit of a recording: each file begins with a snapshot, which has some megabytes in a large network.
-const MIN_SIZE: u64 = 10_000_000;
-
-/// Parses a number of bytes: `500MB`, `1GB`, `1.5 GiB`.
-pub(super) fn size(text: &str) -> Result<u64, String> {
+/// Parses the size limit of a recording, such as `500MB`, `1GB` or `1.5 GiB`, into bytes.
+pub(super) fn parse_size(text: &str) -> Result<u64, String> {
     let text = text.trim().to_ascii_uppercase();
-    let unit = text.find(|digit: char| !digit.is_ascii_digit() && digit != '.').unwrap_or(text.len());
-    let factor: u32 = match text[unit..].trim() {
+    let unit_start = text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len());
+    let (number, unit) = text.split_at(unit_start);
+
+    let invalid_size = || "expected a size, e.g. 500MB, 1GB".to_owned();
+    let number: f64 = number.parse().map_err(|_| invalid_size())?;
+    let bytes_per_unit: u32 = match unit.trim() {
         "M" | "MB" => 1_000_000,
         "MIB" => 1 << 20,
         "G" | "GB" => 1_000_000_000,
         "GIB" => 1 << 30,
-        _ => 0,
+        _ => return Err(invalid_size()),
     };
-    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the digits are not negative")]
-    match text[..unit].parse::<f64>() {
-        Ok(number) if factor > 0 => match (number * f64::from(factor)) as u64 {
-            bytes @ MIN_SIZE.. => Ok(bytes),
-            _ => Err("must be at least 10MB".to_owned()),
-        },
-        _ => Err("expected a size, e.g. 500MB, 1GB".to_owned()),
+
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the number has no sign")]
+    let bytes = (number * f64::from(bytes_per_unit)) as u64;
+    if bytes < MIN_RECORDING_BYTES {
+        return Err("must be at least 10MB".to_owned());
     }
+    Ok(bytes)
 }
 
-/// Accepts only English, of any region: `en`, `en-GB`, `en_GB.UTF-8`.
-pub(super) fn language(tag: &str) -> Result<(), String> {
+/// Accepts English in any regional variant, such as `en`, `en-GB` or `en_GB.UTF-8`, and no other language.
+pub(super) fn parse_language(tag: &str) -> Result<(), String> {
     let language = tag.split(['-', '_', '.', '@']).next().unwrap_or_default();
     if language.eq_ignore_ascii_case("en") { Ok(()) } else { Err("expected one of: en".to_owned()) }
-}
-
-/// The words for `--mode`.
-pub(super) const MODES: [&str; 3] = ["server", "client", "auto"];
-
-fn address_expected(reason: &dyn Display) -> String {
-    format!("{reason}; expected a multiaddr, e.g. /ip4/192.168.1.7/tcp/4001")
 }

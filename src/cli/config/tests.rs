@@ -1,4 +1,4 @@
-//! The configuration file: its template, its mistakes, and what has precedence over it.
+//! Tests for the configuration file: its template, its error messages, and the precedence of command-line options.
 
 use std::fs;
 
@@ -9,116 +9,138 @@ use crate::{
 };
 use kadscope_engine::{command::ModeChoice, node, session};
 
-/// Returns the template with the settings in force: all, or only those that show a default.
-fn template(has_examples: bool) -> String {
-    let mut is_example = false;
-    let lines = TEMPLATE.lines().map(|line| {
-        let comment = line.strip_prefix("# ");
-        is_example = match comment {
-            Some(comment) => comment.contains("e.g."),
-            None => is_example && !line.is_empty(),
-        };
-        let setting = line.strip_prefix('#').filter(|setting| !setting.starts_with(' '));
-        setting.filter(|_| has_examples || !is_example).unwrap_or("")
-    });
-    lines.collect::<Vec<_>>().join("\n")
+/// Which settings of the template to enable.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Uncomment {
+    All,
+    /// Settings that show their default value, as opposed to an example.
+    Defaults,
 }
 
-/// Starts this line with a configuration file.
-fn started(line: &str, config: &str) -> Task {
-    let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    fs::write(file.path(), config).expect("can be written");
-    let usual = UsualConfig { path: file.path().to_owned(), must_exist: true };
-    let arguments = parse(line.split(' '), Some(&usual)).unwrap_or_else(|error| panic!("{line}: {error}"));
-    arguments.task().expect("no identity file to fail")
-}
+fn uncommented_template(selection: Uncomment) -> String {
+    let mut lines = Vec::new();
+    let mut in_example = false;
 
-fn session(line: &str, config: &str) -> session::Config {
-    match started(line, config) {
-        Task::Explore(app::Config { session, .. }) => session,
-        Task::Run(run) => run.session,
-        _ => {
-            panic!("{line} starts nothing")
+    for line in TEMPLATE.lines() {
+        if let Some(comment) = line.strip_prefix("# ") {
+            in_example = comment.contains("e.g.");
+        } else if line.is_empty() {
+            in_example = false;
         }
+
+        let is_selected = selection == Uncomment::All || !in_example;
+        match line.strip_prefix('#') {
+            Some(setting) if is_selected && !setting.starts_with(' ') => lines.push(setting),
+            _ => lines.push(""),
+        }
+    }
+    lines.join("\n")
+}
+
+fn required(path: &Path) -> ConfigLocation {
+    ConfigLocation { path: path.to_owned(), must_exist: true }
+}
+
+fn optional(path: &Path) -> ConfigLocation {
+    ConfigLocation { path: path.to_owned(), must_exist: false }
+}
+
+/// Parses a command line together with a configuration file that contains `config`.
+fn parse_line(line: &str, config: &str) -> Result<Arguments, clap::Error> {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    fs::write(file.path(), config).expect("write the file");
+    parse(line.split(' '), Some(&required(file.path())))
+}
+
+fn task(line: &str, config: &str) -> Task {
+    let arguments = parse_line(line, config).unwrap_or_else(|error| panic!("{line}: {error}"));
+    arguments.task().unwrap_or_else(|error| panic!("{line}: {error}"))
+}
+
+fn session_config(line: &str, config: &str) -> session::Config {
+    match task(line, config) {
+        Task::Explore(explore) => explore.session,
+        Task::Run(run) => run.session,
+        _ => panic!("{line} does not start a session"),
     }
 }
 
-fn node(line: &str, config: &str) -> node::Config {
-    match session(line, config) {
+fn node_config(line: &str, config: &str) -> node::Config {
+    match session_config(line, config) {
         session::Config::Node(node) => node,
         session::Config::Demo(demo) => demo.node,
     }
 }
 
-fn refusal(config: &str) -> String {
-    let (line, why) = ConfigFile::parse(config, Path::new("")).expect_err(config);
-    format!("{line}: {why}")
+fn parse_error(config: &str) -> String {
+    let ConfigError { line_number, message } = ConfigFile::parse(config, Path::new("")).expect_err(config);
+    format!("{line_number}: {message}")
 }
 
 #[test]
 fn template_has_every_setting_with_its_default() {
-    ConfigFile::parse(&template(true), Path::new("")).unwrap_or_else(|error| panic!("{error:?} in {}", template(true)));
-    let defaults = template(false);
+    let all = uncommented_template(Uncomment::All);
+    ConfigFile::parse(&all, Path::new("")).unwrap_or_else(|error| panic!("{error} in {all}"));
+
+    let defaults = uncommented_template(Uncomment::Defaults);
     for line in ["kadscope", "kadscope demo", "kadscope inspect /ip4/127.0.0.1/tcp/1"] {
-        let shown = |config: &str| {
-            let node = node::Config {
-                identity: libp2p::identity::Keypair::ed25519_from_bytes([1; 32]).expect("a key"),
-                ..node(line, config)
-            };
-            format!("{node:?}")
+        let debug_text = |config: &str| {
+            let identity = libp2p::identity::Keypair::ed25519_from_bytes([1; 32]).expect("a valid key");
+            format!("{:?}", node::Config { identity, ..node_config(line, config) })
         };
-        assert_eq!(shown(&defaults), shown(""), "{line}");
+        assert_eq!(debug_text(&defaults), debug_text(""), "{line}");
     }
-    let (node, demo) = TEMPLATE.split_once("#[demo]").expect("a section for each");
-    let is_in = |text: &str, name: &str| text.contains(&format!("\n#{name} = "));
-    for option in options_of("node").iter().chain(&options_of("demo")).filter_map(Arg::get_long) {
-        assert!(is_in(node, option) || is_in(demo, option), "{option} is missing");
+
+    let options = [SectionName::Node.options(), SectionName::Demo.options()].concat();
+    assert!(TEMPLATE.contains("#[demo]"), "the [demo] section is missing");
+    for name in options.iter().filter_map(Arg::get_long) {
+        assert!(TEMPLATE.contains(&format!("\n#{name} = ")), "{name} is missing");
     }
 }
 
 #[test]
-fn typed_options_have_precedence() {
+fn command_line_overrides_file() {
     let config = "[node]\nk = 7\nno-mdns = true\npeer = ['/ip4/10.0.0.1/tcp/1', '/ip4/10.0.0.2/tcp/1']\n[demo]\nk = 5\nnodes = 30";
-    let given = |line: &str| {
-        let node = node(line, config);
+    let settings = |line: &str| {
+        let node = node_config(line, config);
         (node.k, node.mdns, node.peers.len())
     };
-    assert_eq!(given("kadscope"), (7, false, 2));
-    assert_eq!(given("kadscope run -c help"), (7, false, 2));
-    assert_eq!(given("kadscope --k 9 --no-mdns=false --peer /ip4/10.0.0.3/tcp/1"), (9, true, 1));
-    assert_eq!(given("kadscope run --demo 10 -c help").0, 20, "`run --demo` does not use the configured k");
-    let nodes = |line: &str| match session(line, config) {
+    assert_eq!(settings("kadscope"), (7, false, 2));
+    assert_eq!(settings("kadscope run -c help"), (7, false, 2));
+    assert_eq!(settings("kadscope --k 9 --no-mdns=false --peer /ip4/10.0.0.3/tcp/1"), (9, true, 1));
+    assert_eq!(settings("kadscope run --demo 10 -c help").0, 20, "`run --demo` does not use the configured k");
+
+    let nodes = |line: &str| match session_config(line, config) {
         session::Config::Demo(demo) => (demo.nodes, demo.node.k),
         session::Config::Node(_) => panic!("no demo network"),
     };
-    assert_eq!((nodes("kadscope demo"), nodes("kadscope demo 40 --k=6")), ((30, 5), (40, 6)));
+    assert_eq!(nodes("kadscope demo"), (30, 5));
+    assert_eq!(nodes("kadscope demo 40 --k=6"), (40, 6));
 }
 
 #[test]
-fn file_does_not_disturb_what_is_typed() {
+fn file_is_merged_with_command_line() {
     let config = "theme = 'light'\n[node]\nk = 7\nalpha = 5\n[demo]\nnodes = 30\nplain = true";
-    assert_eq!(node("kadscope --k 3", config).alpha, 3);
-    assert_eq!(node("kadscope run -- x.txt", config).k, 7);
-    assert!(matches!(started("kadscope demo --network", config), Task::Print(_)));
-    let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    fs::write(file.path(), config).expect("can be written");
-    let usual = UsualConfig { path: file.path().to_owned(), must_exist: true };
-    let refused = parse("kadscope demo 400".split(' '), Some(&usual)).expect_err("too many plain nodes").to_string();
-    assert!(
-        refused.contains("--plain: at most 300 nodes") && refused.contains("together with the options in"),
-        "{refused}"
-    );
+    assert_eq!(node_config("kadscope --k 3", config).alpha, 3);
+    assert_eq!(node_config("kadscope run -- x.txt", config).k, 7);
+    assert!(matches!(task("kadscope demo --network", config), Task::Print(_)));
+
+    let message = parse_line("kadscope demo 400", config).expect_err("too many plain nodes").to_string();
+    assert!(message.contains("--plain: at most 300 nodes"), "{message}");
+    assert!(message.contains("together with the options in"), "{message}");
+
     for (line, theme) in [("kadscope --theme dark", "dark"), ("kadscope", "light")] {
-        let Task::Explore(app::Config { settings, .. }) = started(line, config) else { panic!("no explorer") };
+        let Task::Explore(app::Config { settings, .. }) = task(line, config) else { panic!("no explorer") };
         assert_eq!(settings.theme, settings.themes.get(theme), "{line}");
     }
-    let missing = UsualConfig { path: "/nonexistent.toml".into(), must_exist: true };
-    assert!(parse(["kadscope"], Some(&missing)).is_err(), "KADSCOPE_CONFIG names it");
+
+    let missing = required(Path::new("/nonexistent.toml"));
+    assert!(parse(["kadscope"], Some(&missing)).is_err(), "a file that the user has chosen must exist");
 }
 
 #[test]
-fn characters_that_only_look_right_are_named() {
-    for (config, said) in [
+fn lookalike_characters_are_explained() {
+    for (config, expected) in [
         (
             "theme =\u{a0}'dark'",
             "1: `theme =\u{a0}'dark'`: there is a no-break space (U+00A0): replace it with a normal one",
@@ -128,62 +150,66 @@ fn characters_that_only_look_right_are_named() {
         ("tehme = 'x' # it’s", "1: `tehme = 'x' # it’s`: unknown field"),
         ("[node]\nmdns = false", "2: `mdns = false`: mdns is on, unless you set no-mdns = true"),
     ] {
-        assert!(refusal(config).starts_with(said), "{}", refusal(config));
+        let message = parse_error(config);
+        assert!(message.starts_with(expected), "{message}");
     }
 }
 
 #[test]
-fn latin_1_is_told_how_to_save() {
+fn latin_1_file_is_rejected_with_a_hint() {
     let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    fs::write(file.path(), b"# caf\xe9\n[node]\nk = 4\n").expect("can be written");
-    let why = ConfigFile::open(file.path(), true).expect_err("not UTF-8");
-    assert!(why.ends_with(": not UTF-8 text; save the file as UTF-8"), "{why}");
+    fs::write(file.path(), b"# caf\xe9\n[node]\nk = 4\n").expect("write the file");
+    let message = ConfigFile::load(&required(file.path())).expect_err("not UTF-8");
+    assert!(message.ends_with(": not UTF-8 text; save the file as UTF-8"), "{message}");
 }
 
 #[test]
 fn paths_are_relative_to_the_file() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = tempfile::tempdir().expect("create a temporary folder");
     let path = folder.path().join("config.toml");
-    fs::write(folder.path().join("peers.txt"), "/ip4/10.0.0.1/tcp/1\n").expect("can be written");
-    fs::write(&path, "[node]\nidentity = 'node.key'\npeer = '@peers.txt'\nlog = 'Cargo.toml'").expect("can be written");
-    let usual = UsualConfig { path, must_exist: true };
-    let arguments = parse(["kadscope"], Some(&usual)).expect("its files are found");
-    assert_eq!(arguments.log(), Some(&"Cargo.toml".into()), "it exists where the program starts");
+    fs::write(folder.path().join("peers.txt"), "/ip4/10.0.0.1/tcp/1\n").expect("write the file");
+    fs::write(&path, "[node]\nidentity = 'node.key'\npeer = '@peers.txt'\nlog = 'Cargo.toml'").expect("write the file");
+
+    let arguments = parse(["kadscope"], Some(&required(&path))).expect("its files are found");
+    assert_eq!(arguments.log_path(), Some(Path::new("Cargo.toml")), "the file exists in the current folder");
+
     let Task::Explore(app::Config { session: session::Config::Node(node), .. }) = arguments.task().expect("a key")
     else {
         panic!("no node")
     };
-    assert!(folder.path().join("node.key").exists() && node.peers.len() == 1);
+    assert!(folder.path().join("node.key").exists(), "the key is created next to the file");
+    assert_eq!(node.peers.len(), 1);
 }
 
 #[test]
 fn named_network_is_joined_as_a_whole() {
     let config = "[node]\nnetwork = 'mine'\nalpha = 2\n[networks.mine]\nprotocol = '/my/kad'\nbootstrap = ['/ip4/10.0.0.1/tcp/1']\nmode = 'client'";
-    let mine = node("kadscope", config);
+    let mine = node_config("kadscope", config);
     assert_eq!((mine.protocol.as_str(), mine.mode, mine.peers.len()), ("/my/kad", ModeChoice::Client, 1));
-    let other = node("kadscope --network ipfs-lan", &format!("{config}\n").replace("alpha", "protocol = '/x'\nalpha"));
+    let other =
+        node_config("kadscope --network ipfs-lan", &format!("{config}\n").replace("alpha", "protocol = '/x'\nalpha"));
     assert_eq!((other.protocol.as_str(), other.alpha, other.peers.len()), ("/ipfs/lan/kad/1.0.0", 2, 0));
-    let Task::Print(list) = started("kadscope --network", config) else { panic!("only a list") };
+    let Task::Print(list) = task("kadscope --network", config) else { panic!("only a list") };
     assert!(list.contains("\nmine         from the configuration file: /my/kad. Joins in client mode"), "{list}");
 }
 
 #[test]
-fn own_network_replaces_built_in_one_of_same_name() {
+fn user_network_replaces_built_in_network() {
     let config = "[networks.celestia]\nprotocol = '/my/kad'\nbootstrap = ['/ip4/10.0.0.1/tcp/1']";
-    let own = node("kadscope --network celestia", config);
-    assert_eq!((own.protocol.as_str(), own.mode, own.peers.len()), ("/my/kad", ModeChoice::Server, 1));
-    let Task::Print(list) = started("kadscope --network", config) else { panic!("only a list") };
+    let network = node_config("kadscope --network celestia", config);
+    assert_eq!((network.protocol.as_str(), network.mode, network.peers.len()), ("/my/kad", ModeChoice::Server, 1));
+    let Task::Print(list) = task("kadscope --network", config) else { panic!("only a list") };
     assert_eq!(list.matches("celestia ").count(), 1, "{list}");
 }
 
 #[test]
 fn inspected_network_may_be_set_in_file() {
     let config = "[inspect]\nnetwork = 'polkadot'";
-    assert_eq!(node("kadscope inspect", config).peers.len(), 3);
+    assert_eq!(node_config("kadscope inspect", config).peers.len(), 3);
 }
 
 #[test]
-fn mistakes_name_line_field_and_remedy() {
+fn errors_name_line_setting_and_fix() {
     for (config, expected) in [
         ("theme = 'dark'\n\nmouse = 1", "3: `mouse = 1`: invalid type: integer `1`, expected a boolean"),
         ("them = 'dark'", "1: `them = 'dark'`: unknown field `them`, expected one of `theme`, `mouse`,"),
@@ -218,43 +244,48 @@ fn mistakes_name_line_field_and_remedy() {
         ("[demo]\ntheme = 'dark'", "2: `theme = 'dark'`: this setting belongs above all sections"),
         ("k = 4", "1: `k = 4`: unknown field `k`"),
     ] {
-        let said = refusal(config);
-        assert!(said.contains(expected), "{config}: {said}");
+        let message = parse_error(config);
+        assert!(message.contains(expected), "{config}: {message}");
     }
 }
 
 #[test]
 fn file_is_read_with_any_encoding_but_must_exist_if_named() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = tempfile::tempdir().expect("create a temporary folder");
     let path = folder.path().join("config.toml");
-    assert!(ConfigFile::open(&path, false).is_ok());
+    assert!(ConfigFile::load(&optional(&path)).is_ok());
     let missing = format!("config.toml: {}", in_words(&std::io::Error::from_raw_os_error(2)));
-    assert!(ConfigFile::open(&path, true).expect_err("missing").contains(&missing));
+    let message = ConfigFile::load(&required(&path)).expect_err("the file is missing");
+    assert!(message.contains(&missing), "{message}");
+
     let utf16: Vec<u8> = "\u{feff}theme = 'dark'\r\nmouse = false".encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [utf16, b"\xef\xbb\xbftheme = 'dark'\r\nmouse = false\r\n".to_vec()] {
-        fs::write(&path, bytes).expect("can be written");
-        let config = ConfigFile::open(&path, true).expect("is read");
-        assert!(config.leaves_mouse() && config.theme == config.themes.get("dark"));
+        fs::write(&path, bytes).expect("write the file");
+        let config = ConfigFile::load(&required(&path)).expect("is read");
+        assert!(config.is_mouse_disabled());
+        assert_eq!(config.theme, config.themes.get("dark"));
     }
-    fs::write(&path, vec![b'#'; 2 << 20]).expect("can be written");
-    assert!(ConfigFile::open(&path, true).is_err(), "too long");
+    fs::write(&path, vec![b'#'; 2 << 20]).expect("write the file");
+    assert!(ConfigFile::load(&required(&path)).is_err(), "too long");
 }
 
 #[test]
-fn variable_in_path_names_short_form() {
+fn home_variable_in_path_suggests_tilde() {
     for path in ["$HOME/node.key", "${HOME}/node.key", "%USERPROFILE%/node.key"] {
-        let (line, why) =
+        let ConfigError { line_number, message } =
             ConfigFile::parse(&format!("[node]\nidentity = \"{path}\""), Path::new("/etc")).expect_err(path);
-        assert_eq!(line, 2);
-        assert!(why.ends_with("variables are not replaced here: write ~/node.key"), "{why}");
+        assert_eq!(line_number, 2);
+        assert!(message.ends_with("variables are not replaced here: write ~/node.key"), "{message}");
     }
 }
 
 #[test]
-fn empty_file_is_noted_only_if_it_was_named() {
+fn empty_file_is_reported_only_if_required() {
     let file = tempfile::NamedTempFile::new().expect("a file");
-    let empty = |is_named| ConfigFile::open(file.path(), is_named).expect("has no mistake").empty;
-    assert_eq!((empty(true).as_deref(), empty(false)), (Some(file.path()), None));
-    std::fs::write(file.path(), "# all defaults\n").expect("can be written");
-    assert_eq!(empty(true), None);
+    let empty_file = |location| ConfigFile::load(&location).expect("the file is valid").empty_file;
+    assert_eq!(empty_file(required(file.path())).as_deref(), Some(file.path()));
+    assert_eq!(empty_file(optional(file.path())), None);
+
+    fs::write(file.path(), "# all defaults\n").expect("write the file");
+    assert_eq!(empty_file(required(file.path())), None);
 }
