@@ -1,15 +1,17 @@
-//! `kadscope compare`: runs the same commands in many demo networks. Each run is a `kadscope run --json` of its own, so it
-//! can be repeated alone, and gives all of its memory back.
+//! `kadscope compare`: runs the same commands in many demo networks, and summarizes the results.
+//!
+//! Each run is a separate `kadscope run --json` process, so it can be reproduced on its own and releases all of its
+//! memory when it ends.
 
 mod table;
 
-use std::{env, pin::pin, process::Stdio, time::Duration};
+use std::{env, io, pin::pin, process::Stdio, time::Duration};
 
 use futures::{StreamExt as _, stream};
 use serde::{Deserialize, Serialize};
 use tokio::{
     io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader},
-    process::Command,
+    process::{ChildStdout, Command},
     select,
     time::sleep,
 };
@@ -24,21 +26,23 @@ use kadscope_engine::{
 };
 use kadscope_tap::field::millis;
 
-/// Columns of the progress bar.
-const BAR: usize = 20;
+/// The width of the progress bar in terminal columns.
+const PROGRESS_BAR_WIDTH: usize = 20;
 
 pub struct Config {
     pub conditions: Vec<Condition>,
+    /// The commands that each run executes.
     pub commands: Vec<String>,
-    /// Further options of each run.
-    pub options: Vec<String>,
-    /// Runs per condition, and how many at a time.
+    /// Additional arguments for each `kadscope run`.
+    pub extra_args: Vec<String>,
+    /// The number of runs per condition.
     pub runs: u16,
+    /// The number of runs that execute at the same time.
     pub jobs: usize,
     pub format: Format,
 }
 
-/// The network of one row.
+/// The network parameters for one row of the table.
 #[derive(Clone, Copy, Serialize)]
 pub struct Condition {
     pub nodes: usize,
@@ -48,16 +52,27 @@ pub struct Condition {
     pub latency: Duration,
 }
 
+impl Condition {
+    /// Returns the arguments of `kadscope run` that create this network from `seed`.
+    fn to_args(self, seed: u16) -> Vec<String> {
+        let Self { nodes, k, alpha, latency } = self;
+        let latency = humantime::format_duration(latency).to_string().replace(' ', "");
+        let args = format!("--demo {nodes} --k {k} --alpha {alpha} --latency {latency} --seed {seed}");
+        args.split(' ').map(str::to_owned).collect()
+    }
+}
+
+/// The output format.
 #[derive(Clone, Copy)]
 pub enum Format {
-    Table { is_ascii: bool },
+    Table { ascii: bool },
     Csv,
     Json,
 }
 
-/// The last query of a run, with the fields of its line.
+/// The statistics of the last query in a run. The serialized names match the `query_finished` event.
 #[derive(Clone, Copy, Serialize, Deserialize)]
-struct Measured {
+struct Measurement {
     #[serde(skip_deserializing)]
     seed: u16,
     #[serde(skip_serializing)]
@@ -67,125 +82,215 @@ struct Measured {
     asked: u32,
     failed: u32,
     rounds: u16,
-    ms: f64,
-    /// When it ended, in seconds.
-    #[serde(skip_serializing)]
-    t: f64,
-    /// The rounds that further queries have added.
+    #[serde(rename = "ms")]
+    duration_ms: f64,
+    /// The time at which the query finished, in seconds since the start of the run.
+    #[serde(rename = "t", skip_serializing)]
+    finished_at: f64,
+    /// The part of `rounds` that follow-up queries have added.
     #[serde(skip)]
-    further: u16,
+    follow_up_rounds: u16,
 }
 
-impl Measured {
-    /// Adds a further query of the same command, as of `put --region`. Their lookups run side by side.
-    fn followed_by(self, more: Self) -> Self {
-        let (asked, failed) = (self.asked + more.asked, self.failed + more.failed);
-        let further = self.further.max(more.rounds);
-        let (rounds, ms) = (self.rounds - self.further + further, self.ms + (more.t - self.t) * 1_000.0);
-        Self { asked, failed, rounds, ms, t: more.t, further, ..self }
+impl Measurement {
+    /// Adds a follow-up query of the same command, such as those of `put --region`.
+    ///
+    /// Follow-up queries run in parallel, so only the longest one adds to the rounds.
+    fn add_follow_up(&mut self, follow_up: &Self) {
+        self.asked += follow_up.asked;
+        self.failed += follow_up.failed;
+
+        let first_query_rounds = self.rounds - self.follow_up_rounds;
+        self.follow_up_rounds = self.follow_up_rounds.max(follow_up.rounds);
+        self.rounds = first_query_rounds + self.follow_up_rounds;
+
+        self.duration_ms += (follow_up.finished_at - self.finished_at) * 1_000.0;
+        self.finished_at = follow_up.finished_at;
     }
 }
 
-/// The lines of a run that matter here.
+/// The events in the output of a run that affect its measurement.
 #[derive(Deserialize)]
 #[serde(tag = "event", rename_all = "snake_case")]
-enum Line {
-    QueryStarted { query: u64, n: u64 },
-    QueryFinished(Measured),
-    CommandFinished { n: u64, ok: bool, verdict: String },
+enum RunEvent {
+    QueryStarted {
+        query: u64,
+        #[serde(rename = "n")]
+        command_id: u64,
+    },
+    QueryFinished(Measurement),
+    CommandFinished {
+        #[serde(rename = "n")]
+        command_id: u64,
+        ok: bool,
+        verdict: String,
+    },
 }
 
-/// Makes all runs, or those until a signal arrives, and prints their table.
-///
-/// # Errors
-/// Returns an error if a run is refused, or the table cannot be printed.
-pub async fn run(config: Config) -> Result<End, Error> {
-    let (mut stopped, mut waiting, config) = (pin!(session::stopped()?), Waiting::new(), &config);
-    let mut rows = vec![Vec::new(); config.conditions.len()];
-    let (all, mut done, mut troubles) = (rows.len() * usize::from(config.runs), 0, Vec::new());
-    // Seed by seed, so that all rows have about as many runs at any time.
-    let plan = (1..=config.runs).flat_map(|seed| (0..config.conditions.len()).map(move |row| (row, seed)));
-    let mut runs = stream::iter(plan)
-        .map(async |(row, seed)| (row, seed, measure(config, row, seed).await))
-        .buffer_unordered(config.jobs);
-    let end = loop {
-        waiting.show(&format!("[{:<BAR$}] {done} of {all} runs", "#".repeat(BAR * done / all)));
-        let (row, seed, measured) = select! {
-            biased;
-            signal = &mut stopped => break End::Signal(signal),
-            () = sleep(SILENCE) => continue,
-            run = runs.next() => match run {
-                Some(run) => run,
-                None => break if troubles.is_empty() { End::Done } else { End::NotOk },
-            },
-        };
-        done += 1;
-        match measured? {
-            Ok(measured) => rows[row].push(Measured { seed, ..measured }),
-            Err(why) => troubles.push(format!("{}: {why}", options(config.conditions[row], seed).join(" "))),
-        }
-    };
-    drop((runs, waiting));
-    if let Some(first) = troubles.first() {
-        say(&format!("{} left out, such as {}", times(troubles.len(), "run"), visible(first)));
-    }
-    lifecycle::print(&table::of(&config.conditions, rows, config.format)).map(|()| end)
+/// Follows the events of a run and measures its last query.
+#[derive(Default)]
+struct QueryTracker {
+    /// The ID of the query that was started last.
+    query_id: Option<u64>,
+    /// The ID of the command that started that query.
+    command_id: Option<u64>,
+    measurement: Option<Measurement>,
+    /// Whether the query has finished but its command has not, so that further queries count as follow-ups.
+    expects_follow_ups: bool,
+    /// The message of the first command that failed, other than that of the measured query.
+    first_failure: Option<String>,
 }
 
-fn options(Condition { nodes, k, alpha, latency }: Condition, seed: u16) -> Vec<String> {
-    let latency = humantime::format_duration(latency).to_string().replace(' ', "");
-    format!("--demo {nodes} --k {k} --alpha {alpha} --latency {latency} --seed {seed}")
-        .split(' ')
-        .map(str::to_owned)
-        .collect()
-}
-
-/// Makes one run. Returns its last query, or why the run does not count: a query may fail, but no other command.
-async fn measure(config: &Config, row: usize, seed: u16) -> Result<Result<Measured, String>, Error> {
-    let mut run = Command::new(env::current_exe()?);
-    run.args(["run", "--json"])
-        .args(options(config.conditions[row], seed))
-        .args(&config.options)
-        .env("KADSCOPE_CONFIG", "");
-    run.args(
-        config.commands.iter().map(|line| format!("--command={}", line.replace("{word}", &format!("word{seed}")))),
-    );
-    let mut child =
-        run.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
-    let (lines, mut errors) = child.stdout.take().zip(child.stderr.take()).expect("both are pipes");
-    let (mut lines, mut said) = (BufReader::new(lines).lines(), String::new());
-    let (mut last, mut refusal, mut measured) = (None, None, None::<Measured>);
-    let mut is_open = false;
-    let read = async {
+impl QueryTracker {
+    /// Reads the output of a run to its end.
+    async fn read(stdout: ChildStdout) -> io::Result<Self> {
+        let mut tracker = Self::default();
+        let mut lines = BufReader::new(stdout).lines();
         while let Some(line) = lines.next_line().await? {
-            match serde_json::from_str(&line) {
-                Ok(Line::QueryStarted { query, n }) if refusal.is_none() => (last, measured) = (Some((query, n)), None),
-                Ok(Line::QueryFinished(query)) if last.is_some_and(|last| last.0 == query.query) => {
-                    (measured, is_open) = (Some(query), true);
-                }
-                Ok(Line::QueryFinished(more)) if is_open && more.kind != Kind::Bootstrap => {
-                    measured = measured.map(|query| query.followed_by(more));
-                }
-                Ok(Line::CommandFinished { n, ok, .. }) if last.is_some_and(|last| last.1 == n) => {
-                    measured = measured.map(|query| Measured { ok, ..query }); // peers may have been asked since
-                    is_open = false;
-                }
-                Ok(Line::CommandFinished { ok: false, verdict, .. }) => _ = refusal.get_or_insert(verdict),
-                _ => {}
+            if let Ok(event) = serde_json::from_str(&line) {
+                tracker.on_event(event);
             }
         }
-        Ok(())
-    };
-    tokio::try_join!(read, errors.read_to_string(&mut said))?;
-    let said = said.lines().next().and_then(|line| line.split_once(':')).unwrap_or_default().1.trim(); // without who says it
-    let status = child.wait().await?;
-    match (status.code(), refusal, last) {
-        (Some(2), ..) => Err(Error::Compare(said.to_owned())),
-        (Some(0), _, None) => {
-            Err(Error::Compare("nothing to measure: add a query, such as -c \"closest {word}\"".to_owned()))
-        }
-        (_, Some(refusal), _) => Ok(Err(refusal)),
-        (Some(0 | 1), ..) => Ok(measured.ok_or_else(|| "its query did not end in time: raise --timeout".to_owned())),
-        _ => Ok(Err(format!("{status}. {said}"))),
+        Ok(tracker)
     }
+
+    fn on_event(&mut self, event: RunEvent) {
+        match event {
+            RunEvent::QueryStarted { query, command_id } if self.first_failure.is_none() => {
+                self.query_id = Some(query);
+                self.command_id = Some(command_id);
+                self.measurement = None;
+            }
+            RunEvent::QueryFinished(measurement) if self.query_id == Some(measurement.query) => {
+                self.measurement = Some(measurement);
+                self.expects_follow_ups = true;
+            }
+            RunEvent::QueryFinished(follow_up) if self.expects_follow_ups && follow_up.kind != Kind::Bootstrap => {
+                if let Some(measurement) = &mut self.measurement {
+                    measurement.add_follow_up(&follow_up);
+                }
+            }
+            RunEvent::CommandFinished { command_id, ok, .. } if self.command_id == Some(command_id) => {
+                // The command decides about success, because it may have sent more requests after its query.
+                if let Some(measurement) = &mut self.measurement {
+                    measurement.ok = ok;
+                }
+                self.expects_follow_ups = false;
+            }
+            RunEvent::CommandFinished { ok: false, verdict, .. } => {
+                self.first_failure.get_or_insert(verdict);
+            }
+            _ => {}
+        }
+    }
+}
+
+enum RunOutcome {
+    Measured(Measurement),
+    /// The run does not count, for this reason. A query may fail in a valid run, but no other command may.
+    Discarded(String),
+}
+
+/// Executes all runs and prints their summary. If a signal arrives, the summary covers the runs so far.
+///
+/// # Errors
+/// Returns an error if a run rejects its arguments, or if the summary cannot be printed.
+pub async fn run(config: Config) -> Result<End, Error> {
+    let config = &config;
+    let mut stop_signal = pin!(session::stopped()?);
+    let mut progress = Waiting::new();
+
+    // Going seed by seed keeps the number of runs about equal in all rows, in case the user interrupts.
+    let schedule = (1..=config.runs).flat_map(|seed| (0..config.conditions.len()).map(move |row| (row, seed)));
+    let mut runs = stream::iter(schedule)
+        .map(async |(row, seed)| (row, seed, run_once(config, config.conditions[row], seed).await))
+        .buffer_unordered(config.jobs);
+
+    let total = config.conditions.len() * usize::from(config.runs);
+    let mut completed = 0;
+    let mut rows = vec![Vec::new(); config.conditions.len()];
+    let mut discarded = Vec::new();
+
+    let end = loop {
+        progress.show(&format_progress(completed, total));
+        let next_run = select! {
+            biased;
+            signal = &mut stop_signal => break End::Signal(signal),
+            () = sleep(SILENCE) => continue,
+            next_run = runs.next() => next_run,
+        };
+        let Some((row, seed, outcome)) = next_run else {
+            break if discarded.is_empty() { End::Done } else { End::CommandFailed };
+        };
+
+        completed += 1;
+        match outcome? {
+            RunOutcome::Measured(measurement) => rows[row].push(Measurement { seed, ..measurement }),
+            RunOutcome::Discarded(reason) => {
+                let args = config.conditions[row].to_args(seed).join(" ");
+                discarded.push(format!("{args}: {reason}"));
+            }
+        }
+    };
+
+    // Kill the remaining runs and erase the progress bar before printing.
+    drop(runs);
+    drop(progress);
+
+    if let Some(example) = discarded.first() {
+        say(&format!("{} left out, such as {}", times(discarded.len(), "run"), visible(example)));
+    }
+    lifecycle::print(&table::render(&config.conditions, rows, config.format))?;
+    Ok(end)
+}
+
+fn format_progress(completed: usize, total: usize) -> String {
+    let bar = "#".repeat(PROGRESS_BAR_WIDTH * completed / total);
+    format!("[{bar:<PROGRESS_BAR_WIDTH$}] {completed} of {total} runs")
+}
+
+/// Executes one run in a child process, and measures its last query.
+async fn run_once(config: &Config, condition: Condition, seed: u16) -> Result<RunOutcome, Error> {
+    let word = format!("word{seed}");
+    let commands = config.commands.iter().map(|line| format!("--command={}", line.replace("{word}", &word)));
+    let mut child = Command::new(env::current_exe()?)
+        .args(["run", "--json"])
+        .args(condition.to_args(seed))
+        .args(&config.extra_args)
+        .args(commands)
+        .env("KADSCOPE_CONFIG", "")
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true)
+        .spawn()?;
+    let stdout = child.stdout.take().expect("stdout is piped");
+    let mut stderr = child.stderr.take().expect("stderr is piped");
+
+    let mut error_output = String::new();
+    let (tracker, _) = tokio::try_join!(QueryTracker::read(stdout), stderr.read_to_string(&mut error_output))?;
+    let status = child.wait().await?;
+    let error_message = first_error_message(&error_output);
+
+    if status.code() == Some(2) {
+        return Err(Error::Compare(error_message.to_owned()));
+    }
+    if status.code() == Some(0) && tracker.query_id.is_none() {
+        return Err(Error::Compare("nothing to measure: add a query, such as -c \"closest {word}\"".to_owned()));
+    }
+    if let Some(failure) = tracker.first_failure {
+        return Ok(RunOutcome::Discarded(failure));
+    }
+
+    Ok(match (status.code(), tracker.measurement) {
+        (Some(0 | 1), Some(measurement)) => RunOutcome::Measured(measurement),
+        (Some(0 | 1), None) => RunOutcome::Discarded("its query did not end in time: raise --timeout".to_owned()),
+        _ => RunOutcome::Discarded(format!("{status}. {error_message}")),
+    })
+}
+
+/// Returns the first line of a run's error output, without its `kadscope:` or `error:` prefix.
+fn first_error_message(output: &str) -> &str {
+    let first_line = output.lines().next().unwrap_or_default();
+    first_line.split_once(':').map_or("", |(_prefix, message)| message.trim())
 }

@@ -1,117 +1,238 @@
-//! The runs of `compare` in sum: as a table with a chart, as CSV, or as JSON.
+//! Summarizes the runs of `compare` as a table with a bar chart, as CSV, or as JSON Lines.
 
 use std::{
     io::{self, IsTerminal as _},
+    iter,
     time::Duration,
 };
 
 use serde::Serialize;
 
-use super::{Condition, Format, Measured};
+use super::{Condition, Format, Measurement};
 use kadscope_engine::dht::{Kind, approximately, duration};
 
-/// The columns of CSV, which are fields of JSON.
-const FIELDS: &str = "nodes,k,alpha,latency_ms,runs,ok,rate_low,rate_high,requests,failed,steps,median_ms,p90_ms";
-/// Columns of the longest bar.
-const BAR: u8 = 20;
+/// The columns of the CSV output. Each is also a field of the JSON output.
+const CSV_COLUMNS: [&str; 13] = [
+    "nodes",
+    "k",
+    "alpha",
+    "latency_ms",
+    "runs",
+    "ok",
+    "rate_low",
+    "rate_high",
+    "requests",
+    "failed",
+    "steps",
+    "median_ms",
+    "p90_ms",
+];
 
+/// The width of a full bar in terminal columns.
+const BAR_WIDTH: u8 = 20;
+
+/// The z-score for a 95% confidence interval.
+const Z_95: f64 = 1.96;
+
+/// The statistics of all runs with the same condition.
 #[derive(Serialize)]
 struct Row {
     #[serde(flatten)]
     condition: Condition,
     runs: usize,
+    /// The number of runs whose query succeeded.
     ok: usize,
+    /// The lower bound of the 95% confidence interval for the success rate.
     rate_low: f64,
+    /// The upper bound of that interval.
     rate_high: f64,
-    /// Means.
-    requests: f64,
-    failed: f64,
-    steps: f64,
+    #[serde(rename = "requests")]
+    mean_requests: f64,
+    #[serde(rename = "failed")]
+    mean_failed: f64,
+    #[serde(rename = "steps")]
+    mean_steps: f64,
     median_ms: f64,
     p90_ms: f64,
-    each: Vec<Measured>,
+    /// The individual runs, ordered by seed.
+    #[serde(rename = "each")]
+    measurements: Vec<Measurement>,
 }
 
 impl Row {
-    fn of(condition: Condition, mut each: Vec<Measured>) -> Self {
-        let (runs, ok) = (each.len(), each.iter().filter(|run| run.ok).count());
-        each.sort_by(|one, other| one.ms.total_cmp(&other.ms));
-        let [median_ms, p90_ms] = [50, 90].map(|percent| each[(runs * percent).div_ceil(100) - 1].ms);
-        each.sort_by_key(|run| run.seed);
-        let mean =
-            |of: fn(&Measured) -> u32| rounded(each.iter().map(of).map(f64::from).sum::<f64>() / approximately(runs));
-        let (requests, failed, steps) = (mean(|run| run.asked), mean(|run| run.failed), mean(|run| run.rounds.into()));
-        let [rate_low, rate_high] = range(ok, runs);
-        Self { condition, runs, ok, rate_low, rate_high, requests, failed, steps, median_ms, p90_ms, each }
+    /// Summarizes `measurements`, which must not be empty.
+    fn new(condition: Condition, mut measurements: Vec<Measurement>) -> Self {
+        measurements.sort_by_key(|run| run.seed);
+
+        let runs = measurements.len();
+        let ok = measurements.iter().filter(|run| run.ok).count();
+        let (rate_low, rate_high) = wilson_interval(ok, runs);
+
+        let mut durations: Vec<f64> = measurements.iter().map(|run| run.duration_ms).collect();
+        durations.sort_by(f64::total_cmp);
+
+        Self {
+            condition,
+            runs,
+            ok,
+            rate_low,
+            rate_high,
+            mean_requests: mean(&measurements, |run| run.asked),
+            mean_failed: mean(&measurements, |run| run.failed),
+            mean_steps: mean(&measurements, |run| run.rounds.into()),
+            median_ms: percentile(&durations, 50),
+            p90_ms: percentile(&durations, 90),
+            measurements,
+        }
     }
 }
 
-/// Returns the range that has the true rate in 95 of 100 cases (Wilson's score interval).
-fn range(ok: usize, runs: usize) -> [f64; 2] {
-    const Z: f64 = 1.96;
-    let (ok, runs) = (approximately(ok), approximately(runs));
-    let spread = Z * (ok * (runs - ok) / runs + Z * Z / 4.0).sqrt();
-    [-spread, spread].map(|spread| rounded((ok + Z * Z / 2.0 + spread) / (runs + Z * Z)).abs())
+fn mean(measurements: &[Measurement], field: fn(&Measurement) -> u32) -> f64 {
+    let sum: f64 = measurements.iter().map(field).map(f64::from).sum();
+    round_to_thousandths(sum / approximately(measurements.len()))
 }
 
-fn rounded(number: f64) -> f64 {
+/// Returns a percentile of sorted values by the nearest-rank method.
+fn percentile(sorted: &[f64], percent: usize) -> f64 {
+    let rank = (sorted.len() * percent).div_ceil(100);
+    sorted[rank - 1]
+}
+
+/// Returns the lower and upper bound of the 95% Wilson score interval for a success rate.
+fn wilson_interval(successes: usize, trials: usize) -> (f64, f64) {
+    let successes = approximately(successes);
+    let trials = approximately(trials);
+    let z_squared = Z_95 * Z_95;
+
+    let center = successes + z_squared / 2.0;
+    let margin = Z_95 * (successes * (trials - successes) / trials + z_squared / 4.0).sqrt();
+    // `abs` keeps a lower bound of zero from being printed as `-0.0`.
+    let to_rate = |bound: f64| round_to_thousandths(bound / (trials + z_squared)).abs();
+    (to_rate(center - margin), to_rate(center + margin))
+}
+
+fn round_to_thousandths(number: f64) -> f64 {
     (number * 1_000.0).round() / 1_000.0
 }
 
-/// Returns the text to print. Conditions without a run are left out.
-pub(super) fn of(conditions: &[Condition], runs: Vec<Vec<Measured>>, format: Format) -> String {
-    let rows = conditions.iter().zip(runs).filter(|(_, runs)| !runs.is_empty());
-    let rows: Vec<Row> = rows.map(|(condition, runs)| Row::of(*condition, runs)).collect();
+/// Renders the summary. `runs` holds the measurements for each condition; conditions without any are left out.
+pub(super) fn render(conditions: &[Condition], runs: Vec<Vec<Measurement>>, format: Format) -> String {
+    let rows: Vec<Row> = iter::zip(conditions, runs)
+        .filter(|(_, measurements)| !measurements.is_empty())
+        .map(|(condition, measurements)| Row::new(*condition, measurements))
+        .collect();
+    if rows.is_empty() {
+        return String::new();
+    }
+
     match format {
-        _ if rows.is_empty() => String::new(),
-        Format::Json => rows.iter().filter_map(|row| Some(serde_json::to_string(row).ok()? + "\n")).collect(),
-        Format::Csv => rows.iter().flat_map(serde_json::to_value).fold(format!("{FIELDS}\n"), |csv, row| {
-            csv + &FIELDS.split(',').map(|field| row[field].to_string()).collect::<Vec<_>>().join(",") + "\n"
+        Format::Json => rows.iter().flat_map(serde_json::to_string).map(|json| json + "\n").collect(),
+        Format::Csv => render_csv(&rows).expect("writing CSV to memory cannot fail"),
+        Format::Table { ascii } => render_table(&rows, if ascii { "#" } else { "■" }),
+    }
+}
+
+/// Renders the rows as CSV, with numbers formatted as in the JSON output. No cell holds text, so a spreadsheet cannot
+/// mistake one for a formula.
+fn render_csv(rows: &[Row]) -> io::Result<String> {
+    let mut writer = csv::Writer::from_writer(Vec::new());
+    writer.write_record(CSV_COLUMNS)?;
+    for row in rows {
+        let fields = serde_json::to_value(row)?;
+        writer.write_record(CSV_COLUMNS.map(|column| fields[column].to_string()))?;
+    }
+
+    let bytes = writer.into_inner().map_err(csv::IntoInnerError::into_error)?;
+    String::from_utf8(bytes).map_err(io::Error::other)
+}
+
+/// Renders the table. If standard output is a terminal, a chart with bars made of `bar_symbol` follows.
+fn render_table(rows: &[Row], bar_symbol: &str) -> String {
+    let is_retrieval = matches!(rows[0].measurements[0].kind, Kind::Get | Kind::Providers);
+    let success_title = if is_retrieval { "found" } else { "ok" };
+    let format_ms = |ms: f64| duration(Duration::from_secs_f64(ms / 1_000.0));
+
+    let mut columns = condition_columns(rows);
+    columns.extend([
+        TextColumn::new(success_title, rows, |row| format!("{} of {}", row.ok, row.runs)),
+        TextColumn::new("likely rate", rows, |row| {
+            format!("{:.0} to {:.0} %", row.rate_low * 100.0, row.rate_high * 100.0)
         }),
-        Format::Table { is_ascii } => table(&rows, if is_ascii { "#" } else { "■" }),
+        TextColumn::new("requests", rows, |row| format!("{:.1}", row.mean_requests)),
+        TextColumn::new("failed", rows, |row| format!("{:.1}", row.mean_failed)),
+        TextColumn::new("steps", rows, |row| format!("{:.1}", row.mean_steps)),
+        TextColumn::new("median time", rows, |row| format_ms(row.median_ms)),
+        TextColumn::new("90 %", rows, |row| format_ms(row.p90_ms)),
+    ]);
+
+    let mut output = align_columns(&columns);
+    if io::stdout().is_terminal() {
+        output.push('\n');
+        output.push_str(&render_chart(rows, success_title, bar_symbol));
     }
+    output
 }
 
-/// Returns the table, and on a terminal the chart.
-fn table(rows: &[Row], block: &str) -> String {
-    let column = |title: &str, cell: &dyn Fn(&Row) -> String| -> Vec<String> {
-        std::iter::once(title.to_owned()).chain(rows.iter().map(cell)).collect()
+/// Renders one bar for the success rate and one for the mean number of requests in each row.
+fn render_chart(rows: &[Row], success_title: &str, bar_symbol: &str) -> String {
+    let width = usize::from(BAR_WIDTH);
+    let align_left = |text: &str| format!("{text:width$}");
+    let bar = |fraction: f64| {
+        let length = (0..BAR_WIDTH).filter(|&cell| f64::from(cell) + 0.5 < fraction * f64::from(BAR_WIDTH)).count();
+        align_left(&bar_symbol.repeat(length))
     };
-    let mut names =
-        vec![column("nodes", &|row| row.condition.nodes.to_string()), column("k", &|row| row.condition.k.to_string())];
-    let alpha = column("alpha", &|row| row.condition.alpha.to_string());
-    let latency = column("latency", &|row| humantime::format_duration(row.condition.latency).to_string());
-    names.extend([alpha, latency].into_iter().filter(|cells| cells[1..].iter().any(|cell| *cell != cells[1])));
-    let found = if matches!(rows[0].each[0].kind, Kind::Get | Kind::Providers) { "found" } else { "ok" };
-    let time = |ms: f64| duration(Duration::from_secs_f64(ms / 1_000.0));
-    let figures = [
-        column(found, &|row| format!("{} of {}", row.ok, row.runs)),
-        column("likely rate", &|row| format!("{:.0} to {:.0} %", row.rate_low * 100.0, row.rate_high * 100.0)),
-        column("requests", &|row| format!("{:.1}", row.requests)),
-        column("failed", &|row| format!("{:.1}", row.failed)),
-        column("steps", &|row| format!("{:.1}", row.steps)),
-        column("median time", &|row| time(row.median_ms)),
-        column("90 %", &|row| time(row.p90_ms)),
+    let max_requests = rows.iter().map(|row| row.mean_requests).fold(1.0, f64::max);
+
+    let mut columns = condition_columns(rows);
+    columns.extend([
+        TextColumn::new(&align_left(success_title), rows, |row| bar(approximately(row.ok) / approximately(row.runs))),
+        TextColumn::new(&align_left("requests"), rows, |row| bar(row.mean_requests / max_requests)),
+    ]);
+    align_columns(&columns)
+}
+
+/// Returns the columns that identify each row. Alpha and latency only appear if they differ between rows.
+fn condition_columns(rows: &[Row]) -> Vec<TextColumn> {
+    let mut columns = vec![
+        TextColumn::new("nodes", rows, |row| row.condition.nodes.to_string()),
+        TextColumn::new("k", rows, |row| row.condition.k.to_string()),
     ];
-    let table = aligned(&[&names[..], &figures].concat());
-    if !io::stdout().is_terminal() {
-        return table;
-    }
-    let (width, most) = (usize::from(BAR), rows.iter().map(|row| row.requests).fold(1.0, f64::max));
-    let bar = |share: f64| {
-        format!("{:width$}", block.repeat((0..BAR).filter(|at| f64::from(*at) + 0.5 < share * f64::from(BAR)).count()))
-    };
-    names.push(column(&format!("{found:width$}"), &|row| bar(approximately(row.ok) / approximately(row.runs))));
-    names.push(column(&format!("{:width$}", "requests"), &|row| bar(row.requests / most)));
-    table + "\n" + &aligned(&names)
+    let optional_columns = [
+        TextColumn::new("alpha", rows, |row| row.condition.alpha.to_string()),
+        TextColumn::new("latency", rows, |row| humantime::format_duration(row.condition.latency).to_string()),
+    ];
+    columns.extend(optional_columns.into_iter().filter(TextColumn::has_distinct_cells));
+    columns
 }
 
-/// Returns columns as lines, each cell at the right of its column.
-fn aligned(columns: &[Vec<String>]) -> String {
-    let mut lines = vec![Vec::new(); columns[0].len()];
-    for cells in columns {
-        let width = cells.iter().map(|cell| cell.chars().count()).max().unwrap_or(0);
-        lines.iter_mut().zip(cells).for_each(|(line, cell)| line.push(format!("{cell:>width$}")));
+struct TextColumn {
+    title: String,
+    cells: Vec<String>,
+}
+
+impl TextColumn {
+    fn new(title: &str, rows: &[Row], format_cell: impl Fn(&Row) -> String) -> Self {
+        Self { title: title.to_owned(), cells: rows.iter().map(format_cell).collect() }
+    }
+
+    fn has_distinct_cells(&self) -> bool {
+        self.cells.iter().any(|cell| *cell != self.cells[0])
+    }
+
+    /// Returns the title, followed by the cells.
+    fn lines(&self) -> impl Iterator<Item = &String> {
+        iter::once(&self.title).chain(&self.cells)
+    }
+}
+
+/// Lays out the columns side by side, each aligned to the right.
+fn align_columns(columns: &[TextColumn]) -> String {
+    let mut lines = vec![Vec::new(); columns[0].lines().count()];
+    for column in columns {
+        let width = column.lines().map(|text| text.chars().count()).max().unwrap_or(0);
+        for (line, text) in lines.iter_mut().zip(column.lines()) {
+            line.push(format!("{text:>width$}"));
+        }
     }
     lines.into_iter().map(|line| line.join("  ").trim_end().to_owned() + "\n").collect()
 }
@@ -121,8 +242,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn few_runs_leave_a_wide_range() {
-        let ranges = [(17, 20), (0, 20), (20, 20), (850, 1_000)].map(|(ok, runs)| range(ok, runs));
-        assert_eq!(format!("{ranges:?}"), "[[0.64, 0.948], [0.0, 0.161], [0.839, 1.0], [0.827, 0.871]]");
+    fn confidence_interval_narrows_with_more_runs() {
+        let intervals = [(17, 20), (0, 20), (20, 20), (850, 1_000)].map(|(ok, runs)| wilson_interval(ok, runs));
+        assert_eq!(format!("{intervals:?}"), "[(0.64, 0.948), (0.0, 0.161), (0.839, 1.0), (0.827, 0.871)]");
     }
 }
