@@ -1,8 +1,8 @@
-//! Tells whether the lookups in recordings follow the rules: for courses, whose students write a node, and for the
-//! authors of other programs.
+//! `kadscope check`: verifies that the lookups in recordings follow the rules of Kademlia.
 //!
-//! The rules are in `engine/src/state/lookup/broken.rs`. Here each file is played once, and each lookup is printed when
-//! it ends.
+//! The command is meant for courses in which students write their own node, and for authors of other implementations.
+//! The rules themselves are in `engine/src/state/lookup/broken.rs`. This module replays each file once, and prints each
+//! lookup when it ends.
 
 mod lines;
 mod print;
@@ -18,292 +18,347 @@ use serde::Serialize;
 
 use crate::stderr;
 use kadscope_engine::{
-    dht::{Cause, Direction, Event, NodeEvent, QueryId, Rpc, Timestamp, verdict::Code, visible},
+    dht::{Cause, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, verdict::Code, visible},
     recording::{Entry, Replayable as _, Unreadable, stream},
     session::Past,
     state::{DemoNetwork, Query, lookup::RuleSet},
 };
-use lines::Lines;
+use lines::LookupLines;
 use print::Printer;
 
-/// Lines that cannot be read are reported, at most this many per file.
-const MAX_REPORTED: usize = 5;
-/// Commands that run at the same time. More are only in a damaged recording.
-const MAX_COMMANDS: usize = 1_000;
+/// How many unreadable lines are reported individually for each file.
+const MAX_REPORTED_ERRORS: usize = 5;
+
+/// How many unfinished commands are remembered. Only a damaged recording has more.
+const MAX_PENDING_COMMANDS: usize = 1_000;
 
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// `-` is standard input.
+    /// The recordings to check. `-` stands for standard input.
     pub files: Vec<PathBuf>,
-    /// `None` derives them from each session.
+    /// The rules to apply. By default, they are derived from each recorded session.
     pub rules: Option<RuleSet>,
-    /// Replaces that of the session.
+    /// Overrides the recorded value of k.
     pub k: Option<usize>,
-    /// Replaces that of the session.
+    /// Overrides the recorded value of alpha.
     pub alpha: Option<usize>,
+    /// Whether to print JSON Lines instead of text.
     pub is_json: bool,
-    /// Print only sums.
+    /// Whether to print only the totals of each file.
     pub is_quiet: bool,
 }
 
-/// What the exit status tells.
+/// The overall result, ordered from best to worst. The discriminant is the exit code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Outcome {
     /// Every lookup follows the rules.
-    Kept,
+    Kept = 0,
     /// At least one lookup breaks a rule.
-    Broken,
+    Broken = 1,
     /// A file cannot be read, or contains no lookup.
-    NotChecked,
+    NotChecked = 2,
 }
 
-/// The lookups of a file, by result.
+/// The number of lookups in a file, by result.
 #[derive(Clone, Copy, Default, Debug, Serialize)]
-struct Sum {
-    /// Those that were judged.
-    lookups: usize,
-    /// Those of them that break a rule.
+struct Totals {
+    /// The lookups that were checked against the rules.
+    #[serde(rename = "lookups")]
+    judged: usize,
+    /// The judged lookups that break a rule.
     broken: usize,
-    /// Those with other rules, or of which only a part was recorded.
+    /// The lookups that follow unknown rules or were only partly recorded.
     not_judged: usize,
 }
 
-/// Checks all files, and prints the result. If the reader of the output wants no more, the rest is only checked.
-///
-/// # Errors
-/// Returns why it cannot be printed.
-pub fn run(config: &Config, out: impl Write) -> io::Result<Outcome> {
-    let mut printer = Printer::new(config.clone(), out);
-    let mut outcome = Outcome::Kept;
-    for path in &config.files {
-        let is_input = path.as_os_str() == "-";
-        let name = if is_input { "standard input".to_owned() } else { path.display().to_string() };
-        outcome = outcome.max(match open(path) {
-            Ok(entries) => Check::new(config, &mut printer, &name, is_input).run(entries)?,
-            Err(why) => {
-                stderr::say(&format!("{}: {why}", visible(&name)));
-                Outcome::NotChecked
+impl Totals {
+    fn add(&mut self, judgment: Judgment) {
+        match judgment {
+            Judgment::Passed => self.judged += 1,
+            Judgment::Failed => {
+                self.judged += 1;
+                self.broken += 1;
             }
-        });
+            Judgment::UnknownRules | Judgment::HasGaps | Judgment::Unfinished => self.not_judged += 1,
+        }
     }
-    Ok(outcome)
+
+    fn is_empty(&self) -> bool {
+        self.judged == 0 && self.not_judged == 0
+    }
 }
 
-fn open(path: &Path) -> Result<impl Iterator<Item = Entry>, Unreadable> {
+/// Checks all files and prints the results to `out`.
+///
+/// If the reader closes `out` early, the remaining files are still checked, so that the outcome is correct.
+///
+/// # Errors
+/// Returns an error if writing to `out` fails for any other reason.
+pub fn run(config: &Config, out: impl Write) -> io::Result<Outcome> {
+    let mut printer = Printer::new(config.clone(), out);
+    let mut worst = Outcome::Kept;
+
+    for path in &config.files {
+        let checker = FileChecker::new(config, &mut printer, path);
+        let outcome = match open_recording(path) {
+            Ok(entries) => checker.run(entries)?,
+            Err(error) => {
+                stderr::say(&format!("{}: {error}", visible(&checker.file_name)));
+                Outcome::NotChecked
+            }
+        };
+        worst = worst.max(outcome);
+    }
+    Ok(worst)
+}
+
+fn is_stdin(path: &Path) -> bool {
+    path.as_os_str() == "-"
+}
+
+fn open_recording(path: &Path) -> Result<impl Iterator<Item = Entry>, Unreadable> {
     if path.is_dir() {
         return Err(Unreadable::Folder);
     }
-    let from: Box<dyn Read + Send> =
-        if path.as_os_str() == "-" { Box::new(io::stdin()) } else { Box::new(File::open(path)?) };
-    stream(from)
+    let reader: Box<dyn Read + Send> = if is_stdin(path) { Box::new(io::stdin()) } else { Box::new(File::open(path)?) };
+    stream(reader)
 }
 
-/// A file that is being checked.
-struct Check<'a, W> {
+/// Replays one recording and judges its lookups.
+struct FileChecker<'a, W> {
     config: &'a Config,
     printer: &'a mut Printer<W>,
-    name: &'a str,
-    /// Whether it is standard input.
-    is_input: bool,
-    past: Past,
-    /// The latest line that describes the node.
-    session: Option<Event>,
-    /// The lines of the lookups that have not been printed.
-    open: HashMap<QueryId, Lines>,
-    /// The typed commands by their numbers, until they end.
-    commands: BTreeMap<u64, String>,
-    sum: Sum,
-    /// Whether a lookup did not end.
-    has_unended: bool,
+    file_name: String,
+    is_stdin: bool,
+    replay: Past,
+    /// The most recent session event, which describes the node.
+    session_event: Option<Event>,
+    /// The lookups that have not been printed yet.
+    pending_lookups: HashMap<QueryId, LookupLines>,
+    /// The text of each unfinished command, by command ID.
+    pending_commands: BTreeMap<u64, String>,
+    totals: Totals,
+    has_unfinished_lookup: bool,
 }
 
-impl<'a, W: Write> Check<'a, W> {
-    fn new(config: &'a Config, printer: &'a mut Printer<W>, name: &'a str, is_input: bool) -> Self {
+impl<'a, W: Write> FileChecker<'a, W> {
+    fn new(config: &'a Config, printer: &'a mut Printer<W>, path: &Path) -> Self {
+        let is_stdin = is_stdin(path);
         Self {
             config,
             printer,
-            name,
-            is_input,
-            past: Past::judged_by(config.rules),
-            session: None,
-            open: HashMap::new(),
-            commands: BTreeMap::new(),
-            sum: Sum::default(),
-            has_unended: false,
+            file_name: if is_stdin { "standard input".to_owned() } else { path.display().to_string() },
+            is_stdin,
+            replay: Past::judged_by(config.rules),
+            session_event: None,
+            pending_lookups: HashMap::new(),
+            pending_commands: BTreeMap::new(),
+            totals: Totals::default(),
+            has_unfinished_lookup: false,
         }
     }
 
     fn run(mut self, entries: impl Iterator<Item = Entry>) -> io::Result<Outcome> {
-        let (mut has_events, mut unread, mut last) = (false, 0, Timestamp::default());
+        let mut has_events = false;
+        let mut error_count = 0;
+        let mut end_time = Timestamp::default();
+
         for Entry { line, event } in entries {
             match event {
-                // a live node would never end
-                Ok(_) if self.is_input && self.printer.is_closed() => break,
+                // Standard input may come from a live node and never end, so stop once nobody reads the results.
+                Ok(_) if self.is_stdin && self.printer.is_closed() => break,
                 Ok((event, at)) => {
                     has_events = true;
-                    last = last.max(at);
-                    self.apply(event, at, line)?;
+                    end_time = end_time.max(at);
+                    self.on_event(event, at, line)?;
                 }
-                Err(why) => {
-                    unread += 1;
-                    if unread <= MAX_REPORTED {
-                        self.say(&why);
+                Err(error) => {
+                    error_count += 1;
+                    if error_count <= MAX_REPORTED_ERRORS {
+                        self.warn(&error);
                     }
                 }
             }
         }
-        if unread > MAX_REPORTED {
-            self.say(&format!("{} more lines cannot be read", unread - MAX_REPORTED));
+        if error_count > MAX_REPORTED_ERRORS {
+            self.warn(&format!("{} more lines cannot be read", error_count - MAX_REPORTED_ERRORS));
         }
-        self.end_all(last)?;
-        self.printer.sum(self.name, &self.sum, last)?;
-        if self.sum.lookups + self.sum.not_judged == 0 {
-            let why = if has_events { "there is no lookup in it" } else { "there is no event in it" };
-            self.say(why);
+
+        self.finish_all_lookups(end_time)?;
+        self.printer.print_totals(&self.file_name, &self.totals, end_time)?;
+
+        if self.totals.is_empty() {
+            self.warn(if has_events { "there is no lookup in it" } else { "there is no event in it" });
             return Ok(Outcome::NotChecked);
         }
-        if self.sum.lookups == 0 && self.has_unended {
-            self.say("no lookup in it has ended");
+        if self.totals.judged == 0 && self.has_unfinished_lookup {
+            self.warn("no lookup in it has ended");
             return Ok(Outcome::NotChecked);
         }
-        Ok(if self.sum.broken > 0 { Outcome::Broken } else { Outcome::Kept })
+        Ok(if self.totals.broken > 0 { Outcome::Broken } else { Outcome::Kept })
     }
 
-    fn say(&self, text: &str) {
-        stderr::say(&format!("{}: {}", visible(self.name), visible(text)));
+    fn warn(&self, message: &str) {
+        stderr::say(&format!("{}: {}", visible(&self.file_name), visible(message)));
     }
 
-    fn apply(&mut self, mut event: Event, at: Timestamp, line: u64) -> io::Result<()> {
+    fn on_event(&mut self, mut event: Event, at: Timestamp, line_number: u64) -> io::Result<()> {
         match &mut event {
-            Event::Node(NodeEvent::Session(session)) => {
-                session.k = self.config.k.unwrap_or(session.k);
-                session.alpha = self.config.alpha.unwrap_or(session.alpha);
-                self.printer.begin(self.name, session)?;
-                if session.up.is_none() {
-                    self.begin_again(at)?; // the program was started again, and counts its queries from 1
-                }
-                self.session = Some(Event::Node(NodeEvent::Session(session.clone())));
-            }
-            Event::Node(NodeEvent::QueryStarted { query, .. }) if self.has_ended(*query) => {
-                self.begin_again(at)?; // some programs give all queries the same number
-                if let Some(session) = self.session.clone() {
-                    self.past.apply(session, at);
+            Event::Node(NodeEvent::Session(session)) => self.on_session(session, at)?,
+            Event::Node(NodeEvent::QueryStarted { query, .. }) => self.on_query_started(*query, at, line_number)?,
+            Event::Command { n: command_id, line } => {
+                self.pending_commands.insert(*command_id, line.clone());
+                if self.pending_commands.len() > MAX_PENDING_COMMANDS {
+                    self.pending_commands.pop_first();
                 }
             }
-            Event::Command { n, line: typed } => {
-                self.commands.insert(*n, typed.clone());
-                if self.commands.len() > MAX_COMMANDS {
-                    self.commands.pop_first();
-                }
-            }
-            Event::CommandFinished { n, answer } => {
-                if let Some(typed) = self.commands.remove(n) {
-                    self.printer.command(self.name, &typed, answer.code, at)?;
+            Event::CommandFinished { n: command_id, answer } => {
+                if let Some(command) = self.pending_commands.remove(command_id) {
+                    self.printer.print_command(&self.file_name, &command, answer.code, at)?;
                 }
             }
             Event::Stepped { .. } => {
-                if let Some(typed) = self.commands.pop_last().map(|(_, line)| line) {
-                    self.printer.command(self.name, &typed, Code::Ok, at)?;
+                if let Some((_, command)) = self.pending_commands.pop_last() {
+                    self.printer.print_command(&self.file_name, &command, Code::Ok, at)?;
                 }
             }
             _ => {}
         }
-        let query = query_of(&event);
-        if matches!(event, Event::Node(NodeEvent::QueryStarted { .. })) {
-            self.open.extend(query.map(|id| (id, Lines::from(line))));
-        }
-        if let Some(lines) = query.and_then(|id| self.open.get_mut(&id)) {
-            lines.note(&event, line);
-        }
-        self.past.apply(event, at);
-        let Some(id) = query else { return Ok(()) };
-        let Some(query) = self.past.state().and_then(|state| state.queries.get(id)) else {
-            self.open.remove(&id);
-            return Ok(());
-        };
-        if let Some(lines) = self.open.get_mut(&id) {
-            lines.note_broken(&query.broken, line);
-        }
-        if query.finished.is_some() && !query.is_being_checked() { self.end(id, at) } else { Ok(()) }
-    }
 
-    /// Returns whether a query with this number has ended.
-    fn has_ended(&self, id: QueryId) -> bool {
-        let query = self.past.state().and_then(|state| state.queries.get(id));
-        query.is_some_and(|query| query.finished.is_some() && !query.outcome.unseen)
-    }
-
-    /// Prints the lookups that have not ended, and forgets everything.
-    fn begin_again(&mut self, at: Timestamp) -> io::Result<()> {
-        self.end_all(at)?;
-        self.past = Past::judged_by(self.config.rules);
+        if let Some(id) = query_id(&event) {
+            return self.on_query_event(id, event, at, line_number);
+        }
+        self.replay.apply(event, at);
         Ok(())
     }
 
-    fn end_all(&mut self, at: Timestamp) -> io::Result<()> {
-        let mut open: Vec<QueryId> = self.open.keys().copied().collect();
-        open.sort_unstable();
-        open.into_iter().try_for_each(|query| self.end(query, at))
+    /// Applies the overrides for k and alpha to `session`, and remembers it.
+    fn on_session(&mut self, session: &mut SessionInfo, at: Timestamp) -> io::Result<()> {
+        session.k = self.config.k.unwrap_or(session.k);
+        session.alpha = self.config.alpha.unwrap_or(session.alpha);
+        self.printer.print_header(&self.file_name, session)?;
+
+        if session.up.is_none() {
+            // The recorded program has just started, so its query IDs begin at 1 again.
+            self.reset(at)?;
+        }
+        self.session_event = Some(Event::Node(NodeEvent::Session(session.clone())));
+        Ok(())
     }
 
-    /// Prints a lookup.
-    fn end(&mut self, id: QueryId, at: Timestamp) -> io::Result<()> {
-        let Some(lines) = self.open.remove(&id) else { return Ok(()) };
-        let Some(state) = self.past.state() else { return Ok(()) };
+    fn on_query_started(&mut self, id: QueryId, at: Timestamp, line_number: u64) -> io::Result<()> {
+        // Some implementations use the same ID for all of their queries.
+        if self.is_finished(id) {
+            self.reset(at)?;
+            if let Some(session_event) = self.session_event.clone() {
+                self.replay.apply(session_event, at);
+            }
+        }
+        self.pending_lookups.insert(id, LookupLines::new(line_number));
+        Ok(())
+    }
+
+    /// Replays an event of the query `id`, and prints the lookup if the event completes it.
+    fn on_query_event(&mut self, id: QueryId, event: Event, at: Timestamp, line_number: u64) -> io::Result<()> {
+        if let Some(lines) = self.pending_lookups.get_mut(&id) {
+            lines.record_request(&event, line_number);
+        }
+        self.replay.apply(event, at);
+
+        let Some(query) = self.replay.state().and_then(|state| state.queries.get(id)) else {
+            self.pending_lookups.remove(&id);
+            return Ok(());
+        };
+        if let Some(lines) = self.pending_lookups.get_mut(&id) {
+            lines.record_violations(&query.broken, line_number);
+        }
+        if query.finished.is_some() && !query.is_being_checked() {
+            self.finish_lookup(id, at)?;
+        }
+        Ok(())
+    }
+
+    fn is_finished(&self, id: QueryId) -> bool {
+        let query = self.replay.state().and_then(|state| state.queries.get(id));
+        query.is_some_and(|query| query.finished.is_some() && !query.outcome.unseen)
+    }
+
+    /// Prints all pending lookups, and discards the replayed state.
+    fn reset(&mut self, at: Timestamp) -> io::Result<()> {
+        self.finish_all_lookups(at)?;
+        self.replay = Past::judged_by(self.config.rules);
+        Ok(())
+    }
+
+    fn finish_all_lookups(&mut self, at: Timestamp) -> io::Result<()> {
+        let mut ids: Vec<QueryId> = self.pending_lookups.keys().copied().collect();
+        ids.sort_unstable();
+        for id in ids {
+            self.finish_lookup(id, at)?;
+        }
+        Ok(())
+    }
+
+    /// Judges a pending lookup, counts it and prints it.
+    fn finish_lookup(&mut self, id: QueryId, at: Timestamp) -> io::Result<()> {
+        let Some(lines) = self.pending_lookups.remove(&id) else { return Ok(()) };
+        let Some(state) = self.replay.state() else { return Ok(()) };
         let Some(query) = state.queries.get(id).filter(|query| !query.outcome.unseen) else { return Ok(()) };
-        let typed = match query.cause {
-            Cause::Command(n) => self.commands.remove(&n),
+
+        let command = match query.cause {
+            Cause::Command(command_id) => self.pending_commands.remove(&command_id),
             Cause::Automatic => None,
         };
-        let judged = Judgment::of(query, state.rules());
-        match judged {
-            Judgment::Kept => self.sum.lookups += 1,
-            Judgment::Broken => (self.sum.lookups, self.sum.broken) = (self.sum.lookups + 1, self.sum.broken + 1),
-            Judgment::OtherRules | Judgment::HasGaps | Judgment::Unended => self.sum.not_judged += 1,
-        }
-        self.has_unended |= judged == Judgment::Unended;
-        let lookup = CheckedLookup { query, lines: &lines, judged, typed, demo: self.past.demo() };
-        self.printer.lookup(self.name, &lookup, at)
+        let judgment = Judgment::new(query, state.rules());
+        self.totals.add(judgment);
+        self.has_unfinished_lookup |= judgment == Judgment::Unfinished;
+
+        let lookup = CheckedLookup { query, lines: &lines, judgment, command, demo: self.replay.demo() };
+        self.printer.print_lookup(&self.file_name, &lookup, at)
     }
 }
 
-/// A lookup that is printed.
+/// A lookup that is ready to be printed.
 struct CheckedLookup<'a> {
     query: &'a Query,
-    lines: &'a Lines,
-    judged: Judgment,
-    /// The command that started it, if it was typed in kadscope.
-    typed: Option<String>,
+    lines: &'a LookupLines,
+    judgment: Judgment,
+    /// The kadscope command that started the lookup, if there was one.
+    command: Option<String>,
     demo: &'a DemoNetwork,
 }
 
-/// Whether a lookup follows the rules.
+/// The result of checking one lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Judgment {
-    Kept,
-    Broken,
-    /// Its program has rules that are not known here.
-    OtherRules,
-    /// Some of its messages were not recorded.
+    Passed,
+    Failed,
+    /// The recorded implementation follows rules that kadscope does not know.
+    UnknownRules,
+    /// Some messages of the lookup were not recorded.
     HasGaps,
-    /// It has broken no rule, but neither ended nor found a value.
-    Unended,
+    /// The lookup has broken no rule so far, but it has neither finished nor found a value.
+    Unfinished,
 }
 
 impl Judgment {
-    fn of(query: &Query, rules: RuleSet) -> Self {
-        match () {
-            () if query.has_gaps => Self::HasGaps,
-            () if rules == RuleSet::Unknown => Self::OtherRules,
-            () if !query.broken.is_empty() => Self::Broken,
-            () if query.finished.is_none() && query.values.is_empty() => Self::Unended,
-            () => Self::Kept,
+    fn new(query: &Query, rules: RuleSet) -> Self {
+        if query.has_gaps {
+            Self::HasGaps
+        } else if rules == RuleSet::Unknown {
+            Self::UnknownRules
+        } else if !query.broken.is_empty() {
+            Self::Failed
+        } else if query.finished.is_none() && query.values.is_empty() {
+            Self::Unfinished
+        } else {
+            Self::Passed
         }
     }
 }
 
-/// Returns the query that an event belongs to.
-fn query_of(event: &Event) -> Option<QueryId> {
+/// Returns the ID of the query that an event belongs to.
+fn query_id(event: &Event) -> Option<QueryId> {
     match event {
         Event::Node(
             NodeEvent::QueryStarted { query, .. }

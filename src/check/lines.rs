@@ -1,4 +1,4 @@
-//! The lines of a lookup: where it began, and where it broke which rule.
+//! Tracks the lines of a recording on which a lookup starts and breaks rules.
 
 use std::collections::HashMap;
 
@@ -7,41 +7,51 @@ use kadscope_engine::{
     state::lookup::BrokenRule,
 };
 
-/// Peers whose lines are kept: more than a lookup asks.
-const MAX_ASKED: usize = 10_000;
+/// The limit on remembered requests per lookup. No real lookup contacts this many peers.
+const MAX_TRACKED_REQUESTS: usize = 10_000;
 
-/// The lines of a lookup, counted from 1.
-pub(super) struct Lines {
-    pub(super) begin: u64,
-    /// The last request to each peer.
-    asked: HashMap<PeerId, u64>,
-    /// Its broken rules, each with its line.
-    pub(super) broken: Vec<(BrokenRule, u64)>,
+/// The line numbers that belong to one lookup. They count from 1.
+pub(super) struct LookupLines {
+    pub(super) start: u64,
+    /// The line of the most recent request to each peer.
+    requests: HashMap<PeerId, u64>,
+    pub(super) violations: Vec<Violation>,
 }
 
-impl Lines {
-    pub(super) fn from(begin: u64) -> Self {
-        Self { begin, asked: HashMap::new(), broken: Vec::new() }
+/// A broken rule, and the line of the recording that breaks it.
+pub(super) struct Violation {
+    pub(super) rule: BrokenRule,
+    pub(super) line_number: u64,
+}
+
+impl LookupLines {
+    pub(super) fn new(start: u64) -> Self {
+        Self { start, requests: HashMap::new(), violations: Vec::new() }
     }
 
-    /// Notes the line of a request.
-    pub(super) fn note(&mut self, event: &Event, line: u64) {
+    /// Remembers the line of `event` if it starts a request.
+    pub(super) fn record_request(&mut self, event: &Event, line_number: u64) {
         if let Event::Node(NodeEvent::Rpc(Rpc { peer, phase, .. })) = event
             && matches!(phase, Phase::Dialing | Phase::Asked { after_dial: false })
-            && self.asked.len() < MAX_ASKED
+            && self.requests.len() < MAX_TRACKED_REQUESTS
         {
-            self.asked.insert(*peer, line);
+            self.requests.insert(*peer, line_number);
         }
     }
 
-    /// Notes the lines of newly broken rules. `line` is the latest, which may only have revealed them.
-    pub(super) fn note_broken(&mut self, broken: &[BrokenRule], line: u64) {
-        if broken.len() < self.broken.len() {
-            self.broken.retain(|(rule, _)| broken.contains(rule)); // the end has excused some
+    /// Updates the violations to match `broken_rules`, which lists all rules that the lookup has broken so far.
+    ///
+    /// A new violation points to the request that caused it, if there is one, because `current_line` may only have
+    /// revealed it.
+    pub(super) fn record_violations(&mut self, broken_rules: &[BrokenRule], current_line: u64) {
+        // The end of a lookup can show that an apparent violation was legitimate.
+        if broken_rules.len() < self.violations.len() {
+            self.violations.retain(|violation| broken_rules.contains(&violation.rule));
         }
-        for new in &broken[self.broken.len()..] {
-            let asked = new.peer().and_then(|peer| self.asked.get(&peer));
-            self.broken.push((new.clone(), asked.copied().unwrap_or(line)));
+
+        for rule in &broken_rules[self.violations.len()..] {
+            let request_line = rule.peer().and_then(|peer| self.requests.get(&peer)).copied();
+            self.violations.push(Violation { rule: rule.clone(), line_number: request_line.unwrap_or(current_line) });
         }
     }
 }

@@ -1,47 +1,58 @@
-//! Prints what was found: as text, as JSON, or only the sums.
+//! Prints the results of `kadscope check` as text or as JSON Lines.
 
 use std::io::{self, Write};
 
 use kadscope_tap::{LineBuffer, name::own_name};
 use serde::Serialize;
 
-use super::{CheckedLookup, Config, Judgment, Sum};
+use super::{CheckedLookup, Config, Judgment, Totals, lines::Violation};
 use kadscope_engine::{
     dht::{Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, tail, verdict::Code, visible},
-    state::lookup::Stage,
+    state::lookup::{BrokenRule, Stage},
 };
 
-/// Characters of a typed line that is printed.
-const MAX_TYPED: usize = 200;
+/// The length at which the text of a command is truncated.
+const MAX_COMMAND_CHARS: usize = 200;
 
 pub(super) struct Printer<W> {
-    out: UntilClosed<W>,
+    out: ClosableWriter<W>,
     config: Config,
-    lines: LineBuffer,
-    /// The node of the current file, and its seed.
-    node: Option<(PeerId, Option<u64>)>,
+    json_buffer: LineBuffer,
+    /// The first node in the current file.
+    node: Option<RecordedNode>,
 }
 
-/// An output that may be closed early. What follows is discarded.
-struct UntilClosed<W>(Option<W>);
+#[derive(Clone, Copy)]
+struct RecordedNode {
+    peer: PeerId,
+    seed: Option<u64>,
+}
 
-impl<W: Write> Write for UntilClosed<W> {
+/// A writer that discards all output once the reader has closed the pipe.
+struct ClosableWriter<W> {
+    inner: Option<W>,
+}
+
+impl<W: Write> Write for ClosableWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        match self.0.as_mut().map(|out| out.write(bytes)) {
-            Some(Err(error)) if error.kind() == io::ErrorKind::BrokenPipe => self.0 = None,
-            Some(written) => return written,
-            None => {}
+        let Some(inner) = &mut self.inner else { return Ok(bytes.len()) };
+        match inner.write(bytes) {
+            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {
+                self.inner = None;
+                Ok(bytes.len())
+            }
+            result => result,
         }
-        Ok(bytes.len())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        self.0.as_mut().map_or(Ok(()), Write::flush)
+        self.inner.as_mut().map_or(Ok(()), Write::flush)
     }
 }
 
+/// The fields of a `lookup` line in the JSON output.
 #[derive(Serialize)]
-struct LookupLine<'a> {
+struct LookupJson<'a> {
     file: &'a str,
     line: u64,
     query: QueryId,
@@ -53,13 +64,14 @@ struct LookupLine<'a> {
     answered: usize,
     failed: usize,
     stored: usize,
-    /// Missing if it was not judged.
+    /// The number of broken rules. The field is omitted if the lookup was not judged.
     #[serde(skip_serializing_if = "Option::is_none")]
     broken: Option<usize>,
 }
 
+/// The fields of a `broken_rule` line in the JSON output.
 #[derive(Serialize)]
-struct BrokenLine<'a> {
+struct BrokenRuleJson<'a> {
     file: &'a str,
     line: u64,
     query: QueryId,
@@ -71,145 +83,206 @@ struct BrokenLine<'a> {
     text: &'a str,
 }
 
+/// The fields of a `command` line in the JSON output.
 #[derive(Serialize)]
-struct CommandLine<'a> {
+struct CommandJson<'a> {
     file: &'a str,
     typed: &'a str,
     outcome: Code,
 }
 
+/// The fields of a `sum` line in the JSON output.
 #[derive(Serialize)]
-struct SumLine<'a> {
+struct TotalsJson<'a> {
     file: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     peer: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     seed: Option<u64>,
     #[serde(flatten)]
-    sum: &'a Sum,
-}
-
-/// Returns the name that a program has given to a peer, or its ID.
-fn whole(peer: &PeerId) -> String {
-    own_name(peer).map_or_else(|| peer.to_base58(), str::to_owned)
+    totals: &'a Totals,
 }
 
 impl<W: Write> Printer<W> {
     pub(super) fn new(config: Config, out: W) -> Self {
-        Self { out: UntilClosed(Some(out)), config, lines: LineBuffer::default(), node: None }
+        Self { out: ClosableWriter { inner: Some(out) }, config, json_buffer: LineBuffer::default(), node: None }
     }
 
-    /// Returns whether nobody reads the output any more.
+    /// Returns whether the reader has closed the output.
     pub(super) fn is_closed(&self) -> bool {
-        self.out.0.is_none()
+        self.out.inner.is_none()
     }
 
-    /// Names the node of a file, and its seed: a copied hand-in has the same.
-    pub(super) fn begin(&mut self, file: &str, session: &SessionInfo) -> io::Result<()> {
+    /// Prints the peer ID and the seed of the node in a file. They help a teacher to spot copied submissions.
+    pub(super) fn print_header(&mut self, file: &str, session: &SessionInfo) -> io::Result<()> {
+        // A recording may continue with another node, but only the first one is reported.
         if self.node.is_some() {
-            return Ok(()); // the recording continues with another node
+            return Ok(());
         }
-        self.node = Some((session.peer, session.seed));
-        if self.config.is_json || self.config.is_quiet || !(self.config.files.len() > 1 || session.seed.is_some()) {
+        self.node = Some(RecordedNode { peer: session.peer, seed: session.seed });
+
+        let needs_header = self.has_multiple_files() || session.seed.is_some();
+        if self.config.is_json || self.config.is_quiet || !needs_header {
             return Ok(());
         }
         let seed = session.seed.map(|seed| format!(", seed {seed}")).unwrap_or_default();
-        writeln!(self.out, "{}   peer {}{seed}", visible(file), visible(&whole(&session.peer)))
+        writeln!(self.out, "{}   peer {}{seed}", visible(file), visible(&full_name(&session.peer)))
     }
 
-    /// Prints a command that started no lookup.
-    pub(super) fn command(&mut self, file: &str, typed: &str, outcome: Code, at: Timestamp) -> io::Result<()> {
+    /// Prints a command that did not start a lookup.
+    pub(super) fn print_command(&mut self, file: &str, command: &str, outcome: Code, at: Timestamp) -> io::Result<()> {
         if self.config.is_json {
-            return self.json(at, "command", &CommandLine { file, typed, outcome });
+            return self.write_json(at, "command", &CommandJson { file, typed: command, outcome });
         }
         if self.config.is_quiet {
             return Ok(());
         }
-        writeln!(self.out, "{}   {}", visible(&typed.chars().take(MAX_TYPED).collect::<String>()), outcome.word())
+
+        let truncated: String = command.chars().take(MAX_COMMAND_CHARS).collect();
+        writeln!(self.out, "{}   {}", visible(&truncated), outcome.word())
     }
 
-    pub(super) fn lookup(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
+    /// Prints a lookup and the rules that it breaks.
+    pub(super) fn print_lookup(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
         if self.config.is_quiet {
-            return Ok(());
+            Ok(())
+        } else if self.config.is_json {
+            self.print_lookup_json(file, lookup, at)
+        } else {
+            self.print_lookup_text(lookup)
         }
-        let CheckedLookup { query, lines, judged, typed, demo } = lookup;
-        let count = |stage| query.hops().filter(|hop| hop.stage == stage).count();
-        let asked = query.hops().filter(|hop| hop.asked.is_some()).count();
-        let outcome = query.verdict.as_ref().map(|verdict| verdict.code);
-        let name =
-            |peer: &PeerId| demo.name(peer).or_else(|| own_name(peer).map(visible)).unwrap_or_else(|| tail(peer));
-        let broken = lines.broken.iter().map(|(rule, line)| (rule.text(name), rule, *line));
-        if self.config.is_json {
-            let is_judged = matches!(judged, Judgment::Kept | Judgment::Broken);
-            let line = LookupLine {
+    }
+
+    fn print_lookup_json(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
+        let query = lookup.query;
+        let count_hops = |stage| query.hops().filter(|hop| hop.stage == stage).count();
+        let is_judged = matches!(lookup.judgment, Judgment::Passed | Judgment::Failed);
+
+        let fields = LookupJson {
+            file,
+            line: lookup.lines.start,
+            query: query.id,
+            kind: query.kind,
+            key: &query.key,
+            outcome: lookup.outcome(),
+            asked: lookup.request_count(),
+            answered: count_hops(Stage::Answered),
+            failed: count_hops(Stage::Failed),
+            stored: query.stored.len(),
+            broken: is_judged.then_some(query.broken.len()),
+        };
+        self.write_json(at, "lookup", &fields)?;
+
+        for Violation { rule, line_number } in &lookup.lines.violations {
+            let fields = BrokenRuleJson {
                 file,
-                line: lines.begin,
+                line: *line_number,
                 query: query.id,
-                kind: query.kind,
-                key: &query.key,
-                outcome,
-                asked,
-                answered: count(Stage::Answered),
-                failed: count(Stage::Failed),
-                stored: query.stored.len(),
-                broken: is_judged.then_some(query.broken.len()),
+                rule: rule.code(),
+                peer: rule.peer().as_ref().map(full_name),
+                closer: rule.better().iter().map(full_name).collect(),
+                text: &lookup.describe_rule(rule),
             };
-            self.json(at, "lookup", &line)?;
-            for (text, rule, line) in broken {
-                let (peer, closer) = (rule.peer().as_ref().map(whole), rule.better().iter().map(whole).collect());
-                let line = BrokenLine { file, line, query: query.id, rule: rule.code(), peer, closer, text: &text };
-                self.json(at, "broken_rule", &line)?;
-            }
-            return Ok(());
+            self.write_json(at, "broken_rule", &fields)?;
         }
+        Ok(())
+    }
+
+    fn print_lookup_text(&mut self, lookup: &CheckedLookup) -> io::Result<()> {
+        let query = lookup.query;
         let title = if query.kind == Kind::Bootstrap {
             query.kind.word().to_owned()
         } else {
             format!("{} {}", query.kind.word(), visible(&query.called()))
         };
-        let failed = outcome.filter(|outcome| typed.is_some() && *outcome != Code::Ok);
-        let failed = failed.map(|outcome| format!("{} · ", outcome.word())).unwrap_or_default();
-        let end = if query.finished.is_none() { ", not finished" } else { "" };
-        let stored = if query.kind.stores() { format!(", stored at {}", query.stored.len()) } else { String::new() };
-        let result = match judged {
-            Judgment::Kept => format!("follows the rules{end}"),
-            Judgment::Broken => format!("{asked} asked{stored}{end} · broken: {}", query.broken.len()),
-            Judgment::OtherRules => "not judged: this program has other rules than libp2p-kad (see --rules)".to_owned(),
-            Judgment::Unended => "not judged: it did not end".to_owned(),
-            Judgment::HasGaps => "not judged: some of its messages are missing".to_owned(),
+        let failure = match lookup.outcome() {
+            Some(outcome) if lookup.command.is_some() && outcome != Code::Ok => format!("{} · ", outcome.word()),
+            _ => String::new(),
         };
-        writeln!(self.out, "{title}   {failed}{result}")?;
-        for (text, _, line) in broken {
-            writeln!(self.out, "  line {line}   {text}")?;
+        writeln!(self.out, "{title}   {failure}{}", lookup.describe_judgment())?;
+
+        for Violation { rule, line_number } in &lookup.lines.violations {
+            writeln!(self.out, "  line {line_number}   {}", lookup.describe_rule(rule))?;
         }
         Ok(())
     }
 
-    /// Ends a file.
-    pub(super) fn sum(&mut self, file: &str, sum: &Sum, at: Timestamp) -> io::Result<()> {
-        let (peer, seed) = self.node.take().map_or((None, None), |(peer, seed)| (Some(whole(&peer)), seed));
-        let Sum { lookups, broken, not_judged } = *sum;
+    /// Prints the totals at the end of a file, and prepares for the next file.
+    pub(super) fn print_totals(&mut self, file: &str, totals: &Totals, at: Timestamp) -> io::Result<()> {
+        let node = self.node.take();
         if self.config.is_json {
-            return self.json(at, "sum", &SumLine { file, peer, seed, sum });
+            let peer = node.map(|node| full_name(&node.peer));
+            let seed = node.and_then(|node| node.seed);
+            return self.write_json(at, "sum", &TotalsJson { file, peer, seed, totals });
         }
-        if lookups + not_judged == 0 {
-            return Ok(()); // an error says so
+        if totals.is_empty() {
+            // The caller reports this as an error.
+            return Ok(());
         }
-        let break_ = if broken == 1 { "breaks" } else { "break" };
-        let judged = match (lookups, broken) {
+
+        let Totals { judged, broken, not_judged } = *totals;
+        let summary = match (judged, broken) {
             (0, _) => "no lookup was judged".to_owned(),
             (1, 0) => "the lookup follows the rules".to_owned(),
-            (_, 0) => format!("all {lookups} lookups follow the rules"),
-            _ => format!("{broken} of {lookups} lookups {break_} a rule"),
+            (_, 0) => format!("all {judged} lookups follow the rules"),
+            (_, 1) => format!("1 of {judged} lookups breaks a rule"),
+            _ => format!("{broken} of {judged} lookups break a rule"),
         };
-        let others = if not_judged > 0 && lookups > 0 { format!(" · {not_judged} not judged") } else { String::new() };
-        let file = if self.config.files.len() > 1 { format!("{}: ", visible(file)) } else { String::new() };
-        writeln!(self.out, "{file}{judged}{others}")
+        let prefix = if self.has_multiple_files() { format!("{}: ", visible(file)) } else { String::new() };
+        let suffix = if not_judged > 0 && judged > 0 { format!(" · {not_judged} not judged") } else { String::new() };
+        writeln!(self.out, "{prefix}{summary}{suffix}")
     }
 
-    fn json(&mut self, at: Timestamp, event: &str, fields: &impl Serialize) -> io::Result<()> {
-        self.lines.clear();
-        self.lines.fields(at, event, fields);
-        self.out.write_all(self.lines.bytes())
+    fn has_multiple_files(&self) -> bool {
+        self.config.files.len() > 1
     }
+
+    fn write_json(&mut self, at: Timestamp, event: &str, fields: &impl Serialize) -> io::Result<()> {
+        self.json_buffer.clear();
+        self.json_buffer.fields(at, event, fields);
+        self.out.write_all(self.json_buffer.bytes())
+    }
+}
+
+impl CheckedLookup<'_> {
+    fn outcome(&self) -> Option<Code> {
+        self.query.verdict.as_ref().map(|verdict| verdict.code)
+    }
+
+    fn request_count(&self) -> usize {
+        self.query.hops().filter(|hop| hop.asked.is_some()).count()
+    }
+
+    fn describe_judgment(&self) -> String {
+        let query = self.query;
+        let unfinished = if query.finished.is_none() { ", not finished" } else { "" };
+
+        match self.judgment {
+            Judgment::Passed => format!("follows the rules{unfinished}"),
+            Judgment::Failed => {
+                let stored =
+                    if query.kind.stores() { format!(", stored at {}", query.stored.len()) } else { String::new() };
+                format!("{} asked{stored}{unfinished} · broken: {}", self.request_count(), query.broken.len())
+            }
+            Judgment::UnknownRules => {
+                "not judged: this program has other rules than libp2p-kad (see --rules)".to_owned()
+            }
+            Judgment::Unfinished => "not judged: it did not end".to_owned(),
+            Judgment::HasGaps => "not judged: some of its messages are missing".to_owned(),
+        }
+    }
+
+    fn describe_rule(&self, rule: &BrokenRule) -> String {
+        rule.text(|peer: &PeerId| self.short_name(peer))
+    }
+
+    /// Returns the demo name of a peer, the name that the recorded program gave it, or the end of its ID.
+    fn short_name(&self, peer: &PeerId) -> String {
+        self.demo.name(peer).or_else(|| own_name(peer).map(visible)).unwrap_or_else(|| tail(peer))
+    }
+}
+
+/// Returns the name that the recorded program gave to a peer, or else its full ID.
+fn full_name(peer: &PeerId) -> String {
+    own_name(peer).map_or_else(|| peer.to_base58(), str::to_owned)
 }
