@@ -1,11 +1,11 @@
-//! Runs a session without a screen: commands in, results or JSON lines out.
+//! `kadscope run`: runs a script without a screen, and prints its results as text or as JSON Lines.
 //!
 //! ```text
-//!   script ──► check all ──► start ──► ready ──► give, await, print ──► next ──► exit status
+//!   script ──► validate ──► start ──► wait for peers ──► run and print each command ──► exit code
 //! ```
 //!
-//! The whole script is checked before anything starts. Each command is awaited. While queries are paused, only the
-//! start of a query is awaited; its result follows after `resume`.
+//! The whole script is validated before the session starts, and each command finishes before the next one begins. While
+//! queries are paused, the runner only waits for a query to start. Its result is printed after `resume`.
 
 mod expect;
 mod ready;
@@ -14,7 +14,7 @@ mod script;
 mod strangers;
 mod summary;
 
-pub use script::Script;
+pub use script::ScriptSource;
 
 use std::{
     collections::HashSet,
@@ -28,150 +28,197 @@ use futures::FutureExt as _;
 use tokio::{
     select,
     sync::{Notify, mpsc::UnboundedReceiver},
+    task::spawn_blocking,
     time::timeout,
 };
 
 use crate::{
-    lifecycle::{self, End, Error, FAREWELL},
+    lifecycle::{self, End, Error, SHUTDOWN_TIMEOUT},
     metrics, stderr,
 };
 use kadscope_engine::{
     command::Drawing,
     dht::{Timestamp, Warning},
     recording::{Beginning, Out, Tape, WriteError},
-    session::{self, Finish, RecordTo, Session},
+    session::{self, Finish, Hub, RecordTo, Session},
     state::{DemoNetwork, State},
 };
-use ready::Expects;
-use runner::{Results, Runner};
-use script::read_input;
+use ready::PeerSources;
+use runner::{RunState, RunSummary, Runner};
+use script::spawn_stdin_reader;
 
-/// How long a reader of the output may stall before it is abandoned.
-const READER: Duration = Duration::from_secs(5);
+/// How long the reader of standard output may stall at the end before the remaining output is dropped.
+const OUTPUT_STALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A function that renders the screen as the explorer would show it.
+pub type RenderScreen = fn(&State, &DemoNetwork, Timestamp, Drawing) -> String;
 
 pub struct Config {
     pub session: session::Config,
-    pub script: Script,
-    /// Whether the node runs even if the script has no commands: it has a place in a network, or a recording.
+    pub script: ScriptSource,
+    /// Whether to start the node even if the script has no commands, e.g. because it joins a network or is recorded.
     pub runs_without_commands: bool,
-    /// Print every event as a JSON line instead of results.
+    /// Whether to print every event as a JSON line instead of printing results.
     pub json: bool,
-    /// Time limit for each command.
-    pub timeout: Duration,
-    /// How long to wait for a first peer.
-    pub ready: Duration,
-    /// Whether to wait for all of `ready` even if no given peer can be reached: they may start later.
-    pub waits_in_full: bool,
+    pub command_timeout: Duration,
+    /// How long to wait for the first peer.
+    pub ready_timeout: Duration,
+    /// Whether to wait for all of `ready_timeout` even if no configured peer can be reached, since they may start
+    /// later.
+    pub waits_for_late_peers: bool,
     pub record: Option<RecordTo>,
-    /// Where to serve metrics.
     pub metrics: Option<metrics::Listener>,
-    /// Renders the screen that the explorer would show.
-    pub picture: fn(&State, &DemoNetwork, Timestamp, Drawing) -> String,
+    pub render_screen: RenderScreen,
 }
 
-/// Runs a script until it ends, a signal arrives, or the output is closed.
+/// Runs a script until it ends, a signal arrives, or standard output is closed.
 ///
 /// # Errors
-/// Returns an error if something cannot be started, read or printed.
+/// Returns an error if the script is invalid, the session fails, or the output cannot be written.
 pub async fn run(config: Config) -> Result<End, Error> {
-    let Config { session, script, json, timeout: time_limit, ready, waits_in_full, record, metrics, picture, .. } =
-        config;
-    let answers = matches!(script, Script::Lecture(_)).then(|| read_input(|_| true)).transpose()?;
-    let name = script.name();
-    let script = script.checked(&session)?;
+    let is_lecture = matches!(config.script, ScriptSource::Lecture(_));
+    let quiz_answers = if is_lecture { Some(spawn_stdin_reader(|_| true)?) } else { None };
+
+    let script_name = config.script.name();
+    let script = config.script.load(&config.session)?;
     if script.is_empty() {
-        let so = if config.runs_without_commands { "" } else { ", so nothing was started" };
-        stderr::say(&format!("{name} has no commands in it{so}"));
         if !config.runs_without_commands {
+            stderr::say(&format!("{script_name} has no commands in it, so nothing was started"));
             return Ok(End::Done);
         }
+        stderr::say(&format!("{script_name} has no commands in it"));
     }
-    let mut stopped = pin!(session::stopped()?);
-    let closed = Arc::new(Closed::default());
-    let expects = if waits_in_full { Expects::ANY_TIME } else { Expects::of(&session) };
-    let (begun, (progress, mut warnings)) = lifecycle::start(session, record.as_ref(), |hub| {
-        if json {
-            hub.write_lines(io::stdout(), trouble(&closed))?;
+
+    let mut stop_signal = pin!(session::stopped()?);
+    let stdout_status = Arc::new(StdoutStatus::default());
+    let peer_sources =
+        if config.waits_for_late_peers { PeerSources::UNLIMITED } else { PeerSources::new(&config.session) };
+
+    let (session, (progress, mut warnings)) = lifecycle::start(config.session, config.record.as_ref(), |hub| {
+        if config.json {
+            hub.write_lines(io::stdout(), stdout_status.error_handler())?;
         }
         Ok((hub.progress(), hub.warnings()))
     })?;
-    let Session { mut task, observed, demo, commands } = begun;
-    metrics.map_or(Ok(()), |listener| listener.serve(observed.clone()))?;
-    let hub = commands.hub.clone();
-    let stdout = || Out::Stream(Box::new(io::stdout()));
-    let print = if json { None } else { Some(Tape::new(stdout(), Beginning::default(), trouble(&closed))?) };
-    let results = Results::default();
-    let mut runner = Runner { observed, demo, commands, progress, print, answers, time_limit, picture, results };
+    let Session { mut task, observed, demo, commands } = session;
+    if let Some(listener) = config.metrics {
+        listener.serve(observed.clone())?;
+    }
 
-    let (mut over, mut signal, mut said) = (None, None, HashSet::new());
+    let hub = commands.hub.clone();
+    let output = if config.json { None } else { Some(spawn_text_output(&stdout_status)?) };
+    let mut runner = Runner {
+        observed,
+        demo,
+        commands,
+        progress,
+        output,
+        quiz_answers,
+        command_timeout: config.command_timeout,
+        render_screen: config.render_screen,
+        run_state: RunState::default(),
+    };
+
+    let mut warning_printer = WarningPrinter::default();
+    let mut signal = None;
+    let mut task_result = None;
     select! {
         biased;
-        name = &mut stopped => signal = Some(name),
-        () = closed.notify.notified() => {}
-        () = warn(&mut warnings, &mut said) => {}
-        ended = &mut task => over = Some(ended),
-        () = runner.run(script, ready, expects) => {}
+        received = &mut stop_signal => signal = Some(received),
+        () = stdout_status.closed.notified() => {}
+        () = warning_printer.print_all(&mut warnings) => {}
+        result = &mut task => task_result = Some(result),
+        () = runner.run(script, config.ready_timeout, peer_sources) => {}
     }
     while let Ok(warning) = warnings.try_recv() {
-        say_once(&warning, &mut said);
+        warning_printer.print_once(&warning);
     }
-    let (is_ok, print) = runner.end();
-    let over = match over {
-        None => timeout(FAREWELL, task).await.ok(), // `runner` has dropped the node's inbox, so the node stops
-        over => over,
-    };
-    over.map_or(Ok(()), lifecycle::of_task)?;
-    let written = tokio::task::spawn_blocking(move || {
-        let Finish { is_printed, missing } = hub.finish(READER);
-        if let Some(text) = missing.map(|warning| warning.to_string()).filter(|text| !said.contains(text)) {
-            stderr::say(&text);
-        }
-        is_printed && print.is_none_or(|print| print.close(READER).is_some())
-    });
-    let is_written = written.await.unwrap_or(false);
+
+    // Finishing the runner drops the node's command sender, which stops the node.
+    let RunSummary { all_succeeded, output } = runner.finish();
+    if task_result.is_none() {
+        task_result = timeout(SHUTDOWN_TIMEOUT, task).await.ok();
+    }
+    if let Some(result) = task_result {
+        lifecycle::of_task(result)?;
+    }
+    let is_flushed = spawn_blocking(move || flush_output(&hub, output, warning_printer)).await.unwrap_or(false);
+
     // After a hangup, writes to the terminal fail at once, but the signal may arrive a little later.
-    match (signal.or_else(|| stopped.now_or_never()), closed.reason.get()) {
-        (Some(signal), _) => Ok(End::Signal(signal)),
-        (None, Some(reason)) => Err(Error::NotPrinted(reason.clone())),
-        _ if !is_ok => Ok(End::NotOk),
-        _ if !is_written => Err(Error::Unread),
-        _ => Ok(End::Done),
+    if let Some(signal) = signal.or_else(|| stop_signal.now_or_never()) {
+        Ok(End::Signal(signal))
+    } else if let Some(reason) = stdout_status.error.get() {
+        Err(Error::Stdout(reason.clone()))
+    } else if !all_succeeded {
+        Ok(End::CommandFailed)
+    } else if !is_flushed {
+        Err(Error::OutputClosed)
+    } else {
+        Ok(End::Done)
     }
 }
 
-/// Prints warnings, each text once.
-async fn warn(warnings: &mut UnboundedReceiver<Warning>, said: &mut HashSet<String>) {
-    while let Some(warning) = warnings.recv().await {
-        say_once(&warning, said);
-    }
-    std::future::pending::<()>().await; // the session is over
+/// Starts the thread that writes text results to standard output.
+fn spawn_text_output(status: &Arc<StdoutStatus>) -> io::Result<Tape> {
+    Tape::new(Out::Stream(Box::new(io::stdout())), Beginning::default(), status.error_handler())
 }
 
-fn say_once(warning: &Warning, said: &mut HashSet<String>) {
-    let text = warning.to_string();
-    if said.insert(text.clone()) {
-        stderr::say(&text);
+/// Blocks until the recording and standard output are written. Returns whether all output reached its reader.
+fn flush_output(hub: &Hub, output: Option<Tape>, mut warning_printer: WarningPrinter) -> bool {
+    let Finish { is_printed, missing } = hub.finish(OUTPUT_STALL_TIMEOUT);
+    if let Some(warning) = missing {
+        warning_printer.print_once(&warning);
     }
+    is_printed && output.is_none_or(|output| output.close(OUTPUT_STALL_TIMEOUT).is_some())
 }
 
-/// Reports that standard output can no longer be written.
+/// Prints warnings to standard error, and suppresses duplicates.
 #[derive(Default)]
-struct Closed {
-    notify: Notify,
-    /// The error, unless the reader just closed it.
-    reason: OnceLock<String>,
+struct WarningPrinter {
+    printed: HashSet<String>,
 }
 
-/// Returns an error handler that ends the session when standard output can no longer be written.
-fn trouble(closed: &Arc<Closed>) -> impl Fn(WriteError) + Send + 'static {
-    let closed = Arc::clone(closed);
-    move |trouble| {
-        match trouble {
-            WriteError::ReaderClosed | WriteError::FileDeleted => {}
-            WriteError::Failed(reason) => _ = closed.reason.set(reason),
-            WriteError::Overflow(_) // reported at the end
-            | WriteError::Damaged(_) | WriteError::NoLocks | WriteError::NeedsSnapshot(_) => return, // only files report these
+impl WarningPrinter {
+    /// Prints warnings as they arrive. This never returns, not even when the session has ended.
+    async fn print_all(&mut self, warnings: &mut UnboundedReceiver<Warning>) {
+        while let Some(warning) = warnings.recv().await {
+            self.print_once(&warning);
         }
-        closed.notify.notify_one();
+        std::future::pending::<()>().await;
+    }
+
+    fn print_once(&mut self, warning: &Warning) {
+        let message = warning.to_string();
+        if self.printed.insert(message.clone()) {
+            stderr::say(&message);
+        }
+    }
+}
+
+/// Lets the writer threads report that standard output can no longer be written.
+#[derive(Default)]
+struct StdoutStatus {
+    closed: Notify,
+    /// The write error. It stays unset if the reader has simply closed the pipe.
+    error: OnceLock<String>,
+}
+
+impl StdoutStatus {
+    fn error_handler(self: &Arc<Self>) -> impl Fn(WriteError) + Send + use<> {
+        let status = Arc::clone(self);
+        move |error| status.on_write_error(error)
+    }
+
+    fn on_write_error(&self, error: WriteError) {
+        match error {
+            WriteError::ReaderClosed | WriteError::FileDeleted => self.closed.notify_one(),
+            WriteError::Failed(reason) => {
+                // Only the first error is kept.
+                let _ = self.error.set(reason);
+                self.closed.notify_one();
+            }
+            // An overflow is reported at the end of the session, and the other errors only occur with files.
+            WriteError::Overflow(_) | WriteError::Damaged(_) | WriteError::NoLocks | WriteError::NeedsSnapshot(_) => {}
+        }
     }
 }

@@ -1,31 +1,37 @@
-//! The command `expect`: compares the last result with what a script expects.
+//! The `expect` command, which lets a script make assertions about the previous result.
 
 use kadscope_engine::{
     command::Expected,
     dht::{alike, verdict::Code},
 };
 
-/// Checks the last result, given as its outcome and its text with all values found. Returns what to print.
-pub(super) fn check(expected: &Expected, outcome: Option<Code>, last: &str) -> Result<String, String> {
-    let first = last.lines().next().unwrap_or("no result so far");
-    let word = outcome.map_or("none", Code::word);
+/// Checks an expectation against the previous result, and returns the message to print in either case.
+///
+/// `output` is the text of that result, followed by the values that the command found.
+pub(super) fn check(expected: &Expected, outcome: Option<Code>, output: &str) -> Result<String, String> {
+    let headline = output.lines().next().unwrap_or("no result so far");
+    let actual = outcome.map_or("none", Code::word);
+
     match expected {
-        Expected::Text(text) if last.contains(text) => Ok(format!("expect: found {text}")),
+        Expected::Text(text) if output.contains(text) => Ok(format!("expect: found {text}")),
         Expected::Text(text) => {
-            let differs = |found| format!(". It looks the same, but has {}", alike::difference(text, found));
-            let hint = alike::find_alike(text, last).map(differs).unwrap_or_default();
-            Err(format!("expect: {text} not found in: {first}{hint}"))
+            let hint = match alike::find_alike(text, output) {
+                Some(lookalike) => format!(". It looks the same, but has {}", alike::difference(text, lookalike)),
+                None => String::new(),
+            };
+            Err(format!("expect: {text} not found in: {headline}{hint}"))
         }
-        Expected::Outcome(code) if outcome == Some(*code) => Ok(format!("expect: the outcome is {word}")),
+        Expected::Outcome(code) if outcome == Some(*code) => Ok(format!("expect: the outcome is {actual}")),
         Expected::Outcome(code) => {
+            // The user may have meant a value that happens to be the name of an outcome.
             let code = code.word();
             let hint =
-                if last.contains(code) { format!(". `expect \"{code}\"` searches the value") } else { String::new() };
-            Err(format!("expect: expected {code}, got {word}: {first}{hint}"))
+                if output.contains(code) { format!(". `expect \"{code}\"` searches the value") } else { String::new() };
+            Err(format!("expect: expected {code}, got {actual}: {headline}{hint}"))
         }
         Expected::NotOutcome(code) if outcome.is_some_and(|outcome| outcome != *code) => {
-            Ok(format!("expect: the outcome is {word}, not {}", code.word()))
+            Ok(format!("expect: the outcome is {actual}, not {}", code.word()))
         }
-        Expected::NotOutcome(code) => Err(format!("expect: expected any outcome except {}: {first}", code.word())),
+        Expected::NotOutcome(code) => Err(format!("expect: expected any outcome except {}: {headline}", code.word())),
     }
 }

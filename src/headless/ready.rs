@@ -1,56 +1,64 @@
-//! Decides whether a peer can be queried, or may still appear.
+//! Decides whether a script can start, or should keep waiting for its first peer.
 
 use std::collections::HashSet;
 
 use kadscope_engine::{
     dht::Warning,
     session::Config,
-    state::{
-        Peer, State, Status,
-        notices::{Notice, What},
-    },
+    state::{State, Status, notices::What},
 };
 
-/// Returns whether a peer supports this protocol or has answered a query: not every peer reports its protocols. A
-/// connection alone is not enough, since the peer may speak another protocol.
+/// Returns whether the node knows a peer that it can query.
+///
+/// A connection is not enough, because the peer may use another protocol. A response to a query also counts, because
+/// not every peer reports its protocols.
 pub(super) fn has_found_peer(state: &State) -> bool {
     state.peers.servers() > 0 || state.queries.iter().any(|query| query.answered > 0)
 }
 
-/// Which peers may appear after the start.
+/// The ways in which a node can find its first peer.
 #[derive(Clone, Copy)]
-pub(super) struct Expects {
-    /// Number of given peers, each of which is dialed.
-    peers: usize,
-    /// Whether other peers may be found.
+pub(super) struct PeerSources {
+    /// The number of distinct addresses that the node dials at startup.
+    configured_peers: usize,
+    /// Whether the node can discover other peers.
     has_discovery: bool,
 }
 
-impl Expects {
-    /// A peer may appear at any time.
-    pub(super) const ANY_TIME: Self = Self { peers: 0, has_discovery: true };
+impl PeerSources {
+    /// Sources that are never exhausted, for when a peer may appear at any time.
+    pub(super) const UNLIMITED: Self = Self { configured_peers: 0, has_discovery: true };
 
-    pub(super) fn of(config: &Config) -> Self {
+    pub(super) fn new(config: &Config) -> Self {
         match config {
-            Config::Node(config) => {
-                let peers = config.peers.iter().collect::<HashSet<_>>().len();
-                Self { peers, has_discovery: config.mdns }
+            Config::Node(node) => {
+                let addresses: HashSet<_> = node.peers.iter().collect();
+                Self { configured_peers: addresses.len(), has_discovery: node.mdns }
             }
-            Config::Demo(_) => Self { peers: 0, has_discovery: false },
+            Config::Demo(_) => Self { configured_peers: 0, has_discovery: false },
         }
     }
 
-    /// Returns whether every given peer is unreachable or does not speak this protocol, and no others can be found. (A
-    /// peer may still dial this node, but that cannot be foreseen.)
+    /// Returns whether waiting is pointless: every configured peer is unreachable or does not serve this protocol, and
+    /// no others can be discovered.
+    ///
+    /// A peer could still dial this node, but that cannot be predicted.
     pub(super) fn is_exhausted(self, state: &State) -> bool {
-        let is_no_server = |peer: &&Peer| peer.status == Status::Connected && peer.server == Some(false);
-        let no_servers = state.peers.iter().filter(is_no_server).count();
-        let unreached_at = |notice: &Notice| match &notice.what {
-            What::Warned(Warning::PeerNotReached { address, .. }) => Some(address.clone()),
-            _ => None,
-        };
-        let unreached = state.notices.newest_first().filter_map(unreached_at).collect::<HashSet<_>>().len();
-        let is_settled = state.peers.connected_count() == no_servers && unreached + no_servers >= self.peers;
-        self.peers > 0 && !self.has_discovery && is_settled
+        if self.configured_peers == 0 || self.has_discovery {
+            return false;
+        }
+
+        let non_servers =
+            state.peers.iter().filter(|peer| peer.status == Status::Connected && peer.server == Some(false)).count();
+        let has_only_non_servers = state.peers.connected_count() == non_servers;
+        has_only_non_servers && count_unreachable_addresses(state) + non_servers >= self.configured_peers
     }
+}
+
+fn count_unreachable_addresses(state: &State) -> usize {
+    let addresses = state.notices.newest_first().filter_map(|notice| match &notice.what {
+        What::Warned(Warning::PeerNotReached { address, .. }) => Some(address),
+        _ => None,
+    });
+    addresses.collect::<HashSet<_>>().len()
 }

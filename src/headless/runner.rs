@@ -3,6 +3,7 @@
 use std::{
     collections::BTreeMap,
     io::{self, IsTerminal as _},
+    mem,
     ops::ControlFlow,
     path::Path,
     sync::Arc,
@@ -17,10 +18,11 @@ use tokio::{
 };
 
 use super::{
-    expect,
-    ready::{Expects, has_found_peer},
-    script::{Checked, Input},
-    strangers, summary,
+    RenderScreen, expect,
+    ready::{PeerSources, has_found_peer},
+    script::{ScriptLines, StdinLines},
+    strangers,
+    summary::{self, SessionView},
 };
 use crate::{
     stderr::{self, SILENCE, Waiting, say},
@@ -31,21 +33,23 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    command::{COMMANDS, Command, Drawing, NameMatch, NodeCommand, Offer, SessionCommand, doubt, explaining, parse},
+    command::{COMMANDS, Command, Figure, NameMatch, NodeCommand, Offer, SessionCommand, doubt, explaining, parse},
     dht::{
-        Answer, Detail, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, PeerId, STEP_TIMEOUT, Timestamp, tail,
+        Answer, Detail, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, PeerId, QueryId, STEP_TIMEOUT, Timestamp, tail,
         verdict::Code, visible,
     },
     glossary,
     recording::{Tape, TapeEntry},
     session::{self, CommandOutcome, Commands, Observed, Progress, perform},
     state::{DemoNetwork, Peer, State, Status, find, notices::What},
+    text::LineError,
 };
 
-/// How long a crawl may take to stop after its time is up.
-const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-/// How often to check whether the state of a newly selected node has arrived.
-const STATE_CHECK_INTERVAL: Duration = Duration::from_millis(5);
+/// How long a crawl may take to stop after it has timed out.
+const CRAWL_STOP_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How often the state is polled while waiting for a node switch or for outstanding responses.
+const STATE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Runs a script in a session.
 pub(super) struct Runner {
@@ -53,444 +57,554 @@ pub(super) struct Runner {
     pub(super) demo: watch::Receiver<DemoNetwork>,
     pub(super) commands: Commands,
     pub(super) progress: mpsc::UnboundedReceiver<Progress>,
-    /// Prints on a separate thread, so that a stalled reader blocks nothing else.
-    pub(super) print: Option<Tape>,
-    /// The numbers that the viewer of a lecture types.
-    pub(super) answers: Option<Input>,
-    /// Time limit for each command.
-    pub(super) time_limit: Duration,
-    pub(super) picture: fn(&State, &DemoNetwork, Timestamp, Drawing) -> String,
-    pub(super) results: Results,
+    /// Writes results on a separate thread, so that a stalled reader blocks nothing else. It is `None` with `--json`.
+    pub(super) output: Option<Tape>,
+    /// The user's answers to quiz questions. It is `None` unless the script is a lecture.
+    pub(super) quiz_answers: Option<StdinLines>,
+    pub(super) command_timeout: Duration,
+    pub(super) render_screen: RenderScreen,
+    pub(super) run_state: RunState,
 }
 
-/// The results of the commands so far.
+/// What the runner remembers from one command to the next.
 #[derive(Default)]
-pub(super) struct Results {
-    /// Unfinished commands by number: the line as typed, and whether `expect` can refer to its result.
-    open: BTreeMap<u64, (String, bool)>,
-    /// The last result, with the values it found.
-    last: String,
-    outcome: Option<Code>,
-    /// Whether any command failed.
-    failed: bool,
-    /// Whether it was told that a peer found by mDNS takes part.
-    has_warned: bool,
-    /// What the last query stored or looked for.
-    held: Option<Held>,
-    /// The number of the demo node that `be` switched to, until its state has arrived.
-    became: Option<usize>,
+pub(super) struct RunState {
+    /// The unfinished commands by their IDs.
+    pending: BTreeMap<u64, PendingCommand>,
+    /// The text of the last result, followed by the values that it found. `expect` searches this text.
+    last_output: String,
+    last_outcome: Option<Code>,
+    has_failed: bool,
+    has_warned_about_mdns: bool,
+    /// The record that the last query stored or looked for.
+    last_record: Option<Held>,
+    /// The index of the demo node that `be` has switched to, until its state has arrived.
+    pending_node_index: Option<usize>,
 }
 
-/// Waits until `is_so` holds, and shows what it is waiting for. Returns whether it held before the deadline.
-async fn wait_for<T>(
-    receiver: &mut watch::Receiver<T>,
-    is_so: impl Fn(&T) -> bool,
-    deadline: Option<Instant>,
-    what: impl Fn(&T) -> String,
-) -> bool {
-    let mut waiting = Waiting::new();
-    loop {
-        let next = Instant::now() + SILENCE;
-        let until = deadline.map_or(next, |deadline| deadline.min(next));
-        let came = timeout_at(until, receiver.wait_for(&is_so)).await.map(|came| came.is_ok());
-        match came {
-            Ok(is_so) => return is_so,
-            Err(_) if deadline.is_some_and(|deadline| Instant::now() >= deadline) => return false,
-            Err(_) => {
-                let what = what(&receiver.borrow());
-                waiting.show(&what);
-            }
-        }
-    }
+struct PendingCommand {
+    line: String,
+    /// Whether `expect` refers to the result of this command. Most session commands are transparent to it.
+    sets_last_result: bool,
+}
+
+/// What is left of a runner at the end of the session.
+pub(super) struct RunSummary {
+    pub(super) all_succeeded: bool,
+    /// The writer for standard output, which may still be busy.
+    pub(super) output: Option<Tape>,
+}
+
+/// How the user responded to a quiz question.
+enum QuizAnswer {
+    /// The script is not a lecture, so the question was not asked.
+    NotAsked,
+    Skipped,
+    Number(usize),
 }
 
 impl Runner {
-    /// Runs a script to its end, or to `quit`.
-    pub(super) async fn run(&mut self, mut script: Checked, ready: Duration, expects: Expects) {
-        if script.is_input() || self.answers.is_some() {
-            stderr::keep_lines();
+    /// Runs a script until it ends or reaches `quit`.
+    pub(super) async fn run(&mut self, mut script: ScriptLines, ready_timeout: Duration, peer_sources: PeerSources) {
+        if script.is_stdin() || self.quiz_answers.is_some() {
+            stderr::disable_redraw();
         }
-        self.get_ready(ready, expects).await;
-        if script.is_input() {
-            self.print(&self.state(node_addresses));
+        self.wait_until_ready(ready_timeout, peer_sources).await;
+
+        if script.is_stdin() {
+            self.print(&self.with_state(format_node_addresses));
             if io::stdin().is_terminal() {
                 say("type a command, e.g. put greeting hello. `help` lists all commands, Ctrl-D ends the session");
             }
         }
-        let mut has_line = false;
-        loop {
-            let line = select! {
-                biased;
-                progress = self.progress.recv() => {
-                    self.note(progress);
-                    continue;
-                }
-                line = script.next() => line,
-            };
-            if line.is_none() && script.is_input() && !has_line {
-                say("standard input had no command. The node runs as long as its input is open; to keep it running: \
-                    tail -f /dev/null | kadscope run -");
-            }
-            has_line = true;
+
+        let mut has_read_line = false;
+        while let Some(line) = self.next_line(&mut script).await {
+            has_read_line = true;
             match line {
-                Some(Ok(line)) => {
-                    if self.line(line).await.is_break() {
+                Ok(line) => {
+                    if self.run_line(line).await.is_break() {
                         break;
                     }
                 }
-                Some(Err(why)) => self.say(false, &why.to_string()),
-                None => break,
+                Err(error) => self.report_failure(&error.to_string()),
             }
         }
+        if script.is_stdin() && !has_read_line {
+            say("standard input had no command. The node runs as long as its input is open; to keep it running: \
+                tail -f /dev/null | kadscope run -");
+        }
+
         if !self.is_paused() {
-            self.settle().await;
+            self.wait_for_all_commands().await;
         }
-        for (line, _) in std::mem::take(&mut self.results.open).into_values() {
-            self.say(false, &format!("{line}: not finished: queries are paused"));
+        for PendingCommand { line, .. } in mem::take(&mut self.run_state.pending).into_values() {
+            self.report_failure(&format!("{line}: not finished: queries are paused"));
         }
     }
 
-    /// Ends the session. Returns whether all commands succeeded, and the printer, which may still be busy.
-    pub(super) fn end(mut self) -> (bool, Option<Tape>) {
+    /// Reports all unfinished commands as failed, and releases the session.
+    pub(super) fn finish(mut self) -> RunSummary {
         let now = self.commands.hub.now();
-        let crawl = self.state(|state| state.crawls.running().map(|crawl| crawl.stopped(now)));
-        for (line, _) in std::mem::take(&mut self.results.open).into_values() {
-            let text = match crawl.filter(|_| self.is_crawl(&line)) {
-                Some(summary) => summary.to_string(),
-                None => format!("{line}: not finished"),
+        let partial_crawl = self.with_state(|state| state.crawls.running().map(|crawl| crawl.stopped(now)));
+
+        for PendingCommand { line, .. } in mem::take(&mut self.run_state.pending).into_values() {
+            let message = match &partial_crawl {
+                Some(summary) if self.is_running_crawl(&line) => summary.to_string(),
+                _ => format!("{line}: not finished"),
             };
-            self.say(false, &text);
+            self.report_failure(&message);
         }
-        (!self.results.failed, self.print)
+        RunSummary { all_succeeded: !self.run_state.has_failed, output: self.output }
     }
 
-    /// Waits until the demo network is built and listens, or until the node listens and has found a peer.
-    async fn get_ready(&mut self, ready: Duration, expects: Expects) {
+    /// Waits until the node is listening and has a peer to query.
+    async fn wait_until_ready(&mut self, ready_timeout: Duration, peer_sources: PeerSources) {
         let is_demo = self.demo.borrow().exists();
         if is_demo {
-            let building = |demo: &DemoNetwork| format!("starting demo nodes, {} running", demo.started);
-            wait_for(&mut self.demo, |demo| !demo.is_building(), None, building).await;
+            let status = |demo: &DemoNetwork| format!("starting demo nodes, {} running", demo.started);
+            wait_for(&mut self.demo, |demo| !demo.is_building(), None, status).await;
         }
-        let (begun, mut state) = (Instant::now(), self.observed.borrow().clone());
-        let alone = |_: &Arc<State>| "waiting for a peer".to_owned();
-        wait_for(&mut state, |state| !state.listening.is_empty(), Some(begun + LISTEN_TIMEOUT), alone).await;
+
+        let started_at = Instant::now();
+        let mut state = self.observed.borrow().clone();
+        let peer_status = |_: &Arc<State>| "waiting for a peer".to_owned();
+        wait_for(&mut state, |state| !state.listening.is_empty(), Some(started_at + LISTEN_TIMEOUT), peer_status).await;
+
         if is_demo {
-            let has_others = self.demo.borrow().wanted > 1;
-            let table = |_: &Arc<State>| "waiting for the routing table".to_owned();
-            let is_known = |state: &Arc<State>| !has_others || state.buckets.entries() > 0;
-            wait_for(&mut state, is_known, Some(Instant::now() + LISTEN_TIMEOUT), table).await;
+            let is_only_node = self.demo.borrow().wanted <= 1;
+            let has_table = |state: &Arc<State>| is_only_node || state.buckets.entries() > 0;
+            let status = |_: &Arc<State>| "waiting for the routing table".to_owned();
+            wait_for(&mut state, has_table, Some(Instant::now() + LISTEN_TIMEOUT), status).await;
             return;
         }
-        let is_over = |state: &Arc<State>| has_found_peer(state) || expects.is_exhausted(state);
-        let in_time = wait_for(&mut state, is_over, Some(begun + ready), alone).await;
-        if ready.is_zero() || has_found_peer(&state.borrow()) {
+
+        let is_decided = |state: &Arc<State>| has_found_peer(state) || peer_sources.is_exhausted(state);
+        let timed_out = !wait_for(&mut state, is_decided, Some(started_at + ready_timeout), peer_status).await;
+        if ready_timeout.is_zero() || has_found_peer(&state.borrow()) {
             return;
         }
-        let waited = if in_time { String::new() } else { format!("no peer found within {ready:?}; ") };
-        let why = state.borrow().no_peers().map(|why| format!(". {why}")).unwrap_or_default(); // releases the guard
-        say(&format!("{waited}continuing without peers{why}"));
+
+        let prefix = if timed_out { format!("no peer found within {ready_timeout:?}; ") } else { String::new() };
+        // This is a separate statement, so that the state is unlocked before printing, which may block.
+        let reason = state.borrow().no_peers().map(|reason| format!(". {reason}")).unwrap_or_default();
+        say(&format!("{prefix}continuing without peers{reason}"));
     }
 
-    /// Runs one line. Breaks if the script ends here.
-    async fn line(&mut self, line: String) -> ControlFlow<()> {
+    /// Waits for the next line of the script. Results that arrive in the meantime are printed.
+    async fn next_line(&mut self, script: &mut ScriptLines) -> Option<Result<String, LineError>> {
+        loop {
+            select! {
+                biased;
+                progress = self.progress.recv() => self.on_progress(progress),
+                line = script.next() => return line,
+            }
+        }
+    }
+
+    /// Runs one command or prints one caption. Returns `Break` if the script should end.
+    async fn run_line(&mut self, line: String) -> ControlFlow<()> {
         if let Some(caption) = line.strip_prefix('#') {
-            let held = self.results.held.as_ref();
-            let caption = self.known(|state, demo, _| figures::filled(caption.trim(), state, demo, held));
-            self.print(&format!("\n{caption}"));
+            self.print(&format!("\n{}", self.fill_placeholders(caption.trim())));
             return ControlFlow::Continue(());
         }
-        if let Some(doubt) = doubt(&line) {
-            say(&doubt);
+        if let Some(warning) = doubt(&line) {
+            say(&warning);
         }
-        let given_at = self.commands.hub.now();
-        let command = self.state(|state| parse(&line, &|word| find(state, &self.demo.borrow(), word)));
-        self.results.held = command.as_ref().ok().and_then(held_by).or(self.results.held.take());
-        let is_guess = matches!(command, Ok(Command::Session(SessionCommand::Guess { .. })));
-        let counts = is_guess || !matches!(command, Ok(Command::Session(_)));
+
+        let submitted_at = self.commands.hub.now();
+        let command = self.with_state(|state| parse(&line, &|word| find(state, &self.demo.borrow(), word)));
+        if let Some(record) = command.as_ref().ok().and_then(held_by) {
+            self.run_state.last_record = Some(record);
+        }
         let is_dial = matches!(command, Ok(Command::Node(NodeCommand::Dial(_))));
-        let given = match command {
+        let sets_last_result = match &command {
+            Ok(Command::Session(command)) => matches!(command, SessionCommand::Guess { .. }),
+            _ => true,
+        };
+
+        let submitted = match command {
             Ok(Command::Session(SessionCommand::Quit)) => return ControlFlow::Break(()),
-            Ok(Command::Session(command)) => Ok(self.own(command, line.clone()).await),
+            Ok(Command::Session(command)) => Ok(self.run_session_command(command, line.clone()).await),
             Ok(command) => self.commands.give(line.clone(), command),
             Err(error) => Err(error.to_string()),
         };
-        let n = given.unwrap_or_else(|why| self.commands.answer(line.clone(), || Answer::failed(why)).n);
-        if counts {
-            self.results.outcome = None; // the result before this one is no longer the last
+        let command_id = match submitted {
+            Ok(command_id) => command_id,
+            Err(reason) => self.commands.answer(line.clone(), || Answer::failed(reason)).n,
+        };
+
+        if sets_last_result {
+            // `expect` must not see the previous outcome while this command is unfinished.
+            self.run_state.last_outcome = None;
         }
-        self.results.open.insert(n, (line, counts));
-        self.finish(n).await;
-        self.arrive(given_at).await;
+        self.run_state.pending.insert(command_id, PendingCommand { line, sets_last_result });
+
+        self.wait_for_command(command_id).await;
+        self.wait_for_node_switch(submitted_at).await;
         if is_dial {
-            self.identify(given_at).await;
+            self.wait_for_identify(submitted_at).await;
         }
         if !self.is_paused() {
-            self.settle().await;
+            self.wait_for_all_commands().await;
         }
         ControlFlow::Continue(())
     }
 
-    /// Runs a command that the program handles itself. Returns its number.
-    async fn own(&mut self, command: SessionCommand, line: String) -> u64 {
-        let done = match command {
+    /// Runs a command that does not involve the node, and returns its command ID.
+    async fn run_session_command(&mut self, command: SessionCommand, line: String) -> u64 {
+        let result = match command {
             SessionCommand::Wait { duration } => {
-                let mut waiting = Waiting::new();
-                let end = Instant::now() + duration;
-                while Instant::now() < end {
-                    waiting.show(&line);
-                    sleep_until(end.min(Instant::now() + SILENCE)).await;
-                }
+                sleep_with_progress(duration, &line).await;
                 Ok(format!("waited {}", format_duration(duration)))
             }
-            SessionCommand::Expect(expected) => expect::check(&expected, self.results.outcome, &self.results.last),
-            SessionCommand::Jump { .. } | SessionCommand::Speed { .. } => Err(ONLY_IN_RECORDINGS.to_owned()),
-            SessionCommand::Guess { peers } => self.guess(&peers).await,
-            SessionCommand::Quiz { figure, text } => {
-                let held = self.results.held.clone();
-                let text = self.known(|state, demo, _| figures::filled(&text, state, demo, held.as_ref()));
-                let given = self.ask(&text).await;
-                Ok(self.known(|state, demo, _| match given {
-                    Some(given) => figures::answer(given, figure, state, demo, held.as_ref()),
-                    None => format!("{text} {}", figures::value(figure, state, demo, held.as_ref())),
-                }))
+            SessionCommand::Expect(expected) => {
+                expect::check(&expected, self.run_state.last_outcome, &self.run_state.last_output)
             }
+            SessionCommand::Jump { .. } | SessionCommand::Speed { .. } => Err(ONLY_IN_RECORDINGS.to_owned()),
+            SessionCommand::Guess { peers } => self.run_guess(&peers).await,
+            SessionCommand::Quiz { figure, text } => Ok(self.run_quiz(figure, &text).await),
             SessionCommand::Script(_) => {
                 Err("this command works only on the screen; to run a script here: kadscope run FILE".to_owned())
             }
-            SessionCommand::Mdns => Ok(self.known(summary::mdns)),
-            SessionCommand::Records { node } => self.known(|state, demo, now| summary::records(state, demo, now, node)),
-            SessionCommand::Peers => Ok(self.known(summary::peers)),
-            SessionCommand::Buckets => Ok(self.known(summary::buckets)),
-            SessionCommand::Queries => Ok(self.known(summary::queries)),
-            SessionCommand::Log => Ok(self.known(summary::log)),
-            SessionCommand::Network => Ok(self.known(summary::network)),
-            SessionCommand::Requests => Ok(self.known(summary::requests)),
-            SessionCommand::Changes { last } => {
-                Ok(self.known(|state, demo, now| summary::changes(state, demo, now, last)))
-            }
+            SessionCommand::Mdns => Ok(self.with_view(summary::format_mdns)),
+            SessionCommand::Records { node } => self.with_view(|view| summary::format_records(view, node)),
+            SessionCommand::Peers => Ok(self.with_view(summary::format_peers)),
+            SessionCommand::Buckets => Ok(self.with_view(summary::format_buckets)),
+            SessionCommand::Queries => Ok(self.with_view(summary::format_queries)),
+            SessionCommand::Log => Ok(self.with_view(summary::format_log)),
+            SessionCommand::Network => Ok(self.with_view(summary::format_network)),
+            SessionCommand::Requests => Ok(self.with_view(summary::format_requests)),
+            SessionCommand::Changes { last } => Ok(self.with_view(|view| summary::format_changes(view, last))),
             SessionCommand::Census { key: Some(key) } => {
-                self.state(|state| state.census_of(&key)).map(|lines| lines.join("\n"))
+                self.with_state(|state| state.census_of(&key)).map(|lines| lines.join("\n"))
             }
-            SessionCommand::Census { key: None } => Ok(self.known(summary::census)),
-            SessionCommand::Help { topic } => Ok(help(topic.as_deref())),
-            other => {
-                let Self { observed, demo, commands, picture, .. } = self;
-                let hub = commands.hub.clone();
-                let state = observed.borrow().clone();
-                let document = |file: &Path, lines: Option<&str>| {
-                    session::document(file, (&state.borrow(), &demo.borrow(), hub.now()), lines)
-                };
-                let screen = |drawing| picture(&state.borrow(), &demo.borrow(), hub.now(), drawing);
-                return perform(commands, line, other, &document, &screen).n;
-            }
+            SessionCommand::Census { key: None } => Ok(self.with_view(summary::format_census)),
+            SessionCommand::Help { topic } => Ok(format_help(topic.as_deref())),
+            other => return self.delegate_to_session(other, line),
         };
-        self.commands.answer(line, || done.into()).n
+        self.commands.answer(line, || result.into()).n
     }
 
-    /// Asks the viewer of a lecture for a number. Returns `None` if this is no lecture, and no number if none was typed.
-    async fn ask(&mut self, question: &str) -> Option<Option<usize>> {
-        self.answers.as_ref()?;
-        self.print(&format!("\n{question}\nType a number and press Enter; Enter alone shows it."));
-        loop {
-            match self.answers.as_mut()?.recv().await {
-                Some(Ok(line)) if !line.trim().is_empty() => match line.trim().parse() {
-                    Ok(number) => return Some(Some(number)),
-                    Err(_) => self.print("Type a number, such as 12. Enter alone shows the answer."),
-                },
-                _ => return Some(None),
+    /// Runs a session command that works the same way as in the explorer, and returns its command ID.
+    fn delegate_to_session(&mut self, command: SessionCommand, line: String) -> u64 {
+        let Self { observed, demo, commands, render_screen, .. } = self;
+        let hub = commands.hub.clone();
+        let state = observed.borrow().clone();
+
+        let document = |path: &Path, lines: Option<&str>| {
+            session::document(path, (&state.borrow(), &demo.borrow(), hub.now()), lines)
+        };
+        let screen = |drawing| render_screen(&state.borrow(), &demo.borrow(), hub.now(), drawing);
+        perform(commands, line, command, &document, &screen).n
+    }
+
+    /// Asks a quiz question if the script is a lecture. Returns the text that reveals the correct answer.
+    async fn run_quiz(&mut self, figure: Figure, question: &str) -> String {
+        let question = self.fill_placeholders(question);
+        let answer = self.read_quiz_answer(&question).await;
+
+        let record = self.run_state.last_record.as_ref();
+        self.with_view(|SessionView { state, demo, .. }| match answer {
+            QuizAnswer::Number(number) => figures::answer(Some(number), figure, state, demo, record),
+            QuizAnswer::Skipped => figures::answer(None, figure, state, demo, record),
+            QuizAnswer::NotAsked => format!("{question} {}", figures::value(figure, state, demo, record)),
+        })
+    }
+
+    async fn read_quiz_answer(&mut self, question: &str) -> QuizAnswer {
+        if self.quiz_answers.is_some() {
+            self.print(&format!("\n{question}\nType a number and press Enter; Enter alone shows it."));
+        }
+
+        while let Some(answers) = &mut self.quiz_answers {
+            let line = match answers.recv().await {
+                Some(Ok(line)) if !line.trim().is_empty() => line,
+                _ => return QuizAnswer::Skipped,
+            };
+            match line.trim().parse() {
+                Ok(number) => return QuizAnswer::Number(number),
+                Err(_) => self.print("Type a number, such as 12. Enter alone shows the answer."),
             }
         }
+        QuizAnswer::NotAsked
     }
 
-    /// Compares a guess with the next step of the newest query, once all responses are in, and makes the step.
-    async fn guess(&mut self, peers: &[PeerId]) -> Result<String, String> {
-        let begun = Instant::now();
-        let guess = loop {
-            let guess = self.known(|state, _, now| {
-                let newest = state.queries.running().max_by_key(|query| query.id);
-                Guess::new(state, newest, now)
-            });
-            match guess {
-                Err(NoGuess::Waits(_)) if begun.elapsed() < STEP_TIMEOUT => sleep(STATE_CHECK_INTERVAL).await,
-                guess => break guess,
-            }
+    /// Compares `peers` with the peers that the newest query contacts next, and advances the query by one step.
+    async fn run_guess(&mut self, peers: &[PeerId]) -> Result<String, String> {
+        let guess = match self.wait_for_next_step().await {
+            Ok(guess) => guess.with(peers),
+            Err(reason @ NoGuess::Ends) if peers.is_empty() => return Ok(reason.to_string()),
+            Err(reason) => return Err(reason.to_string()),
         };
-        let guess = match guess {
-            Err(why @ NoGuess::Ends) if peers.is_empty() => return Ok(why.to_string()),
-            guess => guess.map_err(|why| why.to_string())?.with(peers),
-        };
+
         let step = Command::Node(NodeCommand::Step { steps: 1 });
         let line = step.to_string();
-        let n = self.commands.give(line.clone(), step)?;
-        self.results.open.insert(n, (line, true));
-        self.finish(n).await;
-        let said = guess.said(&self.demo.borrow());
-        if peers.is_empty() {
-            return Ok(said);
+        let command_id = self.commands.give(line.clone(), step)?;
+        self.run_state.pending.insert(command_id, PendingCommand { line, sets_last_result: true });
+        self.wait_for_command(command_id).await;
+
+        let message = guess.said(&self.demo.borrow());
+        if peers.is_empty() || guess.is_all_right() { Ok(message) } else { Err(message) }
+    }
+
+    /// Waits until the newest query has received all outstanding responses, which determines its next step.
+    async fn wait_for_next_step(&mut self) -> Result<Guess, NoGuess> {
+        let started_at = Instant::now();
+        loop {
+            let guess = self.with_view(|SessionView { state, now, .. }| {
+                let newest_query = state.queries.running().max_by_key(|query| query.id);
+                Guess::new(state, newest_query, now)
+            });
+            match guess {
+                Err(NoGuess::Waits(_)) if started_at.elapsed() < STEP_TIMEOUT => sleep(STATE_POLL_INTERVAL).await,
+                guess => return guess,
+            }
         }
-        if guess.is_all_right() { Ok(said) } else { Err(said) }
     }
 
-    /// Returns the name of a demo node, or the end of a peer's ID.
-    fn name(&self, peer: &PeerId) -> String {
-        self.demo.borrow().name(peer).unwrap_or_else(|| tail(peer))
-    }
+    /// After `be`, waits until the state of the newly selected node has arrived.
+    async fn wait_for_node_switch(&mut self, since: Timestamp) {
+        let Some(node_index) = self.run_state.pending_node_index.take() else { return };
+        let peer = self.demo.borrow().nodes.get(node_index).map(|node| node.peer);
+        let deadline = Instant::now() + self.command_timeout;
 
-    /// Passes the current state to `say`.
-    fn known<T>(&self, say: impl FnOnce(&State, &DemoNetwork, Timestamp) -> T) -> T {
-        self.state(|state| say(state, &self.demo.borrow(), self.commands.hub.now()))
-    }
-
-    /// After `be`, waits until the state of the new node has arrived.
-    async fn arrive(&mut self, since: Timestamp) {
-        let Some(number) = self.results.became.take() else { return };
-        let peer = self.demo.borrow().nodes.get(number).map(|node| node.peer);
-        let deadline = Instant::now() + self.time_limit;
-        let has_arrived =
+        let has_switched =
             |state: &State| Some(state.session.peer) == peer && state.looked_at >= since && state.has_arrived;
-        while !self.state(has_arrived) && Instant::now() < deadline {
-            sleep(STATE_CHECK_INTERVAL).await;
+        while !self.with_state(has_switched) && Instant::now() < deadline {
+            sleep(STATE_POLL_INTERVAL).await;
         }
     }
 
-    /// After `dial`, waits until the peer has said what it serves: until then, no query would ask it.
-    async fn identify(&mut self, since: Timestamp) {
+    /// After `dial`, waits until the new peer has reported its protocols. No query would contact it before that.
+    async fn wait_for_identify(&mut self, since: Timestamp) {
         let is_new = |peer: &Peer| peer.status == Status::Connected && peer.connected >= Some(since);
-        let is_known = |state: &Arc<State>| !state.peers.iter().any(|peer| is_new(peer) && peer.identified.is_none());
-        let (mut state, deadline) = (self.observed.borrow().clone(), Instant::now() + IDENTIFY_TIMEOUT);
-        wait_for(&mut state, is_known, Some(deadline), |_| "waiting for the peer to identify itself".to_owned()).await;
+        let all_identified =
+            |state: &Arc<State>| state.peers.iter().all(|peer| !is_new(peer) || peer.identified.is_some());
+        let status = |_: &Arc<State>| "waiting for the peer to identify itself".to_owned();
+
+        let mut state = self.observed.borrow().clone();
+        wait_for(&mut state, all_identified, Some(Instant::now() + IDENTIFY_TIMEOUT), status).await;
     }
 
-    /// Waits for all unfinished commands.
-    async fn settle(&mut self) {
-        while let Some(n) = self.results.open.keys().next().copied() {
-            self.finish(n).await;
+    async fn wait_for_all_commands(&mut self) {
+        while let Some(&command_id) = self.run_state.pending.keys().next() {
+            self.wait_for_command(command_id).await;
         }
     }
 
-    /// Waits until a command is done, paused or timed out.
-    async fn finish(&mut self, n: u64) {
-        let (mut deadline, mut is_late) = (Instant::now() + self.time_limit, false);
-        let mut waiting = Waiting::new();
-        while let Some((line, _)) = self.results.open.get(&n) {
+    /// Waits until a command finishes, times out, or starts while queries are paused.
+    async fn wait_for_command(&mut self, command_id: u64) {
+        let mut deadline = Instant::now() + self.command_timeout;
+        let mut is_stopping_crawl = false;
+        let mut progress_line = Waiting::new();
+
+        while let Some(PendingCommand { line, .. }) = self.run_state.pending.get(&command_id) {
             select! {
                 biased;
                 progress = self.progress.recv() => {
-                    let is_begun = progress == Some(Progress::Started(n));
-                    if is_begun && self.is_paused() {
-                        let text = format!("{line}: started, and paused until `step` or `resume`");
-                        return self.say(true, &text);
+                    if progress == Some(Progress::Started(command_id)) && self.is_paused() {
+                        self.report_success(&format!("{line}: started, and paused until `step` or `resume`"));
+                        return;
                     }
-                    self.note(progress);
+                    self.on_progress(progress);
                 }
                 () = sleep_until(deadline) => {
-                    if !is_late && self.is_crawl(line) {
-                        (deadline, is_late) = (Instant::now() + STOP_TIMEOUT, true);
+                    if !is_stopping_crawl && self.is_running_crawl(line) {
+                        // A crawl that is stopped still reports a partial result, so it gets some more time.
+                        is_stopping_crawl = true;
+                        deadline = Instant::now() + CRAWL_STOP_TIMEOUT;
                         let stop = Command::Node(NodeCommand::EndCrawl);
-                        let _ = self.commands.give(stop.to_string(), stop); // it then reports a partial result
-                        continue;
+                        let _ = self.commands.give(stop.to_string(), stop);
+                    } else {
+                        self.on_timeout(command_id);
                     }
-                    let text = format!("{line}: not finished within {}", format_duration(self.time_limit));
-                    if self.results.open.remove(&n).is_some_and(|(_, counts)| counts) {
-                        self.results.outcome = Some(Code::TimedOut);
-                        self.results.last.clone_from(&text);
-                    }
-                    self.say(false, &text);
                 }
-                () = sleep(SILENCE) => waiting.show(line),
+                () = sleep(SILENCE) => progress_line.show(line),
             }
         }
     }
 
-    /// Returns whether an unfinished line started the running crawl.
-    fn is_crawl(&self, line: &str) -> bool {
-        let command = parse(line, &|_| NameMatch::None);
-        matches!(command, Ok(Command::Node(NodeCommand::Crawl(_)))) && self.state(|state| state.crawls.is_running())
+    /// Returns whether `line` is a `crawl` command and a crawl is running.
+    fn is_running_crawl(&self, line: &str) -> bool {
+        let is_crawl = matches!(parse(line, &|_| NameMatch::None), Ok(Command::Node(NodeCommand::Crawl(_))));
+        is_crawl && self.with_state(|state| state.crawls.is_running())
     }
 
-    /// Prints and keeps the result of a finished command.
-    fn note(&mut self, progress: Option<Progress>) {
-        let Some(Progress::Ended(ended)) = progress else { return };
-        let CommandOutcome { n, code, what, values, peers } = *ended;
-        let Some((_, counts)) = self.results.open.remove(&n) else { return }; // it timed out before
-        self.say(code == Code::Ok, &what.said());
-        if let What::Answered(Answer { detail: Some(Detail::Be(number)), .. }) = what {
-            self.results.became = Some(number);
+    fn on_timeout(&mut self, command_id: u64) {
+        let Some(command) = self.run_state.pending.remove(&command_id) else { return };
+
+        let message = format!("{}: not finished within {}", command.line, format_duration(self.command_timeout));
+        if command.sets_last_result {
+            self.run_state.last_outcome = Some(Code::TimedOut);
+            self.run_state.last_output.clone_from(&message);
         }
-        let mut peers: Vec<String> = match &what {
-            What::Stepped { .. } => peers.iter().map(|(peer, _)| format!("  to {}", self.name(peer))).collect(),
-            _ => peers.iter().map(|(peer, addresses)| listed(peer, addresses)).collect(),
-        };
-        if let What::Ended { query, .. } = &what
-            && !self.results.has_warned
-            && let Some(warning) = self.state(|state| strangers::warning(state, *query))
+        self.report_failure(&message);
+    }
+
+    /// Prints the result of a command that has finished, and keeps it for `expect`.
+    fn on_progress(&mut self, progress: Option<Progress>) {
+        let Some(Progress::Ended(outcome)) = progress else { return };
+        let CommandOutcome { n: command_id, code, what: result, values, peers } = *outcome;
+        // A command that has timed out is no longer pending, and has already been reported.
+        let Some(command) = self.run_state.pending.remove(&command_id) else { return };
+
+        let headline = result.said();
+        if code == Code::Ok {
+            self.report_success(&headline);
+        } else {
+            self.report_failure(&headline);
+        }
+
+        match &result {
+            What::Answered(Answer { detail: Some(Detail::Be(node_index)), .. }) => {
+                self.run_state.pending_node_index = Some(*node_index);
+            }
+            What::Ended { query, .. } => self.warn_once_about_mdns(*query),
+            _ => {}
+        }
+
+        let details = self.format_details(&result, &peers);
+        self.print(&details.join("\n"));
+
+        if command.sets_last_result {
+            let mut lines = vec![headline];
+            lines.extend(details);
+            lines.extend(values.iter().map(|value| String::from_utf8_lossy(value).into_owned()));
+            self.run_state.last_outcome = Some(code);
+            self.run_state.last_output = lines.join("\n");
+        }
+    }
+
+    /// Formats the lines below the headline of a result, one for each peer.
+    fn format_details(&self, result: &What, peers: &[(PeerId, Vec<Multiaddr>)]) -> Vec<String> {
+        match result {
+            What::Ended { query, kind, .. } if kind.asks_each() => {
+                let demo = self.demo.borrow().clone();
+                self.with_state(|state| summary::format_copies(state, &demo, *query))
+            }
+            What::Stepped { .. } => peers.iter().map(|(peer, _)| format!("  to {}", self.short_name(peer))).collect(),
+            _ => peers.iter().map(|(peer, addresses)| format_peer(peer, addresses)).collect(),
+        }
+    }
+
+    fn warn_once_about_mdns(&mut self, query: QueryId) {
+        if !self.run_state.has_warned_about_mdns
+            && let Some(warning) = self.with_state(|state| strangers::warning_for_query(state, query))
         {
-            self.results.has_warned = true;
+            self.run_state.has_warned_about_mdns = true;
             say(&warning);
         }
-        if let What::Ended { query, kind, .. } = &what
-            && kind.asks_each()
-        {
-            let demo = self.demo.borrow().clone();
-            peers = self.state(|state| summary::copies(state, &demo, *query));
-        }
-        self.print(&peers.join("\n"));
-        if counts {
-            self.results.outcome = Some(code);
-            self.results.last = [what.said()].into_iter().chain(peers).collect::<Vec<_>>().join("\n");
-            for value in values {
-                self.results.last.push('\n');
-                self.results.last.push_str(&String::from_utf8_lossy(&value));
+    }
+
+    fn report_success(&self, message: &str) {
+        self.print(&format!("ok: {message}"));
+    }
+
+    fn report_failure(&mut self, message: &str) {
+        self.run_state.has_failed = true;
+        self.print(&format!("not ok: {message}"));
+    }
+
+    /// Prints `text` line by line, and escapes characters that could control the terminal.
+    fn print(&self, text: &str) {
+        if let Some(output) = &self.output {
+            for line in text.lines() {
+                output.write(TapeEntry::Text(visible(line)));
             }
         }
     }
 
-    fn say(&mut self, ok: bool, verdict: &str) {
-        self.results.failed |= !ok;
-        self.print(&format!("{}: {verdict}", if ok { "ok" } else { "not ok" }));
+    /// Replaces the placeholders in a caption or a question with their current values.
+    fn fill_placeholders(&self, text: &str) -> String {
+        let record = self.run_state.last_record.as_ref();
+        self.with_view(|SessionView { state, demo, .. }| figures::filled(text, state, demo, record))
     }
 
-    /// Prints lines, with characters that would disturb a terminal made visible.
-    fn print(&self, lines: &str) {
-        if let Some(tape) = &self.print {
-            for line in lines.lines() {
-                tape.write(TapeEntry::Text(visible(line)));
-            }
-        }
+    /// Returns the name of a demo node, or else the end of the peer ID.
+    fn short_name(&self, peer: &PeerId) -> String {
+        self.demo.borrow().name(peer).unwrap_or_else(|| tail(peer))
     }
 
     fn is_paused(&self) -> bool {
-        self.state(|state| state.paused.is_some())
+        self.with_state(|state| state.paused.is_some())
     }
 
-    fn state<T>(&self, read: impl FnOnce(&State) -> T) -> T {
+    fn with_state<T>(&self, read: impl FnOnce(&State) -> T) -> T {
         session::read_state(&self.observed, read)
     }
-}
 
-/// Returns help on a command or a term, or the names of all commands.
-fn help(topic: Option<&str>) -> String {
-    let Some(topic) = topic else { return COMMANDS.iter().map(|spec| spec.name).collect::<Vec<_>>().join(", ") };
-    if let Some(spec) = COMMANDS.iter().find(|spec| spec.name == topic) {
-        let options = spec.options().map(|word| format!("\n  {word}: {}", Offer::Word(word).about()));
-        let meanings = glossary::exact(spec.name).map(|(term, meaning)| format!("\n  {term}: {meaning}"));
-        let more: String = meanings.chain(options).collect();
-        return format!("{}: {}, e.g. {}{more}", spec.usage(), spec.about, spec.example);
+    fn with_view<T>(&self, read: impl FnOnce(SessionView<'_>) -> T) -> T {
+        self.with_state(|state| read(SessionView { state, demo: &self.demo.borrow(), now: self.commands.hub.now() }))
     }
-    let entries = glossary::entries(topic).into_iter();
-    let entries = entries.map(|(section, (term, meaning))| format!("{}, {term}: {meaning}", section.title));
-    let commands = explaining(topic).map(|spec| format!("{}: {}", spec.usage(), spec.about));
-    entries.chain(commands).collect::<Vec<_>>().join("\n")
 }
 
-/// Formats a peer and all its addresses as one line.
-fn listed(peer: &PeerId, addresses: &[Multiaddr]) -> String {
+/// Waits until `condition` holds, and shows `status` as a progress line in the meantime.
+///
+/// Returns `false` if the deadline passes or the sender is dropped first.
+async fn wait_for<T>(
+    receiver: &mut watch::Receiver<T>,
+    condition: impl Fn(&T) -> bool,
+    deadline: Option<Instant>,
+    status: impl Fn(&T) -> String,
+) -> bool {
+    let mut progress_line = Waiting::new();
+    loop {
+        let next_update = Instant::now() + SILENCE;
+        let wake_at = deadline.map_or(next_update, |deadline| deadline.min(next_update));
+        if let Ok(result) = timeout_at(wake_at, receiver.wait_for(&condition)).await {
+            return result.is_ok();
+        }
+        if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            return false;
+        }
+
+        // This is a separate statement, so that the value is unlocked before printing, which may block.
+        let text = status(&receiver.borrow());
+        progress_line.show(&text);
+    }
+}
+
+/// Sleeps for `duration`, and shows `status` as a progress line in the meantime.
+async fn sleep_with_progress(duration: Duration, status: &str) {
+    let mut progress_line = Waiting::new();
+    let end = Instant::now() + duration;
+    while Instant::now() < end {
+        progress_line.show(status);
+        sleep_until(end.min(Instant::now() + SILENCE)).await;
+    }
+}
+
+/// Formats the help for a command or a glossary term. Without a topic, this lists all commands.
+fn format_help(topic: Option<&str>) -> String {
+    let Some(topic) = topic else {
+        return COMMANDS.iter().map(|spec| spec.name).collect::<Vec<_>>().join(", ");
+    };
+
+    let mut lines = Vec::new();
+    if let Some(spec) = COMMANDS.iter().find(|spec| spec.name == topic) {
+        lines.push(format!("{}: {}, e.g. {}", spec.usage(), spec.about, spec.example));
+        lines.extend(glossary::exact(spec.name).map(|(term, meaning)| format!("  {term}: {meaning}")));
+        lines.extend(spec.options().map(|option| format!("  {option}: {}", Offer::Word(option).about())));
+    } else {
+        for (section, (term, meaning)) in glossary::entries(topic) {
+            lines.push(format!("{}, {term}: {meaning}", section.title));
+        }
+        lines.extend(explaining(topic).map(|spec| format!("{}: {}", spec.usage(), spec.about)));
+    }
+    lines.join("\n")
+}
+
+/// Formats a peer and all of its addresses as one indented line.
+fn format_peer(peer: &PeerId, addresses: &[Multiaddr]) -> String {
     let addresses: Vec<String> = addresses.iter().map(ToString::to_string).collect();
     format!("  {peer} {}", addresses.join(" ")).trim_end().to_owned()
 }
 
-/// Returns the ID of the node, and where it listens.
-fn node_addresses(State { session, listening, .. }: &State) -> String {
-    let listening = listening.iter().map(|address| format!("\nlistening {address}/p2p/{}", session.peer));
-    format!("peer {}{}", session.peer, listening.collect::<String>())
+/// Formats the node's peer ID, followed by a line for each listen address.
+fn format_node_addresses(state: &State) -> String {
+    let peer = state.session.peer;
+    let mut lines = vec![format!("peer {peer}")];
+    lines.extend(state.listening.iter().map(|address| format!("listening {address}/p2p/{peer}")));
+    lines.join("\n")
 }

@@ -1,6 +1,7 @@
-//! The lines to run: checked before anything starts, or read from standard input while running.
+//! Loads the commands of a script. They are validated before the session starts, unless they come from standard input.
 
 use std::{
+    collections::VecDeque,
     io::{self, IsTerminal as _},
     path::PathBuf,
     thread,
@@ -20,115 +21,135 @@ use kadscope_engine::{
     text::{LineError, Lines},
 };
 
-/// Where the commands come from.
+/// Where the commands of a script come from.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Script {
-    /// From the command line, one per `-c`.
-    Given(Vec<String>),
+pub enum ScriptSource {
+    /// The `-c` options on the command line, each of which holds one command.
+    Inline(Vec<String>),
     File(PathBuf),
-    /// From a file whose comments are printed, too.
+    /// A file whose comments are printed as captions.
     Lecture(PathBuf),
-    /// From standard input, while running.
-    Input,
+    /// Standard input, which is read while the session runs.
+    Stdin,
 }
 
-/// The lines of a checked script.
-pub(super) enum Checked {
-    /// In reverse order. Only those of a lecture have comments.
-    Lines(Vec<String>),
-    Input(Input),
-}
-
-impl Checked {
-    pub(super) async fn next(&mut self) -> Option<Result<String, LineError>> {
-        match self {
-            Self::Lines(lines) => lines.pop().map(Ok),
-            Self::Input(lines) => lines.recv().await,
-        }
-    }
-
-    /// Returns whether there is nothing to run.
-    pub(super) fn is_empty(&self) -> bool {
-        matches!(self, Self::Lines(lines) if !lines.iter().any(|line| has_command(line)))
-    }
-
-    /// Returns whether lines arrive one by one, from a program or user that waits for their results.
-    pub(super) fn is_input(&self) -> bool {
-        matches!(self, Self::Input(_))
-    }
-}
-
-impl Script {
+impl ScriptSource {
+    /// Returns how messages refer to the script.
     pub(super) fn name(&self) -> String {
         match self {
             Self::File(path) | Self::Lecture(path) => path.display().to_string(),
-            Self::Given(_) | Self::Input => "this line".to_owned(),
+            Self::Inline(_) | Self::Stdin => "this line".to_owned(),
         }
     }
 
-    /// Checks all lines that are known before the start.
-    pub(super) fn checked(self, session: &session::Config) -> Result<Checked, Error> {
-        let nodes = |name: &str| session.peer(name);
+    /// Loads the script, and validates all commands that are known in advance.
+    pub(super) fn load(self, session: &session::Config) -> Result<ScriptLines, Error> {
+        let find_peer = |name: &str| session.peer(name);
+
         let mut lines = match self {
-            Self::Input => return Ok(Checked::Input(read_input(has_command)?)),
+            Self::Stdin => return Ok(ScriptLines::Stdin(spawn_stdin_reader(has_command)?)),
             Self::Lecture(path) => {
-                let lines = captioned(&script::read_lecture(&path, &nodes)?);
-                return Ok(Checked::Lines(lines.into_iter().rev().collect()));
+                let lines = script::read_lecture(&path, &find_peer)?;
+                return Ok(ScriptLines::Loaded(join_captions(&lines).into()));
             }
-            Self::Given(lines) => {
-                for (nth, line) in (1..).zip(&lines) {
-                    let count = line.trim_end().lines().count();
-                    if count > 1 {
-                        let first = visible(line.trim_start().lines().next().unwrap_or_default());
-                        stderr::say(&format!(
-                            "-c '{first} …' is one command with {count} lines: use one -c per command"
-                        ));
-                    }
-                    let place = if lines.len() == 1 { "-c".to_owned() } else { format!("-c number {nth}") };
-                    script::check(line, &nodes).map_err(|why| ScriptError::Line(place, why))?;
+            Self::File(path) => script::read(&path, &find_peer)?,
+            Self::Inline(commands) => {
+                for (number, command) in (1..).zip(&commands) {
+                    warn_if_multiline(command);
+                    let location = if commands.len() == 1 { "-c".to_owned() } else { format!("-c number {number}") };
+                    script::check(command, &find_peer).map_err(|error| ScriptError::Line(location, error))?;
                 }
-                lines
+                commands
             }
-            Self::File(path) => script::read(&path, &nodes)?,
         };
+
         lines.retain(|line| has_command(line));
-        lines.reverse(); // `next` takes them from the end
-        Ok(Checked::Lines(lines))
+        Ok(ScriptLines::Loaded(lines.into()))
     }
 }
 
-/// Returns the lines of a lecture, with the comments of a paragraph in one line.
-fn captioned(lines: &[String]) -> Vec<String> {
-    let (mut captioned, mut is_within) = (Vec::<String>::new(), false);
+/// The lines of a script that have not been run yet.
+pub(super) enum ScriptLines {
+    /// Validated commands and, in a lecture, captions.
+    Loaded(VecDeque<String>),
+    /// Lines that arrive one by one, from a user or a program that waits for each result.
+    Stdin(StdinLines),
+}
+
+impl ScriptLines {
+    pub(super) async fn next(&mut self) -> Option<Result<String, LineError>> {
+        match self {
+            Self::Loaded(lines) => lines.pop_front().map(Ok),
+            Self::Stdin(lines) => lines.recv().await,
+        }
+    }
+
+    /// Returns whether the script is known to have no commands.
+    pub(super) fn is_empty(&self) -> bool {
+        match self {
+            Self::Loaded(lines) => !lines.iter().any(|line| has_command(line)),
+            Self::Stdin(_) => false,
+        }
+    }
+
+    pub(super) fn is_stdin(&self) -> bool {
+        matches!(self, Self::Stdin(_))
+    }
+}
+
+/// Warns about a `-c` value with several lines, since the user probably meant them as separate commands.
+fn warn_if_multiline(command: &str) {
+    let line_count = command.trim_end().lines().count();
+    if line_count > 1 {
+        let first_line = visible(command.trim_start().lines().next().unwrap_or_default());
+        stderr::say(&format!("-c '{first_line} …' is one command with {line_count} lines: use one -c per command"));
+    }
+}
+
+/// Joins each paragraph of comments into one caption line. Blank lines and the shebang are dropped.
+fn join_captions(lines: &[String]) -> Vec<String> {
+    let mut joined: Vec<String> = Vec::new();
+    let mut in_paragraph = false;
+
     for line in lines.iter().map(|line| line.trim()).filter(|line| !line.starts_with("#!")) {
         let comment = line.strip_prefix('#').map(str::trim).filter(|comment| !comment.is_empty());
-        match (comment, captioned.last_mut().filter(|_| is_within)) {
-            (Some(comment), Some(last)) => *last = format!("{last} {comment}"),
-            _ if comment.is_some() || has_command(line) => captioned.push(line.to_owned()),
-            _ => {}
+
+        if in_paragraph
+            && let Some(comment) = comment
+            && let Some(caption) = joined.last_mut()
+        {
+            caption.push(' ');
+            caption.push_str(comment);
+        } else if comment.is_some() || has_command(line) {
+            joined.push(line.to_owned());
         }
-        is_within = comment.is_some();
+        in_paragraph = comment.is_some();
     }
-    captioned
+    joined
 }
 
-/// Lines from standard input; an error if one cannot be read.
-pub(super) type Input = mpsc::Receiver<Result<String, LineError>>;
+/// Receives the lines of standard input, and an error for each line that cannot be read.
+pub(super) type StdinLines = mpsc::Receiver<Result<String, LineError>>;
 
-/// Reads standard input on a separate thread: a read cannot be interrupted, and must not delay the end.
-pub(super) fn read_input(is_read: fn(&str) -> bool) -> io::Result<Input> {
-    let (lines, receiver) = mpsc::channel(1);
+/// Reads standard input, and passes on the lines that `filter` accepts.
+///
+/// This uses a separate thread, because a blocking read cannot be interrupted and must not delay the program's exit.
+pub(super) fn spawn_stdin_reader(filter: fn(&str) -> bool) -> io::Result<StdinLines> {
+    let (sender, receiver) = mpsc::channel(1);
     let is_terminal = io::stdin().is_terminal();
+
     thread::Builder::new().name("input".to_owned()).spawn(move || {
         for line in Lines::new(io::stdin().lock()) {
             let line = match line {
-                Ok((_, line)) if is_read(&line) => Ok(line.trim_end().to_owned()),
+                Ok((_, line)) if filter(&line) => Ok(line.trim_end().to_owned()),
                 Ok(_) => continue,
-                Err(LineError::Io(_)) if is_terminal => return, // the terminal hung up
+                // The terminal has hung up, which is not worth an error message.
+                Err(LineError::Io(_)) if is_terminal => return,
                 Err(error) => Err(error),
             };
-            let is_over = matches!(line, Err(LineError::Io(_)));
-            if lines.blocking_send(line).is_err() || is_over {
+
+            let is_fatal = matches!(line, Err(LineError::Io(_)));
+            if sender.blocking_send(line).is_err() || is_fatal {
                 return;
             }
         }

@@ -1,22 +1,27 @@
-//! Tells once that a peer found by mDNS took part in a query: in CI or a classroom, it may belong to another test.
+//! Warns when a peer that was discovered by mDNS takes part in a query.
+//!
+//! In CI or in a classroom, such a peer may belong to somebody else's test.
 
 use kadscope_engine::{
     dht::{QueryId, Via, tail},
     state::{State, lookup::Stage},
 };
 
-/// Returns the warning, if a peer that was found by mDNS alone responded to this query.
-pub(super) fn warning(state: &State, query: QueryId) -> Option<String> {
+/// Returns a warning if the query got a response from a peer that mDNS discovered and the user did not dial.
+pub(super) fn warning_for_query(state: &State, query: QueryId) -> Option<String> {
+    // A demo network only uses mDNS if the user asks for it.
     if state.session.is_demo() {
-        return None; // a demo network uses mDNS only on request
+        return None;
     }
-    let mut hops = state.queries.get(query)?.hops().filter(|hop| hop.stage == Stage::Answered);
-    let peer = hops.find_map(|hop| {
-        state.peers.get(&hop.peer).filter(|peer| peer.via.contains(&Via::Mdns) && !peer.via.contains(&Via::Dial))
-    })?;
-    let at = peer.addresses.first().map(|address| format!(" at {address}")).unwrap_or_default();
+
+    let responses = state.queries.get(query)?.hops().filter(|hop| hop.stage == Stage::Answered);
+    let peer = responses
+        .filter_map(|hop| state.peers.get(&hop.peer))
+        .find(|peer| peer.via.contains(&Via::Mdns) && !peer.via.contains(&Via::Dial))?;
+
+    let location = peer.addresses.first().map(|address| format!(" at {address}")).unwrap_or_default();
     Some(format!(
-        "{}{at} takes part in queries. It was found by mDNS, and may belong to another test. --no-mdns, or a --protocol \
+        "{}{location} takes part in queries. It was found by mDNS, and may belong to another test. --no-mdns, or a --protocol \
          of its own, keeps this one alone",
         tail(&peer.id)
     ))

@@ -1,233 +1,281 @@
-//! Lists and summaries as text, for what the explorer shows as panes and pages.
+//! Plain-text versions of the explorer's panes and pages, for commands such as `peers` and `buckets` in scripts.
 
 use std::{collections::HashSet, time::Duration};
 
 use kadscope_engine::{
     dht::{
-        Bucket, CopyMark, Direction, HeldCopy, Interface, MdnsReport, PeerId, QueryId, RpcKind, SignedValue, Timestamp,
-        clock, mdns_interface, name::spoken, shown, table_change, times, visible,
+        CopyMark, Direction, MdnsReport, PeerId, QueryId, RpcKind, SignedValue, Timestamp, clock, mdns_interface,
+        name::spoken, shown, table_change, times, visible,
     },
     state::{
-        DemoNetwork, Peer, Query, State, Status,
+        DemoNetwork, State, Status,
         changes::NO_CHANGES,
         crawl::{
             census::{Census, NO_CRAWL, PARTIAL, census_tables, estimated_size},
             crawl_title,
         },
-        demo::DemoNode,
         mdns::{INACTIVE, OFF},
         records::{KeptRecord, record_called, record_came, records_counts},
     },
 };
 
-/// Lines per list of the census; the export has all of them.
-const MAX_LINES: usize = 50;
+/// The number of entries at which each list in the census is truncated. `export` writes all of them.
+const MAX_CENSUS_ENTRIES: usize = 50;
 
-fn named(demo: &DemoNetwork, peer: &PeerId) -> String {
+/// The selected node and the demo network at one point in time.
+#[derive(Clone, Copy)]
+pub(super) struct SessionView<'a> {
+    pub(super) state: &'a State,
+    pub(super) demo: &'a DemoNetwork,
+    pub(super) now: Timestamp,
+}
+
+/// Returns the name of a demo node, or else the full peer ID.
+fn peer_name(demo: &DemoNetwork, peer: &PeerId) -> String {
     demo.name(peer).unwrap_or_else(|| peer.to_string())
 }
 
-/// Lists what mDNS received.
-pub(super) fn mdns(state: &State, _: &DemoNetwork, now: Timestamp) -> String {
+/// Lists the interfaces that mDNS uses and the announcements that it has received.
+pub(super) fn format_mdns(SessionView { state, now, .. }: SessionView) -> String {
     if !state.session.mdns {
         return OFF.to_owned();
     }
-    let MdnsReport { interfaces, announcements, ignored } = state.mdns.report(now);
-    let on = |on: &Interface| format!("{}/{}: {}", on.address, on.prefix, mdns_interface(on));
-    let announced = announcements.iter().map(|announcement| {
-        let reason = announcement.unusable.map(|reason| format!(": {reason}")).unwrap_or_default();
-        let (ago, rest) = (announcement.ago.as_secs(), announcement.lapses_in.as_secs());
-        format!("{} from {}, {ago} s ago, expires in {rest} s{reason}", announcement.peer, announcement.from)
-    });
-    let ignored = ignored.iter().map(|ignored| {
-        let who = ignored.peer.map(|peer| format!(" ({peer})")).unwrap_or_default();
-        format!("{}{who}: {}", ignored.from, ignored.reason)
-    });
-    let inactive = interfaces.is_empty().then(|| INACTIVE.to_owned()).into_iter();
-    inactive.chain(interfaces.iter().map(on)).chain(announced).chain(ignored).collect::<Vec<_>>().join("\n")
-}
 
-/// Lists the store of the selected node.
-///
-/// # Errors
-/// Returns an error if `node` is another node: it has to be selected first.
-pub(super) fn records(
-    state: &State,
-    demo: &DemoNetwork,
-    now: Timestamp,
-    node: Option<PeerId>,
-) -> Result<String, String> {
-    if let Some(node) = node.filter(|node| *node != state.session.peer) {
-        let who = named(demo, &node);
-        return Err(format!(
-            "records {who}: a script lists only the store of the selected node. Switch to {who} first: `be {who}`"
+    let MdnsReport { interfaces, announcements, ignored } = state.mdns.report(now);
+    let mut lines = Vec::new();
+    if interfaces.is_empty() {
+        lines.push(INACTIVE.to_owned());
+    }
+    for interface in &interfaces {
+        lines.push(format!("{}/{}: {}", interface.address, interface.prefix, mdns_interface(interface)));
+    }
+
+    for announcement in &announcements {
+        let age = announcement.ago.as_secs();
+        let ttl = announcement.lapses_in.as_secs();
+        let problem = announcement.unusable.map(|reason| format!(": {reason}")).unwrap_or_default();
+        lines.push(format!(
+            "{} from {}, {age} s ago, expires in {ttl} s{problem}",
+            announcement.peer, announcement.from
         ));
     }
-    let line = |record: &KeptRecord| {
-        let provider = record.item.provider().as_ref().map(|peer| named(demo, peer));
-        let called = record_called(&spoken(&record.item.key), provider.as_deref());
-        let from = record.from().as_ref().map(|peer| named(demo, peer));
-        let came = record_came(record.how(), from.as_deref());
-        let left = match record.expires.map(|at| at.since(now)) {
-            None => "never expires".to_owned(),
-            Some(Duration::ZERO) => "expired, not yet dropped".to_owned(),
-            Some(left) => format!("expires in {} s", left.as_secs()),
-        };
-        format!("{called}: {came}, {left}")
-    };
-    let [values, providers] = state.records.counts();
-    let lines = state.records.iter().map(|(_, record)| line(record));
-    Ok(std::iter::once(records_counts(values, providers)).chain(lines).collect::<Vec<_>>().join("\n"))
+
+    for packet in &ignored {
+        let peer = packet.peer.map(|peer| format!(" ({peer})")).unwrap_or_default();
+        lines.push(format!("{}{peer}: {}", packet.from, packet.reason));
+    }
+    lines.join("\n")
 }
 
-/// Lists the peers that this node knows, connected ones first.
-pub(super) fn peers(state: &State, demo: &DemoNetwork, _: Timestamp) -> String {
-    let line = |peer: &Peer| {
+/// Lists the records in the store of the selected node.
+///
+/// # Errors
+/// Returns an error if `node` names any other node.
+pub(super) fn format_records(view: SessionView, node: Option<PeerId>) -> Result<String, String> {
+    let SessionView { state, demo, now } = view;
+    if let Some(node) = node
+        && node != state.session.peer
+    {
+        let name = peer_name(demo, &node);
+        return Err(format!(
+            "records {name}: a script lists only the store of the selected node. Switch to {name} first: `be {name}`"
+        ));
+    }
+
+    let [values, providers] = state.records.counts();
+    let mut lines = vec![records_counts(values, providers)];
+    lines.extend(state.records.iter().map(|(_, record)| format_record(record, demo, now)));
+    Ok(lines.join("\n"))
+}
+
+fn format_record(record: &KeptRecord, demo: &DemoNetwork, now: Timestamp) -> String {
+    let provider = record.item.provider().map(|peer| peer_name(demo, &peer));
+    let title = record_called(&spoken(&record.item.key), provider.as_deref());
+
+    let sender = record.from().map(|peer| peer_name(demo, &peer));
+    let origin = record_came(record.how(), sender.as_deref());
+
+    let expiry = match record.expires.map(|at| at.since(now)) {
+        None => "never expires".to_owned(),
+        Some(Duration::ZERO) => "expired, not yet dropped".to_owned(),
+        Some(remaining) => format!("expires in {} s", remaining.as_secs()),
+    };
+    format!("{title}: {origin}, {expiry}")
+}
+
+/// Lists the peers that the node knows, with connected peers first.
+pub(super) fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
+    let mut lines = vec![times(state.peers.iter().count(), "peer")];
+    for peer in state.peers.iter() {
         let status = if peer.status == Status::Connected { "connected" } else { "not connected" };
         let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
-        format!("{}: {status}, cpl {}{agent}", named(demo, &peer.id), peer.cpl)
-    };
-    let mut lines = vec![times(state.peers.iter().count(), "peer")];
-    lines.extend(state.peers.iter().map(line));
+        lines.push(format!("{}: {status}, cpl {}{agent}", peer_name(demo, &peer.id), peer.cpl));
+    }
     lines.join("\n")
 }
 
-/// Lists the routing table of this node, a line per bucket.
-pub(super) fn buckets(state: &State, demo: &DemoNetwork, _: Timestamp) -> String {
-    let line = |bucket: &Bucket| {
-        let peers: Vec<_> = bucket.entries.iter().map(|entry| named(demo, &entry.peer)).collect();
-        format!("cpl {}, {} of {}: {}", bucket.cpl, peers.len(), state.session.k, peers.join(", "))
-    };
+/// Lists the routing table, with one line for each bucket that is not empty.
+pub(super) fn format_buckets(SessionView { state, demo, .. }: SessionView) -> String {
     let mut lines = vec![times(state.buckets.entries(), "peer")];
-    lines.extend(state.buckets.iter().filter(|bucket| !bucket.entries.is_empty()).map(line));
+    for bucket in state.buckets.iter().filter(|bucket| !bucket.entries.is_empty()) {
+        let names: Vec<_> = bucket.entries.iter().map(|entry| peer_name(demo, &entry.peer)).collect();
+        lines.push(format!("cpl {}, {} of {}: {}", bucket.cpl, names.len(), state.session.k, names.join(", ")));
+    }
     lines.join("\n")
 }
 
-/// Lists the queries of this node, newest first.
-pub(super) fn queries(state: &State, _: &DemoNetwork, _: Timestamp) -> String {
-    let running = |query: &Query| format!("{} {}: not finished", query.kind.word(), query.called());
-    let lines = state.queries.iter().rev().map(|query| query.said().unwrap_or_else(|| running(query)));
-    let count =
-        if state.queries.len() == 1 { "1 query".to_owned() } else { format!("{} queries", state.queries.len()) };
-    std::iter::once(count).chain(lines).collect::<Vec<_>>().join("\n")
+/// Lists the node's queries, newest first.
+pub(super) fn format_queries(SessionView { state, .. }: SessionView) -> String {
+    let heading = match state.queries.len() {
+        1 => "1 query".to_owned(),
+        count => format!("{count} queries"),
+    };
+
+    let mut lines = vec![heading];
+    for query in state.queries.iter().rev() {
+        lines.push(query.said().unwrap_or_else(|| format!("{} {}: not finished", query.kind.word(), query.called())));
+    }
+    lines.join("\n")
 }
 
 /// Lists the notices, newest first.
-pub(super) fn log(state: &State, _: &DemoNetwork, _: Timestamp) -> String {
+pub(super) fn format_log(SessionView { state, .. }: SessionView) -> String {
     let lines = state.notices.newest_first().map(|notice| format!("{} {}", clock(notice.at), notice.what.said()));
     lines.collect::<Vec<_>>().join("\n")
 }
 
-/// Lists the nodes of the demo network, or summarizes the last crawl if there is none.
-pub(super) fn network(state: &State, demo: &DemoNetwork, now: Timestamp) -> String {
+/// Lists the nodes of the demo network. In a real network, this summarizes the last crawl instead.
+pub(super) fn format_network(view: SessionView) -> String {
+    let demo = view.demo;
     if !demo.exists() {
-        return census(state, demo, now);
+        return format_census(view);
     }
-    let line = |(number, node): (usize, &DemoNode)| {
-        let (life, holds) = (node.life.text(), times(node.holds, "key"));
-        format!("n{number}: {life}, {} in its routing table, {holds} stored", times(node.table, "peer"))
-    };
-    let nodes = demo.nodes.iter().enumerate().map(line);
-    std::iter::once(times(demo.nodes.len(), "node")).chain(nodes).collect::<Vec<_>>().join("\n")
-}
 
-/// Counts the requests sent and received.
-pub(super) fn requests(state: &State, _: &DemoNetwork, now: Timestamp) -> String {
-    let requests = state.requests.summary(now);
-    let line = |kind: RpcKind| {
-        let total = |way| requests.total(way, kind);
-        format!("{}: {} in, {} out", kind.word(), total(Direction::In), total(Direction::Out))
-    };
-    RpcKind::ALL.map(line).join("\n")
-}
-
-/// Lists what each of the closest peers holds, as found by this query.
-pub(super) fn copies(state: &State, demo: &DemoNetwork, query: QueryId) -> Vec<String> {
-    let Some(rounds) = state.copies.iter().find(|rounds| rounds.last.query == query) else { return Vec::new() };
-    let copies = &rounds.last.copies;
-    let clock = state.time_of_day(rounds.last.at);
-    let best = copies.best_value(&rounds.key, clock);
-    let own = state.records.value_of(&rounds.key).and_then(|record| record.value.as_deref());
-    let values = copies.closest.iter().filter_map(|copy| copy.value.as_deref()).chain(own.filter(|_| copies.here));
-    let is_disputed = values.collect::<HashSet<_>>().len() > 1;
-    let line = |(copy, rank): (&HeldCopy, usize)| {
-        let why = copy.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
-        let mark = CopyMark::of(copy, best);
-        let said = |value: &Vec<u8>| match SignedValue::of(&rounds.key, value) {
-            Some(signed) => (mark == CopyMark::HasOther).then(|| signed.in_short(clock)),
-            None => is_disputed.then(|| shown(value)),
-        };
-        let value = copy.value.as_ref().and_then(said).map(|value| format!(": {value}")).unwrap_or_default();
-        format!("  #{rank:<3} {} {}{value}{why}", named(demo, &copy.peer), mark.word(rounds.what))
-    };
-    copies.closest.iter().zip(1..).map(line).collect()
-}
-
-/// Returns a line with the number of entries not listed, if any.
-fn more(all: usize) -> Option<String> {
-    all.checked_sub(MAX_LINES).filter(|more| *more > 0).map(|more| format!("  and {more} more"))
-}
-
-/// Summarizes the last crawl.
-pub(super) fn census(state: &State, demo: &DemoNetwork, _: Timestamp) -> String {
-    let Some(crawl) = state.crawls.last.as_deref() else { return NO_CRAWL.to_owned() };
-    let census = Census::of(crawl, &state.position);
-    let ended = crawl.finished.as_ref().map(|(at, _)| clock(*at));
-    let mut facts = vec![
-        crawl_title(&clock(crawl.started), ended.as_deref(), None, crawl.known()),
-        format!("{} reached", census.reached),
-        format!("{} not reached", census.unreached),
-    ];
-    if census.waiting > 0 {
-        facts.push(format!("{} not asked", census.waiting));
-    }
-    let mut lines = vec![facts.join(" · ")];
-    if !crawl.is_whole() {
-        lines.push(PARTIAL.to_owned());
-    }
-    lines.extend(census.estimate.map(estimated_size));
-    if crawl.plan.has_tables {
-        let [entries, dead] = census.entries;
-        lines.push(census_tables(census.tables, entries, dead));
-    }
-    let failures = census.failures.iter().map(|(failure, count)| (failure.to_string(), *count));
-    if let (Some(changes), Some(at)) = (&crawl.changes, state.crawls.ended_before()) {
-        lines.push(format!("Since the crawl of {}", clock(at)));
-        for (word, peers) in ["new", "lost"].into_iter().zip(changes) {
-            let line = |peer: &PeerId| format!("  {word:<6}  {}", named(demo, peer));
-            lines.extend(peers.iter().take(MAX_LINES).map(line));
-            lines.extend(more(peers.len()));
-        }
-        if changes.iter().all(Vec::is_empty) {
-            lines.push("  no peers new or lost".to_owned());
-        }
-    }
-    for (title, counts) in [
-        ("Programs", census.agents.clone()),
-        ("Versions", census.versions.clone()),
-        ("Protocols", census.protocols.clone()),
-        ("Not reached, or no answer", failures.collect()),
-    ] {
-        if !counts.is_empty() {
-            let line = |(name, count): &(String, usize)| format!("  {count:>6}  {}", visible(name).replace('\n', " "));
-            lines.push(title.to_owned());
-            lines.extend(counts.iter().take(MAX_LINES).map(line));
-            lines.extend(more(counts.len()));
-        }
+    let mut lines = vec![times(demo.nodes.len(), "node")];
+    for (node_index, node) in demo.nodes.iter().enumerate() {
+        let status = node.life.text();
+        let peers = times(node.table, "peer");
+        let keys = times(node.holds, "key");
+        lines.push(format!("n{node_index}: {status}, {peers} in its routing table, {keys} stored"));
     }
     lines.join("\n")
 }
 
-/// Lists the changes of the routing table, oldest first.
-pub(super) fn changes(state: &State, demo: &DemoNetwork, now: Timestamp, last: Option<Duration>) -> String {
-    let mut lines: Vec<String> = state
-        .changes
-        .newest_first(now, last)
-        .map(|(_, change)| {
-            let other = change.other().map(|peer| named(demo, &peer));
-            table_change(change, &named(demo, &change.peer), other.as_deref())
-        })
-        .collect();
+/// Lists how many requests of each kind the node has received and sent.
+pub(super) fn format_requests(SessionView { state, now, .. }: SessionView) -> String {
+    let requests = state.requests.summary(now);
+    let lines = RpcKind::ALL.map(|kind| {
+        let received = requests.total(Direction::In, kind);
+        let sent = requests.total(Direction::Out, kind);
+        format!("{}: {received} in, {sent} out", kind.word())
+    });
+    lines.join("\n")
+}
+
+/// Lists what each of the closest peers holds, according to `query`.
+pub(super) fn format_copies(state: &State, demo: &DemoNetwork, query: QueryId) -> Vec<String> {
+    let Some(rounds) = state.copies.iter().find(|rounds| rounds.last.query == query) else { return Vec::new() };
+    let copies = &rounds.last.copies;
+    let time_of_day = state.time_of_day(rounds.last.at);
+    let best_value = copies.best_value(&rounds.key, time_of_day);
+
+    let mut distinct_values: HashSet<_> = copies.closest.iter().filter_map(|copy| copy.value.as_deref()).collect();
+    if copies.here {
+        distinct_values.extend(state.records.value_of(&rounds.key).and_then(|record| record.value.as_deref()));
+    }
+    let values_differ = distinct_values.len() > 1;
+
+    let mut lines = Vec::new();
+    for (copy, rank) in copies.closest.iter().zip(1_usize..) {
+        let mark = CopyMark::of(copy, best_value);
+
+        // A value is only shown if it helps to tell the copies apart.
+        let value = copy.value.as_ref().and_then(|value| match SignedValue::of(&rounds.key, value) {
+            Some(signed) if mark == CopyMark::HasOther => Some(signed.in_short(time_of_day)),
+            None if values_differ => Some(shown(value)),
+            _ => None,
+        });
+        let value = value.map(|value| format!(": {value}")).unwrap_or_default();
+        let failure = copy.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
+        lines.push(format!("  #{rank:<3} {} {}{value}{failure}", peer_name(demo, &copy.peer), mark.word(rounds.what)));
+    }
+    lines
+}
+
+/// Summarizes the last crawl.
+pub(super) fn format_census(SessionView { state, demo, .. }: SessionView) -> String {
+    let Some(crawl) = state.crawls.last.as_deref() else { return NO_CRAWL.to_owned() };
+    let census = Census::of(crawl, &state.position);
+
+    let finished_at = crawl.finished.as_ref().map(|(at, _)| clock(*at));
+    let mut heading = vec![
+        crawl_title(&clock(crawl.started), finished_at.as_deref(), None, crawl.known()),
+        format!("{} reached", census.reached),
+        format!("{} not reached", census.unreached),
+    ];
+    if census.waiting > 0 {
+        heading.push(format!("{} not asked", census.waiting));
+    }
+
+    let mut lines = vec![heading.join(" · ")];
+    if !crawl.is_whole() {
+        lines.push(PARTIAL.to_owned());
+    }
+    if let Some(estimate) = census.estimate {
+        lines.push(estimated_size(estimate));
+    }
+    if crawl.plan.has_tables {
+        let [entries, dead_entries] = census.entries;
+        lines.push(census_tables(census.tables, entries, dead_entries));
+    }
+
+    if let Some([new_peers, lost_peers]) = &crawl.changes
+        && let Some(previous_crawl_at) = state.crawls.ended_before()
+    {
+        lines.push(format!("Since the crawl of {}", clock(previous_crawl_at)));
+        for (label, peers) in [("new", new_peers), ("lost", lost_peers)] {
+            push_truncated(&mut lines, peers, |peer| format!("  {label:<6}  {}", peer_name(demo, peer)));
+        }
+        if new_peers.is_empty() && lost_peers.is_empty() {
+            lines.push("  no peers new or lost".to_owned());
+        }
+    }
+
+    let failures: Vec<_> = census.failures.iter().map(|(failure, count)| (failure.to_string(), *count)).collect();
+    push_counts(&mut lines, "Programs", &census.agents);
+    push_counts(&mut lines, "Versions", &census.versions);
+    push_counts(&mut lines, "Protocols", &census.protocols);
+    push_counts(&mut lines, "Not reached, or no answer", &failures);
+    lines.join("\n")
+}
+
+/// Appends a titled list of names and their counts, unless it is empty.
+fn push_counts(lines: &mut Vec<String>, title: &str, counts: &[(String, usize)]) {
+    if !counts.is_empty() {
+        lines.push(title.to_owned());
+        push_truncated(lines, counts, |(name, count)| format!("  {count:>6}  {}", visible(name).replace('\n', " ")));
+    }
+}
+
+/// Appends a line for each of the first [`MAX_CENSUS_ENTRIES`] entries, and one that counts the rest.
+fn push_truncated<T>(lines: &mut Vec<String>, entries: &[T], format_entry: impl Fn(&T) -> String) {
+    lines.extend(entries.iter().take(MAX_CENSUS_ENTRIES).map(format_entry));
+    if entries.len() > MAX_CENSUS_ENTRIES {
+        lines.push(format!("  and {} more", entries.len() - MAX_CENSUS_ENTRIES));
+    }
+}
+
+/// Lists the changes to the routing table, oldest first. `period` limits the list to recent changes.
+pub(super) fn format_changes(SessionView { state, demo, now }: SessionView, period: Option<Duration>) -> String {
+    let mut lines = Vec::new();
+    for (_, change) in state.changes.newest_first(now, period) {
+        let other_peer = change.other().map(|peer| peer_name(demo, &peer));
+        lines.push(table_change(change, &peer_name(demo, &change.peer), other_peer.as_deref()));
+    }
+
+    if lines.is_empty() {
+        return NO_CHANGES.to_owned();
+    }
     lines.reverse();
-    if lines.is_empty() { NO_CHANGES.to_owned() } else { lines.join("\n") }
+    lines.join("\n")
 }
