@@ -1,4 +1,6 @@
-//! The key that gives a node the same peer ID at every start. Its file is created on first use and never overwritten.
+//! The identity file, whose private key gives a node the same peer ID at every start.
+//!
+//! The file is created on first use and never overwritten.
 
 mod forms;
 
@@ -14,10 +16,10 @@ use libp2p::identity::Keypair;
 
 use kadscope_engine::{dht::system, text};
 
-/// Bytes of the largest file to read: more than any configuration that contains a key.
-const MAX_FILE: u64 = 1024 * 1024;
+/// The size limit for an identity file. It is more than any configuration file with a key needs.
+const MAX_FILE_BYTES: u64 = 1024 * 1024;
 
-/// Why an identity file cannot be used.
+/// An error while loading or creating an identity file.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot read the identity file {}: {}", path.display(), system(source))]
@@ -30,49 +32,61 @@ pub enum Error {
     Create { path: PathBuf, source: io::Error },
 }
 
-/// Returns the key in this file. If there is no file, creates it with a new key.
+/// Loads the key in the file at `path`. If the file does not exist, it is created with a new key.
 ///
 /// # Errors
-/// Returns what is wrong with the file. An existing file is never written to.
-pub fn of_file(path: &Path) -> Result<Keypair, Error> {
-    match File::open(path).and_then(|file| text::read(&file, MAX_FILE)) {
-        Ok(bytes) if bytes.trim_ascii().is_empty() && path.is_file() => Err(Error::Empty { path: path.to_owned() }),
-        Ok(bytes) => forms::read(&bytes).map_err(|source| Error::NotAKey { path: path.to_owned(), source }),
+/// Returns an error if the file cannot be read or created, or does not contain a private key.
+pub fn load_or_create(path: &Path) -> Result<Keypair, Error> {
+    let bytes = match File::open(path).and_then(|file| text::read(&file, MAX_FILE_BYTES)) {
+        Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            create(path).map_err(|source| Error::Create { path: path.to_owned(), source })
+            return create(path).map_err(|source| Error::Create { path: path.to_owned(), source });
         }
-        Err(source) => Err(Error::Read { path: path.to_owned(), source }),
+        Err(source) => return Err(Error::Read { path: path.to_owned(), source }),
+    };
+
+    if bytes.trim_ascii().is_empty() && path.is_file() {
+        return Err(Error::Empty { path: path.to_owned() });
     }
+    forms::parse_key(&bytes).map_err(|source| Error::NotAKey { path: path.to_owned(), source })
 }
 
+/// Generates a key, and saves it in a new file that only its owner can read.
 fn create(path: &Path) -> io::Result<Keypair> {
-    let key = Keypair::generate_ed25519();
-    let bytes = key.to_protobuf_encoding().map_err(io::Error::other)?;
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    fs::metadata(folder)?; // the next error would name a file that the user does not know
-    // Only its owner may read it. Half a key would be refused at every later start, so it gets its name when complete.
-    let mut file = tempfile::NamedTempFile::new_in(folder).map_err(|error| error.kind())?;
-    file.write_all(&bytes).and_then(|()| file.as_file().sync_all())?;
-    // Not all disks can give a name only if it is free: an empty file reserves it.
+    let keypair = Keypair::generate_ed25519();
+    let bytes = keypair.to_protobuf_encoding().map_err(io::Error::other)?;
+
+    // Check the folder first, because the error for the temporary file would name a path that the user does not know.
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    fs::metadata(dir)?;
+
+    // A partly written key would be rejected at every later start, so the file gets its name only once it is complete.
+    let mut temp_file = tempfile::NamedTempFile::new_in(dir).map_err(|error| error.kind())?;
+    temp_file.write_all(&bytes)?;
+    temp_file.as_file().sync_all()?;
+
+    // Not every file system can rename without overwriting, so an empty placeholder reserves the name first.
     File::create_new(path)?;
-    file.persist(path).map_err(|error| {
-        let _ = fs::remove_file(path); // still the empty one
-        error.error
-    })?;
-    Ok(key)
+    if let Err(persist_error) = temp_file.persist(path) {
+        let _ = fs::remove_file(path);
+        return Err(persist_error.error);
+    }
+    Ok(keypair)
 }
 
-/// Returns whether everybody on this machine can read a file, e.g. because its disk has no permissions.
+/// Returns whether every user on this machine can read a file, e.g. because its file system has no permissions.
 #[cfg(unix)]
-pub fn is_readable_by_others(path: &Path) -> bool {
+pub fn is_world_readable(path: &Path) -> bool {
     use std::os::unix::fs::PermissionsExt as _;
 
-    fs::metadata(path).is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o004 != 0)
+    const READABLE_BY_OTHERS: u32 = 0o004;
+    fs::metadata(path)
+        .is_ok_and(|metadata| metadata.is_file() && metadata.permissions().mode() & READABLE_BY_OTHERS != 0)
 }
 
-/// Returns `false`: this system has other permissions.
+/// Always returns `false`, because this platform does not have Unix permissions.
 #[cfg(not(unix))]
-pub fn is_readable_by_others(_: &Path) -> bool {
+pub fn is_world_readable(_: &Path) -> bool {
     false
 }
 
@@ -84,10 +98,10 @@ mod tests {
 
     #[test]
     fn second_start_has_same_peer_id() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("key");
-        let first = of_file(&path).expect("makes one");
-        let second = of_file(&path).expect("reads it");
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("key");
+        let first = load_or_create(&path).expect("create the key");
+        let second = load_or_create(&path).expect("load the key");
         assert_eq!(first.public(), second.public());
     }
 
@@ -96,58 +110,61 @@ mod tests {
     fn only_owner_may_read_file() {
         use std::os::unix::fs::PermissionsExt;
 
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("key");
-        of_file(&path).expect("makes one");
-        let mode = fs::metadata(&path).expect("is there").permissions().mode();
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("key");
+        load_or_create(&path).expect("create the key");
+        let mode = fs::metadata(&path).expect("the file exists").permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
     }
 
     #[test]
     fn invalid_key_file_is_reported_and_kept() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("notes.txt");
-        for (content, says) in [
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("notes.txt");
+        for (content, expected) in [
             ("my notes", "notes.txt does not contain a libp2p private key"),
             ("", "notes.txt is empty"),
             (" \n", "is empty"),
         ] {
-            fs::write(&path, content).expect("writes");
-            let said = of_file(&path).expect_err("no key").to_string();
-            assert!(said.contains(says), "{said}");
-            assert_eq!(fs::read_to_string(&path).expect("still there"), content);
+            fs::write(&path, content).expect("write the file");
+            let message = load_or_create(&path).expect_err("no key").to_string();
+            assert!(message.contains(expected), "{message}");
+            assert_eq!(fs::read_to_string(&path).expect("read the file"), content);
         }
         #[cfg(unix)]
         {
-            let said = of_file(Path::new("/dev/null")).expect_err("no key").to_string();
-            assert!(said.contains("does not contain") && !said.contains("delete"), "{said}");
+            let message = load_or_create(Path::new("/dev/null")).expect_err("no key").to_string();
+            assert!(message.contains("does not contain"), "{message}");
+            assert!(!message.contains("delete"), "{message}");
         }
     }
 
     #[test]
     fn every_key_type_is_read() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("key");
-        let read = |bytes: &[u8]| {
-            fs::write(&path, bytes).expect("writes");
-            of_file(&path).expect("is a key").public().to_peer_id()
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("key");
+        let load_peer_id = |bytes: &[u8]| {
+            fs::write(&path, bytes).expect("write the file");
+            load_or_create(&path).expect("load the key").public().to_peer_id()
         };
+
         for key in [Keypair::generate_ed25519(), Keypair::generate_secp256k1(), Keypair::generate_ecdsa()] {
-            let bytes = key.to_protobuf_encoding().expect("can be written");
-            assert_eq!(read(&bytes), key.public().to_peer_id());
+            let bytes = key.to_protobuf_encoding().expect("encode the key");
+            assert_eq!(load_peer_id(&bytes), key.public().to_peer_id());
             let text = format!("{}\n", BASE64.encode(&bytes));
-            assert_eq!(read(text.as_bytes()), key.public().to_peer_id(), "Kubo's configuration has this form");
+            assert_eq!(load_peer_id(text.as_bytes()), key.public().to_peer_id(), "Kubo's configuration has this form");
         }
+
         let rsa = include_bytes!("../tests/keys/rsa.pk8");
-        let same = Keypair::rsa_from_pkcs8(&mut rsa.to_vec()).expect("an RSA key made for tests");
-        assert_eq!(read(rsa), same.public().to_peer_id());
-        assert!(read(rsa).to_base58().starts_with("Qm"));
+        let expected = Keypair::rsa_from_pkcs8(&mut rsa.to_vec()).expect("an RSA key made for tests");
+        assert_eq!(load_peer_id(rsa), expected.public().to_peer_id());
+        assert!(load_peer_id(rsa).to_base58().starts_with("Qm"));
     }
 
     #[test]
     fn missing_folder_is_reported() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let said = of_file(&folder.path().join("no/key")).expect_err("no folder").to_string();
-        assert!(said.starts_with("cannot create the identity file"), "{said}");
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let message = load_or_create(&dir.path().join("no/key")).expect_err("no folder").to_string();
+        assert!(message.starts_with("cannot create the identity file"), "{message}");
     }
 }
