@@ -1,9 +1,11 @@
-//! What the panes show of a node, as Prometheus text. It is written from the state at each request, so that a node costs
-//! nothing more between them. No label has a text of a peer: each distinct one would be a time series of its own.
+//! Exposes the state of a node as Prometheus metrics.
+//!
+//! The metrics are computed from the state for each request, so they cost nothing between requests. No label contains
+//! text from a peer, because each distinct value would create another time series.
 
 mod server;
 
-pub use server::{Listener, NotServed};
+pub use server::{BindError, Listener};
 
 use std::{collections::BTreeMap, fmt, sync::Arc};
 
@@ -23,111 +25,130 @@ use kadscope_engine::{
 };
 
 /// The metrics of the node that the session started with.
-struct Metrics(Registry);
+struct Metrics {
+    registry: Registry,
+}
 
 impl Metrics {
     fn new(observed: Observed) -> Self {
-        let state = observed.borrow().clone();
-        let peer = state.borrow().session.peer;
         let mut registry = Registry::with_prefix("kadscope");
-        registry.register_collector(Box::new(FirstNode { observed, peer, state: Mutex::new(state) }));
-        Self(registry)
+        registry.register_collector(Box::new(NodeCollector::new(observed)));
+        Self { registry }
     }
 
-    /// Returns the metrics in Prometheus' own text format, which has no mark at its end.
-    fn text(&self) -> String {
+    /// Renders the metrics in the Prometheus text format, which has no `# EOF` line at the end.
+    fn render(&self) -> String {
         let mut text = String::new();
-        encode_registry(&mut text, &self.0).expect("a string takes all");
+        encode_registry(&mut text, &self.registry).expect("writing to a string cannot fail");
         text
     }
 }
 
+/// Collects the metrics of one node, even if `be` selects another demo node later.
 #[derive(Debug)]
-struct FirstNode {
+struct NodeCollector {
     observed: Observed,
     peer: PeerId,
-    /// Its latest state: that of a demo node can be another one after `be`.
+    /// The most recent state channel of the node. The channel can change when the node is selected again.
     state: Mutex<watch::Receiver<Arc<State>>>,
 }
 
-impl Collector for FirstNode {
-    fn encode(&self, mut encoder: DescriptorEncoder) -> fmt::Result {
-        let shown = self.observed.borrow().clone();
-        let mut state = self.state.lock();
-        let is_first = shown.borrow().session.peer == self.peer;
-        if is_first {
-            *state = shown;
-        }
-        write(&mut encoder, &state.borrow())
+impl NodeCollector {
+    /// Creates a collector for the node that is currently selected.
+    fn new(observed: Observed) -> Self {
+        let state = observed.borrow().clone();
+        let peer = state.borrow().session.peer;
+        Self { observed, peer, state: Mutex::new(state) }
     }
 }
 
-fn write(to: &mut DescriptorEncoder, state: &State) -> fmt::Result {
-    write_requests(to, &state.requests)?;
-    let cpls = (0..state.buckets.depth()).map(|cpl| {
-        let entries = state.buckets.get(cpl).map_or(0, |bucket| bucket.entries.len());
-        ([("cpl", cpl.to_string())], entries as u64)
+impl Collector for NodeCollector {
+    fn encode(&self, mut encoder: DescriptorEncoder) -> fmt::Result {
+        let selected = self.observed.borrow().clone();
+        let mut state = self.state.lock();
+        let is_selected = selected.borrow().session.peer == self.peer;
+        if is_selected {
+            *state = selected;
+        }
+        encode_state(&mut encoder, &state.borrow())
+    }
+}
+
+fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
+    encode_request_counts(encoder, &state.requests)?;
+    encode_request_durations(encoder, &state.requests)?;
+
+    let bucket_sizes = (0..state.buckets.depth()).map(|cpl| {
+        let peer_count = state.buckets.get(cpl).map_or(0, |bucket| bucket.entries.len());
+        ([("cpl", cpl.to_string())], peer_count as u64)
     });
     let help = "Peers in the routing table by common prefix length";
-    write_family(to, Gauge, "routing_table_peers", help, cpls)?;
+    encode_family(encoder, Gauge, "routing_table_peers", help, bucket_sizes)?;
+
     let [values, providers] = state.records.counts();
-    let lost = state.peers.iter().filter(|peer| peer.lost.is_some()).count();
+    let lost_peers = state.peers.iter().filter(|peer| peer.lost.is_some()).count();
     for (name, help, count) in [
         ("records", "Values in the store", values),
         ("provider_records", "Provider records in the store", providers),
         ("connected_peers", "Peers with a connection", state.peers.connected_count()),
-        ("lost_peers", "Servers that responded earlier and cannot be reached", lost),
+        ("lost_peers", "Servers that responded earlier and cannot be reached", lost_peers),
     ] {
-        to.encode_descriptor(name, help, None, Gauge)?.encode_gauge(&count)?;
+        encoder.encode_descriptor(name, help, None, Gauge)?.encode_gauge(&count)?;
     }
     Ok(())
 }
 
-fn write_requests(to: &mut DescriptorEncoder, log: &RequestLog) -> fmt::Result {
-    let ways = [("in", Direction::In), ("out", Direction::Out)];
-    let totals = ways.into_iter().flat_map(|(word, way)| {
-        RpcKind::ALL.map(|kind| ([("direction", word), ("kind", kind.word())], log.total(way, kind)))
+fn encode_request_counts(encoder: &mut DescriptorEncoder, requests: &RequestLog) -> fmt::Result {
+    let directions = [("in", Direction::In), ("out", Direction::Out)];
+    let totals = directions.into_iter().flat_map(|(label, direction)| {
+        RpcKind::ALL.map(|kind| ([("direction", label), ("kind", kind.word())], requests.total(direction, kind)))
     });
-    write_family(to, Counter, "requests_total", "Requests received (in) and sent (out)", totals)?;
-    let attempts = RpcKind::ALL.map(|kind| ([("kind", kind.word())], log.attempts(kind)));
-    let help = "Requests sent, and those whose peer could not be dialed";
-    write_family(to, Counter, "request_attempts_total", help, attempts.into_iter())?;
-    // All known codes are there from the start: Prometheus does not see a counter increase that begins above 0.
-    let mut failures: BTreeMap<&str, u64> = Failure::samples().map(|failure| (failure.code(), 0)).into();
-    failures.extend(log.failures());
-    let failures = failures.into_iter().map(|(code, count)| ([("code", code)], count));
-    write_family(
-        to,
-        Counter,
-        "request_failures_total",
-        "Requests that failed, or whose peer could not be dialed",
-        failures,
-    )?;
+    encode_family(encoder, Counter, "requests_total", "Requests received (in) and sent (out)", totals)?;
 
+    let attempts = RpcKind::ALL.map(|kind| ([("kind", kind.word())], requests.attempts(kind)));
+    let help = "Requests sent, and those whose peer could not be dialed";
+    encode_family(encoder, Counter, "request_attempts_total", help, attempts)?;
+
+    // Every known code starts at 0, because Prometheus misses the first increase of a counter that starts above 0.
+    let mut failures_by_code: BTreeMap<&str, u64> = Failure::samples().map(|failure| (failure.code(), 0)).into();
+    failures_by_code.extend(requests.failures());
+    let failures = failures_by_code.into_iter().map(|(code, count)| ([("code", code)], count));
+    let help = "Requests that failed, or whose peer could not be dialed";
+    encode_family(encoder, Counter, "request_failures_total", help, failures)
+}
+
+fn encode_request_durations(encoder: &mut DescriptorEncoder, requests: &RequestLog) -> fmt::Result {
     let help = "Time from sending a request to its response";
-    let mut family = to.encode_descriptor("request_duration_seconds", help, None, MetricType::Histogram)?;
-    let has_response = |kind: &RpcKind| *kind != RpcKind::AddProvider;
-    for kind in RpcKind::ALL.into_iter().filter(has_response) {
-        let times = log.round_trips(kind);
-        let seconds = times.buckets().map(|(bound, count)| (bound.map_or(f64::INFINITY, |at| at.as_secs_f64()), count));
-        let (sum, buckets) = (times.sum().as_secs_f64(), seconds.collect::<Vec<_>>());
+    let mut family = encoder.encode_descriptor("request_duration_seconds", help, None, MetricType::Histogram)?;
+
+    // `ADD_PROVIDER` has no response.
+    for kind in RpcKind::ALL.into_iter().filter(|&kind| kind != RpcKind::AddProvider) {
+        let histogram = requests.round_trips(kind);
+        let sum = histogram.sum().as_secs_f64();
+        let buckets: Vec<_> = histogram
+            .buckets()
+            .map(|(upper_bound, count)| (upper_bound.map_or(f64::INFINITY, |bound| bound.as_secs_f64()), count))
+            .collect();
+
         let labels = [("kind", kind.word())];
-        family.encode_family(&labels)?.encode_histogram::<NoLabelSet>(sum, times.count(), &buckets, None)?;
+        family.encode_family(&labels)?.encode_histogram::<NoLabelSet>(sum, histogram.count(), &buckets, None)?;
     }
     Ok(())
 }
 
-/// Writes a metric with one value per set of labels. Counters are encoded as gauges, too: the encoder for counters follows
-/// `OpenMetrics`, where the `_total` of a name is missing in its description, so that Prometheus' format would not know it.
-fn write_family<const N: usize, Label: EncodeLabelValue>(
-    to: &mut DescriptorEncoder,
-    kind: MetricType,
+/// Encodes a metric that has one value for each set of labels.
+///
+/// The values of counters are encoded like those of gauges. The encoder for counters follows `OpenMetrics`, which omits
+/// the `_total` suffix in the descriptor, so a parser of the Prometheus format would not match descriptor and values.
+fn encode_family<const N: usize, Label: EncodeLabelValue>(
+    encoder: &mut DescriptorEncoder,
+    metric_type: MetricType,
     name: &str,
     help: &str,
-    values: impl Iterator<Item = ([(&'static str, Label); N], u64)>,
+    samples: impl IntoIterator<Item = ([(&'static str, Label); N], u64)>,
 ) -> fmt::Result {
-    let mut family = to.encode_descriptor(name, help, None, kind)?;
-    for (labels, value) in values {
+    let mut family = encoder.encode_descriptor(name, help, None, metric_type)?;
+    for (labels, value) in samples {
         family.encode_family(&labels)?.encode_gauge(&value)?;
     }
     Ok(())

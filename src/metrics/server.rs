@@ -1,4 +1,4 @@
-//! Responds to `GET /metrics` over HTTP, and to nothing else.
+//! A minimal HTTP server that only serves `GET /metrics`.
 
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -13,152 +13,180 @@ use tokio::{
 use super::Metrics;
 use kadscope_engine::{dht::in_words, session::Observed};
 
-/// Bytes of the largest request: Prometheus sends a few hundred.
-const MAX_REQUEST: u64 = 8 * 1024;
-/// Time for a request and its response: half of what Prometheus waits.
-const TIME_LIMIT: Duration = Duration::from_secs(5);
-/// Connections at a time; more wait.
+/// The size limit for a request. Prometheus sends a few hundred bytes.
+const MAX_REQUEST_BYTES: u64 = 8 * 1024;
+
+/// The time limit for a request and its response. It is half of Prometheus's default scrape timeout.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The number of connections that are served at the same time. Further connections have to wait.
 const MAX_CONNECTIONS: usize = 8;
-/// Pause after a connection could not be accepted, e.g. because too many files are open.
-const PAUSE: Duration = Duration::from_millis(500);
 
-/// How often an address is tried that this machine does not have yet.
-const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+/// The delay after a connection could not be accepted, e.g. because too many files are open.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(500);
 
-/// A port for metrics.
+/// The interval between attempts to bind an address that this machine does not have yet.
+const BIND_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The listening socket of the metrics server.
 #[derive(Debug)]
 pub struct Listener {
     address: SocketAddr,
-    /// None until this machine has the address.
-    port: Option<std::net::TcpListener>,
+    /// The socket is `None` until this machine has the address.
+    socket: Option<std::net::TcpListener>,
 }
 
+/// An error while binding the address of the metrics server.
 #[derive(Debug, thiserror::Error)]
 #[error("--metrics: cannot listen at {address}: {}. Choose another port or address", in_words(.reason))]
-pub struct NotServed {
+pub struct BindError {
     address: SocketAddr,
     reason: io::Error,
 }
 
 impl Listener {
-    /// Opens the port, so that it is known before anything starts whether it is free.
+    /// Binds `address`. This is separate from [`serve`](Self::serve), so that a port that is in use can be reported
+    /// before the node starts.
     ///
     /// # Errors
-    /// Returns an error if another program has it, or if this machine does not have the address.
-    pub fn bind(address: SocketAddr) -> Result<Self, NotServed> {
-        let open = || {
-            let port = std::net::TcpListener::bind(address)?;
-            Ok(Self { address: port.local_addr()?, port: Some(port) })
-        };
-        open().map_err(|reason| NotServed { address, reason })
+    /// Returns an error if the port is in use, or if this machine does not have the address.
+    pub fn bind(address: SocketAddr) -> Result<Self, BindError> {
+        let bind_error = |reason| BindError { address, reason };
+        let socket = std::net::TcpListener::bind(address).map_err(bind_error)?;
+        let local_address = socket.local_addr().map_err(bind_error)?;
+        Ok(Self { address: local_address, socket: Some(socket) })
     }
 
-    /// Like [`bind`](Self::bind), but accepts an address that this machine does not have yet. [`opened`](Self::opened)
-    /// waits for it.
+    /// Like [`bind`](Self::bind), but returns an unbound listener if this machine does not have the address yet. Use
+    /// [`wait_until_bound`](Self::wait_until_bound) to complete it.
     ///
     /// # Errors
-    /// Returns an error if another program has the port.
-    pub fn bind_or_wait(address: SocketAddr) -> Result<Self, NotServed> {
+    /// Returns an error if the port is in use.
+    pub fn bind_or_defer(address: SocketAddr) -> Result<Self, BindError> {
         match Self::bind(address) {
-            Err(NotServed { reason, .. }) if reason.kind() == io::ErrorKind::AddrNotAvailable => {
-                Ok(Self { address, port: None })
-            }
-            opened => opened,
+            Err(error) if error.reason.kind() == io::ErrorKind::AddrNotAvailable => Ok(Self { address, socket: None }),
+            result => result,
         }
     }
 
-    /// Waits until this machine has the address, and opens the port.
+    /// Waits until this machine has the address, and binds it.
     ///
     /// # Errors
-    /// Returns an error if another program has the port then.
-    pub async fn opened(mut self) -> Result<Self, NotServed> {
-        while !self.is_open() {
-            sleep(RETRY_INTERVAL).await;
-            self = Self::bind_or_wait(self.address)?;
+    /// Returns an error if the port is in use by then.
+    pub async fn wait_until_bound(mut self) -> Result<Self, BindError> {
+        while !self.is_bound() {
+            sleep(BIND_RETRY_INTERVAL).await;
+            self = Self::bind_or_defer(self.address)?;
         }
         Ok(self)
     }
 
-    /// Returns whether this machine has the address.
-    pub fn is_open(&self) -> bool {
-        self.port.is_some()
+    pub fn is_bound(&self) -> bool {
+        self.socket.is_some()
     }
 
-    /// Returns the address, with the port that the system chose if none was given.
+    /// Returns the local address. If port 0 was requested, it has the port that the system chose.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Serves the metrics of the node that is observed now, until the runtime ends. The port must be open.
+    /// Spawns a task that serves the metrics of the currently selected node until the runtime shuts down.
     ///
     /// # Errors
-    /// Returns an error if the runtime cannot wait for the port.
+    /// Returns an error if the listener is not bound, or cannot be registered with the runtime.
     pub fn serve(self, observed: Observed) -> io::Result<()> {
-        let port = self.port.ok_or(io::ErrorKind::AddrNotAvailable)?;
-        port.set_nonblocking(true)?;
-        let listener = TcpListener::from_std(port)?;
-        spawn(accept(listener, Arc::new(Metrics::new(observed))));
+        let socket = self.socket.ok_or(io::ErrorKind::AddrNotAvailable)?;
+        socket.set_nonblocking(true)?;
+        let listener = TcpListener::from_std(socket)?;
+        spawn(accept_loop(listener, Arc::new(Metrics::new(observed))));
         Ok(())
     }
 }
 
-async fn accept(listener: TcpListener, metrics: Arc<Metrics>) {
-    let free = Arc::new(Semaphore::new(MAX_CONNECTIONS));
-    while let Ok(permit) = Arc::clone(&free).acquire_owned().await {
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum HttpStatus {
+    Ok,
+    BadRequest,
+    NotFound,
+    MethodNotAllowed,
+}
+
+impl HttpStatus {
+    fn as_str(self) -> &'static str {
+        match self {
+            Self::Ok => "200 OK",
+            Self::BadRequest => "400 Bad Request",
+            Self::NotFound => "404 Not Found",
+            Self::MethodNotAllowed => "405 Method Not Allowed",
+        }
+    }
+}
+
+async fn accept_loop(listener: TcpListener, metrics: Arc<Metrics>) {
+    let connection_limit = Arc::new(Semaphore::new(MAX_CONNECTIONS));
+    while let Ok(permit) = Arc::clone(&connection_limit).acquire_owned().await {
         let Ok((stream, _)) = listener.accept().await else {
-            sleep(PAUSE).await;
+            sleep(ACCEPT_RETRY_DELAY).await;
             continue;
         };
+
         let metrics = Arc::clone(&metrics);
         spawn(async move {
-            let _ = timeout(TIME_LIMIT, respond(stream, &metrics)).await; // the client may be gone, or too slow
+            // A client that disconnects or is too slow is not worth reporting.
+            let _ = timeout(REQUEST_TIMEOUT, handle_connection(stream, &metrics)).await;
             drop(permit);
         });
     }
 }
 
-async fn respond(mut stream: TcpStream, metrics: &Metrics) -> io::Result<()> {
-    let status = match read_request(&mut stream).await? {
-        Some(request) => status(&request),
-        None => "400 Bad Request",
+async fn handle_connection(mut stream: TcpStream, metrics: &Metrics) -> io::Result<()> {
+    let status = match read_request_line(&mut stream).await? {
+        Some(request_line) => route(&request_line),
+        None => HttpStatus::BadRequest,
     };
-    let body = if status == OK { metrics.text() } else { "only GET /metrics is served\n".to_owned() };
-    let head = format!(
-        "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: {}\r\n\
-         Allow: GET\r\nConnection: close\r\n\r\n",
+    let body = if status == HttpStatus::Ok { metrics.render() } else { "only GET /metrics is served\n".to_owned() };
+
+    let response = format!(
+        "HTTP/1.1 {}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\nContent-Length: {}\r\n\
+         Allow: GET\r\nConnection: close\r\n\r\n{body}",
+        status.as_str(),
         body.len()
     );
-    stream.write_all((head + &body).as_bytes()).await?;
+    stream.write_all(response.as_bytes()).await?;
     stream.shutdown().await?;
-    // To close a connection with unread data resets it, and the client may lose the response.
-    copy(&mut stream.take(MAX_REQUEST), &mut sink()).await.map(drop)
+
+    // Closing a connection with unread data resets it, and the client could then lose the response.
+    copy(&mut stream.take(MAX_REQUEST_BYTES), &mut sink()).await?;
+    Ok(())
 }
 
-/// Reads a request up to its body. Returns its first line, or `None` if it is incomplete or too long.
-async fn read_request(stream: &mut TcpStream) -> io::Result<Option<String>> {
-    let mut lines = BufReader::new(stream.take(MAX_REQUEST));
-    let (mut first, mut line) = (Vec::new(), Vec::new());
-    lines.read_until(b'\n', &mut first).await?;
+/// Reads the request line and skips the headers. Returns `None` if the request is incomplete or too long.
+async fn read_request_line(stream: &mut TcpStream) -> io::Result<Option<String>> {
+    let mut reader = BufReader::new(stream.take(MAX_REQUEST_BYTES));
+    let mut request_line = Vec::new();
+    reader.read_until(b'\n', &mut request_line).await?;
+
+    let mut header = Vec::new();
     loop {
-        line.clear();
-        lines.read_until(b'\n', &mut line).await?;
-        if matches!(&*line, b"\r\n" | b"\n") {
-            return Ok(Some(String::from_utf8_lossy(&first).into_owned()));
+        header.clear();
+        reader.read_until(b'\n', &mut header).await?;
+        if matches!(header.as_slice(), b"\r\n" | b"\n") {
+            return Ok(Some(String::from_utf8_lossy(&request_line).into_owned()));
         }
-        if !line.ends_with(b"\n") {
+        if !header.ends_with(b"\n") {
             return Ok(None);
         }
     }
 }
 
-const OK: &str = "200 OK";
+fn route(request_line: &str) -> HttpStatus {
+    let mut parts = request_line.split_whitespace();
+    let method = parts.next();
+    let path = parts.next().and_then(|target| target.split('?').next());
 
-fn status(request: &str) -> &'static str {
-    let mut words = request.split_whitespace();
-    let (method, target) = (words.next(), words.next().unwrap_or_default());
-    match (method, target.split('?').next()) {
-        (Some("GET"), Some("/metrics")) => OK,
-        (_, Some("/metrics")) => "405 Method Not Allowed",
-        _ => "404 Not Found",
+    match (method, path) {
+        (Some("GET"), Some("/metrics")) => HttpStatus::Ok,
+        (_, Some("/metrics")) => HttpStatus::MethodNotAllowed,
+        _ => HttpStatus::NotFound,
     }
 }
