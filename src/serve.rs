@@ -1,12 +1,13 @@
-//! Runs a node without a screen until a signal ends it. Notices go to standard error. Windows, `kadscope attach` in other
-//! processes, look in through a socket.
+//! `kadscope serve`: runs a node as a service until a signal stops it.
+//!
+//! Notices are logged to standard error. Viewers, which are `kadscope attach` processes, connect through a socket.
 
 mod pause;
 mod socket;
 
 use std::{
     net::{Ipv4Addr, Ipv6Addr, SocketAddr},
-    path::PathBuf,
+    path::{Path, PathBuf},
     pin::pin,
     time::Duration,
 };
@@ -28,48 +29,45 @@ use kadscope_engine::{
     time_of_day,
 };
 use kadscope_tap::Socket;
-use pause::Pausing;
-use socket::Typed;
+use pause::PauseOwner;
+use socket::{ViewerEvent, ViewerId};
 
-/// Time between two looks at the notices: peers that are lost together share one.
+/// The interval at which new notices are logged. Peers that are lost within one interval share a notice.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(1);
-/// Commands of windows that may wait.
-const COMMANDS: usize = 64;
+
+/// The number of commands and other events from viewers that can be queued.
+const VIEWER_QUEUE_CAPACITY: usize = 64;
 
 pub struct Config {
     pub session: session::Config,
     pub record: Option<RecordTo>,
-    /// Where windows connect.
+    /// The path of the socket that viewers connect to.
     pub socket: Option<PathBuf>,
-    /// Whether windows only look.
-    pub is_read_only: bool,
-    /// Where to serve metrics.
+    /// Whether commands from viewers are rejected.
+    pub read_only: bool,
     pub metrics: Option<metrics::Listener>,
 }
 
-/// Runs a node until a signal arrives.
+/// Runs a node until a signal arrives, and returns that signal.
 ///
 /// # Errors
-/// Returns an error if something cannot be started, or if the node stops.
+/// Returns an error if the service cannot start, or if the node stops on its own.
 pub async fn run(config: Config) -> Result<Signal, Error> {
-    let Config { session, record, socket, is_read_only, metrics } = config;
-    let (stopped, mut hangups) = session::stopped_service()?;
-    let mut stopped = pin!(stopped);
-    let socket = match socket {
-        Some(path) => match Socket::bind(&path) {
-            Ok(socket) => Some((socket, path)),
-            Err(why) => return Err(Error::Socket(path, why)),
-        },
-        None => None,
-    };
+    let Config { session, record, socket: socket_path, read_only, metrics } = config;
+    let (stop_signal, mut hangups) = session::stopped_service()?;
+    let mut stop_signal = pin!(stop_signal);
+
+    let socket = socket_path.as_deref().map(bind_socket).transpose()?;
     let (session, ()) = lifecycle::start(session, record.as_ref(), |_| Ok(()))?;
-    let Session { mut task, observed, demo, mut commands } = session;
+    let Session { mut task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
-    let (to, mut typed) = mpsc::channel(COMMANDS);
-    if let Some((socket, path)) = &socket {
-        socket::accept(socket, path.clone(), hub.clone(), to.clone())?;
+
+    let (viewer_sender, mut viewer_events) = mpsc::channel(VIEWER_QUEUE_CAPACITY);
+    if let (Some(socket), Some(path)) = (&socket, socket_path) {
+        socket::accept_viewers(socket, path, hub.clone(), viewer_sender.clone())?;
     }
-    stderr::begin_log();
+
+    stderr::enable_log_format();
     if time_of_day::is_zone_unknown() {
         stderr::say(
             "times are in UTC: this system does not know its time zone. The package tzdata has the zones, and TZ names one",
@@ -78,179 +76,246 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
     if let Some(listener) = metrics {
         spawn(serve_metrics(listener, observed.clone()));
     }
-    let is_paused = |state: &State| state.paused.is_some();
-    let (mut printed, mut pausing) = (Printed::default(), Pausing::default());
-    let mut looks = interval(NOTICE_INTERVAL);
+
+    let mut controller =
+        Controller { commands, observed: observed.clone(), read_only, pause_owner: PauseOwner::default() };
+    let mut notices = NoticeLogger::default();
+    let mut ticks = interval(NOTICE_INTERVAL);
     let signal = loop {
         select! {
-            signal = &mut stopped => break signal,
-            ended = &mut task => {
-                printed.print_news(&observed);
-                return lifecycle::of_task(ended).and(Err(Error::Panicked));
+            signal = &mut stop_signal => break signal,
+            result = &mut task => {
+                notices.log_new(&observed);
+                lifecycle::of_task(result)?;
+                // A node only stops when it is told to, so this is a bug even without a panic.
+                return Err(Error::Panicked);
             }
-            () = hangups.next() => open_files_again(&hub, record.as_ref()),
-            _ = looks.tick() => {
+            () = hangups.next() => reopen_files(&hub, record.as_ref()),
+            _ = ticks.tick() => {
                 hub.check_time_of_day();
-                if let Some(window) = pausing.take_gone()
-                    && session::read_state(&observed, is_paused)
-                {
-                    let warning = Warning::PausedByWindow { process: window.process, is_gone: true };
-                    hub.say(Event::Notice { warning });
-                    perform("resume".to_owned(), false, &mut commands, &observed, &demo.borrow());
-                }
-                printed.print_news(&observed);
+                controller.resume_if_abandoned();
+                notices.log_new(&observed);
             }
-            Some(typed) = typed.recv() => match typed {
-                Typed::Opened(window) => pausing.on_opened(&window),
-                Typed::Closed(window) => pausing.on_closed(&window),
-                Typed::Line(line, window) => {
-                    let was_paused = session::read_state(&observed, is_paused);
-                    let pauses = perform(line, is_read_only, &mut commands, &observed, &demo.borrow());
-                    if pauses && !was_paused {
-                        let process = window.as_ref().map(|window| window.process);
-                        pausing.on_paused(window);
-                        if let Some(process) = process {
-                            hub.say(Event::Notice { warning: Warning::PausedByWindow { process, is_gone: false } });
-                        }
+            Some(event) = viewer_events.recv() => match event {
+                ViewerEvent::Connected(viewer) => controller.pause_owner.on_connected(&viewer),
+                ViewerEvent::Disconnected(viewer) => controller.pause_owner.on_disconnected(&viewer),
+                ViewerEvent::Command { line, viewer } => {
+                    let was_paused = controller.is_paused();
+                    let is_pause = controller.submit(line, &demo.borrow());
+                    if is_pause && !was_paused {
+                        controller.on_paused(viewer);
                     }
                 }
             },
         }
     };
-    drop(commands); // the node's inbox, so the node stops
-    let _ = lifecycle::finish(task, &hub).await; // a signal ends it in any case
-    printed.print_news(&observed);
+
+    // Dropping the command sender stops the node. Errors no longer matter, because the service ends in any case.
+    drop(controller);
+    let _ = lifecycle::finish(task, &hub).await;
+    notices.log_new(&observed);
     Ok(signal)
 }
 
-/// Serves metrics as soon as this machine has their address, and says where.
+fn bind_socket(path: &Path) -> Result<Socket, Error> {
+    Socket::bind(path).map_err(|error| Error::BindSocket(path.to_owned(), error))
+}
+
+/// Serves metrics as soon as this machine has their address, and logs the URL.
 async fn serve_metrics(listener: metrics::Listener, observed: Observed) {
     let address = listener.address();
-    if !listener.is_open() {
-        let any = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
-        let (address, any) = (address.to_string(), SocketAddr::new(any, address.port()).to_string());
-        stderr::say(&Warning::AddressMissing { address, any }.to_string());
+    if !listener.is_bound() {
+        let wildcard_ip = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+        let wildcard = SocketAddr::new(wildcard_ip, address.port());
+        let warning = Warning::AddressMissing { address: address.to_string(), any: wildcard.to_string() };
+        stderr::say(&warning.to_string());
     }
-    let served = match listener.opened().await {
+
+    let result = match listener.wait_until_bound().await {
         Ok(listener) => listener.serve(observed).map_err(|error| in_words(&error)),
         Err(error) => Err(error.to_string()),
     };
-    match served {
+    match result {
         Ok(()) => stderr::log("✓", &format!("metrics are at http://{address}/metrics")),
-        Err(why) => stderr::say(&why),
+        Err(message) => stderr::say(&message),
     }
 }
 
-/// Opens the log and the recording again, because they may have been moved. If the recording has stopped, it starts again.
-fn open_files_again(hub: &Hub, record: Option<&RecordTo>) {
-    if let Err(why) = log::reopen() {
-        stderr::say(&why);
+/// Reopens the log and the recording, in case they have been rotated. A recording that has stopped is restarted.
+fn reopen_files(hub: &Hub, record: Option<&RecordTo>) {
+    if let Err(message) = log::reopen() {
+        stderr::say(&message);
     }
+
     hub.renew_recording(None);
     if hub.recording().is_none()
-        && let Some(Err(why)) = record.map(|to| hub.record(&to.file, None, to.max_bytes))
+        && let Some(record) = record
+        && let Err(message) = hub.record(&record.file, None, record.max_bytes)
     {
-        stderr::say(&why);
+        stderr::say(&message);
     }
 }
 
-/// Runs a line that was typed in a window. Its result is an event, which all windows show. Returns whether it pauses the
-/// queries.
-fn perform(line: String, is_read_only: bool, commands: &mut Commands, observed: &Observed, demo: &DemoNetwork) -> bool {
-    let command = session::read_state(observed, |state| parse(&line, &|word| find(state, demo, word)));
-    let refused = match command {
-        Ok(_) if is_read_only => "this node takes no commands: it runs with --read-only".to_owned(),
-        Ok(command) => {
-            let is_pause = command == Command::Node(NodeCommand::Pause);
-            match commands.give_in_turn(line.clone(), command) {
-                Ok(waits) => {
-                    if let Some(waits) = waits {
-                        commands.hub.say(Event::Notice { warning: Warning::Recorded(waits) });
-                    }
-                    return is_pause;
-                }
-                Err(why) => why,
+/// Passes commands from viewers to the node, and keeps track of who has paused it.
+struct Controller {
+    commands: Commands,
+    observed: Observed,
+    read_only: bool,
+    pause_owner: PauseOwner,
+}
+
+impl Controller {
+    fn is_paused(&self) -> bool {
+        session::read_state(&self.observed, |state| state.paused.is_some())
+    }
+
+    /// Submits a command from a viewer. Returns whether it was a `pause` that the node accepted.
+    fn submit(&mut self, line: String, demo: &DemoNetwork) -> bool {
+        let command = session::read_state(&self.observed, |state| parse(&line, &|word| find(state, demo, word)));
+        match command {
+            Ok(_) if self.read_only => {
+                self.reject(line, "this node takes no commands: it runs with --read-only".to_owned());
+                false
+            }
+            Ok(command) => {
+                let is_pause = command == Command::Node(NodeCommand::Pause);
+                let is_accepted = self.enqueue(line, command);
+                is_pause && is_accepted
+            }
+            Err(error) => {
+                self.reject(line, error.to_string());
+                false
             }
         }
-        Err(error) => error.to_string(),
-    };
-    commands.answer(line, || Answer::failed(refused));
-    false
+    }
+
+    /// Queues a command, and returns whether it was accepted. Its result is an event, which all viewers receive.
+    fn enqueue(&mut self, line: String, command: Command) -> bool {
+        match self.commands.give_in_turn(line.clone(), command) {
+            Ok(delay_notice) => {
+                if let Some(message) = delay_notice {
+                    self.emit_warning(Warning::Recorded(message));
+                }
+                true
+            }
+            Err(reason) => {
+                self.reject(line, reason);
+                false
+            }
+        }
+    }
+
+    fn reject(&mut self, line: String, reason: String) {
+        self.commands.answer(line, || Answer::failed(reason));
+    }
+
+    /// Records who has paused the queries. `viewer` is `None` for a script.
+    fn on_paused(&mut self, viewer: Option<ViewerId>) {
+        if let Some(viewer) = &viewer {
+            self.emit_warning(Warning::PausedByWindow { process: viewer.process_id, is_gone: false });
+        }
+        self.pause_owner = PauseOwner::new(viewer);
+    }
+
+    /// Resumes the queries if the viewer that paused them has left.
+    fn resume_if_abandoned(&mut self) {
+        if let Some(viewer) = self.pause_owner.take_if_gone()
+            && self.is_paused()
+        {
+            self.emit_warning(Warning::PausedByWindow { process: viewer.process_id, is_gone: true });
+            self.enqueue("resume".to_owned(), Command::Node(NodeCommand::Resume));
+        }
+    }
+
+    fn emit_warning(&self, warning: Warning) {
+        self.commands.hub.say(Event::Notice { warning });
+    }
 }
 
-/// The notices that were printed.
+/// Writes each notice to standard error once.
 #[derive(Default)]
-struct Printed {
-    /// The last one: more peers may be added to it.
-    last: Option<Notice>,
+struct NoticeLogger {
+    /// The last notice that was logged. It can still change, because more peers may be added to it.
+    last_logged: Option<Notice>,
 }
 
-impl Printed {
-    /// Prints new notices to standard error, one per line.
-    fn print_news(&mut self, observed: &Observed) {
-        let news = session::read_state(observed, |state| self.news(state));
-        for notice in &news {
-            for line in self.lines_of(notice) {
+impl NoticeLogger {
+    fn log_new(&mut self, observed: &Observed) {
+        let mut notices = session::read_state(observed, |state| self.new_notices(state));
+        for notice in &notices {
+            for line in self.format_lines(notice) {
                 stderr::log(notice.what.tells().mark(), &visible(&line));
             }
         }
-        self.last = news.into_iter().next_back().or(self.last.take());
-    }
 
-    /// Returns the lines of a notice. Peers that were lost or came back together share one on the screen; here each has
-    /// its own, so that the log names it.
-    fn lines_of(&self, notice: &Notice) -> Vec<String> {
-        let earlier = self.last.as_ref().filter(|last| last.number == notice.number).map(|last| &last.what);
-        let printed = match earlier {
-            Some(What::Lost { peers, .. } | What::Back { peers }) => peers.len(), // more are added at the end
-            _ => 0,
-        };
-        match &notice.what {
-            What::Lost { peers, failure } => {
-                let line = |peer| What::Lost { peers: vec![peer], failure: failure.clone() }.said();
-                peers.iter().skip(printed).cloned().map(line).collect()
-            }
-            What::Back { peers } => {
-                peers.iter().skip(printed).cloned().map(|peer| What::Back { peers: vec![peer] }.said()).collect()
-            }
-            what => vec![what.said()],
+        if let Some(newest) = notices.pop() {
+            self.last_logged = Some(newest);
         }
     }
 
-    /// Returns the notices that were not printed, or have changed since, oldest first.
-    fn news(&self, state: &State) -> Vec<Notice> {
-        let is_new = |notice: &&Notice| {
-            self.last.as_ref().is_none_or(|last| {
-                notice.number > last.number || notice.number == last.number && notice.what != last.what
-            })
+    /// Returns the notices that have not been logged or have changed since, oldest first.
+    fn new_notices(&self, state: &State) -> Vec<Notice> {
+        let mut notices: Vec<_> =
+            state.notices.newest_first().take_while(|notice| self.is_new(notice)).cloned().collect();
+        notices.reverse();
+        notices
+    }
+
+    fn is_new(&self, notice: &Notice) -> bool {
+        let Some(last) = &self.last_logged else { return true };
+        notice.number > last.number || (notice.number == last.number && notice.what != last.what)
+    }
+
+    /// Formats the part of a notice that has not been logged yet.
+    ///
+    /// On the screen, peers that are lost or return together share a line. Here, each peer gets its own line, so that
+    /// the log names all of them.
+    fn format_lines(&self, notice: &Notice) -> Vec<String> {
+        // Peers are only ever appended to a notice, so those that were logged come first.
+        let logged_version = self.last_logged.as_ref().filter(|last| last.number == notice.number);
+        let logged_peers = match logged_version.map(|last| &last.what) {
+            Some(What::Lost { peers, .. } | What::Back { peers }) => peers.len(),
+            _ => 0,
         };
-        let mut news: Vec<_> = state.notices.newest_first().take_while(is_new).cloned().collect();
-        news.reverse();
-        news
+
+        match &notice.what {
+            What::Lost { peers, failure } => peers
+                .iter()
+                .skip(logged_peers)
+                .map(|peer| What::Lost { peers: vec![peer.clone()], failure: failure.clone() }.said())
+                .collect(),
+            What::Back { peers } => {
+                peers.iter().skip(logged_peers).map(|peer| What::Back { peers: vec![peer.clone()] }.said()).collect()
+            }
+            other => vec![other.said()],
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use kadscope_engine::dht::{Failure, PeerId, Timestamp};
+    use kadscope_engine::dht::{Failure, PeerId, Timestamp, tail};
 
     use super::*;
 
     #[test]
     fn each_lost_peer_has_one_line() {
         let peers: Vec<_> = (0..30).map(|_| (PeerId::random(), None)).collect();
-        let lost = |count: usize| {
+        let lost_notice = |count: usize| {
             let what = What::Lost { peers: peers[..count].to_vec(), failure: Failure::Refused };
             Notice { number: 7, what, at: Timestamp::default() }
         };
-        let (mut printed, mut lines) = (Printed::default(), Vec::new());
+
+        let mut logger = NoticeLogger::default();
+        let mut lines = Vec::new();
         for count in [1, 12, 30] {
-            lines.extend(printed.lines_of(&lost(count)));
-            printed.last = Some(lost(count));
+            lines.extend(logger.format_lines(&lost_notice(count)));
+            logger.last_logged = Some(lost_notice(count));
         }
+
         assert_eq!(lines.len(), 30);
         for (line, (peer, _)) in lines.iter().zip(&peers) {
-            assert!(line.starts_with(&format!("lost {}", kadscope_engine::dht::tail(peer))), "{line}");
+            assert!(line.starts_with(&format!("lost {}", tail(peer))), "{line}");
         }
     }
 }

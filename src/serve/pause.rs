@@ -1,47 +1,50 @@
-//! Who paused the queries. A window that does so and closes would stop them for everyone.
+//! Tracks which viewer has paused the queries.
+//!
+//! Without this, a viewer that pauses the queries and then disconnects would leave them paused for everyone.
 
 use std::time::{Duration, Instant};
 
-use super::socket::WindowId;
+use super::socket::ViewerId;
 
-/// How long a window may be gone until the queries continue. It may connect again.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a viewer has to reconnect before the queries that it paused are resumed.
+const RECONNECT_GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// The window that paused the queries, if any. Scripts are none: what they pause stays paused.
+/// The viewer that has paused the queries, and the state of its connection.
 #[derive(Default)]
-pub(super) struct Pausing {
-    by: Option<WindowId>,
-    /// Its connections: a new one may open before the old one is known to be lost.
-    connections: usize,
-    gone_since: Option<Instant>,
+pub(super) struct PauseOwner {
+    /// The viewer is `None` if a script has paused the queries. They then stay paused when the script ends.
+    viewer: Option<ViewerId>,
+    /// A viewer can have several connections, because it may reconnect before the old one is known to be lost.
+    connection_count: usize,
+    disconnected_at: Option<Instant>,
 }
 
-impl Pausing {
-    pub(super) fn on_paused(&mut self, by: Option<WindowId>) {
-        *self = Self { by, connections: 1, gone_since: None };
+impl PauseOwner {
+    pub(super) fn new(viewer: Option<ViewerId>) -> Self {
+        Self { viewer, connection_count: 1, disconnected_at: None }
     }
 
-    pub(super) fn on_opened(&mut self, window: &WindowId) {
-        if self.is_by(window) {
-            self.connections += 1;
-            self.gone_since = None;
+    pub(super) fn on_connected(&mut self, viewer: &ViewerId) {
+        if self.is_owner(viewer) {
+            self.connection_count += 1;
+            self.disconnected_at = None;
         }
     }
 
-    pub(super) fn on_closed(&mut self, window: &WindowId) {
-        if self.is_by(window) {
-            self.connections = self.connections.saturating_sub(1);
-            self.gone_since = (self.connections == 0).then(Instant::now);
+    pub(super) fn on_disconnected(&mut self, viewer: &ViewerId) {
+        if self.is_owner(viewer) {
+            self.connection_count = self.connection_count.saturating_sub(1);
+            self.disconnected_at = (self.connection_count == 0).then(Instant::now);
         }
     }
 
-    /// Returns the window that paused the queries, if it has been gone for long. Forgets it then.
-    pub(super) fn take_gone(&mut self) -> Option<WindowId> {
-        self.gone_since.take_if(|since| since.elapsed() >= PATIENCE)?;
-        self.by.take()
+    /// Removes and returns the viewer if it has been disconnected for the whole grace period.
+    pub(super) fn take_if_gone(&mut self) -> Option<ViewerId> {
+        self.disconnected_at.take_if(|at| at.elapsed() >= RECONNECT_GRACE_PERIOD)?;
+        self.viewer.take()
     }
 
-    fn is_by(&self, window: &WindowId) -> bool {
-        self.by.as_ref().is_some_and(|by| by.is(window))
+    fn is_owner(&self, viewer: &ViewerId) -> bool {
+        self.viewer.as_ref().is_some_and(|owner| owner.is_same_viewer(viewer))
     }
 }

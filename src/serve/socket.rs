@@ -1,4 +1,4 @@
-//! Windows that look at this node through a socket. Each gets its lines, and sends commands as typed.
+//! The socket through which viewers attach to the node. Each viewer receives the event log, and sends commands as text.
 
 use std::{
     io::{self, BufReader, Write},
@@ -16,45 +16,66 @@ use kadscope_engine::{
     text::{LineError, Lines},
 };
 
-/// Accepts windows, each on threads of its own, so that a slow one holds up nothing else.
-pub(super) fn accept(socket: &Socket, path: PathBuf, hub: Hub, typed: mpsc::Sender<Typed>) -> io::Result<()> {
-    let welcome = move |window: Window| {
-        hub.add_window(Output(window.try_clone()?))?;
-        let typed = typed.clone();
-        thread::Builder::new().name("window".to_owned()).spawn(move || read(&window, &typed)).map(drop)
+/// Something that happened on a connection to the socket.
+pub(super) enum ViewerEvent {
+    /// A viewer has connected or reconnected.
+    Connected(ViewerId),
+    /// A command has arrived. `viewer` is `None` if it comes from a script, which does not identify itself.
+    Command {
+        line: String,
+        viewer: Option<ViewerId>,
+    },
+    Disconnected(ViewerId),
+}
+
+/// Identifies a viewer across reconnections.
+#[derive(Clone)]
+pub(super) struct ViewerId {
+    /// The first line that the viewer sends. It consists of whitespace, in a pattern that is unique to the viewer.
+    token: String,
+    /// The process at the other end of the connection, if the platform reports it.
+    pub(super) process_id: Option<i32>,
+}
+
+impl ViewerId {
+    pub(super) fn is_same_viewer(&self, other: &Self) -> bool {
+        self.token == other.token
+    }
+}
+
+/// Accepts viewers in the background. Each viewer gets its own threads, so that a slow one blocks nothing else.
+pub(super) fn accept_viewers(
+    socket: &Socket,
+    path: PathBuf,
+    hub: Hub,
+    events: mpsc::Sender<ViewerEvent>,
+) -> io::Result<()> {
+    let on_connection = move |connection: Window| {
+        hub.add_window(ClosingWriter(connection.try_clone()?))?;
+        let events = events.clone();
+        thread::Builder::new().name("window".to_owned()).spawn(move || read_commands(&connection, &events))?;
+        Ok(())
     };
-    socket.accept_and_report(welcome, move |now| {
-        let chosen = path.display();
-        stderr::say(&if path == now {
-            format!("{chosen} was deleted, and is created again")
+
+    socket.accept_and_report(on_connection, move |new_path| {
+        let old_path = path.display();
+        if path == new_path {
+            stderr::say(&format!("{old_path} was deleted, and is created again"));
         } else {
-            format!("another process has replaced {chosen}: use `kadscope attach {}`", now.display())
-        });
+            stderr::say(&format!(
+                "another process has replaced {old_path}: use `kadscope attach {}`",
+                new_path.display()
+            ));
+        }
     })
 }
 
-/// What comes from a connection.
-pub(super) enum Typed {
-    /// A window connected, or connected again.
-    Opened(WindowId),
-    /// A command, from a window or from a script.
-    Line(String, Option<WindowId>),
-    /// The connection to a window ended.
-    Closed(WindowId),
-}
+/// Writes to a connection, and shuts it down when dropped.
+///
+/// The hub drops the writer of a viewer that is too slow. The shutdown makes that viewer reconnect.
+struct ClosingWriter(Window);
 
-/// A line of blanks that a window sends first: each has its own.
-#[derive(Clone)]
-pub(super) struct WindowId {
-    blanks: String,
-    /// The process at the other end, if the system knows it.
-    pub(super) process: Option<i32>,
-}
-
-/// The lines to a window. When they end, so does the connection: a window that was too slow then connects again.
-struct Output(Window);
-
-impl Write for Output {
+impl Write for ClosingWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.write(bytes)
     }
@@ -64,58 +85,56 @@ impl Write for Output {
     }
 }
 
-impl Drop for Output {
+impl Drop for ClosingWriter {
     fn drop(&mut self) {
-        let _ = self.0.shutdown(Shutdown::Both); // the window may have closed it
+        // The viewer may have closed the connection already.
+        let _ = self.0.shutdown(Shutdown::Both);
     }
 }
 
-/// Passes on what is typed in a window, until it closes.
-fn read(window: &Window, typed: &mpsc::Sender<Typed>) {
-    let mut id = None;
-    for (nth, line) in Lines::new(BufReader::new(window)).enumerate() {
+/// Forwards the commands from a connection until it closes or the service ends.
+fn read_commands(connection: &Window, events: &mpsc::Sender<ViewerEvent>) {
+    let mut viewer = None;
+
+    for (index, line) in Lines::new(BufReader::new(connection)).enumerate() {
         let line = match line {
             Ok((_, line)) => line,
             Err(LineError::Io(_)) => break,
-            Err(why) => {
-                stderr::say(&format!("a window sent no command: {why}"));
+            Err(error) => {
+                stderr::say(&format!("a window sent no command: {error}"));
                 continue;
             }
         };
-        let sent = match line.trim() {
-            "" if nth == 0 => {
-                let window =
-                    WindowId { blanks: line.trim_end_matches(['\r', '\n']).to_owned(), process: process(window) };
-                id = Some(window.clone());
-                typed.blocking_send(Typed::Opened(window))
+
+        let event = match line.trim() {
+            "" if index == 0 => {
+                let token = line.trim_end_matches(['\r', '\n']).to_owned();
+                let id = ViewerId { token, process_id: peer_process_id(connection) };
+                viewer = Some(id.clone());
+                ViewerEvent::Connected(id)
             }
             "" => continue,
-            command => typed.blocking_send(Typed::Line(command.to_owned(), id.clone())),
+            command => ViewerEvent::Command { line: command.to_owned(), viewer: viewer.clone() },
         };
-        if sent.is_err() {
+        if events.blocking_send(event).is_err() {
             return;
         }
     }
-    if let Some(id) = id {
-        let _ = typed.blocking_send(Typed::Closed(id)); // the node may have ended
+
+    if let Some(viewer) = viewer {
+        // The service may have ended already.
+        let _ = events.blocking_send(ViewerEvent::Disconnected(viewer));
     }
 }
 
-impl WindowId {
-    /// Returns whether this is the same window, perhaps after it has connected again.
-    pub(super) fn is(&self, other: &Self) -> bool {
-        self.blanks == other.blanks
-    }
-}
-
-/// Returns the process at the other end.
 #[cfg(any(target_os = "linux", target_os = "android"))]
-fn process(window: &Window) -> Option<i32> {
-    rustix::net::sockopt::socket_peercred(window).ok().map(|peer| peer.pid.as_raw_nonzero().get())
+fn peer_process_id(connection: &Window) -> Option<i32> {
+    let credentials = rustix::net::sockopt::socket_peercred(connection).ok()?;
+    Some(credentials.pid.as_raw_nonzero().get())
 }
 
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
-fn process(_: &Window) -> Option<i32> {
+fn peer_process_id(_: &Window) -> Option<i32> {
     None
 }
 
@@ -126,14 +145,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connection_ends_with_its_lines() {
-        let (here, mut there) = Window::pair().expect("a pair");
-        let _reading = here.try_clone().expect("a second handle");
-        let mut output = Output(here);
-        output.write_all(b"a line\n").expect("it is open");
-        drop(output);
-        let mut text = String::new();
-        there.read_to_string(&mut text).expect("it ends");
-        assert_eq!(text, "a line\n");
+    fn dropping_the_writer_closes_the_connection() {
+        let (server, mut client) = Window::pair().expect("create a socket pair");
+        let _read_half = server.try_clone().expect("clone the socket");
+
+        let mut writer = ClosingWriter(server);
+        writer.write_all(b"a line\n").expect("write to the socket");
+        drop(writer);
+
+        let mut received = String::new();
+        client.read_to_string(&mut received).expect("read to the end");
+        assert_eq!(received, "a line\n");
     }
 }
