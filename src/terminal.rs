@@ -1,8 +1,8 @@
-//! Enters and leaves the terminal, draws without flicker, and reads keys. Does not know what is drawn.
+//! Sets up and restores the terminal, draws frames without flicker, and reads input events.
 //!
-//! The terminal is always left as it was found: on return, on an error and on a panic; after a crash, a second process
-//! does it. While the screen is open, panic messages of all threads are held back and printed afterwards. They would
-//! garble the screen, and vanish with it.
+//! The terminal is always restored, whether the explorer returns, fails or panics. After a crash, the [`guard`] process
+//! restores it. While the explorer is open, the panic messages of all threads are deferred until it closes, because
+//! they would garble the screen and then vanish with it.
 
 pub mod guard;
 
@@ -31,63 +31,70 @@ use tokio::sync::{Notify, mpsc};
 
 use guard::Guard;
 
-/// Events that may be queued while the screen is drawn: more than anyone types in 33 ms, and a paste is one event.
-const KEYS: usize = 64;
+/// The number of input events that can be queued while a frame is drawn. It is more than anyone types in the 33 ms of a
+/// frame, and a paste is a single event.
+const EVENT_QUEUE_CAPACITY: usize = 64;
 
-/// How often to check whether the terminal still exists while no key arrives.
-const TERMINAL_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// How often to check for a hangup while no input arrives.
+const HANGUP_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Bytes of a whole screen, so that it takes few writes.
-const PICTURE: usize = 64 * 1024;
+/// The size of the output buffer. It holds a whole frame, so that drawing takes few writes.
+const FRAME_BUFFER_BYTES: usize = 64 * 1024;
 
-/// Requests clicks and the wheel, with coordinates for windows of any size. The command of crossterm also requests
-/// every movement.
-const MOUSE: &str = "\x1b[?1000h\x1b[?1006h";
-const NO_MOUSE: &str = "\x1b[?1006l\x1b[?1000l";
+/// Enables reports of clicks and the wheel, with coordinates that work for any window size. crossterm's own command
+/// would also enable reports of every mouse movement.
+const ENABLE_MOUSE: &str = "\x1b[?1000h\x1b[?1006h";
+const DISABLE_MOUSE: &str = "\x1b[?1006l\x1b[?1000l";
 
-/// Terminals with 16 colors or fewer, by the beginning of `TERM`.
-const WITH_16_COLORS: [&str; 8] = ["linux", "screen", "ansi", "vt", "cons25", "rxvt", "dtterm", "sun"];
+/// The prefixes of `TERM` for terminals with at most 16 colors.
+const BASIC_COLOR_TERMS: [&str; 8] = ["linux", "screen", "ansi", "vt", "cons25", "rxvt", "dtterm", "sun"];
 
-/// Panic messages while the screen is open; `None` while it is not.
-static HELD: Mutex<Option<Vec<String>>> = Mutex::new(None);
+/// The number of colors of a terminal with 24-bit color.
+const TRUE_COLOR_COUNT: u32 = 1 << 24;
 
-/// Wakes [`panicked`].
-static PANICKED: Notify = Notify::const_new();
+const DEFAULT_COLUMNS: u16 = 80;
+const DEFAULT_ROWS: u16 = 24;
 
-/// What the explorer draws on: a terminal, or a buffer in tests.
+/// The panic messages that are waiting for the explorer to close. The value is `None` while the explorer is not open.
+static DEFERRED_PANICS: Mutex<Option<Vec<String>>> = Mutex::new(None);
+
+/// Signals that a panic message has been deferred.
+static PANIC_NOTIFY: Notify = Notify::const_new();
+
+/// The surface that the explorer draws on: a terminal, or a buffer in tests.
 pub trait Screen {
-    /// Draws the screen.
+    /// Draws a frame.
     ///
     /// # Errors
-    /// Returns why the terminal does not accept it.
+    /// Returns an error if writing to the terminal fails.
     fn draw(&mut self, render: impl FnOnce(&mut Frame)) -> io::Result<()>;
 
-    /// Copies a text to the clipboard.
+    /// Copies `text` to the clipboard.
     ///
     /// # Errors
-    /// Returns why the terminal does not accept it.
+    /// Returns an error if writing to the terminal fails.
     fn copy(&mut self, text: &str) -> io::Result<()>;
 
-    /// Takes clicks and the wheel, or leaves the mouse to the terminal, which then selects text with it.
+    /// Enables or disables mouse capture. While it is disabled, the terminal uses the mouse to select text.
     ///
     /// # Errors
-    /// Returns why the terminal does not accept it.
-    fn set_mouse(&mut self, on: bool) -> io::Result<()>;
+    /// Returns an error if writing to the terminal fails.
+    fn set_mouse(&mut self, enabled: bool) -> io::Result<()>;
 
-    /// Makes the next call of `draw` write the whole screen.
+    /// Makes the next call to [`draw`](Self::draw) repaint the whole screen.
     ///
     /// # Errors
-    /// Returns why the terminal does not accept it.
+    /// Returns an error if writing to the terminal fails.
     fn clear(&mut self) -> io::Result<()>;
 
-    /// Returns the terminal to the shell until the shell resumes this program.
+    /// Hands the terminal back to the shell, and blocks until the shell resumes this program.
     ///
     /// # Errors
-    /// Returns why the terminal could not be left or entered.
+    /// Returns an error if the process cannot be stopped, or the terminal cannot be set up again.
     fn suspend(&mut self) -> io::Result<()>;
 }
 
-/// Why the full-screen explorer cannot run.
+/// The reason why the full-screen explorer cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum NoTerminal {
     #[error("standard input is not a terminal, which the full-screen explorer needs. In scripts, use `kadscope run`")]
@@ -101,74 +108,67 @@ pub enum NoTerminal {
     Dumb,
 }
 
-/// Checks that there is a terminal to read from and to draw on.
+/// Checks that standard input and output are a terminal that can show the explorer.
 ///
 /// # Errors
-/// Returns what is missing.
-pub fn check() -> Result<(), NoTerminal> {
+/// Returns an error if either one is redirected, or if the terminal can only print lines.
+pub fn ensure_interactive() -> Result<(), NoTerminal> {
     if !stdin().is_terminal() {
         return Err(NoTerminal::Input);
     }
     if !stdout().is_terminal() {
         return Err(NoTerminal::Output);
     }
-    if env::var_os("TERM").is_some_and(|name| name == "dumb") {
+    if env::var_os("TERM").is_some_and(|term| term == "dumb") {
         return Err(NoTerminal::Dumb);
     }
     Ok(())
 }
 
-/// Returns whether colors are wanted: not if `NO_COLOR` is set and not empty.
+/// Returns whether to use colors, which is the case unless `NO_COLOR` has a non-empty value.
 pub fn wants_color() -> bool {
     env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }
 
-/// Returns how many colors the terminal shows.
-pub fn color_count() -> u32 {
-    color_count_of(|name| env::var(name).ok().filter(|value| !value.is_empty()))
-}
-
-/// GNU screen passes on the `COLORTERM` of the terminal around it, but does not understand such colors.
-fn color_count_of(read: impl Fn(&str) -> Option<String>) -> u32 {
-    let is_screen = read("STY").is_some() && read("TMUX").is_none();
-    if !is_screen && read("COLORTERM").is_some_and(|value| value == "truecolor" || value == "24bit") {
-        return 1 << 24;
-    }
-    match read("TERM") {
-        None if cfg!(windows) => 1 << 24,
-        Some(name) if !name.contains("256") && WITH_16_COLORS.iter().any(|with| name.starts_with(with)) => 16,
-        _ => 256,
-    }
-}
-
-/// Writes colors even if `NO_COLOR` is set: the user asked for a theme.
+/// Enables colors even if `NO_COLOR` is set. Call this when the user has explicitly chosen a theme.
 pub fn force_color() {
     crossterm::style::force_color_output(true);
 }
 
-/// Returns the columns and rows of the terminal. If it reports none (a serial console, `script`, expect), returns those
-/// of `COLUMNS` and `LINES`, or else 80 and 24.
-pub fn size() -> (u16, u16) {
-    size_of(terminal::size().unwrap_or_default(), |name| env::var(name).ok())
+/// Returns the number of colors that the terminal supports.
+pub fn color_count() -> u32 {
+    color_count_from_env(|name| env::var(name).ok().filter(|value| !value.is_empty()))
 }
 
-/// Takes the mouse, or gives it back. A classic Windows console ignores the sequences, and needs a mode of its own, in which
-/// it also reports new window sizes.
-fn take_mouse(on: bool) -> io::Result<()> {
-    #[cfg(windows)]
-    {
-        use crossterm::event::{DisableMouseCapture, EnableMouseCapture};
-        let _ = if on { execute!(stdout(), EnableMouseCapture) } else { execute!(stdout(), DisableMouseCapture) }; // keys suffice
+fn color_count_from_env(get_var: impl Fn(&str) -> Option<String>) -> u32 {
+    // GNU screen passes on the `COLORTERM` of the outer terminal, but does not support 24-bit color itself.
+    let is_gnu_screen = get_var("STY").is_some() && get_var("TMUX").is_none();
+    let claims_true_color = get_var("COLORTERM").is_some_and(|value| value == "truecolor" || value == "24bit");
+    if claims_true_color && !is_gnu_screen {
+        return TRUE_COLOR_COUNT;
     }
-    execute!(stdout(), Print(if on { MOUSE } else { NO_MOUSE }))
+
+    match get_var("TERM") {
+        None if cfg!(windows) => TRUE_COLOR_COUNT,
+        Some(term) if !term.contains("256") && BASIC_COLOR_TERMS.iter().any(|prefix| term.starts_with(prefix)) => 16,
+        _ => 256,
+    }
 }
 
-fn size_of((columns, rows): (u16, u16), read: impl Fn(&str) -> Option<String>) -> (u16, u16) {
-    let side = |reported, name, usual| match reported {
-        0 => read(name).and_then(|value| value.parse().ok()).filter(|side| *side > 0).unwrap_or(usual),
+/// Returns the size of the terminal as columns and rows.
+///
+/// Serial consoles, `script` and `expect` may not report a size. It is then taken from `COLUMNS` and `LINES`, or else
+/// defaults to 80 by 24.
+pub fn size() -> (u16, u16) {
+    size_with_fallback(terminal::size().unwrap_or_default(), |name| env::var(name).ok())
+}
+
+fn size_with_fallback((columns, rows): (u16, u16), get_var: impl Fn(&str) -> Option<String>) -> (u16, u16) {
+    let dimension = |reported, variable, default| match reported {
+        0 => get_var(variable).and_then(|value| value.parse().ok()).filter(|&value| value > 0).unwrap_or(default),
         reported => reported,
     };
-    (side(columns, "COLUMNS", 80), side(rows, "LINES", 24))
+    (dimension(columns, "COLUMNS", DEFAULT_COLUMNS), dimension(rows, "LINES", DEFAULT_ROWS))
 }
 
 /// Returns whether the terminal has hung up.
@@ -176,90 +176,95 @@ pub fn is_gone() -> bool {
     cfg!(unix) && terminal::window_size().is_err()
 }
 
-/// Returns whether the terminal shows more than ASCII, according to the locale. Without a locale, assumes that it does.
+/// Returns whether the locale uses UTF-8. If no locale is set, UTF-8 is assumed.
 pub fn has_utf8() -> bool {
-    speaks_utf8(|name| env::var(name).ok())
+    locale_is_utf8(|name| env::var(name).ok())
 }
 
-/// Returns whether the locale uses UTF-8, given a function that reads environment variables. The first one that is set
-/// decides, as in POSIX.
-fn speaks_utf8(read: impl Fn(&str) -> Option<String>) -> bool {
-    let is_set = |value: &String| !value.is_empty();
-    let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find_map(|name| read(name).filter(is_set));
-    locale.is_none_or(|locale| {
-        let locale = locale.to_ascii_lowercase();
-        locale.contains("utf-8") || locale.contains("utf8")
-    })
+fn locale_is_utf8(get_var: impl Fn(&str) -> Option<String>) -> bool {
+    // As POSIX specifies, the first variable with a non-empty value decides.
+    let mut values = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(get_var);
+    let Some(locale) = values.find(|value| !value.is_empty()) else { return true };
+
+    let locale = locale.to_ascii_lowercase();
+    locale.contains("utf-8") || locale.contains("utf8")
 }
 
-/// Returns keys, pastes and resizes, which a separate thread reads as long as there is a terminal.
+/// Spawns a thread that reads keys, pastes and resizes, and returns the receiver for these events.
 ///
 /// # Errors
-/// Returns why the thread cannot be started.
+/// Returns an error if the thread cannot be spawned.
 pub fn events() -> io::Result<mpsc::Receiver<Event>> {
-    let (sender, events) = mpsc::channel(KEYS);
-    thread::Builder::new().name("keys".to_owned()).spawn(move || {
-        // A terminal that has hung up has no keys, and reading them never ends.
-        while let Ok(has_key) = event::poll(TERMINAL_CHECK_INTERVAL) {
-            let is_read = || event::read().is_ok_and(|event| sender.blocking_send(event).is_ok());
-            // Once the screen is closed, the keys are for the next one, e.g. that of the next lesson.
-            let continues = !sender.is_closed() && if has_key { is_read() } else { !is_gone() };
-            if !continues {
-                break;
-            }
+    let (sender, receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
+    thread::Builder::new().name("keys".to_owned()).spawn(move || forward_events(&sender))?;
+    Ok(receiver)
+}
+
+/// Forwards input events until the receiver is dropped or the terminal hangs up.
+fn forward_events(sender: &mpsc::Sender<Event>) {
+    // This polls with a timeout, because a blocking read never returns after a hangup.
+    while let Ok(has_event) = event::poll(HANGUP_CHECK_INTERVAL) {
+        // Once the explorer has closed, input belongs to the next one, e.g. that of the next lesson.
+        if sender.is_closed() {
+            return;
         }
-    })?;
-    Ok(events)
-}
 
-/// Waits for a panic of any thread while the screen is open.
-pub async fn panicked() {
-    PANICKED.notified().await;
-}
-
-/// The terminal while the explorer uses it. Dropping this restores it.
-pub struct Tty {
-    /// Never dropped: that would print an error if the cursor cannot be shown, and panic if the terminal is gone.
-    terminal: ManuallyDrop<Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
-    has_mouse: bool,
-    /// Without one, a crash leaves the terminal as it is.
-    #[cfg_attr(windows, expect(dead_code, reason = "there it is only dropped"))]
-    guard: Option<Guard>,
-}
-
-impl Tty {
-    /// Enters the terminal.
-    ///
-    /// # Errors
-    /// Returns why it failed. The terminal is then left as it was found.
-    pub fn enter() -> io::Result<Self> {
-        let guard = Guard::start().ok(); // before the settings change
-        hold_panics();
-        let entered = enter().and_then(|()| {
-            let writer = BufWriter::with_capacity(PICTURE, stdout());
-            let viewport = Viewport::Fixed(area()); // `size` also handles terminals that report none
-            Terminal::with_options(CrosstermBackend::new(writer), TerminalOptions { viewport })
-        });
-        match entered {
-            Ok(terminal) => {
-                let mut tty = Self { terminal: ManuallyDrop::new(terminal), has_mouse: false, guard };
-                tty.set_mouse(true)?;
-                Ok(tty)
+        if has_event {
+            let Ok(event) = event::read() else { return };
+            if sender.blocking_send(event).is_err() {
+                return;
             }
-            Err(error) => {
-                leave();
-                print_panics();
-                Err(error)
-            }
+        } else if is_gone() {
+            return;
         }
     }
 }
 
+/// Waits until any thread panics while the explorer is open.
+pub async fn panicked() {
+    PANIC_NOTIFY.notified().await;
+}
+
+/// The terminal in full-screen mode. Dropping this restores the terminal.
+pub struct Tty {
+    /// This is never dropped. Its destructor prints an error if it cannot show the cursor, which panics after a hangup.
+    terminal: ManuallyDrop<Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
+    is_mouse_captured: bool,
+    /// The guard is `None` if it could not be started. A crash then leaves the terminal in full-screen mode.
+    #[cfg_attr(windows, expect(dead_code, reason = "on Windows, the guard is only dropped"))]
+    guard: Option<Guard>,
+}
+
+impl Tty {
+    /// Switches the terminal to full-screen mode.
+    ///
+    /// # Errors
+    /// Returns an error if the terminal cannot be set up. Its previous state is then restored.
+    pub fn enter() -> io::Result<Self> {
+        // The guard must see the settings of the terminal before they change.
+        let guard = Guard::spawn().ok();
+        defer_panic_messages();
+
+        let terminal = match set_up_terminal().and_then(|()| create_ratatui_terminal()) {
+            Ok(terminal) => terminal,
+            Err(error) => {
+                restore_terminal();
+                print_deferred_panics();
+                return Err(error);
+            }
+        };
+
+        let mut tty = Self { terminal: ManuallyDrop::new(terminal), is_mouse_captured: false, guard };
+        tty.set_mouse(true)?;
+        Ok(tty)
+    }
+}
+
 impl Screen for Tty {
-    /// Uses a synchronized update, so that the terminal never shows a part of the new screen.
+    /// Uses a synchronized update, so that the terminal never shows a partly drawn frame.
     fn draw(&mut self, render: impl FnOnce(&mut Frame)) -> io::Result<()> {
         queue!(self.terminal.backend_mut(), BeginSynchronizedUpdate)?;
-        if self.terminal.get_frame().area() != area() {
+        if self.terminal.get_frame().area() != screen_area() {
             self.clear()?;
         }
         self.terminal.draw(render)?;
@@ -270,31 +275,33 @@ impl Screen for Tty {
         execute!(self.terminal.backend_mut(), CopyToClipboard::to_clipboard_from(text))
     }
 
-    fn set_mouse(&mut self, on: bool) -> io::Result<()> {
-        self.has_mouse = on;
-        take_mouse(on)
+    fn set_mouse(&mut self, enabled: bool) -> io::Result<()> {
+        self.is_mouse_captured = enabled;
+        if enabled { enable_mouse_capture() } else { disable_mouse_capture() }
     }
 
-    /// Does not use `Terminal::clear`: that asks the terminal for the position of the cursor, and the thread that reads
-    /// keys would receive the response.
+    /// Avoids `Terminal::clear`, which asks the terminal for the cursor position. The input thread would consume the
+    /// response.
     fn clear(&mut self) -> io::Result<()> {
-        self.terminal.resize(area())
+        self.terminal.resize(screen_area())
     }
 
-    /// Stops all processes that the shell started together with this one. Without a shell that could resume them, the
-    /// system does not stop them.
+    /// Stops the whole process group, as Ctrl-Z normally does. The system ignores the signal if there is no shell that
+    /// could resume the group.
     #[cfg(unix)]
     fn suspend(&mut self) -> io::Result<()> {
-        leave();
-        drop(self.guard.take()); // it would reset the screen of the shell
+        restore_terminal();
+        // If this process were killed while stopped, the guard would reset the shell's screen.
+        drop(self.guard.take());
         rustix::process::kill_current_process_group(rustix::process::Signal::TSTP)?;
-        self.guard = Guard::start().ok();
-        enter()?;
-        self.set_mouse(self.has_mouse)?;
+
+        self.guard = Guard::spawn().ok();
+        set_up_terminal()?;
+        self.set_mouse(self.is_mouse_captured)?;
         self.clear()
     }
 
-    /// There is no shell that could resume this program.
+    /// Only repaints the screen, because this platform has no job control.
     #[cfg(not(unix))]
     fn suspend(&mut self) -> io::Result<()> {
         self.clear()
@@ -303,65 +310,89 @@ impl Screen for Tty {
 
 impl Drop for Tty {
     fn drop(&mut self) {
-        // After a panic while drawing, the buffered part of the screen must not be written later.
+        // After a panic during drawing, part of a frame is still buffered. It must not end up on the restored screen.
         let _ = self.terminal.backend_mut().flush();
-        leave();
-        print_panics();
+        restore_terminal();
+        print_deferred_panics();
     }
 }
 
-fn area() -> Rect {
+fn create_ratatui_terminal() -> io::Result<Terminal<CrosstermBackend<BufWriter<Stdout>>>> {
+    let backend = CrosstermBackend::new(BufWriter::with_capacity(FRAME_BUFFER_BYTES, stdout()));
+    // The viewport is fixed, because ratatui has no fallback for terminals that do not report their size.
+    Terminal::with_options(backend, TerminalOptions { viewport: Viewport::Fixed(screen_area()) })
+}
+
+fn screen_area() -> Rect {
     let (columns, rows) = size();
     Rect::new(0, 0, columns, rows)
 }
 
-fn enter() -> io::Result<()> {
+fn set_up_terminal() -> io::Result<()> {
     terminal::enable_raw_mode()?;
     execute!(stdout(), EnterAlternateScreen, EnableBracketedPaste, Hide)
 }
 
-/// Reverts [`enter`] in separate steps, so that one that fails does not prevent the others.
-fn leave() {
+/// Reverts [`set_up_terminal`]. The steps are separate, so that a failure in one does not skip the others.
+fn restore_terminal() {
     let _ = execute!(stdout(), EndSynchronizedUpdate);
-    let _ = take_mouse(false);
+    let _ = disable_mouse_capture();
     let _ = execute!(stdout(), DisableBracketedPaste);
     let _ = execute!(stdout(), LeaveAlternateScreen);
     let _ = execute!(stdout(), Show);
     let _ = terminal::disable_raw_mode();
 }
 
-/// Holds back panic messages from now on.
-fn hold_panics() {
-    static HOOK: Once = Once::new();
-    HOOK.call_once(|| {
-        let print = panic::take_hook();
-        panic::set_hook(Box::new(move |info| match HELD.lock().as_mut() {
-            None => print(info),
-            Some(texts) => {
-                texts.push(describe(info));
-                PANICKED.notify_one();
+fn enable_mouse_capture() -> io::Result<()> {
+    // The classic Windows console ignores the escape sequence and needs its own mode, in which it also reports resizes.
+    // A failure is ignored, because the keyboard is enough to use the explorer.
+    #[cfg(windows)]
+    let _ = execute!(stdout(), event::EnableMouseCapture);
+
+    execute!(stdout(), Print(ENABLE_MOUSE))
+}
+
+fn disable_mouse_capture() -> io::Result<()> {
+    #[cfg(windows)]
+    let _ = execute!(stdout(), event::DisableMouseCapture);
+
+    execute!(stdout(), Print(DISABLE_MOUSE))
+}
+
+/// Collects panic messages instead of printing them, until [`print_deferred_panics`] is called.
+fn defer_panic_messages() {
+    static INSTALL_HOOK: Once = Once::new();
+    INSTALL_HOOK.call_once(|| {
+        let previous_hook = panic::take_hook();
+        panic::set_hook(Box::new(move |info| match DEFERRED_PANICS.lock().as_mut() {
+            None => previous_hook(info),
+            Some(messages) => {
+                messages.push(format_panic(info));
+                PANIC_NOTIFY.notify_one();
             }
         }));
     });
-    *HELD.lock() = Some(Vec::new());
+
+    *DEFERRED_PANICS.lock() = Some(Vec::new());
 }
 
-/// Returns what the default hook would print.
-fn describe(info: &PanicHookInfo) -> String {
+/// Formats a panic like the default hook does.
+fn format_panic(info: &PanicHookInfo) -> String {
     let thread = thread::current();
-    let text = format!("thread '{}' {info}", thread.name().unwrap_or("?"));
-    let trace = Backtrace::capture();
-    match trace.status() {
-        BacktraceStatus::Captured => format!("{text}\n{trace}"),
-        _ => text,
+    let message = format!("thread '{}' {info}", thread.name().unwrap_or("?"));
+
+    let backtrace = Backtrace::capture();
+    match backtrace.status() {
+        BacktraceStatus::Captured => format!("{message}\n{backtrace}"),
+        _ => message,
     }
 }
 
-/// Prints the panic messages, and no longer holds them back.
-fn print_panics() {
-    for text in HELD.lock().take().unwrap_or_default() {
-        // If standard error is gone as well, there is no place for the message.
-        let _ = writeln!(io::stderr(), "{}", text.trim_end());
+/// Prints the deferred panic messages. Later panics are printed immediately again.
+fn print_deferred_panics() {
+    for message in DEFERRED_PANICS.lock().take().unwrap_or_default() {
+        // If standard error is gone too, there is nowhere left to report the panic.
+        let _ = writeln!(io::stderr(), "{}", message.trim_end());
     }
 }
 
@@ -371,32 +402,35 @@ mod tests {
 
     #[test]
     fn missing_size_comes_from_the_environment() {
-        let said = |name: &str| Some(if name == "LINES" { "50" } else { "132" }.to_owned());
-        assert_eq!(size_of((100, 30), said), (100, 30));
-        assert_eq!(size_of((0, 0), said), (132, 50));
-        assert_eq!(size_of((0, 0), |_| None), (80, 24));
-        assert_eq!(size_of((0, 0), |_| Some("0".to_owned())), (80, 24));
+        let get_var = |name: &str| Some(if name == "LINES" { "50" } else { "132" }.to_owned());
+        assert_eq!(size_with_fallback((100, 30), get_var), (100, 30));
+        assert_eq!(size_with_fallback((0, 0), get_var), (132, 50));
+        assert_eq!(size_with_fallback((0, 0), |_| None), (80, 24));
+        assert_eq!(size_with_fallback((0, 0), |_| Some("0".to_owned())), (80, 24));
     }
 
     #[test]
-    fn environment_tells_number_of_colors() {
-        for (variables, count) in [
-            (&[("TERM", "xterm-256color"), ("COLORTERM", "truecolor")][..], 1 << 24),
-            (&[("TERM", "xterm-256color"), ("COLORTERM", "24bit"), ("TMUX", "/tmp/a"), ("STY", "1.a")], 1 << 24),
+    fn color_count_comes_from_the_environment() {
+        for (variables, expected) in [
+            (&[("TERM", "xterm-256color"), ("COLORTERM", "truecolor")][..], TRUE_COLOR_COUNT),
+            (
+                &[("TERM", "xterm-256color"), ("COLORTERM", "24bit"), ("TMUX", "/tmp/a"), ("STY", "1.a")],
+                TRUE_COLOR_COUNT,
+            ),
             (&[("TERM", "xterm-256color")], 256), // Terminal.app
             (&[("TERM", "screen.xterm-256color"), ("COLORTERM", "truecolor"), ("STY", "1.a")], 256),
             (&[("TERM", "screen"), ("COLORTERM", "truecolor"), ("STY", "1.a")], 16),
             (&[("TERM", "linux")], 16),
         ] {
-            let read =
-                |asked: &str| variables.iter().find(|(name, _)| *name == asked).map(|(_, value)| (*value).to_owned());
-            assert_eq!(color_count_of(read), count, "{variables:?}");
+            let get_var =
+                |wanted: &str| variables.iter().find(|(name, _)| *name == wanted).map(|(_, value)| (*value).to_owned());
+            assert_eq!(color_count_from_env(get_var), expected, "{variables:?}");
         }
     }
 
     #[test]
     fn locale_decides_whether_terminal_has_utf8() {
-        for (locale, has_utf8) in [
+        for (locale, expected) in [
             ("", true),
             ("en_GB.UTF-8", true),
             ("C.utf8", true),
@@ -407,12 +441,13 @@ mod tests {
             ("de_DE@euro", false),
         ] {
             for name in ["LC_ALL", "LC_CTYPE", "LANG"] {
-                let read = |asked: &str| (asked == name).then(|| locale.to_owned());
-                assert_eq!(speaks_utf8(read), has_utf8, "{name}={locale}");
+                let get_var = |wanted: &str| (wanted == name).then(|| locale.to_owned());
+                assert_eq!(locale_is_utf8(get_var), expected, "{name}={locale}");
             }
         }
-        assert!(speaks_utf8(|_| None), "UTF-8 is assumed if no variable is set");
-        let both = |name: &str| Some(if name == "LC_ALL" { "C.UTF-8" } else { "C" }.to_owned());
-        assert!(speaks_utf8(both), "the first variable that is set counts");
+
+        assert!(locale_is_utf8(|_| None), "UTF-8 is assumed if no variable is set");
+        let conflicting = |name: &str| Some(if name == "LC_ALL" { "C.UTF-8" } else { "C" }.to_owned());
+        assert!(locale_is_utf8(conflicting), "the first variable that is set counts");
     }
 }
