@@ -1,4 +1,4 @@
-//! Keeps the typed lines for later runs. The program works without them, so errors here are not fatal.
+//! Saves the command history between runs. The program works without it, so errors here are never fatal.
 
 use std::{
     env,
@@ -16,248 +16,293 @@ use kadscope_engine::{
     text,
 };
 
-/// Lines to keep: months of use, and some ten kilobytes.
+/// The number of lines that are loaded. It covers months of use, in a few dozen kilobytes.
 const MAX_LINES: usize = 1000;
-/// Lines in the file before the oldest are removed.
-const MAX_IN_FILE: usize = 2 * MAX_LINES;
-/// Bytes of the largest file to read: more than [`MAX_IN_FILE`] of the longest lines need.
-const MAX_BYTES: u64 = 256 << 20;
 
-/// The environment variable with the path of another file. Empty means none.
-const VARIABLE: &str = "KADSCOPE_HISTORY";
+/// The number of lines above which the file is truncated to [`MAX_LINES`].
+const MAX_LINES_IN_FILE: usize = 2 * MAX_LINES;
 
-/// The typed lines of earlier runs, and their file.
+/// The size limit for the file. It is enough for [`MAX_LINES_IN_FILE`] lines of maximum length.
+const MAX_FILE_BYTES: u64 = 256 << 20;
+
+/// The environment variable that overrides the path of the file. An empty value disables the history.
+const HISTORY_ENV_VAR: &str = "KADSCOPE_HISTORY";
+
+/// The commands from earlier runs, and the file to which new ones are appended.
 #[derive(Debug, Default)]
 pub struct History {
-    /// None if no lines are kept, or if those of earlier runs cannot be read.
+    /// The path is `None` if the history is disabled or the file cannot be read.
     path: Option<PathBuf>,
     lines: Vec<String>,
-    /// Whether the last line of the file is incomplete.
-    is_cut: bool,
-    /// Why lines are not kept, until this has been shown.
-    problem: Option<String>,
-    had_problem: bool,
+    /// Whether the last line of the file may be incomplete, so that the next one must start with a newline.
+    needs_newline: bool,
+    /// A warning that has not been shown yet.
+    warning: Option<String>,
+    /// Whether a write has failed before. Only the first failure causes a warning.
+    has_failed: bool,
 }
 
 impl History {
-    /// Reads the lines of earlier runs.
+    /// Loads the history from its default location.
     pub fn load() -> Self {
-        Self::at(path())
+        default_path().map(Self::from_path).unwrap_or_default()
     }
 
-    fn at(path: Option<PathBuf>) -> Self {
-        let Some(path) = path else { return Self::default() };
-        match read(&path) {
-            Ok((lines, is_cut)) => Self { path: Some(path), lines, is_cut, ..Self::default() },
-            Err(error) => Self { problem: Some(not_kept(&path, &error)), ..Self::default() },
+    fn from_path(path: PathBuf) -> Self {
+        match read_and_compact(&path) {
+            Ok(Contents { lines, needs_newline }) => Self { path: Some(path), lines, needs_newline, ..Self::default() },
+            Err(error) => Self { warning: Some(format_warning(&path, &error)), ..Self::default() },
         }
     }
 
-    /// Returns the lines of earlier runs, oldest first.
+    /// Returns the commands from earlier runs, oldest first.
     pub fn lines(&self) -> &[String] {
         &self.lines
     }
 
-    /// Appends a line to the file, which other runs may have extended.
+    /// Appends a line to the file. Lines that other processes have added in the meantime are preserved.
     pub fn add(&mut self, line: &str) {
         let Some(path) = &self.path else { return };
-        let start = if self.is_cut { "\n" } else { "" };
-        let written = append(path, format!("{start}{line}\n").as_bytes());
-        self.is_cut = written.is_err();
-        if let Err(error) = written
-            && !self.had_problem
+
+        let separator = if self.needs_newline { "\n" } else { "" };
+        let result = append(path, format!("{separator}{line}\n").as_bytes());
+        self.needs_newline = result.is_err();
+
+        if let Err(error) = result
+            && !self.has_failed
         {
-            self.had_problem = true;
-            self.problem = Some(not_kept(path, &error));
+            self.has_failed = true;
+            self.warning = Some(format_warning(path, &error));
         }
     }
 
-    /// Returns why lines are not kept, but only once.
+    /// Takes the warning that explains why the history is not saved, if there is one.
     pub fn problem(&mut self) -> Option<String> {
-        self.problem.take()
+        self.warning.take()
     }
 }
 
-fn not_kept(path: &Path, error: &io::Error) -> String {
+fn format_warning(path: &Path, error: &io::Error) -> String {
     format!("the command history is not saved: {}: {}", path.display(), in_words(error))
 }
 
-fn path() -> Option<PathBuf> {
-    if let Some(path) = env::var_os(VARIABLE) {
-        return (!path.is_empty()).then(|| typed_path(path));
+/// Returns the path in `KADSCOPE_HISTORY`, or else the platform's default path.
+fn default_path() -> Option<PathBuf> {
+    match env::var_os(HISTORY_ENV_VAR) {
+        Some(path) if path.is_empty() => None,
+        Some(path) => Some(typed_path(path)),
+        None => {
+            let base_dirs = etcetera::choose_base_strategy().ok()?;
+            let state_dir = base_dirs.state_dir().unwrap_or_else(|| base_dirs.data_dir());
+            Some(state_dir.join("kadscope").join("history"))
+        }
     }
-    let folders = etcetera::choose_base_strategy().ok()?;
-    let state = folders.state_dir().unwrap_or_else(|| folders.data_dir());
-    Some(state.join("kadscope").join("history"))
 }
 
-/// Returns the last lines of a file, and whether its last line is incomplete. Shortens a file that is too long, and
-/// converts one that an editor saved in another encoding.
-fn read(path: &Path) -> io::Result<(Vec<String>, bool)> {
+/// What was read from a history file.
+#[derive(Default)]
+struct Contents {
+    lines: Vec<String>,
+    needs_newline: bool,
+}
+
+/// Reads the most recent lines of a history file.
+///
+/// The file is rewritten if it has grown too long, or if an editor has saved it in another encoding.
+fn read_and_compact(path: &Path) -> io::Result<Contents> {
     match fs::metadata(path) {
-        Ok(file) if file.is_file() => {}
-        Ok(_) => return Ok((Vec::new(), false)), // reading a device or a pipe may never end
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok((Vec::new(), false)),
+        Ok(metadata) if metadata.is_file() => {}
+        // Reading from a device or a pipe might never end.
+        Ok(_) => return Ok(Contents::default()),
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Contents::default()),
         Err(error) => return Err(error),
     }
+
     let mut file = File::open(path)?;
-    let bytes = text::read(&file, MAX_BYTES)?;
-    let is_clean = text::is_clean(&bytes);
+    let bytes = text::read(&file, MAX_FILE_BYTES)?;
+    let needs_conversion = !text::is_clean(&bytes);
     let text = match text::decode(&bytes) {
         Some(text) => text,
-        None if is_clean => String::from_utf8_lossy(&bytes).into_owned(),
-        None => {
-            return Err(io::Error::other("not UTF-8 text; save the file as UTF-8"));
-        } // writing it back would damage it
+        // A lossy conversion would damage the file when it is written back.
+        None if needs_conversion => return Err(io::Error::other("not UTF-8 text; save the file as UTF-8")),
+        None => String::from_utf8_lossy(&bytes).into_owned(),
     };
-    let all: Vec<&str> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
-    let last = &all[all.len().saturating_sub(MAX_LINES)..];
-    let mut is_cut = !text.is_empty() && !text.ends_with('\n');
-    if all.len() > MAX_IN_FILE || !is_clean {
-        let kept = if is_clean { last_lines(&bytes) } else { (last.join("\n") + "\n").into_bytes() };
-        if files::replace(path, &kept).is_ok() {
-            is_cut = false;
-            let mut late = Vec::new(); // lines that another run has added meanwhile are in the old file
-            if file.read_to_end(&mut late).is_ok() && !late.is_empty() {
-                append(path, &late)?;
+
+    let lines: Vec<&str> = text.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
+    let recent_lines = most_recent(&lines);
+    let mut needs_newline = !text.is_empty() && !text.ends_with('\n');
+
+    if lines.len() > MAX_LINES_IN_FILE || needs_conversion {
+        let new_bytes =
+            if needs_conversion { (recent_lines.join("\n") + "\n").into_bytes() } else { truncate_raw(&bytes) };
+        if files::replace(path, &new_bytes).is_ok() {
+            needs_newline = false;
+
+            // Another process may have appended to the old file since it was read.
+            let mut appended = Vec::new();
+            if file.read_to_end(&mut appended).is_ok() && !appended.is_empty() {
+                append(path, &appended)?;
             }
         }
     }
-    Ok((last.iter().map(|line| (*line).to_owned()).collect(), is_cut))
+
+    Ok(Contents { lines: recent_lines.iter().map(|&line| line.to_owned()).collect(), needs_newline })
 }
 
-/// Returns the last lines unchanged, also those with bytes that are not UTF-8.
-fn last_lines(bytes: &[u8]) -> Vec<u8> {
-    let all: Vec<&[u8]> = bytes.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty()).collect();
-    let last = &all[all.len().saturating_sub(MAX_LINES)..];
-    last.iter().flat_map(|line| [*line, b"\n"]).flatten().copied().collect()
+/// Returns the last [`MAX_LINES`] of `lines`.
+fn most_recent<T>(lines: &[T]) -> &[T] {
+    &lines[lines.len().saturating_sub(MAX_LINES)..]
 }
 
-fn append(path: &Path, text: &[u8]) -> io::Result<()> {
-    if let Some(folder) = path.parent() {
-        fs::create_dir_all(folder)?;
+/// Returns the most recent lines byte for byte, so that lines which are not valid UTF-8 stay intact.
+fn truncate_raw(bytes: &[u8]) -> Vec<u8> {
+    let lines: Vec<&[u8]> = bytes.split(|&byte| byte == b'\n').filter(|line| !line.trim_ascii().is_empty()).collect();
+
+    let mut truncated = Vec::new();
+    for line in most_recent(&lines) {
+        truncated.extend_from_slice(line);
+        truncated.push(b'\n');
     }
-    files::append(path, PRIVATE, Duration::ZERO)?.write_all(text)
+    truncated
+}
+
+fn append(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    if let Some(dir) = path.parent() {
+        fs::create_dir_all(dir)?;
+    }
+    files::append(path, PRIVATE, Duration::ZERO)?.write_all(bytes)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn history(path: &Path) -> History {
-        History::at(Some(path.to_owned()))
+    fn open_history(path: &Path) -> History {
+        History::from_path(path.to_owned())
     }
 
     #[test]
-    fn typed_line_is_saved_at_once() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("state/kadscope/history");
-        let mut first = history(&path);
+    fn line_is_saved_immediately() {
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("state/kadscope/history");
+        let mut first = open_history(&path);
         first.add("put a b");
-        assert_eq!(history(&path).lines(), ["put a b"]);
+        assert_eq!(open_history(&path).lines(), ["put a b"]);
         first.add("get a");
-        assert_eq!(history(&path).lines(), ["put a b", "get a"]);
+        assert_eq!(open_history(&path).lines(), ["put a b", "get a"]);
         assert_eq!(first.problem(), None);
     }
 
     #[test]
-    fn shortened_file_keeps_every_byte_of_last_lines() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("history");
-        let last = b"put gr\xfcn 1\n"; // Latin-1
-        fs::write(&path, [&b"get a\n".repeat(MAX_IN_FILE)[..], last].concat()).expect("it can be written");
-        assert_eq!(history(&path).lines().len(), MAX_LINES);
-        let kept = fs::read(&path).expect("it can be read");
-        assert_eq!(kept, [&b"get a\n".repeat(MAX_LINES - 1)[..], last].concat());
+    fn truncation_preserves_invalid_utf8() {
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
+        let latin1_line = b"put gr\xfcn 1\n";
+        fs::write(&path, [&b"get a\n".repeat(MAX_LINES_IN_FILE)[..], latin1_line].concat()).expect("write the file");
+        assert_eq!(open_history(&path).lines().len(), MAX_LINES);
+        let truncated = fs::read(&path).expect("read the file");
+        assert_eq!(truncated, [&b"get a\n".repeat(MAX_LINES - 1)[..], latin1_line].concat());
     }
 
     #[test]
     fn parallel_runs_keep_lines_of_both() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("history");
-        let (mut one, mut other) = (history(&path), history(&path));
-        one.add("get a");
-        other.add("get b");
-        one.add("get c");
-        assert_eq!(history(&path).lines(), ["get a", "get b", "get c"]);
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
+        let mut first = open_history(&path);
+        let mut second = open_history(&path);
+
+        first.add("get a");
+        second.add("get b");
+        first.add("get c");
+        assert_eq!(open_history(&path).lines(), ["get a", "get b", "get c"]);
     }
 
     #[test]
     fn long_file_keeps_last_thousand_lines() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("history");
-        let many = |count: usize| (0..count).map(|n| format!("get {n}\n")).collect::<Vec<_>>().concat();
-        fs::write(&path, many(MAX_IN_FILE)).expect("writes");
-        assert_eq!(history(&path).lines().len(), MAX_LINES);
-        assert_eq!(fs::read_to_string(&path).expect("is text"), many(MAX_IN_FILE), "it is not too long");
-        fs::write(&path, many(MAX_IN_FILE + 500)).expect("writes");
-        let kept = history(&path);
-        assert_eq!((kept.lines().len(), &*kept.lines()[0]), (MAX_LINES, "get 1500"));
-        assert_eq!(fs::read_to_string(&path).expect("is text").lines().collect::<Vec<_>>(), kept.lines());
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
+        let numbered_lines = |count: usize| (0..count).map(|n| format!("get {n}\n")).collect::<Vec<_>>().concat();
+        fs::write(&path, numbered_lines(MAX_LINES_IN_FILE)).expect("write the file");
+        assert_eq!(open_history(&path).lines().len(), MAX_LINES);
+        assert_eq!(
+            fs::read_to_string(&path).expect("read the file"),
+            numbered_lines(MAX_LINES_IN_FILE),
+            "the file is not truncated yet"
+        );
+
+        fs::write(&path, numbered_lines(MAX_LINES_IN_FILE + 500)).expect("write the file");
+        let truncated = open_history(&path);
+        assert_eq!(truncated.lines().len(), MAX_LINES);
+        assert_eq!(truncated.lines()[0], "get 1500");
+        assert_eq!(fs::read_to_string(&path).expect("read the file").lines().collect::<Vec<_>>(), truncated.lines());
     }
 
     #[test]
     fn incomplete_line_is_not_continued() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("history");
-        fs::write(&path, b"get a\r\nget \xff").expect("writes");
-        history(&path).add("get b");
-        assert_eq!(history(&path).lines(), ["get a", "get \u{fffd}", "get b"]);
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
+        fs::write(&path, b"get a\r\nget \xff").expect("write the file");
+        open_history(&path).add("get b");
+        assert_eq!(open_history(&path).lines(), ["get a", "get \u{fffd}", "get b"]);
     }
 
     #[test]
     fn file_saved_by_editor_is_read_and_extended() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("history");
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
         for (text, is_utf16) in [
             ("\u{feff}get a\r\nget grün\r\n", true),
             ("\u{feff}get a\r\nget grün\r\n", false),
             ("get a\r  \rget grün ", false),
         ] {
             let utf16 = || text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-            fs::write(&path, if is_utf16 { utf16() } else { text.as_bytes().to_vec() }).expect("writes");
-            history(&path).add("get b");
-            assert_eq!(history(&path).lines(), ["get a", "get grün", "get b"], "{text:?}");
+            fs::write(&path, if is_utf16 { utf16() } else { text.as_bytes().to_vec() }).expect("write the file");
+            open_history(&path).add("get b");
+            assert_eq!(open_history(&path).lines(), ["get a", "get grün", "get b"], "{text:?}");
         }
-        let mixed = b"\xff\xfeg\0e\0t\0\n\0get a\n\0";
-        fs::write(&path, mixed).expect("writes");
-        let mut history = history(&path);
+
+        let mixed_encodings = b"\xff\xfeg\0e\0t\0\n\0get a\n\0";
+        fs::write(&path, mixed_encodings).expect("write the file");
+        let mut history = open_history(&path);
         history.add("get b");
         assert!(history.problem().is_some());
-        assert_eq!(fs::read(&path).expect("is there"), mixed);
+        assert_eq!(fs::read(&path).expect("the file exists"), mixed_encodings);
     }
 
     #[test]
-    fn nothing_is_kept_without_file() {
-        let mut nowhere = History::at(None);
-        nowhere.add("get a");
-        assert!(nowhere.lines().is_empty() && nowhere.problem().is_none());
+    fn disabled_history_saves_nothing() {
+        let mut history = History::default();
+        history.add("get a");
+        assert!(history.lines().is_empty(), "{:?}", history.lines());
+        assert_eq!(history.problem(), None);
     }
 
     #[test]
     fn unwritable_file_is_reported_once() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("folder/history");
-        let mut history = history(&path);
-        fs::write(folder.path().join("folder"), "").expect("writes");
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("folder/history");
+        let mut history = open_history(&path);
+        fs::write(dir.path().join("folder"), "").expect("write the file");
         history.add("get a");
         assert!(history.problem().is_some());
         history.add("get b");
         assert_eq!(history.problem(), None);
-        assert_eq!(fs::read_dir(folder.path()).expect("lists").count(), 1);
+        assert_eq!(fs::read_dir(dir.path()).expect("list the folder").count(), 1);
     }
 
     #[cfg(unix)]
     #[test]
     fn unreadable_file_is_left_alone() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("history");
-        std::os::unix::fs::symlink(&path, &path).expect("a link"); // root may read any file, but not this one
-        let mut history = history(&path);
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
+        // Permissions do not stop root from reading a file, but a symlink loop does.
+        std::os::unix::fs::symlink(&path, &path).expect("create a symlink");
+
+        let mut history = open_history(&path);
         assert!(history.problem().is_some());
         history.add("get a");
         assert_eq!(history.problem(), None);
-        assert!(fs::symlink_metadata(&path).expect("is there").is_symlink());
+        assert!(fs::symlink_metadata(&path).expect("the file exists").is_symlink());
     }
 
     #[cfg(unix)]
@@ -265,9 +310,9 @@ mod tests {
     fn only_owner_may_read_file() {
         use std::os::unix::fs::PermissionsExt;
 
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("history");
-        history(&path).add("get a");
-        assert_eq!(fs::metadata(path).expect("is there").permissions().mode() & 0o777, 0o600);
+        let dir = tempfile::tempdir().expect("create a temporary folder");
+        let path = dir.path().join("history");
+        open_history(&path).add("get a");
+        assert_eq!(fs::metadata(path).expect("the file exists").permissions().mode() & 0o777, 0o600);
     }
 }

@@ -1,4 +1,4 @@
-//! How the explorer, `run` and `serve` start and end, and the exit statuses of all commands.
+//! Starts and stops the sessions of the explorer, `run` and `serve`, and defines the exit codes of all commands.
 
 use std::{
     io::{self, Write as _},
@@ -13,7 +13,7 @@ use tokio::{
 };
 use tracing_subscriber::filter::ParseError;
 
-use crate::{check::Outcome, identity, metrics::NotServed, script::ScriptError, stderr::say, terminal::NoTerminal};
+use crate::{check::Outcome, identity, metrics::BindError, script::ScriptError, stderr::say, terminal::NoTerminal};
 use kadscope_engine::{
     data,
     dht::{Failure, Timestamp, in_words, system},
@@ -21,40 +21,43 @@ use kadscope_engine::{
     session::{self, Hub, RecordTo, Session, Signal},
 };
 
-/// How long to wait for the node to stop, and for its recording. One of many nodes on a busy machine may be slow, but
-/// quitting must not take more than a second.
-pub(crate) const FAREWELL: Duration = Duration::from_millis(500);
+/// How long to wait for the node to stop, and then for its recording to be written.
+///
+/// A node may be slow if it shares a busy machine with many others, but quitting must not take more than a second.
+pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How the program ended.
+/// The reason why a command ended without an error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum End {
-    /// Everything is done, or the user quit.
+    /// The work is complete, or the user quit.
     Done,
-    /// At least one command failed.
-    NotOk,
-    /// Recordings were checked.
+    /// At least one command of a script failed.
+    CommandFailed,
+    /// `kadscope check` finished with this outcome.
     Checked(Outcome),
-    /// The user starts this lesson next.
+    /// The user wants to start this lesson next.
     Lesson(&'static str),
     /// The node stopped, or no more input can arrive.
     Closed,
+    /// A signal interrupted the command.
     Signal(Signal),
-    /// A signal ended a service, as usual.
-    Served(Signal),
+    /// A signal stopped `kadscope serve`, which is the normal way for a service to end.
+    ServiceStopped(Signal),
 }
 
 impl End {
-    pub fn status(self) -> u8 {
+    pub fn exit_code(self) -> u8 {
         match self {
-            Self::Done | Self::Lesson(_) | Self::Closed | Self::Served(_) => 0,
-            Self::NotOk => 1,
+            Self::Done | Self::Lesson(_) | Self::Closed | Self::ServiceStopped(_) => 0,
+            Self::CommandFailed => 1,
             Self::Checked(outcome) => outcome as u8,
-            Self::Signal(signal) => 128 + signal.number, // as shells report signals
+            // Shells use the same code for a process that a signal has killed.
+            Self::Signal(signal) => 128 + signal.number,
         }
     }
 }
 
-/// Why the program could not do what was asked for.
+/// An error that ends the program.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error(transparent)]
@@ -64,21 +67,21 @@ pub enum Error {
     #[error(transparent)]
     Data(#[from] data::Error),
     #[error(transparent)]
-    Metrics(#[from] NotServed),
+    Metrics(#[from] BindError),
     #[error("cannot listen at {}: {}", (.0).display(), in_words(.1))]
-    Socket(PathBuf, io::Error),
+    BindSocket(PathBuf, io::Error),
     #[error("cannot write the log file {}: {}", (.0).display(), system(.1))]
-    Log(PathBuf, io::Error),
+    OpenLog(PathBuf, io::Error),
     #[error("{} not saved: {}", (.0).display(), in_words(.1))]
     Page(PathBuf, io::Error),
     #[error("KADSCOPE_LOG is not a valid filter: {0}")]
-    Filter(#[from] ParseError),
+    LogFilter(#[from] ParseError),
     /// The recording could not be started.
     #[error("{0}")]
-    Record(String),
+    StartRecording(String),
     #[error("compare: {0}")]
     Compare(String),
-    /// The script cannot be read, or contains an invalid line; nothing was run.
+    /// The script cannot be read or contains an invalid line. None of its commands were run.
     #[error(transparent)]
     Script(#[from] ScriptError),
     #[error("{file}: {reason}")]
@@ -88,66 +91,79 @@ pub enum Error {
     /// The terminal does not respond, or a thread or a signal handler could not be created.
     #[error("cannot continue: {}", system(.0))]
     Io(#[from] io::Error),
-    /// The reader of the output stopped before everything was written.
     #[error("output was closed before everything was written")]
-    Unread,
+    OutputClosed,
     #[error("cannot write to standard output: {}", Failure::Other(.0.clone()))]
-    NotPrinted(String),
-    /// The node stopped, or a task panicked and has printed its message.
+    Stdout(String),
+    /// The node stopped, or a task panicked and has already printed its message.
     #[error("this is a bug in kadscope: please report it with the lines above")]
     Panicked,
 }
 
 impl Error {
-    pub fn status(&self) -> u8 {
+    pub fn exit_code(&self) -> u8 {
         match self {
+            Self::Io(_) | Self::OutputClosed | Self::Stdout(_) => 1,
             Self::Session(_) => 3,
-            Self::Io(_) | Self::Unread | Self::NotPrinted(_) => 1,
-            Self::Panicked => 101, // as of any Rust program
+            // Rust programs exit with this code when their main thread panics.
+            Self::Panicked => 101,
             _ => 2,
         }
     }
 }
 
-/// Prints a text to standard output. A reader may want only the first lines.
+/// Prints `text` to standard output.
 ///
 /// # Errors
-/// Returns why it cannot be written.
+/// Returns an error if the write fails. A broken pipe is not an error, because the reader may only want the first
+/// lines.
 pub fn print(text: &str) -> Result<(), Error> {
-    let mut out = io::stdout();
-    match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::NotPrinted(in_words(&error))),
+    let mut stdout = io::stdout();
+    match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::Stdout(in_words(&error))),
         _ => Ok(()),
     }
 }
 
-/// Starts a session and its recording, if one is wanted. `prepare` gets the hub before anything happens.
+/// Starts a session and, if `record` is set, its recording.
+///
+/// `prepare` is called before the first event, so it can subscribe to the hub without missing anything.
 pub(crate) fn start<T>(
     config: session::Config,
     record: Option<&RecordTo>,
     prepare: impl FnOnce(&Hub) -> io::Result<T>,
 ) -> Result<(Session, T), Error> {
-    let started = Instant::now();
-    session::start_with(config, Arc::new(move || Timestamp::from(started.elapsed())), |hub| {
+    let started_at = Instant::now();
+    let clock = Arc::new(move || Timestamp::from(started_at.elapsed()));
+
+    session::start_with(config, clock, |hub| {
         let prepared = prepare(hub)?;
-        record.map_or(Ok(()), |to| hub.record(&to.file, None, to.max_bytes)).map_err(Error::Record)?;
+        if let Some(record) = record {
+            hub.record(&record.file, None, record.max_bytes).map_err(Error::StartRecording)?;
+        }
         Ok(prepared)
     })
 }
 
-/// Waits until the node has stopped and its recording is written. Its inbox must be dropped before.
+/// Waits until the node has stopped and its recording is written.
+///
+/// The caller must drop the node's command sender first, because that is what stops the node.
 pub(crate) async fn finish(task: JoinHandle<Result<(), session::Error>>, hub: &Hub) -> Result<(), Error> {
-    let ended = timeout(FAREWELL, task).await.map_or(Ok(()), of_task);
-    if let Some(warning) = hub.finish(FAREWELL).missing {
+    let result = match timeout(SHUTDOWN_TIMEOUT, task).await {
+        Ok(joined) => of_task(joined),
+        Err(_elapsed) => Ok(()),
+    };
+    if let Some(warning) = hub.finish(SHUTDOWN_TIMEOUT).missing {
         say(&warning.to_string());
     }
-    ended
+    result
 }
 
-/// Returns how the task of a node has ended.
-pub(crate) fn of_task(ended: Result<Result<(), session::Error>, JoinError>) -> Result<(), Error> {
-    match ended {
-        Err(failed) if failed.is_panic() => Err(Error::Panicked),
-        ended => Ok(ended.unwrap_or(Ok(()))?),
+/// Converts the result of joining a node's task. A task that was canceled counts as a success.
+pub(crate) fn of_task(joined: Result<Result<(), session::Error>, JoinError>) -> Result<(), Error> {
+    match joined {
+        Ok(result) => result.map_err(Error::Session),
+        Err(error) if error.is_panic() => Err(Error::Panicked),
+        Err(_canceled) => Ok(()),
     }
 }

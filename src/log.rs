@@ -1,4 +1,6 @@
-//! The file with libp2p's own log. If it cannot be written, the program continues and reports this once.
+//! The file that receives libp2p's log.
+//!
+//! If a write fails, the program continues and warns about it once.
 
 use std::{
     fs::File,
@@ -17,67 +19,80 @@ use kadscope_engine::{
     files::{self, PUBLIC, WRITE_TIMEOUT},
 };
 
-/// Why the log is incomplete. A process has a single log, as `tracing` does.
-static PROBLEM: OnceLock<String> = OnceLock::new();
-static IS_REPORTED: AtomicBool = AtomicBool::new(false);
-
+/// The log of this process. Like the `tracing` subscriber, it is global.
 static LOG: OnceLock<Log> = OnceLock::new();
 
+/// The warning about the first failed write.
+static WARNING: OnceLock<String> = OnceLock::new();
+static WARNING_TAKEN: AtomicBool = AtomicBool::new(false);
+
+/// A log file that can be reopened while it is in use.
 pub struct Log {
     path: PathBuf,
-    to: Mutex<Opened>,
+    output: Mutex<Output>,
 }
 
-struct Opened {
+struct Output {
     file: File,
+    /// Whether the file is the terminal of this process.
     is_own_terminal: bool,
 }
 
-impl Opened {
-    fn at(path: &Path) -> io::Result<Self> {
+impl Output {
+    fn open(path: &Path) -> io::Result<Self> {
         let file = files::append(path, PUBLIC, WRITE_TIMEOUT)?;
-        Ok(Self { is_own_terminal: files::is_own_terminal(&file), file })
+        let is_own_terminal = files::is_own_terminal(&file);
+        Ok(Self { file, is_own_terminal })
     }
 }
 
-/// Opens the log to append to. Call it once.
+/// Opens the log for appending, and returns a writer factory for `tracing-subscriber`. Call this at most once.
 ///
 /// # Errors
-/// Returns why the file cannot be written.
+/// Returns an error if the file cannot be opened.
 pub fn open(path: &Path) -> io::Result<impl Fn() -> &'static Log + use<>> {
-    let log = Log { path: path.to_owned(), to: Mutex::new(Opened::at(path)?) };
-    let log = LOG.get_or_init(|| log);
+    let output = Output::open(path)?;
+    let log = LOG.get_or_init(|| Log { path: path.to_owned(), output: Mutex::new(output) });
     Ok(move || log)
 }
 
-/// Opens the file again, if there is a log: the old one may have been moved.
+/// Reopens the log, if there is one, in case the file has been rotated.
 ///
 /// # Errors
-/// Returns why the file cannot be written. The log then continues in the old one.
+/// Returns a warning if the file cannot be opened. Logging then continues in the old file.
 pub(crate) fn reopen() -> Result<(), String> {
     let Some(log) = LOG.get() else { return Ok(()) };
-    let opened = Opened::at(&log.path).map_err(|error| log.problem(&error))?;
-    *log.to.lock() = opened;
+
+    let output = Output::open(&log.path).map_err(|error| log.format_warning(&error))?;
+    *log.output.lock() = output;
     Ok(())
 }
 
+/// Takes the warning that explains why the log is incomplete. The warning is returned only once.
+pub fn problem() -> Option<String> {
+    let warning = WARNING.get()?;
+    let already_taken = WARNING_TAKEN.swap(true, Relaxed);
+    if already_taken { None } else { Some(warning.clone()) }
+}
+
 impl Log {
-    fn problem(&self, error: &io::Error) -> String {
+    fn format_warning(&self, error: &io::Error) -> String {
         format!("the log is incomplete: {}: {}", self.path.display(), in_words(error))
     }
 }
 
 impl Write for &Log {
-    /// Never fails: `tracing-subscriber` would print the error on the screen.
+    /// Never returns an error, because `tracing-subscriber` would print it over the explorer's screen.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let mut to = self.to.lock();
-        let written = if to.is_own_terminal && files::is_drawn_on() {
+        let mut output = self.output.lock();
+        let result = if output.is_own_terminal && files::is_drawn_on() {
             Err(io::Error::other("the explorer uses this terminal"))
         } else {
-            to.file.write_all(bytes)
+            output.file.write_all(bytes)
         };
-        if let Err(error) = written {
-            PROBLEM.get_or_init(|| self.problem(&error));
+
+        if let Err(error) = result {
+            WARNING.get_or_init(|| self.format_warning(&error));
         }
         Ok(bytes.len())
     }
@@ -85,9 +100,4 @@ impl Write for &Log {
     fn flush(&mut self) -> io::Result<()> {
         Ok(())
     }
-}
-
-/// Returns why the log is incomplete, but only once.
-pub fn problem() -> Option<String> {
-    PROBLEM.get().filter(|_| !IS_REPORTED.swap(true, Relaxed)).cloned()
 }

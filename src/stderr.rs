@@ -1,6 +1,7 @@
-//! Messages on standard error, and what a slow operation is waiting for, if that is a terminal.
+//! Prints messages to standard error, and shows the progress of slow operations if it is a terminal.
 
 use std::{
+    env,
     io::{self, IsTerminal as _, Write as _},
     sync::atomic::{AtomicBool, Ordering::Relaxed},
     time::Duration,
@@ -9,108 +10,119 @@ use std::{
 use kadscope_engine::time_of_day;
 use tokio::time::Instant;
 
-/// How long to wait before anything is shown.
+/// How long an operation must take before its progress is shown.
 pub(crate) const SILENCE: Duration = Duration::from_secs(1);
 
-/// Whether standard error is the log of a node that runs for long.
-static IS_LOG: AtomicBool = AtomicBool::new(false);
+/// The length at which the text of a progress line is truncated.
+const MAX_PROGRESS_CHARS: usize = 60;
 
-/// Whether nothing on the terminal may change after it was printed: someone may read it by ear.
-static KEEPS_LINES: AtomicBool = AtomicBool::new(false);
+/// Moves the cursor to the start of the line, and erases the line.
+const ERASE_LINE: &str = "\r\x1b[K";
 
-/// Prints a message to standard error. `eprintln!` would panic after a hangup, when standard error is gone.
-pub fn say(text: &str) {
-    if IS_LOG.load(Relaxed) {
-        return log("!", text);
+/// Whether messages are formatted as the log of a long-running node.
+static USES_LOG_FORMAT: AtomicBool = AtomicBool::new(false);
+
+/// Whether printed text must stay unchanged, because the user may be following it with a screen reader.
+static REDRAW_DISABLED: AtomicBool = AtomicBool::new(false);
+
+/// Prints a message to standard error.
+///
+/// Unlike `eprintln!`, this does not panic if standard error is gone after a hangup.
+pub fn say(message: &str) {
+    if USES_LOG_FORMAT.load(Relaxed) {
+        log("!", message);
+    } else {
+        let _ = writeln!(io::stderr(), "kadscope: {message}");
     }
-    let _ = writeln!(io::stderr(), "kadscope: {text}");
 }
 
-/// From now on, messages are lines of a log: with their time, and marked as on the screen.
-pub(crate) fn begin_log() {
-    IS_LOG.store(true, Relaxed);
+/// Formats all further messages as log lines, with a timestamp and the same symbols as in the explorer.
+pub(crate) fn enable_log_format() {
+    USES_LOG_FORMAT.store(true, Relaxed);
 }
 
-/// From now on, what is printed stays as it is.
-pub(crate) fn keep_lines() {
-    KEEPS_LINES.store(true, Relaxed);
+/// Stops progress lines from being updated or erased from now on.
+pub(crate) fn disable_redraw() {
+    REDRAW_DISABLED.store(true, Relaxed);
 }
 
-/// Prints a line of the log. systemd adds the time itself.
-pub(crate) fn log(mark: &str, text: &str) {
-    let time = if is_journal() { String::new() } else { time_of_day::date_and_time(time_of_day::now()) + " " };
-    let _ = writeln!(io::stderr(), "{time}{mark} {text}"); // it may be closed
+/// Prints a log line. It has no timestamp if it goes to the systemd journal, which adds its own.
+pub(crate) fn log(symbol: &str, message: &str) {
+    let timestamp = if is_journal() { String::new() } else { time_of_day::date_and_time(time_of_day::now()) + " " };
+    let _ = writeln!(io::stderr(), "{timestamp}{symbol} {message}");
 }
 
-/// Returns whether systemd reads standard error: it names the stream by device and inode. A file to which standard error
-/// was redirected is another one.
+/// Returns whether standard error is connected to the systemd journal.
+///
+/// `JOURNAL_STREAM` holds the device and inode of the journal's stream, so it does not match after a redirection.
 #[cfg(unix)]
 fn is_journal() -> bool {
-    use rustix::fs::fstat;
-
-    let Some(journal) = std::env::var_os("JOURNAL_STREAM") else { return false };
-    fstat(io::stderr()).is_ok_and(|here| journal == *format!("{}:{}", here.st_dev, here.st_ino))
+    let Some(journal_stream) = env::var_os("JOURNAL_STREAM") else { return false };
+    rustix::fs::fstat(io::stderr()).is_ok_and(|stat| journal_stream == *format!("{}:{}", stat.st_dev, stat.st_ino))
 }
 
-/// This system has no systemd.
 #[cfg(not(unix))]
 fn is_journal() -> bool {
     false
 }
 
-/// A line that is updated in place and erased at the end. If lines must stay, or the terminal cannot erase any, it is
-/// printed once.
+/// A progress line that is updated in place, and erased when it is dropped.
+///
+/// If redrawing is disabled or the terminal does not support it, the line is printed only once.
 pub(crate) struct Waiting {
-    since: Instant,
+    started_at: Instant,
     is_shown: bool,
 }
 
 impl Waiting {
     pub(crate) fn new() -> Self {
-        Self { since: Instant::now(), is_shown: false }
+        Self { started_at: Instant::now(), is_shown: false }
     }
 
-    pub(crate) fn show(&mut self, what: &str) {
-        let waited = self.since.elapsed();
-        if waited >= SILENCE && is_in_foreground() {
-            let what: String = what.chars().filter(|c| !c.is_control()).take(60).collect();
-            if keeps_lines() {
-                if !std::mem::replace(&mut self.is_shown, true) {
-                    say(&format!("{what} …"));
-                }
-                return;
-            }
-            self.is_shown = true;
-            let _ = write!(io::stderr(), "\r\x1b[K{what}: {} s", waited.as_secs());
+    /// Shows `status` and the elapsed time, once the operation has taken long enough.
+    pub(crate) fn show(&mut self, status: &str) {
+        let elapsed = self.started_at.elapsed();
+        if elapsed < SILENCE || !is_foreground_terminal() {
+            return;
         }
+
+        let status: String = status.chars().filter(|c| !c.is_control()).take(MAX_PROGRESS_CHARS).collect();
+        if can_redraw() {
+            let _ = write!(io::stderr(), "{ERASE_LINE}{status}: {} s", elapsed.as_secs());
+        } else if !self.is_shown {
+            say(&format!("{status} …"));
+        }
+        self.is_shown = true;
     }
-}
-
-fn keeps_lines() -> bool {
-    #[cfg(windows)]
-    if !crossterm::ansi_support::supports_ansi() {
-        return true; // asking also turns escape sequences on, where the console has them
-    }
-    KEEPS_LINES.load(Relaxed) || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb")
-}
-
-/// Returns whether standard error is a terminal that this process may write progress to. After `… &`, the terminal belongs
-/// to the shell and its prompt.
-#[cfg(unix)]
-fn is_in_foreground() -> bool {
-    let here = rustix::process::getpgrp();
-    io::stderr().is_terminal() && rustix::termios::tcgetpgrp(io::stderr()).is_ok_and(|group| group == here)
-}
-
-#[cfg(not(unix))]
-fn is_in_foreground() -> bool {
-    io::stderr().is_terminal()
 }
 
 impl Drop for Waiting {
     fn drop(&mut self) {
-        if self.is_shown && !keeps_lines() {
-            let _ = write!(io::stderr(), "\r\x1b[K");
+        if self.is_shown && can_redraw() {
+            let _ = write!(io::stderr(), "{ERASE_LINE}");
         }
     }
+}
+
+fn can_redraw() -> bool {
+    // This check also enables escape sequences if the console supports them.
+    #[cfg(windows)]
+    if !crossterm::ansi_support::supports_ansi() {
+        return false;
+    }
+
+    !REDRAW_DISABLED.load(Relaxed) && env::var_os("TERM").is_none_or(|term| term != "dumb")
+}
+
+/// Returns whether standard error is a terminal with this process in the foreground. While the process runs in the
+/// background, the terminal belongs to the shell and its prompt.
+#[cfg(unix)]
+fn is_foreground_terminal() -> bool {
+    let own_group = rustix::process::getpgrp();
+    io::stderr().is_terminal() && rustix::termios::tcgetpgrp(io::stderr()).is_ok_and(|group| group == own_group)
+}
+
+#[cfg(not(unix))]
+fn is_foreground_terminal() -> bool {
+    io::stderr().is_terminal()
 }
