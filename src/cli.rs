@@ -469,7 +469,7 @@ impl Arguments {
         if is_compare && self.raw_args.first().is_some_and(|arg| arg != "compare") {
             return Err(conflict_error("the options of compare stand after it".to_owned()));
         }
-        match self.find_conflict() {
+        match self.find_conflict().or_else(|| self.find_missing_bootstrap_peers()) {
             Some(message) => Err(conflict_error(message)),
             None => Ok(()),
         }

@@ -8,7 +8,7 @@ use std::{
 use libp2p::multiaddr::Protocol;
 
 use super::{
-    Arguments, DEFAULT_NODE_COUNT, Demo, Run, Subcommands,
+    Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Run, Subcommands,
     options::{DemoOptions, Options},
 };
 use kadscope_engine::{
@@ -19,6 +19,23 @@ use kadscope_engine::{
 };
 
 impl Arguments {
+    /// Returns the error for `inspect --network NAME` if neither the network nor an option provides a peer. `inspect`
+    /// does not use mDNS, so it could never find one.
+    pub(super) fn find_missing_bootstrap_peers(&self) -> Option<String> {
+        let Some(Subcommands::Inspect(Inspect { address, .. })) = &self.subcommand else { return None };
+        let options = &self.options;
+        let network = options.resolved_network.as_ref()?;
+        let has_peer_option = !address.is_empty() || !options.peer.is_empty() || !options.bootstrap.is_empty();
+        if has_peer_option || !network.bootstrap.is_empty() {
+            return None;
+        }
+        let name = &network.name;
+        Some(format!(
+            "inspect: the network {name} has no bootstrap peers, so it needs the address of one of its nodes: kadscope \
+             inspect --network {name} ADDR"
+        ))
+    }
+
     /// Returns a message that describes the first conflict among the arguments, if there is one.
     pub(super) fn find_conflict(&self) -> Option<String> {
         if self.lists_networks() {
@@ -175,10 +192,15 @@ fn find_run_conflict(run: &Run) -> Option<&'static str> {
     None
 }
 
+/// Returns this machine's address as other machines on the local network see it, or `None` if it has none.
+pub(super) fn local_ip() -> Option<IpAddr> {
+    lan_address(default_route_ip())
+}
+
 /// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
 ///
 /// Connecting a UDP socket selects that address without sending anything.
-pub(super) fn local_ip() -> Option<IpAddr> {
+fn default_route_ip() -> Option<IpAddr> {
     // RFC 5737 reserves this address for documentation.
     let remote = (Ipv4Addr::new(192, 0, 2, 1), 9);
 

@@ -72,7 +72,7 @@ pub(super) struct Options {
     pub(super) network: Option<Option<String>>,
     /// The network that `network` names, once it has been looked up.
     #[arg(skip)]
-    resolved_network: Option<NamedNetwork>,
+    pub(super) resolved_network: Option<NamedNetwork>,
     /// Join --network through this peer instead of its own bootstrap peers; may be repeated
     #[arg(long, value_name = "MULTIADDR|@FILE", value_parser = parse_peers)]
     pub(super) bootstrap: Vec<PeerList>,
@@ -328,14 +328,17 @@ impl Options {
         let is_public = network.as_ref().is_some_and(|network| network.is_public);
 
         let mut peers = collect_addresses(self.peer);
-        match &network {
-            Some(network) if self.bootstrap.is_empty() => peers.extend_from_slice(&network.bootstrap),
-            _ => peers.extend(collect_addresses(self.bootstrap)),
-        }
+        let bootstrap = match &network {
+            Some(network) if self.bootstrap.is_empty() => network.bootstrap.clone(),
+            _ => collect_addresses(self.bootstrap),
+        };
+        let network_peers = bootstrap.iter().filter(|address| !peers.contains(address)).cloned().collect();
+        peers.extend(bootstrap);
 
         node::Config {
             listen: if self.listen.is_empty() { default_listen_addresses() } else { self.listen },
             peers,
+            network_peers,
             external: self.external,
             tls: self.tls,
             records: network.as_ref().map_or(defaults.records, |network| network.records),

@@ -416,3 +416,12 @@ fn attach_detects_its_target() {
         assert!(parse(line.split(' '), None).is_err(), "{line}");
     }
 }
+
+#[test]
+fn inspect_needs_an_address_for_a_network_without_bootstrap_peers() {
+    let Err(error) = parse("kadscope inspect --network ipfs-lan".split(' '), None) else {
+        panic!("the arguments should be refused");
+    };
+    assert!(error.to_string().contains("ipfs-lan has no bootstrap peers, so it needs the address"), "{error}");
+    parse_line("kadscope inspect --network ipfs-lan /ip4/127.0.0.1/tcp/4001");
+}

@@ -303,7 +303,7 @@ async fn outdated_value_from_restored_backup_is_not_republished() {
     let records_file = dir.path().join(RECORDS_FILE);
     let backup_file = backup_dir.path().join(RECORDS_FILE);
     let identity = Keypair::generate_ed25519();
-    let mut peer = Watched::lonely(|_| {}).await;
+    let mut peer = Watched::lonely(|config| config.policy.retries_unsent = false).await;
 
     // Take a backup, and then update `price`.
     let mut node = start_publisher(&identity, open_shared_data(dir.path()), &peer, |_| {}).await;

@@ -1,7 +1,5 @@
 //! Results and errors that tell the user what happened in situations that are easy to misread.
 
-use std::process::Command;
-
 use kadscope_engine::dht::{Event, PeerId};
 use tokio::{
     io::copy_bidirectional,
@@ -78,14 +76,4 @@ async fn get_explains_an_empty_value() {
     let mut node = Watched::lonely(|_| {}).await;
     node.line(r#"put price """#).await;
     assert_eq!(node.line("get price").await, (true, "get price: 0x (empty value, found here)".to_owned()));
-}
-
-#[test]
-fn inspect_needs_an_address_for_a_network_without_bootstrap_peers() {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-    command.env("KADSCOPE_CONFIG", "").args(["inspect", "--network", "ipfs-lan"]);
-    let output = command.output().expect("kadscope starts");
-    let error = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(2), "{error}");
-    assert!(error.contains("ipfs-lan has no bootstrap peers, so it needs the address"), "{error}");
 }

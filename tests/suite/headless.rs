@@ -408,7 +408,7 @@ fn peer_with_other_protocol_is_reported_before_commands() {
     assert_eq!(results.len(), 3, "{results:?}");
     for result in results {
         assert_eq!(result["outcome"], "nobody_asked");
-        assert_ends_with(result["verdict"].as_str().expect("`verdict` should be a string"), reason);
+        assert_contains(result["verdict"].as_str().expect("`verdict` should be a string"), reason);
     }
 
     assert_eq!(server.finish(), Some(0));

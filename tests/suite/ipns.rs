@@ -40,7 +40,11 @@ async fn start_node_and_holders(records: &[&[u8]]) -> (Watched, Vec<Watched>) {
     let mut holders = Vec::new();
     for record in records {
         // The holder has no peers yet, so the record is stored nowhere else.
-        let mut holder = Watched::lonely(|config| config.records = RecordRules::Any).await;
+        let mut holder = Watched::lonely(|config| {
+            config.records = RecordRules::Any;
+            config.policy.retries_unsent = false;
+        })
+        .await;
         let (_, result) = holder.line(&put_command(record)).await;
         assert_contains(&result, "kept here only");
 

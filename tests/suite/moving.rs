@@ -43,7 +43,11 @@ fn is_removal_of_stopped_peer(event: &Event) -> bool {
 
 /// Starts a node on a new port, stores a value that only this node holds, and introduces the node to `neighbor`.
 async fn start_with_value(identity: &Keypair, neighbor: &mut Watched) -> Watched {
-    let mut node = Watched::lonely(|config| config.identity = identity.clone()).await;
+    let mut node = Watched::lonely(|config| {
+        config.identity = identity.clone();
+        config.policy.retries_unsent = false;
+    })
+    .await;
     let (_, output) = node.line("put film found").await;
     assert!(output.contains("kept here only"), "{output}");
 

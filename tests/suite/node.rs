@@ -56,6 +56,7 @@ async fn value_in_demo_network_is_stored_and_found() {
 async fn classic_commands_on_isolated_node_report_missing_peers() {
     let mut node = Watched::lonely(|_| {}).await;
     let no_peers = "No peers to query. `dial` one, or start with --peer";
+    let later = "will be sent as soon as a server is reachable";
     let cases = [
         ("GET 123", false, format!("get 123: not found. {no_peers}")),
         ("PUT 123 123456789", false, format!("put 123: kept here only. {no_peers}. The value {later}")),

@@ -406,6 +406,7 @@ async fn make_unresponsive(node: Watched) {
 async fn start_node_with_small_buckets(pending_timeout: Duration) -> Watched {
     Watched::lonely(|config| {
         config.k = 1;
+        config.policy.max_kept_peers = 0;
         config.policy.idle = SHORT_IDLE_TIMEOUT;
         config.policy.pending_timeout = pending_timeout;
     })

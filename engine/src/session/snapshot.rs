@@ -42,6 +42,9 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     for (_, record) in state.records.iter().rev() {
         events.push(Event::Node(record_event(record, now)));
     }
+    for record in state.unsent.iter() {
+        events.push(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query: None });
+    }
     events.push(Event::Node(NodeEvent::Requests(Box::new(state.requests.summary(now)))));
 
     events.extend(state.queries.running().map(query_started_event).map(Event::Node));

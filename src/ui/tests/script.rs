@@ -347,7 +347,7 @@ fn end_of_tour_introduces_panes_and_lets_enter_rest() {
     }
     let press = |played: &mut Played| played.ui.update(Action::Accept, &played.state, &played.demo, played.now.into());
     assert_eq!((press(&mut played), press(&mut played)), (None, None));
-    let introduces = |played: &Played| played.ui.introduces_panes();
+    let introduces = |played: &Played| played.ui.is_in_tour();
     played.lines(Action::NextPane);
     assert!(introduces(&played));
     played.lines(Action::Paste("closest coffee".to_owned()));

@@ -390,7 +390,7 @@ fn click_on_mark_opens_lookup_with_that_peer() {
     let mut spots = Vec::new();
     let World { state, demo, ui, now, .. } = &world;
     let scene = Scene { state, demo, ui, theme: &Theme::plain(), now: *now };
-    terminal.draw(|frame| spots = view::draw(frame, &scene).spots).expect("a test backend does not fail");
+    terminal.draw(|frame| spots = view::draw(frame, &scene).click_targets).expect("a test backend does not fail");
     let mut marks = spots.into_iter().filter_map(|(_, spot)| match spot {
         ClickTarget::Lookup(_, Some(peer)) => Some((spot, peer)),
         _ => None,

@@ -159,7 +159,7 @@ fn clicked_completion_is_inserted() {
         let mut world = busy().with(complete_p);
         let mut drawn = world.drawn(size);
         let second = drawn
-            .spots
+            .click_targets
             .iter()
             .find(|(_, spot)| *spot == ClickTarget::Candidate(1))
             .expect("the menu shows two candidates")
