@@ -92,7 +92,7 @@ pub(super) struct Options {
     /// Keep this node's identity, values and provided keys in folder DIR for the next start
     #[arg(long, value_name = "DIR", value_parser = path_parser())]
     pub(super) data: Option<PathBuf>,
-    /// Bucket size, and number of peers that store a record [default: 20]
+    /// Bucket size, and number of peers that store a record [default: 20; in the tour and lessons: 4]
     #[arg(long, value_name = "1..20", value_parser = parse_bucket_size)]
     pub(super) k: Option<usize>,
     /// Number of peers that a lookup queries at a time [default: 3]

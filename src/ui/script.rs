@@ -173,7 +173,7 @@ impl Script {
                     ["show", name] => next.spotlight = name.parse().ok(),
                     ["no-steps"] => next.skips_steps = true,
                     ["slide"] => {
-                        cues.push(Cue { part: Part::Slide, ..std::mem::replace(&mut next, Cue::new(Part::End)) })
+                        cues.push(Cue { part: Part::Slide, ..std::mem::replace(&mut next, Cue::new(Part::End)) });
                     }
                     _ => {}
                 }
@@ -226,8 +226,8 @@ impl Script {
     /// Returns the script from its start. Queries that it has paused stay so for now.
     #[must_use]
     pub(super) fn restarted(self) -> Self {
-        let Self { cues, origin, has_paused, rests_until, next_lesson, name, .. } = self;
-        Self { cues, origin, has_paused, rests_until, next_lesson, name, ..Self::default() }
+        let Self { cues, origin, has_paused, name, rests_until, next_lesson, .. } = self;
+        Self { cues, origin, has_paused, name, rests_until, next_lesson, ..Self::default() }
     }
 
     /// Returns the current command with its caption, unless the script was closed.

@@ -30,24 +30,20 @@ fn is_in_word(buffer: &Buffer, at: usize) -> bool {
     is_letter(at) && (is_letter(at + 1) || at > 0 && is_letter(at - 1))
 }
 
-/// Returns the most similar ASCII character, for characters that the views draw.
+/// Returns the most similar ASCII character, for characters that the views draw. The spinner becomes `|/-\`.
 fn of(c: char) -> Option<char> {
     Some(match c {
-        '━' | '═' => '=',
-        '─' | '╸' | '╺' | '–' | '—' | '−' | '▃' | '▄' => '-',
-        '│' | '┃' | '║' | '‖' | '▐' | '▏' | '▎' | '▕' => '|',
+        '━' | '═' | '▅' | '▆' => '=',
+        '─' | '╸' | '╺' | '–' | '—' | '−' | '▃' | '▄' | '⠹' | '⠦' => '-',
+        '│' | '┃' | '║' | '‖' | '▐' | '▏' | '▎' | '▕' | '⠋' | '⠼' => '|',
         '\u{2500}'..='\u{257f}' => '+',
         '█' | '▇' | '▓' | '■' => '#',
-        '▅' | '▆' => '=',
         '▁' | '▂' => '_',
         '●' => '*',
         '◆' => '%',
         '○' | '◇' | '□' => 'o',
         '◌' | '≈' => '~',
-        // The frames of the spinner.
-        '⠋' | '⠼' => '|',
         '⠙' | '⠴' => '/',
-        '⠹' | '⠦' => '-',
         '⠸' | '⠧' => '\\',
         '▒' | '░' | '\u{2801}'..='\u{28ff}' => ':',
         '·' | '…' | '•' => '.',

@@ -91,7 +91,8 @@ pub(super) fn draw_diagram(canvas: &mut Canvas, area: Rect, scene: &Scene, query
 /// Draws the sentences about a lookup, and returns the area below them.
 fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query, lookup: &Lookup) -> Rect {
     let is_spacious = area.height >= MIN_SPACIOUS_HEIGHT;
-    let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { MIN_SENTENCE_LINES };
+    // A third line is worth more than the outermost row of the diagram.
+    let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { (area.height / 4).max(MIN_SENTENCE_LINES) };
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
     let height = to_u16(lines.len()).max(MIN_SENTENCE_LINES + u16::from(is_spacious));
     let (top, rest) = split_top(area, height);

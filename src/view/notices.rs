@@ -2,6 +2,7 @@
 //!
 //! Feedback on the last key or the typed line, such as a syntax error, comes below them.
 
+use libp2p::{Multiaddr, multiaddr::Protocol};
 use ratatui::{
     layout::Rect,
     style::Style,
@@ -14,7 +15,10 @@ use super::{
     line, text,
     theme::Theme,
 };
-use kadscope_engine::state::{self, notices::Tone};
+use kadscope_engine::state::{
+    self,
+    notices::{Tone, What},
+};
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let width = usize::from(area.width);
@@ -24,7 +28,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 
     let mut lines = feedback(scene, width, height);
-    for (message, tone) in state::notice_lines(scene.ui.notices(scene.state)) {
+    for (message, tone) in messages(scene) {
         let room = height - lines.len();
         if room == 0 {
             break;
@@ -42,6 +46,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     canvas.write(area, lines);
 }
 
+/// Returns the notices to show, newest first. The in-process address of a demo node is of no use to anyone.
+fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a {
+    let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
+    let notices = scene.ui.notices(scene.state);
+    state::notice_lines(
+        notices.filter(move |notice| !matches!(&notice.what, What::Listening(address) if is_memory_address(address))),
+    )
+}
+
 /// Returns how many lines the bottom message needs, up to `max_lines`.
 pub(super) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     let width = usize::from(width);
@@ -50,7 +63,7 @@ pub(super) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
     // The tour's card explains the results.
     if lines.is_empty()
         && !scene.ui.is_in_tour()
-        && let Some((message, tone)) = state::notice_lines(scene.ui.notices(scene.state)).next()
+        && let Some((message, tone)) = messages(scene).next()
     {
         lines = notice_lines(scene.theme, text::beginning(&message, width, max_lines), tone, width, max_lines);
     }

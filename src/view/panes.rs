@@ -116,7 +116,7 @@ pub(super) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 /// Returns whether a pane covers the main screen. `None` stands for the log.
 fn is_open(ui: &Ui, pane: Option<Pane>) -> bool {
     match (ui.page(), pane) {
-        (Some(page), None) => matches!(page, Page::Notices | Page::Notice(_)),
+        (Some(top), None) => matches!(top, Page::Notices | Page::Notice(_)),
         (None, Some(pane)) => ui.pane == pane,
         (Some(_), Some(_)) | (None, None) => false,
     }

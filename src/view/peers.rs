@@ -69,7 +69,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let shown = window.rows.len();
     let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::from(peer)));
     draw_table(canvas, inside, scene, Pane::Peers, rows.collect());
-    draw_own_address(canvas, split_top(inside, to_u16(shown + 1)).1, scene);
+    let (_, mut spare) = split_top(inside, to_u16(shown + 1));
+    if let Some(diagnosis) = state.firewall_diagnosis() {
+        spare = split_top(spare, 1).1;
+        let used = pane::draw_message(canvas, spare, scene.theme.bad, &format!("{diagnosis}."));
+        spare = split_top(spare, used).1;
+    }
+    draw_own_address(canvas, spare, scene);
 
     let mut overflow = window.overflow;
     if pane::filter(scene, Pane::Peers).is_none() {
@@ -92,6 +98,9 @@ fn title(scene: &Scene) -> Vec<Part> {
     }
     if announced > 0 {
         title.push(part(if announced < peers.len() { 3 } else { 1 }, format!("{announced} by mDNS"), theme.quiet));
+    }
+    if state.firewall_diagnosis().is_some() {
+        title.push(part(0, "firewall?", theme.bad));
     }
     if peers.connected_count() > 0 {
         title.push(part(2, format!("{} connected", peers.connected_count()), theme.good));
@@ -208,7 +217,7 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             Line::styled(super::names::short(scene, &row.id), style)
         })
         .text("ID", width_if(is_demo && is_detailed, [TAIL, TAIL + 1]), 6, |row, _| quiet(tail(&row.id)))
-        .text("hash", width_if(is_demo, [9, 15]), 1, |row, width| {
+        .text("hash", width_if(is_demo, [9, if area.width >= 50 { 20 } else { 15 }]), 1, |row, width| {
             let bit_count = to_u16((width + 1) / 5 * 4);
             Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
         })

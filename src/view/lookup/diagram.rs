@@ -18,7 +18,7 @@ use ratatui::{
 
 use super::{
     contents,
-    grid::{Grid, GridRow, Piece},
+    grid::{Grid, GridRow, Piece, PieceKind},
     peer_state::PeerState,
     referrals::{self, Referrer},
 };
@@ -191,7 +191,9 @@ impl<'a> Diagram<'a> {
     fn draw_piece(&self, canvas: &mut Canvas, clip: Rect, x: u16, y: u16, piece: &Piece) -> u16 {
         let Scene { state, ui, theme, .. } = *self.scene;
         let mark = piece.mark;
-        let style = if piece.is_count {
+        let style = if piece.kind == PieceKind::Remainder {
+            theme.quiet
+        } else if piece.kind == PieceKind::Count {
             mark.state.style(theme)
         } else if ui.page_row() == Some(Row::Peer(mark.peer)) {
             theme.selected
@@ -204,7 +206,7 @@ impl<'a> Diagram<'a> {
         let separator = &piece.text[..piece.text.len() - word.len()];
         let area = canvas.print(clip, x, y, &[Span::raw(separator), Span::styled(word, style)]);
 
-        if !piece.is_count && mark.peer != state.session.peer {
+        if piece.kind == PieceKind::Peer && mark.peer != state.session.peer {
             let target = match ui.page() {
                 Some(_) => ClickTarget::PageRow(Row::Peer(mark.peer), None),
                 None => ClickTarget::Lookup(self.query.id, Some(mark.peer)),

@@ -4,7 +4,8 @@
 //! ●n88 ●n193 ●n7     names
 //! ●● ●n7             glyphs, and the name of the peer on the path
 //! ●●●                glyphs
-//! ●(37)              counts
+//! ●(37)××            counts
+//! ●●+37              the first glyphs, and the number of the others
 //! ```
 
 use std::ops::RangeInclusive;
@@ -18,6 +19,8 @@ const MIN_GAP: usize = 3;
 const MAX_GAP: usize = 7;
 /// Fewer equal glyphs than this are not shorter as a count.
 const MIN_COUNTED: usize = 5;
+/// A column is never narrower than this unless all of its cells are.
+const MIN_TRUNCATED_WIDTH: usize = 5;
 
 /// A peer in a cell.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -29,6 +32,12 @@ pub(super) struct Mark {
     pub(super) referrer: Option<PeerId>,
     /// Whether the peer is on the highlighted chain of referrals.
     pub(super) is_on_path: bool,
+}
+
+impl Mark {
+    fn glyph(&self) -> String {
+        self.state.glyph().to_owned()
+    }
 }
 
 /// The peers whose common prefix with the key has a length in some range.
@@ -88,7 +97,16 @@ pub(super) struct Piece<'a> {
     pub(super) text: String,
     /// The peer, or the first of those that are counted.
     pub(super) mark: &'a Mark,
-    pub(super) is_count: bool,
+    pub(super) kind: PieceKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum PieceKind {
+    Peer,
+    /// Several peers in the same state.
+    Count,
+    /// The peers that do not fit, whatever their states.
+    Remainder,
 }
 
 pub(super) struct Grid {
@@ -137,11 +155,11 @@ impl Grid {
         }
 
         let order = self.order_of_shrinking();
-        let steps: [&dyn Fn(&Self, usize) -> usize; 4] = [
-            &|grid, column| grid.titled_width(column, Detail::PathName),
-            &|grid, column| grid.titled_width(column, Detail::Glyphs),
-            &|grid, column| grid.titled_width(column, Detail::Counts),
-            &|grid, column| grid.min_width(column),
+        let steps: [fn(&Self, usize) -> usize; 4] = [
+            |grid, column| grid.titled_width(column, Detail::PathName),
+            |grid, column| grid.titled_width(column, Detail::Glyphs),
+            |grid, column| grid.titled_width(column, Detail::Counts),
+            Self::min_width,
         ];
         for narrower_width in steps {
             for &column in &order {
@@ -157,7 +175,7 @@ impl Grid {
         }
 
         // Shrinking one wide column may have left room for the details of others.
-        for detail in [Detail::Glyphs, Detail::PathName, Detail::Names] {
+        for detail in [Detail::Counts, Detail::Glyphs, Detail::PathName, Detail::Names] {
             for column in self.order_of_shrinking().into_iter().rev() {
                 let wider = self.titled_width(column, detail).max(self.columns[column].width);
                 if self.width() + wider - self.columns[column].width <= width {
@@ -225,16 +243,18 @@ impl Grid {
     }
 
     fn min_width(&self, column: usize) -> usize {
-        self.cells_width(column, Detail::Counts).max(text::width(&self.columns[column].short_title))
+        let cells = self.cells_width(column, Detail::Counts).min(MIN_TRUNCATED_WIDTH);
+        cells.max(text::width(&self.columns[column].short_title))
     }
 
     /// Returns the contents of a cell in the most detailed form that fits into its column.
     pub(super) fn pieces(&self, row: usize, column: usize) -> Vec<Piece<'_>> {
         let cell = &self.rows[row].cells[column];
-        let mut forms =
-            [Detail::Names, Detail::PathName, Detail::Glyphs].into_iter().map(|detail| pieces(cell, detail));
-        let fitting = forms.find(|pieces| total_width(pieces) <= self.columns[column].width);
-        fitting.unwrap_or_else(|| pieces(cell, Detail::Counts))
+        let width = self.columns[column].width;
+        let details = [Detail::Names, Detail::PathName, Detail::Glyphs, Detail::Counts];
+        let fitting =
+            details.into_iter().map(|detail| pieces(cell, detail)).find(|pieces| total_width(pieces) <= width);
+        fitting.unwrap_or_else(|| truncated_pieces(cell, width))
     }
 }
 
@@ -252,9 +272,21 @@ fn pieces(cell: &[Mark], detail: Detail) -> Vec<Piece<'_>> {
         let has_name = detail == Detail::Names || detail == Detail::PathName && mark.is_on_path;
         let separator = if !pieces.is_empty() && (has_name || previous_has_name) { " " } else { "" };
         let name = if has_name { mark.name.as_str() } else { "" };
-        pieces.push(Piece { text: format!("{separator}{}{name}", mark.state.glyph()), mark, is_count: false });
+        pieces.push(Piece { text: format!("{separator}{}{name}", mark.state.glyph()), mark, kind: PieceKind::Peer });
         previous_has_name = has_name;
     }
+    pieces
+}
+
+/// Returns as many glyphs as fit into `width` columns along with the number of the remaining peers.
+fn truncated_pieces(cell: &[Mark], width: usize) -> Vec<Piece<'_>> {
+    let mut marks: Vec<&Mark> = cell.iter().collect();
+    marks.sort_by_key(|mark| (!mark.is_on_path, mark.state));
+    let shown = width.saturating_sub(format!("+{}", cell.len()).len()).min(cell.len() - 1);
+
+    let glyph = |mark| Piece { text: Mark::glyph(mark), mark, kind: PieceKind::Peer };
+    let mut pieces: Vec<Piece> = marks[..shown].iter().copied().map(glyph).collect();
+    pieces.push(Piece { text: format!("+{}", cell.len() - shown), mark: marks[shown], kind: PieceKind::Remainder });
     pieces
 }
 
@@ -266,9 +298,9 @@ fn counted_pieces(cell: &[Mark]) -> Vec<Piece<'_>> {
     for group in marks.chunk_by(|one, other| one.state == other.state && !other.is_on_path) {
         let glyph = group[0].state.glyph();
         if group.len() >= MIN_COUNTED {
-            pieces.push(Piece { text: format!("{glyph}({})", group.len()), mark: group[0], is_count: true });
+            pieces.push(Piece { text: format!("{glyph}({})", group.len()), mark: group[0], kind: PieceKind::Count });
         } else {
-            pieces.extend(group.iter().map(|mark| Piece { text: glyph.to_owned(), mark, is_count: false }));
+            pieces.extend(group.iter().map(|mark| Piece { text: mark.glyph(), mark, kind: PieceKind::Peer }));
         }
     }
     pieces
@@ -331,6 +363,13 @@ mod tests {
     fn peers_are_counted_only_if_their_glyphs_do_not_fit() {
         assert_eq!(first_row(grid(&[&[37]]), 40), ["●".repeat(37)]);
         assert_eq!(first_row(grid(&[&[37]]), 39), ["●(37)"]);
+    }
+
+    #[test]
+    fn crowded_cell_is_truncated_before_its_column_is_dropped() {
+        let mut grid = grid(&[&[9]]);
+        grid.rows[0].cells[1].extend(cell(9, PeerState::Failed));
+        assert_eq!(first_row(grid, 9), ["●●●+15"]);
     }
 
     #[test]

@@ -10,8 +10,9 @@ use crate::view::{
     Scene, bits,
     canvas::{Canvas, split_top, to_u16},
     pane::Legend,
+    text,
 };
-use kadscope_engine::dht::{KEY_BITS, Key, name};
+use kadscope_engine::dht::{KEY_BITS, Key, Position, name};
 
 const COUNT_WIDTH: usize = 8;
 
@@ -25,8 +26,6 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key:
     let mut grid = Grid::new(Vec::new(), rows.collect());
     let (header, body) = split_top(area, 2);
     grid.fit_height(body.height.into());
-    let pitch = if 2 * grid.rows.len() <= usize::from(body.height) + 1 { 2 } else { 1 };
-
     let prefix_bits = grid.rows.last().map_or(0, |row| row.cpls.end() + 1).clamp(6, KEY_BITS);
     let prefix_width = 2 + bits::width(prefix_bits);
     let description = format!("hash of “{}”", name::spoken(key));
@@ -36,41 +35,65 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key:
 
     let dots_x = area.x.saturating_add(to_u16(prefix_width + COUNT_WIDTH + 2));
     let dots_width = usize::from(area.right().saturating_sub(dots_x));
-    for (index, row) in grid.rows.iter().enumerate() {
-        let y = body.y + to_u16(index * pitch);
+    // The closest nodes and this node are drawn in front of the dots of their rows.
+    let row_marks = |row: &GridRow| marks(scene, &target, row, &closest, dots_width);
+    let dot_lines = |row: &GridRow| {
+        let (spans, marked) = row_marks(row);
+        let width = spans.iter().map(Span::width).sum::<usize>() + row.node_count.saturating_sub(marked);
+        width.div_ceil(dots_width.max(1)).max(1)
+    };
+    let height = usize::from(body.height);
+    let has_all_dots = grid.rows.iter().map(dot_lines).sum::<usize>() <= height;
+    let row_height = |row: &GridRow| if has_all_dots { dot_lines(row) } else { 1 };
+    let spaced_height = grid.rows.iter().map(|row| row_height(row).max(2)).sum::<usize>();
+    let min_row_height = if spaced_height <= height + 1 { 2 } else { 1 };
+
+    let mut y = body.y;
+    for row in &grid.rows {
         canvas.print(body, area.x + 2, y, &bits::range_prefix(theme, &target, &row.cpls));
         let count = Span::styled(format!("{:>COUNT_WIDTH$}", row.node_count), theme.quiet);
         canvas.print(body, area.x.saturating_add(to_u16(prefix_width)), y, &[count]);
 
-        let mut spans = Vec::new();
-        if row.cpls.contains(&state.position.common_prefix(&target)) {
-            spans.push(Span::styled("@ you ", theme.strong_accent));
-        }
-        let in_row: Vec<usize> = closest
-            .iter()
-            .copied()
-            .filter(|index| row.cpls.contains(&demo.nodes[*index].position.common_prefix(&target)))
-            .collect();
-        let others = row.node_count.saturating_sub(spans.len() + in_row.len());
-        let names: String = in_row.iter().map(|index| format!("■n{index} ")).collect::<Vec<_>>().concat();
-        let has_names = names.chars().count() + others.min(COUNT_WIDTH) <= dots_width;
-        spans.push(Span::styled(
-            if has_names { names } else { "■".repeat(in_row.len()) },
-            theme.mark.patch(theme.strong),
-        ));
-
-        let first_line_room = dots_width.saturating_sub(spans.iter().map(Span::width).sum());
-        let has_second_line = pitch > 1 && y + 1 < body.bottom();
-        if others <= first_line_room + if has_second_line { dots_width } else { 0 } {
-            let on_first_line = others.min(first_line_room);
-            spans.push(Span::styled("•".repeat(on_first_line), theme.quiet));
-            canvas.print(body, dots_x, y + 1, &[Span::styled("•".repeat(others - on_first_line), theme.quiet)]);
+        let (spans, marked) = row_marks(row);
+        let mut x = canvas.print(body, dots_x, y, &spans).right();
+        let mut remaining = row.node_count.saturating_sub(marked);
+        if dot_lines(row) > row_height(row) {
+            canvas.print(body, x, y, &[Span::styled(format!("•({remaining})"), theme.quiet)]);
         } else {
-            spans.push(Span::styled(format!("•({others})"), theme.quiet));
+            for line in y..y + to_u16(row_height(row)) {
+                let count = remaining.min(body.right().saturating_sub(x).into());
+                canvas.print(body, x, line, &[Span::styled("•".repeat(count), theme.quiet)]);
+                remaining -= count;
+                x = dots_x;
+            }
         }
-        canvas.print(body, dots_x, y, &spans);
+        y += to_u16(row_height(row).max(min_row_height));
     }
 
     let closest_label = format!("the {} closest to the key", closest.len());
     Legend::default().with("•", theme.quiet, "a node").with("■", theme.mark, closest_label)
+}
+
+/// Returns the marks for this node and for the `closest` nodes in a row, and how many nodes those are.
+fn marks(
+    scene: &Scene,
+    target: &Position,
+    row: &GridRow,
+    closest: &[usize],
+    width: usize,
+) -> (Vec<Span<'static>>, usize) {
+    let Scene { state, demo, theme, .. } = *scene;
+    let is_in_row = |position: &Position| row.cpls.contains(&position.common_prefix(target));
+    let mut spans = Vec::new();
+    if is_in_row(&state.position) {
+        spans.push(Span::styled("@ you ", theme.strong_accent));
+    }
+
+    let in_row = closest.iter().filter(|index| is_in_row(&demo.nodes[**index].position));
+    let names: Vec<String> = in_row.map(|index| format!("■n{index} ")).collect();
+    let marked = spans.len() + names.len();
+    let has_names = text::width(&names.concat()) + row.node_count.saturating_sub(marked).min(COUNT_WIDTH) <= width;
+    let text = if has_names { names.concat() } else { "■".repeat(names.len()) };
+    spans.push(Span::styled(text, theme.mark.patch(theme.strong)));
+    (spans, marked)
 }

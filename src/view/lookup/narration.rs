@@ -317,17 +317,17 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
     let closer: Vec<_> = closer.collect();
     let referrer = closer.first()?.source?;
 
-    let referred: Vec<PeerId> = closer.iter().filter(|hop| hop.source == Some(referrer)).map(|hop| hop.peer).collect();
-    let verb = if referred.len() == 1 { "is" } else { "are" };
+    let referrals: Vec<PeerId> = closer.iter().filter(|hop| hop.source == Some(referrer)).map(|hop| hop.peer).collect();
+    let verb = if referrals.len() == 1 { "is" } else { "are" };
     let queried = match next.len() {
-        count if count > referred.len() => format!("the {count} closest new peers"),
+        count if count > referrals.len() => format!("the {count} closest new peers"),
         1 => "it".to_owned(),
         _ => "them".to_owned(),
     };
     Some(format!(
         "{} referred you to {}, which {verb} closer to the key. Next, you ask {queried} (▸).",
         names::short(scene, &referrer),
-        list(scene, &referred)
+        list(scene, &referrals)
     ))
 }
 
@@ -338,14 +338,14 @@ fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Stri
     let queried = list(scene, next);
     if next.len() > lookup.alpha {
         format!(
-            "{best} is still the closest to respond. Without progress, the lookup allows {wanted} (k) requests at once \
-             instead of {} (α). Next, you ask {queried} (▸).",
+            "No live peer closer than {best} has turned up, so the lookup may now ask {wanted} (k) peers at once instead \
+             of {} (α) to finish sooner. Next, you ask {queried} (▸).",
             lookup.alpha
         )
     } else {
         format!(
-            "{best} is the closest to respond so far. The lookup goes on until the {wanted} closest have responded, so \
-             you ask {queried} next (▸)."
+            "No live peer closer than {best} has turned up. The lookup ends only when the {wanted} closest have all \
+             responded, so you ask {queried} next (▸)."
         )
     }
 }

@@ -130,7 +130,8 @@ pub(super) fn route(grid: &Grid, referrers: &[Referrer], pitch: usize) -> BTreeM
 fn free_lane(grid: &Grid, referrer: &Referrer, pitch: usize) -> usize {
     let between = referrer.cell.column + 1..referrer.into_column;
     let start = referrer.cell.row * pitch;
-    let is_free = |y: &usize| y % pitch != 0 || grid.rows[y / pitch].cells[between.clone()].iter().all(Vec::is_empty);
+    let is_free =
+        |y: &usize| !y.is_multiple_of(pitch) || grid.rows[y / pitch].cells[between.clone()].iter().all(Vec::is_empty);
     let lines = 0..=(grid.rows.len() - 1) * pitch;
     lines.filter(is_free).min_by_key(|y| (y.abs_diff(start), *y < start)).unwrap_or(start)
 }

@@ -41,6 +41,8 @@ use kadscope_engine::{
 const BARS: &str = "time";
 /// From this width on, the timeline has all of its columns.
 const MIN_DETAILED_WIDTH: u16 = 88;
+/// A note beside a bar is left out if it would be cut to fewer columns.
+const MIN_NOTE_WIDTH: usize = 10;
 /// The lookup stops waiting for a peer after this time.
 const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -130,7 +132,7 @@ impl<'a> Timeline<'a> {
                 return None;
             }
             let total = text::duration(self.axis.total());
-            Some(format!("0{total:>0$}", width.saturating_sub(1)))
+            Some(format!(" 0{total:>0$} ", width.saturating_sub(3)))
         });
         canvas.write_above(padded(split_top(area, 1).1), vec![titles])
     }
@@ -163,7 +165,6 @@ impl<'a> Timeline<'a> {
 
         let name_width = if demo.exists() { peers::demo_name_width(self.scene) } else { TAIL };
         let referrer_width = if state.session.disjoint_paths { 2 * name_width + 4 } else { 0 }.max(12);
-        let has_notes = self.requests.iter().any(|request| self.note(request.hop).is_some());
 
         Columns::<Request>::new()
             .text("", [1, 1], 0, move |request, _| Line::from(self.state(request).glyph_span(theme)))
@@ -177,8 +178,8 @@ impl<'a> Timeline<'a> {
                 9,
                 move |request, _| self.true_ranks.get(&request.hop.peer).map(|rank| quiet(rank.to_string())),
             )
-            .number("shared", width_if(is_detailed, 6), 5, move |request, _| quiet(request.hop.cpl.to_string()))
-            .number("hop", width_if(is_detailed, 3), 6, move |request, _| {
+            .number("shared", width_if(is_detailed, 7), 5, move |request, _| quiet(request.hop.cpl.to_string()))
+            .number("hop", width_if(is_detailed, 4), 6, move |request, _| {
                 quiet((u32::from(request.hop.hop) + 1).to_string())
             })
             .text(" referred by", [referrer_width; 2], 4, move |request, _| {
@@ -188,13 +189,8 @@ impl<'a> Timeline<'a> {
                 let hop = request.hop;
                 (hop.stage == Stage::Answered).then(|| quiet(format!("{}/{}", hop.added, hop.named)))
             })
-            .text(BARS, [8, if has_notes && is_page { 40 } else { usize::MAX }], 2, |request, width| {
-                self.bar(request, width)
-            })
+            .text(BARS, [8, usize::MAX], 2, |request, width| self.bar(request, width))
             .text(title!(sort, TimelineColumn::Duration, "result"), [11, 11], 1, |request, _| self.result(request))
-            .text("", if has_notes && is_page { [24, usize::MAX] } else { [0, 0] }, 8, move |request, _| {
-                self.note(request.hop).map(|note| Line::styled(text::clean(&note).into_owned(), theme.bad))
-            })
     }
 
     /// Returns who referred a peer. With disjoint paths, the first peer of the path follows.
@@ -211,19 +207,36 @@ impl<'a> Timeline<'a> {
     fn bar(&self, request: &Request, width: usize) -> Line<'static> {
         let theme = self.scene.theme;
         let Some(period) = period(self.lookup, request.hop, self.scene.now) else { return Line::default() };
-        let column = |time: Timestamp| self.axis.column(time, width);
-        let start = column(period.start).min(width.saturating_sub(1));
+        // The first and the last column stay blank.
+        let axis_width = width.saturating_sub(2);
+        let column = |time: Timestamp| self.axis.column(time, axis_width);
+        let start = column(period.start).min(axis_width.saturating_sub(1));
         let end = column(period.end).max(start + 1);
         let sent = request.hop.sent.map_or(end, |sent| column(sent).clamp(start, end - 1));
 
         let state = self.state(request);
         let style = state.style(theme);
         let connecting_style = if state == PeerState::Responded { theme.quiet } else { style };
-        Line::from(vec![
-            Span::raw(" ".repeat(start)),
+        let mut line = Line::from(vec![
+            Span::raw(" ".repeat(start + 1)),
             Span::styled("─".repeat(sent - start), connecting_style),
             Span::styled("━".repeat(end - sent), style),
-        ])
+        ]);
+
+        // What went wrong is written on whichever side of the bar has more room.
+        if let Some(note) = self.note(request.hop) {
+            let after = axis_width.saturating_sub(end);
+            let note = text::clean_cut(&note, start.max(after).saturating_sub(1));
+            if text::width(&note) < MIN_NOTE_WIDTH && note.ends_with('…') {
+                return line;
+            }
+            if after >= start {
+                line.push_span(Span::styled(format!(" {note}"), theme.bad));
+            } else {
+                line.spans[0] = Span::styled(format!("{}{note} ", " ".repeat(start - text::width(&note))), theme.bad);
+            }
+        }
+        line
     }
 
     /// Returns how long a request took and whether the peer has the record, or else the state of the request.

@@ -1,6 +1,6 @@
 //! The map around a node, whose boxes are the buckets of its routing table.
 
-use std::collections::BTreeMap;
+use std::{cmp::Ordering, collections::BTreeMap};
 
 use ratatui::{layout::Rect, style::Style, text::Span};
 
@@ -148,12 +148,10 @@ fn bucket_labels(map: &Map, map_box: &MapBox, buckets: &Buckets, verb: &str) -> 
     let theme = scene.theme;
     let first = *map_box.cpls.start();
     let last = (*map_box.cpls.end()).min(buckets.depth() - 1);
-    let number = if first > last {
-        format!("#{first} and up")
-    } else if first < last {
-        format!("#{first}–{last}")
-    } else {
-        format!("#{first}")
+    let number = match first.cmp(&last) {
+        Ordering::Less => format!("#{first}–{last}"),
+        Ordering::Equal => format!("#{first}"),
+        Ordering::Greater => format!("#{first} and up"),
     };
     let mut title = vec![Span::styled(number, theme.accent), Span::raw(" ")];
     title.extend(map_box.prefix(scene, &map.center));
