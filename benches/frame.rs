@@ -1,147 +1,264 @@
-//! Measures the cost of a frame of 160x48, with 100 and with 100,000 known peers, and how long drawing locks the state.
+//! Measures how long it takes to draw a frame of 160x48, with up to 100,000 peers or demo nodes.
 //!
-//! `cargo bench --bench frame`. The state's read guard is held while drawing, so the time of a draw is that of the
-//! guard.
+//! Run it with `cargo bench --bench frame`. The state is locked while a frame is drawn, so these are also the times for
+//! which the screen can block the node.
 
-#![expect(clippy::print_stdout, reason = "a measurement prints its figures")]
+#![expect(clippy::print_stdout, reason = "a benchmark prints its results")]
 
 use std::{
+    collections::BTreeMap,
     hint::black_box,
     time::{Duration, Instant},
 };
 
-use criterion::{Criterion, criterion_group, criterion_main};
+use criterion::{BenchmarkGroup, Criterion, criterion_group, criterion_main, measurement::WallTime};
 use kadscope::{
     ui::{
-        Focus, Pane, Row, Sort, Ui,
+        Focus, LookupView, Page, Pane, Row, Sort, Ui,
         action::Action,
-        node_list::{NodeListState, SortKey},
+        node_list::{NodesView, SortKey},
     },
-    view::{Scene, Theme, draw},
+    view::{self, Scene, Theme},
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Cause, CrawlPlan, Crawled, Direction, Entry, Event, Key, Kind, Multiaddr, NodeEvent, PeerId, Position,
-        QueryId, SessionInfo, Timestamp, Via, Warning,
+        Bucket, Cause, CrawlPlan, Crawled, Direction, Entry, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase,
+        Position, QueryId, Rpc, RpcKind, SessionInfo, Timestamp, Via, Warning,
     },
     state::{
-        DemoNetwork, State,
+        DemoNetwork, Query, State,
         demo::{DemoNode, Holding, Life},
         find,
     },
 };
 use ratatui::{Terminal, backend::TestBackend};
 
-fn state(peers: usize) -> State {
-    let me = PeerId::random();
-    let mut state = State::new(SessionInfo { mdns: true, ..SessionInfo::of(me) });
-    let mut buckets: Vec<Bucket> = Vec::new();
-    for number in 0..peers {
-        let (peer, now) = (PeerId::random(), Timestamp(number as u64));
-        let address: Multiaddr = format!("/ip4/10.1.2.3/tcp/{}", 1 + number % 60_000).parse().expect("a multiaddr");
-        state.apply(&Event::Node(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: vec![address] }), now);
-        let cpl = Position::of_peer(&me).common_prefix(&Position::of_peer(&peer));
-        let entry = Entry { peer, connected: number % 3 == 0 };
-        match buckets.iter_mut().find(|bucket| bucket.cpl == cpl) {
-            Some(bucket) if bucket.entries.len() < 20 => bucket.entries.push(entry),
-            Some(_) => {}
-            None => buckets.push(Bucket { cpl, entries: vec![entry], pending: false }),
-        }
-    }
-    state.apply(&Event::Node(NodeEvent::RoutingTable { buckets }), Timestamp(0));
-    for number in 0..100 {
-        let (query, key, cause) = (QueryId(number), Key::new(format!("key {number}")), Cause::Command(number));
-        state.apply(
-            &Event::Node(NodeEvent::QueryStarted { query, kind: Kind::Get, key, cause, known: Vec::new() }),
-            Timestamp(0),
-        );
-    }
-    state
+/// The number of peers or nodes in the large cases.
+const LARGE_COUNT: usize = 100_000;
+const BUCKET_SIZE: usize = 20;
+const FRAME_TIME: Timestamp = Timestamp(60_000_000);
+/// An ID that is higher than those of the queries in [`node_with_peers`].
+const LATEST_QUERY: QueryId = QueryId(1_000);
+
+/// Everything that a frame is drawn from, and the terminal that it is drawn to.
+struct Fixture {
+    state: State,
+    demo: DemoNetwork,
+    theme: Theme,
+    terminal: Terminal<TestBackend>,
 }
 
-fn frame(criterion: &mut Criterion) {
+impl Fixture {
+    fn new(session: SessionInfo) -> Self {
+        Self {
+            state: State::new(session),
+            demo: DemoNetwork::default(),
+            theme: Theme::color(),
+            terminal: Terminal::new(TestBackend::new(160, 48)).expect("a test backend does not fail"),
+        }
+    }
+
+    fn apply(&mut self, event: impl Into<Event>) {
+        self.state.apply(&event.into(), Timestamp(0));
+    }
+
+    /// Reports peers as discovered, and fills the routing table with the first of them.
+    fn discover(&mut self, peers: impl Iterator<Item = PeerId>) {
+        let mut buckets = BTreeMap::new();
+        for (index, peer) in peers.enumerate() {
+            let address = format!("/ip4/10.1.2.3/tcp/{}", 1 + index % 60_000).parse().expect("a valid multiaddr");
+            self.apply(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: vec![address] });
+
+            let cpl = self.state.position.common_prefix(&Position::of_peer(&peer));
+            let bucket = buckets.entry(cpl).or_insert_with(|| Bucket { cpl, entries: Vec::new(), pending: false });
+            if bucket.entries.len() < BUCKET_SIZE {
+                bucket.entries.push(Entry { peer, connected: index % 3 == 0 });
+            }
+        }
+        self.apply(NodeEvent::RoutingTable { buckets: buckets.into_values().collect() });
+    }
+
+    fn start_query(&mut self, query: QueryId, kind: Kind, key: Key, known: Vec<PeerId>) {
+        self.apply(NodeEvent::QueryStarted { query, kind, key, cause: Cause::Command(query.0), known });
+    }
+
+    /// Runs a lookup in the demo network to its end. Each response has peers that share three more bits with the key.
+    fn run_lookup(&mut self, key: &Key) {
+        let target = key.position();
+        let known = self.state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect();
+        self.start_query(LATEST_QUERY, Kind::Get, key.clone(), known);
+
+        let mut now = Timestamp(0);
+        loop {
+            let lookup = self.state.queries.get(LATEST_QUERY).and_then(Query::lookup).expect("the query has started");
+            let next = lookup.next(now);
+            if next.is_empty() {
+                break;
+            }
+            for peer in &next {
+                self.report_request(now, *peer, Phase::Asked { after_dial: false });
+            }
+            for peer in next {
+                let cpl = Position::of_peer(&peer).common_prefix(&target);
+                let count = (LARGE_COUNT >> (cpl + 3).min(20)).max(BUCKET_SIZE);
+                let indices = self.demo.closest(&target, count, None).into_iter().rev().take(BUCKET_SIZE);
+                let closer = indices.map(|index| self.demo.nodes[index].peer).filter(|other| *other != peer).collect();
+                now = now.after(Duration::from_millis(10));
+                self.report_request(now, peer, Phase::Answered { closer, unroutable: 0 });
+            }
+        }
+
+        let Query { asked, answered, failed, .. } =
+            *self.state.queries.get(LATEST_QUERY).expect("the query has started");
+        let finished =
+            NodeEvent::QueryFinished { query: LATEST_QUERY, asked, answered, failed, outcome: Outcome::default() };
+        self.state.apply(&finished.into(), now);
+    }
+
+    fn report_request(&mut self, now: Timestamp, peer: PeerId, phase: Phase) {
+        let rpc = Rpc {
+            direction: Direction::Out,
+            kind: RpcKind::GetValue,
+            phase,
+            peer,
+            key: None,
+            query: Some(LATEST_QUERY),
+            late: false,
+            reply: None,
+        };
+        self.state.apply(&NodeEvent::Rpc(rpc).into(), now);
+    }
+
+    /// Draws a frame. Returns the time for which the state was needed, which excludes the output to the terminal.
+    fn draw(&mut self, ui: &Ui) -> Duration {
+        let scene = Scene { state: &self.state, demo: &self.demo, ui, theme: &self.theme, now: FRAME_TIME };
+        let mut elapsed = Duration::ZERO;
+        let result = self.terminal.draw(|frame| {
+            let start = Instant::now();
+            black_box(view::draw(frame, &scene));
+            elapsed = start.elapsed();
+        });
+        result.expect("a test backend does not fail");
+        elapsed
+    }
+
+    fn perform(&self, ui: &mut Ui, action: Action) {
+        black_box(ui.update(action, &self.state, &self.demo, Timestamp(0)));
+    }
+
+    /// Returns a UI in which the peer in the middle of the list is selected.
+    fn with_middle_peer_selected(&self) -> Ui {
+        let peer = self.state.peers.iter().nth(self.state.peers.len() / 2).expect("the list should not be empty");
+        Ui { selected: [(Pane::Peers, Row::Peer(peer.id))].into(), ..Ui::default() }
+    }
+}
+
+/// Returns a node in a real network, with 100 running queries.
+fn node_with_peers(count: usize) -> Fixture {
+    let mut fixture = Fixture::new(SessionInfo { mdns: true, ..SessionInfo::of(PeerId::random()) });
+    fixture.discover(std::iter::repeat_with(PeerId::random).take(count));
+    for id in 0..100 {
+        fixture.start_query(QueryId(id), Kind::Get, Key::new(format!("key {id}")), Vec::new());
+    }
+    fixture
+}
+
+/// Returns the first node of a large demo network, before any query.
+fn large_demo_network() -> Fixture {
+    let peers: Vec<PeerId> = std::iter::repeat_with(PeerId::random).take(LARGE_COUNT).collect();
+    let mut fixture = Fixture::new(SessionInfo { nodes: LARGE_COUNT, ..SessionInfo::of(peers[0]) });
+    fixture.demo = DemoNetwork::of(LARGE_COUNT);
+    fixture.demo.started = LARGE_COUNT;
+    fixture.demo.extend(peers.iter().copied().map(DemoNode::of));
+    for index in 0..LARGE_COUNT {
+        fixture.demo.set_life(index, Life::Alive);
+    }
+
+    // A node knows few distant nodes, and all of its neighbors.
+    let neighbors = fixture.demo.closest(&fixture.state.position, 200, Some(&peers[0]));
+    let known = (1..1_000).chain(neighbors.into_iter().filter(|index| *index >= 1_000));
+    fixture.discover(known.map(|index| peers[index]));
+    fixture
+}
+
+fn frame_group(criterion: &mut Criterion, sample_size: usize) -> BenchmarkGroup<'_, WallTime> {
     let mut group = criterion.benchmark_group("frame 160x48");
-    group.measurement_time(Duration::from_secs(3)).sample_size(50);
-    for peers in [100, 100_000] {
-        let state = state(peers);
-        let (demo, theme) = (DemoNetwork::default(), Theme::color());
-        let middle = state.peers.iter().nth(peers / 2).map(|peer| (Pane::Peers, Row::Peer(peer.id)));
-        let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend opens");
-        let filter = "no such peer".to_owned();
-        for (place, ui) in [
+    group.measurement_time(Duration::from_secs(3)).sample_size(sample_size);
+    group
+}
+
+fn focused_on(pane: Pane) -> Ui {
+    Ui { focus: Focus::Pane, pane, ..Ui::default() }
+}
+
+fn peer_list(criterion: &mut Criterion) {
+    let mut group = frame_group(criterion, 50);
+    for count in [100, LARGE_COUNT] {
+        let mut fixture = node_with_peers(count);
+        for (case, ui) in [
             ("top of the list", Ui::default()),
-            ("middle of the list", Ui { selected: middle.into_iter().collect(), ..Ui::default() }),
-            ("a filter that nothing matches", Ui { filter, ..Ui::default() }),
+            ("middle of the list", fixture.with_middle_peer_selected()),
+            ("a filter that nothing matches", Ui { filter: "no such peer".to_owned(), ..Ui::default() }),
         ] {
-            group.bench_function(format!("{peers} peers, {place}"), |bencher| {
-                bencher.iter(|| {
-                    let scene =
-                        Scene { state: &state, demo: &demo, ui: &ui, theme: &theme, now: Timestamp(60_000_000) };
-                    terminal.draw(|frame| _ = draw(black_box(frame), &scene)).map(|_| ()).expect("it draws");
-                });
-            });
+            group.bench_function(format!("{count} peers, {case}"), |bencher| bencher.iter(|| fixture.draw(&ui)));
         }
     }
     group.finish();
 }
 
-/// Measures the view of the demo network: 100,000 nodes, sorted, filtered, with a key that 20 of them hold.
-fn network(criterion: &mut Criterion) {
-    const NODES: usize = 100_000;
-    let mut state = state(100);
+/// Measures the maps, a lookup and the list of nodes in a large demo network.
+fn demo_network(criterion: &mut Criterion) {
+    let mut group = frame_group(criterion, 50);
+    let mut fixture = large_demo_network();
+    let mut measure = |fixture: &mut Fixture, case: &str, mut ui: Ui| {
+        // A large list is sorted when a key is pressed or a tick arrives, not while it is drawn.
+        fixture.perform(&mut ui, Action::Tick);
+        let name = format!("{LARGE_COUNT} nodes, {case}");
+        group.bench_function(&name, |bencher| bencher.iter(|| fixture.draw(&ui)));
+        if ui.nodes.view == NodesView::List {
+            group
+                .bench_function(name + ", a key", |bencher| bencher.iter(|| fixture.perform(&mut ui, Action::Move(1))));
+        }
+    };
+
+    measure(&mut fixture, "idle map", Ui::default());
+    measure(&mut fixture, "zoomed routing table", Ui { zoomed: true, ..focused_on(Pane::Buckets) });
+
     let key = Key::new("greeting");
-    let (query, kind, cause) = (QueryId(1_000), Kind::Put, Cause::Command(1_000));
-    state.apply(
-        &Event::Node(NodeEvent::QueryStarted { query, kind, key: key.clone(), cause, known: Vec::new() }),
-        Timestamp(0),
-    );
-    let mut demo = DemoNetwork::of(NODES);
-    demo.extend((0..NODES).map(|_| DemoNode::of(PeerId::random())));
-    (0..NODES).for_each(|number| demo.set_life(number, Life::Alive));
-    for number in demo.closest(&key.position(), 20, Some(&state.session.peer)) {
-        demo.holds(number, Holding::Value, &key, true);
+    for index in fixture.demo.closest(&key.position(), BUCKET_SIZE, Some(&fixture.state.session.peer)) {
+        fixture.demo.holds(index, Holding::Value, &key, true);
     }
-    let (theme, node) = (Theme::color(), (Pane::Nodes, Row::Peer(demo.nodes[5_000].peer)));
-    let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend opens");
-    let mut group = criterion.benchmark_group("frame 160x48");
-    group.measurement_time(Duration::from_secs(3)).sample_size(50);
-    for (place, by, filter) in [
+    fixture.run_lookup(&key);
+    measure(&mut fixture, "network map", focused_on(Pane::Nodes));
+    measure(&mut fixture, "finished lookup", Ui::default());
+    measure(&mut fixture, "finished lookup, timeline", Ui { lookup_view: LookupView::Timeline, ..Ui::default() });
+    measure(
+        &mut fixture,
+        "finished lookup, page",
+        Ui { pages: vec![Page::Query(LATEST_QUERY).into()], ..Ui::default() },
+    );
+
+    for (case, column, filter) in [
         ("by number", SortKey::Node, ""),
         ("by nearness", SortKey::Near, ""),
         ("by connections", SortKey::Connections, ""),
         ("by nearness, filtered", SortKey::Near, "n1"),
         ("a filter that nothing matches", SortKey::Near, "no such node"),
     ] {
-        let network = NodeListState { sort: Some(Sort { by, is_reversed: false }), ..NodeListState::default() };
-        let mut ui = Ui {
-            pane: Pane::Nodes,
-            focus: Focus::Pane,
-            nodes: network,
-            filter: filter.to_owned(),
-            selected: [node].into(),
-            ..Ui::default()
-        };
-        ui.update(Action::Tick, &state, &demo, Timestamp(0)); // as after the key that chose this order
-        group.bench_function(format!("{NODES} nodes, {place}"), |bencher| {
-            bencher.iter(|| {
-                let scene = Scene { state: &state, demo: &demo, ui: &ui, theme: &theme, now: Timestamp(60_000_000) };
-                terminal.draw(|frame| _ = draw(black_box(frame), &scene)).map(|_| ()).expect("it draws");
-            });
-        });
-        group.bench_function(format!("{NODES} nodes, {place}, a key"), |bencher| {
-            bencher.iter(|| ui.update(black_box(Action::Move(1)), &state, &demo, Timestamp(0)));
-        });
+        let mut ui = Ui { filter: filter.to_owned(), ..focused_on(Pane::Nodes) };
+        ui.nodes.view = NodesView::List;
+        ui.nodes.sort = Some(Sort { by: column, is_reversed: false });
+        ui.selected.insert(Pane::Nodes, Row::Peer(fixture.demo.nodes[5_000].peer));
+        measure(&mut fixture, case, ui);
     }
     group.finish();
 }
 
-/// Measures the list of a crawl that found 100,000 peers.
 fn crawl(criterion: &mut Criterion) {
-    let mut state = state(100);
-    let agents = ["kubo/0.30.0", "js-libp2p/1.0.0", "go-libp2p/0.36"];
-    state.apply(&Event::CrawlStarted(CrawlPlan { limit: 100_000, ..CrawlPlan::default() }), Timestamp(0));
-    for agent in agents.into_iter().cycle().take(100_000) {
-        let found = Crawled {
+    let mut fixture = node_with_peers(100);
+    fixture.apply(Event::CrawlStarted(CrawlPlan { limit: 100_000, ..CrawlPlan::default() }));
+    for agent in ["kubo/0.30.0", "js-libp2p/1.0.0", "go-libp2p/0.36"].into_iter().cycle().take(LARGE_COUNT) {
+        fixture.apply(Event::Crawled(Box::new(Crawled {
             peer: PeerId::random(),
             is_reachable: true,
             address: None,
@@ -149,129 +266,90 @@ fn crawl(criterion: &mut Criterion) {
             protocols: Vec::new(),
             table: None,
             failure: None,
-        };
-        state.apply(&Event::Crawled(Box::new(found)), Timestamp(0));
+        })));
     }
-    let (demo, theme) = (DemoNetwork::default(), Theme::color());
-    let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend opens");
-    let mut group = criterion.benchmark_group("frame 160x48");
-    group.measurement_time(Duration::from_secs(3)).sample_size(20);
+
+    let mut group = frame_group(criterion, 20);
     for filter in ["", "kubo", "nobody"] {
-        let ui = Ui { pane: Pane::Nodes, focus: Focus::Pane, filter: filter.to_owned(), ..Ui::default() };
-        group.bench_function(format!("100000 crawled peers, filter \"{filter}\""), |bencher| {
-            bencher.iter(|| {
-                let scene = Scene { state: &state, demo: &demo, ui: &ui, theme: &theme, now: Timestamp(60_000_000) };
-                terminal.draw(|frame| _ = draw(black_box(frame), &scene)).map(|_| ()).expect("it draws");
-            });
-        });
+        let ui = Ui { filter: filter.to_owned(), ..focused_on(Pane::Nodes) };
+        let name = format!("{LARGE_COUNT} crawled peers, filter \"{filter}\"");
+        group.bench_function(name, |bencher| bencher.iter(|| fixture.draw(&ui)));
     }
     group.finish();
 }
 
-/// Measures the longest time that a draw, or a key that searches the peers, locks the state.
-fn longest_guard(_: &mut Criterion) {
-    let state = state(100_000);
-    let (demo, theme) = (DemoNetwork::default(), Theme::color());
-    let middle = state.peers.iter().nth(50_000).map(|peer| (Pane::Peers, Row::Peer(peer.id)));
-    let mut ui = Ui { selected: middle.into_iter().collect(), ..Ui::default() };
-    let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend opens");
-    let mut longest = [Duration::ZERO; 2];
+/// Prints the longest time for which a frame, or a key that searches the peers, locks the state.
+fn longest_lock(_: &mut Criterion) {
+    let mut fixture = node_with_peers(LARGE_COUNT);
+    let mut ui = fixture.with_middle_peer_selected();
+    let mut longest_frame = Duration::ZERO;
+    let mut longest_key = Duration::ZERO;
     for _ in 0..2_000 {
-        let mut held = Duration::ZERO;
-        let scene = Scene { state: &state, demo: &demo, ui: &ui, theme: &theme, now: Timestamp(60_000_000) };
-        terminal
-            .draw(|frame| {
-                let start = Instant::now();
-                black_box(draw(frame, &scene));
-                held = start.elapsed();
-            })
-            .expect("it draws");
+        longest_frame = longest_frame.max(fixture.draw(&ui));
+
         let start = Instant::now();
-        black_box(find(&state, &demo, "nobody"));
-        ui.update(Action::Move(1), &state, &demo, Timestamp(0));
-        longest = [longest[0].max(held), longest[1].max(start.elapsed())];
+        black_box(find(&fixture.state, &fixture.demo, "nobody"));
+        fixture.perform(&mut ui, Action::Move(1));
+        longest_key = longest_key.max(start.elapsed());
     }
     println!(
-        "longest read guard of 2,000, 100000 peers: a draw {:?}, a key and a peer's name {:?}",
-        longest[0], longest[1]
+        "longest lock of 2,000, {LARGE_COUNT} peers: a frame {longest_frame:?}, a key and a search {longest_key:?}"
     );
 }
 
-/// Measures the longest draw with 64 KiB of text: as a notice, as a key, as the typed line.
-fn longest_words(_: &mut Criterion) {
-    let theme = Theme::color();
-    for (script, letter) in [("latin", "x"), ("latin words", "words "), ("han", "漢"), ("marks", "e\u{301}")] {
-        let words = letter.repeat((64 << 10) / letter.len());
-        let mut state = state(100);
-        let (query, key) = (QueryId(1_000), Key::new(words.clone()));
-        let (kind, cause, known) = (Kind::Get, Cause::Command(1_000), Vec::new());
-        for (place, event) in [
-            ("a notice", Some(Event::Notice { warning: Warning::Recorded(words.clone()) })),
-            ("a typed line", None),
-            ("a key", Some(Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known }))),
-        ] {
-            let mut ui = Ui::default();
-            match event {
-                Some(event) => _ = state.apply(&event, Timestamp(0)),
-                None => ui.prompt.input = words.clone().into(),
-            }
-            let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend opens");
-            let mut all = Vec::new();
-            for _ in 0..500 {
-                let scene = Scene {
-                    state: &state,
-                    demo: &DemoNetwork::default(),
-                    ui: &ui,
-                    theme: &theme,
-                    now: Timestamp(60_000_000),
-                };
-                let mut held = Duration::ZERO;
-                terminal
-                    .draw(|frame| {
-                        let start = Instant::now();
-                        black_box(draw(frame, &scene));
-                        held = start.elapsed();
-                    })
-                    .expect("it draws");
-                all.push(held);
-            }
-            all.sort();
-            println!(
-                "500 draws, 64 KiB of {script}, with {place} too: half within {:?}, longest {:?}",
-                all[250], all[499]
-            );
-        }
+/// Prints the time of a frame with 64 KiB of text in a notice, then also in the command line, and then in a key.
+fn long_texts(_: &mut Criterion) {
+    for (script, unit) in [("Latin", "x"), ("Latin words", "words "), ("Han", "漢"), ("combining marks", "e\u{301}")] {
+        let text = unit.repeat((64 << 10) / unit.len());
+        let mut fixture = node_with_peers(100);
+        let measure = |fixture: &mut Fixture, case: &str, ui: &Ui| {
+            let mut times: Vec<Duration> = (0..500).map(|_| fixture.draw(ui)).collect();
+            times.sort();
+            println!("500 frames, 64 KiB of {script} in {case}: median {:?}, longest {:?}", times[250], times[499]);
+        };
+
+        fixture.apply(Event::Notice { warning: Warning::Recorded(text.clone()) });
+        measure(&mut fixture, "a notice", &Ui::default());
+
+        let mut typing = Ui::default();
+        typing.prompt.input = text.clone().into();
+        measure(&mut fixture, "a notice and the command line", &typing);
+
+        fixture.start_query(LATEST_QUERY, Kind::Get, Key::new(text), Vec::new());
+        measure(&mut fixture, "a notice and a key", &Ui::default());
     }
 }
 
-/// Measures how long it takes to copy a state with 100,000 peers for a frozen screen, and to apply the next event after
-/// that.
+/// Prints how long it takes to copy a large state for a frozen screen, and to apply events afterwards.
 fn freezing(_: &mut Criterion) {
-    let mut state = state(100_000);
-    let ids: Vec<_> = state.peers.iter().map(|peer| peer.id).collect();
-    let (mut kept, mut next) = (Duration::ZERO, Duration::ZERO);
-    for id in ids.iter().step_by(5_000) {
+    let mut state = node_with_peers(LARGE_COUNT).state;
+    let peers: Vec<PeerId> = state.peers.iter().map(|peer| peer.id).collect();
+    let mut longest_copy = Duration::ZERO;
+    let mut longest_event = Duration::ZERO;
+    for peer in peers.iter().step_by(5_000) {
         let start = Instant::now();
-        let moment = black_box(state.clone());
-        kept = kept.max(start.elapsed());
+        let frozen = black_box(state.clone());
+        longest_copy = longest_copy.max(start.elapsed());
+
         let start = Instant::now();
-        state.apply(&connected(*id), Timestamp(60_000_000));
-        next = next.max(start.elapsed());
-        drop(moment);
+        state.apply(&connected(*peer), FRAME_TIME);
+        longest_event = longest_event.max(start.elapsed());
+        drop(frozen);
     }
-    println!("longest of 20, 100000 peers: keeping a picture {kept:?}, the next event {next:?}");
+    println!("longest of 20, {LARGE_COUNT} peers: freezing {longest_copy:?}, the next event {longest_event:?}");
+
     let start = Instant::now();
-    for id in ids.iter().cycle().take(500_000) {
-        state.apply(&Event::Node(NodeEvent::Rtt { peer: *id, rtt: Duration::from_millis(1) }), Timestamp(60_000_000));
-        state.apply(&connected(*id), Timestamp(60_000_000));
+    for peer in peers.iter().cycle().take(500_000) {
+        state.apply(&Event::Node(NodeEvent::Rtt { peer: *peer, rtt: Duration::from_millis(1) }), FRAME_TIME);
+        state.apply(&connected(*peer), FRAME_TIME);
     }
-    println!("1,000,000 events (Rtt, Connected), 100000 peers: {:?}", start.elapsed());
+    println!("1,000,000 events (Rtt, Connected), {LARGE_COUNT} peers: {:?}", start.elapsed());
 }
 
 fn connected(peer: PeerId) -> Event {
-    let address = "/ip4/10.1.2.3/tcp/4001".parse().expect("a multiaddr");
+    let address = "/ip4/10.1.2.3/tcp/4001".parse().expect("a valid multiaddr");
     Event::Node(NodeEvent::Connected { peer, direction: Direction::Out, address })
 }
 
-criterion_group!(benches, frame, network, crawl, longest_guard, longest_words, freezing);
+criterion_group!(benches, peer_list, demo_network, crawl, longest_lock, long_texts, freezing);
 criterion_main!(benches);

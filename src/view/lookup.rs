@@ -36,8 +36,9 @@ use timeline::Timeline;
 
 pub(super) use narration::tour_caption;
 
-/// The sentences above the diagram always get this many lines, so that the diagram does not move as they change.
 const MIN_SENTENCE_LINES: u16 = 2;
+/// If there is room, the sentences always get this many lines, so that the diagram does not move as they change.
+const RESERVED_SENTENCE_LINES: u16 = 3;
 const MAX_SENTENCE_LINES: u16 = 4;
 /// From this height on, longer sentences get more lines, and a blank line follows them.
 const MIN_SPACIOUS_HEIGHT: u16 = 15;
@@ -94,7 +95,7 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
     // A third line is worth more than the outermost row of the diagram.
     let max_lines = if is_spacious { MAX_SENTENCE_LINES } else { (area.height / 4).max(MIN_SENTENCE_LINES) };
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
-    let height = to_u16(lines.len()).max(MIN_SENTENCE_LINES + u16::from(is_spacious));
+    let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
     let (top, rest) = split_top(area, height);
     canvas.write(padded(top), lines);
     rest
@@ -102,6 +103,11 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
 
 /// Wraps the sentences about a lookup into one paragraph. Later sentences are left out if they do not fit whole.
 fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max_lines: u16) -> Vec<Line<'static>> {
+    // Nearly every sentence mentions k.
+    if scene.quiz() == Some(Figure::K) {
+        return Vec::new();
+    }
+
     let mut paragraph = String::new();
     let mut styles = Vec::new();
     for sentence in narration::sentences(scene, query, lookup) {

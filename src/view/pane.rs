@@ -200,10 +200,14 @@ pub(super) fn draw_divider(canvas: &mut Canvas, area: Rect, scene: &Scene, title
     canvas.print(area, area.x, area.y, &[rule]);
 
     let buffer = canvas.frame.buffer_mut();
-    for (x, junction) in [(area.x.wrapping_sub(1), "├"), (area.right(), "┤")] {
-        if let Some(cell) = buffer.cell_mut((x, area.y)).filter(|cell| cell.symbol() == "│") {
-            cell.set_symbol(junction);
-        }
+    for (x, light, heavy) in [(area.x.wrapping_sub(1), "├", "┠"), (area.right(), "┤", "┨")] {
+        let Some(cell) = buffer.cell_mut((x, area.y)) else { continue };
+        let junction = match cell.symbol() {
+            "│" => light,
+            "┃" => heavy,
+            _ => continue,
+        };
+        cell.set_symbol(junction);
     }
     if !title.is_empty() {
         let frame = Rect { x: area.x.saturating_sub(1), width: area.width + 2, ..area };

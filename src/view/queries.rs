@@ -192,7 +192,7 @@ pub(super) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Que
 
 /// Returns a query's progress or result in a few words.
 pub(super) fn summary(scene: &Scene, query: &Query) -> String {
-    if matches!(scene.quiz(), Some(Figure::Holders | Figure::Asked)) {
+    if matches!(scene.quiz(), Some(Figure::Holders | Figure::Asked | Figure::K)) {
         return String::new();
     }
     let counts = query.counts(scene.now);

@@ -9,7 +9,7 @@ use kadscope_engine::{
 };
 
 fn peer(number: u8) -> PeerId {
-    Keypair::ed25519_from_bytes([number; 32]).expect("32 bytes are a key").public().to_peer_id()
+    Keypair::ed25519_from_bytes([number; 32]).expect("any 32 bytes should be a valid key").public().to_peer_id()
 }
 
 fn state() -> State {
@@ -27,13 +27,16 @@ fn demo() -> DemoNetwork {
     demo
 }
 
-fn ask(state: &mut State, id: u64, kind: Kind, key: &str) {
-    let (query, key, cause) = (QueryId(id), Key::new(key), Cause::Command(id));
+fn start_query(state: &mut State, id: u64, kind: Kind, key: &str) {
+    let query = QueryId(id);
+    let key = Key::new(key);
+    let cause = Cause::Command(id);
     state.apply(&Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known: Vec::new() }), Timestamp(id));
 }
 
-fn end(state: &mut State, id: u64) {
-    let (query, outcome) = (QueryId(id), Outcome::default());
+fn finish_query(state: &mut State, id: u64) {
+    let query = QueryId(id);
+    let outcome = Outcome::default();
     state.apply(
         &Event::Node(NodeEvent::QueryFinished { query, asked: 0, answered: 0, failed: 0, outcome }),
         Timestamp(id),
@@ -45,30 +48,31 @@ fn listed(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<usize> {
     NodeList::new(ui, state, demo).rows(Place::Top).below.map(|(_, number)| number).collect()
 }
 
-fn by(by: SortKey, is_reversed: bool) -> Ui {
+fn sorted_by(by: SortKey, is_reversed: bool) -> Ui {
     let nodes = NodeListState { sort: Some(Sort { by, is_reversed }), ..NodeListState::default() };
     Ui { nodes, ..Ui::default() }
 }
 
 #[test]
 fn rows_around_each_node_match_whole_sorted_list() {
-    let (mut state, mut demo) = (state(), demo());
-    ask(&mut state, 1, Kind::Put, "a");
+    let mut state = state();
+    let mut demo = demo();
+    start_query(&mut state, 1, Kind::Put, "a");
     for number in [3, 9, 28, 51] {
         demo.holds(number, Holding::Value, &Key::new("a"), true);
     }
     let mut sort = Sort::default();
     for reversed in [false, true].repeat(8) {
-        let ui = by(sort.by, reversed);
+        let ui = sorted_by(sort.by, reversed);
         let whole = listed(&ui, &state, &demo);
         assert_eq!(whole.len(), 60);
-        for (at, number) in whole.iter().enumerate() {
+        for (index, number) in whole.iter().enumerate() {
             let list = NodeList::new(&ui, &state, &demo);
             let rows = list.rows(Place::Row(Row::Peer(demo.nodes[*number].peer)));
             let above: Vec<usize> = rows.above.map(|(_, number)| number).collect();
-            assert!(above.iter().eq(whole[..at].iter().rev()), "{sort:?} {at}");
-            assert_eq!(rows.at.map(|(_, number)| number), Some(*number), "{sort:?} {at}");
-            assert!(rows.below.map(|(_, number)| number).eq(whole[at + 1..].iter().copied()), "{sort:?} {at}");
+            assert!(above.iter().eq(whole[..index].iter().rev()), "{sort:?} {index}");
+            assert_eq!(rows.at.map(|(_, number)| number), Some(*number), "{sort:?} {index}");
+            assert!(rows.below.map(|(_, number)| number).eq(whole[index + 1..].iter().copied()), "{sort:?} {index}");
         }
         let last = NodeList::new(&ui, &state, &demo).rows(Place::Bottom).above.next();
         assert_eq!(last.map(|(_, number)| number).as_ref(), whole.last());
@@ -81,13 +85,14 @@ fn rows_around_each_node_match_whole_sorted_list() {
 
 #[test]
 fn each_column_has_its_default_order() {
-    let (mut state, mut demo) = (state(), demo());
-    ask(&mut state, 1, Kind::Put, "a");
+    let mut state = state();
+    let mut demo = demo();
+    start_query(&mut state, 1, Kind::Put, "a");
     for number in [3, 9, 28] {
         demo.holds(number, Holding::Value, &Key::new("a"), true);
     }
     let first = |column, reversed, rows| {
-        let mut all = listed(&by(column, reversed), &state, &demo);
+        let mut all = listed(&sorted_by(column, reversed), &state, &demo);
         all.truncate(rows);
         all
     };
@@ -95,7 +100,7 @@ fn each_column_has_its_default_order() {
     assert_eq!(first(SortKey::Node, true, 3), [59, 58, 57]);
     assert_eq!(first(SortKey::Life, true, 2).len(), 2);
     assert!(first(SortKey::Life, true, 8).iter().all(|number| demo.nodes[*number].life == Life::Dead));
-    assert_eq!(first(SortKey::Near, false, 20), demo_closest(&demo, 20));
+    assert_eq!(first(SortKey::Near, false, 20), closest_nodes(&demo, 20));
     let mut holders = first(SortKey::Holder, false, 3);
     holders.sort_unstable();
     assert_eq!(holders, [3, 9, 28]);
@@ -105,7 +110,7 @@ fn each_column_has_its_default_order() {
 }
 
 /// Returns the closest nodes, including stopped ones.
-fn demo_closest(demo: &DemoNetwork, most: usize) -> Vec<usize> {
+fn closest_nodes(demo: &DemoNetwork, most: usize) -> Vec<usize> {
     let key = Key::new("a").position();
     let mut all: Vec<usize> = (0..demo.nodes.len()).collect();
     all.sort_by_key(|number| demo.nodes[*number].position.distance(&key));
@@ -115,20 +120,22 @@ fn demo_closest(demo: &DemoNetwork, most: usize) -> Vec<usize> {
 
 #[test]
 fn filter_matches_name_id_status_and_holders() {
-    let (mut state, mut demo) = (state(), demo());
-    let listed_of = |state: &State, demo: &DemoNetwork, filter: &str| {
+    let mut state = state();
+    let mut demo = demo();
+    let filtered = |state: &State, demo: &DemoNetwork, filter: &str| {
         let nodes = NodeListState { sort: Some(Sort::default()), ..NodeListState::default() };
         listed(&Ui { pane: Pane::Nodes, filter: filter.to_owned(), nodes, ..Ui::default() }, state, demo)
     };
     demo.holds(3, Holding::Value, &Key::new("a"), true);
-    assert_eq!(listed_of(&state, &demo, "holds"), Vec::<usize>::new(), "there is no key yet");
-    ask(&mut state, 1, Kind::Put, "a");
+    assert_eq!(filtered(&state, &demo, "holds"), Vec::<usize>::new(), "there is no key yet");
+    start_query(&mut state, 1, Kind::Put, "a");
     demo.holds(9, Holding::Value, &Key::new("a"), true);
     demo.holds(10, Holding::Value, &Key::new("b"), true);
-    assert_eq!(listed_of(&state, &demo, "holds"), [3, 9]);
-    let listed = |filter: &str| listed_of(&state, &demo, filter);
+    assert_eq!(filtered(&state, &demo, "holds"), [3, 9]);
+    let listed = |filter: &str| filtered(&state, &demo, filter);
     assert_eq!(listed("dead"), [6, 13, 20, 27, 34, 41, 48, 55]);
-    assert!(listed("n5").starts_with(&[5]) && listed("n5").contains(&51));
+    assert!(listed("n5").starts_with(&[5]));
+    assert!(listed("n5").contains(&51));
     assert_eq!(listed(&peer(17).to_base58()[40..]), [17]);
     assert_eq!(listed("no such node"), Vec::<usize>::new());
     let nodes = NodeListState { sort: Some(Sort::default()), ..NodeListState::default() };
@@ -138,7 +145,7 @@ fn filter_matches_name_id_status_and_holders() {
         (rows.above.count(), rows.at.is_some(), rows.below.count())
     };
     assert_eq!(around(peer(13)), (1, true, 6));
-    assert_eq!(around(peer(12)), (0, false, 8), "it is not listed");
+    assert_eq!(around(peer(12)), (0, false, 8), "the filter hides the selected node");
     assert_eq!(around(PeerId::random()), (0, false, 8), "there is no such node");
 }
 
@@ -147,18 +154,18 @@ fn sort_target_is_selected_or_latest_typed_query() {
     let mut state = state();
     let mut list = NodeListState::default();
     assert_eq!(list.aim(None, &state.queries), None, "nodes are measured against this node's position");
-    ask(&mut state, 1, Kind::Put, "a");
-    end(&mut state, 1);
-    ask(&mut state, 2, Kind::Providers, "b");
-    ask(&mut state, 3, Kind::Bootstrap, "me");
+    start_query(&mut state, 1, Kind::Put, "a");
+    finish_query(&mut state, 1);
+    start_query(&mut state, 2, Kind::Providers, "b");
+    start_query(&mut state, 3, Kind::Bootstrap, "me");
     let aim = |selected| list.aim(selected, &state.queries).map(|aim| (aim.key, aim.what));
     assert_eq!(aim(None), Some((Key::new("b"), Holding::Provider)));
     assert_eq!(aim(Some(QueryId(1))), Some((Key::new("a"), Holding::Value)));
     assert_eq!(aim(Some(QueryId(3))), None, "a bootstrap has no key to sort by");
     assert_eq!(aim(Some(QueryId(9))), Some((Key::new("b"), Holding::Provider)));
     list.aim = list.aim(None, &state.queries);
-    let of_another = Queries::default();
-    assert_eq!(list.aim(None, &of_another).map(|aim| aim.key), Some(Key::new("b")));
+    let other_nodes_queries = Queries::default();
+    assert_eq!(list.aim(None, &other_nodes_queries).map(|aim| aim.key), Some(Key::new("b")));
 }
 
 #[test]
@@ -166,7 +173,8 @@ fn large_network_is_sorted_by_keys_and_ticks_and_not_by_frames() {
     use crate::ui::action::Action;
     use kadscope_engine::state::demo::DemoNode;
 
-    let (state, mut demo) = (state(), demo());
+    let state = state();
+    let mut demo = demo();
     demo.extend((0..MAX_LIVE).map(|_| DemoNode::of(PeerId::random())));
     let mut ui = Ui { pane: Pane::Nodes, ..Ui::default() };
     ui.nodes.sort = Some(Sort { by: SortKey::Served, is_reversed: false });

@@ -3,17 +3,17 @@
 use super::*;
 use kadscope_engine::dht::Key;
 
-fn wrong(at: Range<usize>) -> ParseError {
+fn error_at(at: Range<usize>) -> ParseError {
     ParseError { at, text: String::new() }
 }
 
-fn typed(line: &str) -> Prompt {
+fn prompt_with(line: &str) -> Prompt {
     let mut prompt = Prompt::with_history(vec!["get a".to_owned(), "get b".to_owned()]);
     prompt.paste(line);
     prompt
 }
 
-fn tab(prompt: &mut Prompt) -> String {
+fn press_tab(prompt: &mut Prompt) -> String {
     let keys = ["greeting", "great", "meeting"].map(Key::new);
     prompt.complete(Known { keys: &mut keys.iter(), peers: &mut std::iter::empty() });
     prompt.line().to_owned()
@@ -21,81 +21,87 @@ fn tab(prompt: &mut Prompt) -> String {
 
 #[test]
 fn tab_completes_common_part_then_cycles_candidates() {
-    let mut prompt = typed("boo");
-    assert_eq!(tab(&mut prompt), "bootstrap ");
+    let mut prompt = prompt_with("boo");
+    assert_eq!(press_tab(&mut prompt), "bootstrap ");
 
-    let mut prompt = typed("get gr");
-    assert_eq!(tab(&mut prompt), "get gre");
-    assert_eq!((prompt.candidates.len(), prompt.candidate), (2, None));
-    assert_eq!(tab(&mut prompt), "get greeting");
-    assert_eq!(tab(&mut prompt), "get great");
+    let mut prompt = prompt_with("get gr");
+    assert_eq!(press_tab(&mut prompt), "get gre");
+    assert_eq!(prompt.candidates.len(), 2);
+    assert_eq!(prompt.candidate, None);
+    assert_eq!(press_tab(&mut prompt), "get greeting");
+    assert_eq!(press_tab(&mut prompt), "get great");
     assert_eq!(prompt.candidate, Some(1));
-    assert_eq!(tab(&mut prompt), "get greeting");
+    assert_eq!(press_tab(&mut prompt), "get greeting");
     prompt.complete_back();
     assert_eq!(prompt.line(), "get great");
     prompt.complete_back();
     prompt.edit(InputRequest::InsertChar('s'));
-    assert_eq!((prompt.line(), prompt.candidates.len()), ("get greetings", 0));
+    assert_eq!(prompt.line(), "get greetings");
+    assert_eq!(prompt.candidates.len(), 0);
 }
 
 #[test]
 fn tab_completes_word_inside_line() {
-    let mut prompt = typed("put mee value");
+    let mut prompt = prompt_with("put mee value");
     prompt.edit(InputRequest::SetCursor(5));
-    assert_eq!(tab(&mut prompt), "put meeting value");
+    assert_eq!(press_tab(&mut prompt), "put meeting value");
     assert_eq!(prompt.cursor(), "put meeting".len());
 }
 
 #[test]
 fn unfinished_line_returns_after_history() {
-    let mut prompt = typed("pu");
+    let mut prompt = prompt_with("pu");
     prompt.earlier();
     assert_eq!(prompt.line(), "get b");
     prompt.earlier();
     prompt.earlier();
-    assert_eq!((prompt.line(), prompt.recalled), ("get a", Some(1)));
+    assert_eq!(prompt.line(), "get a");
+    assert_eq!(prompt.recalled, Some(1));
     prompt.later();
     prompt.later();
-    assert_eq!((prompt.line(), prompt.recalled), ("pu", None));
+    assert_eq!(prompt.line(), "pu");
+    assert_eq!(prompt.recalled, None);
     prompt.later();
     assert_eq!(prompt.line(), "pu");
 }
 
 #[test]
 fn history_is_bounded_and_skips_repeated_lines() {
-    let mut prompt = typed(" get b ");
+    let mut prompt = prompt_with(" get b ");
     assert_eq!(prompt.submit(), "get b");
-    assert_eq!((prompt.history.len(), prompt.is_empty()), (2, true));
+    assert_eq!(prompt.history.len(), 2);
+    assert!(prompt.is_empty());
     for n in 0..=MAX_HISTORY {
         prompt.paste(&format!("get {n}"));
         prompt.submit();
     }
-    assert_eq!((prompt.history.len(), prompt.history[0].as_str()), (MAX_HISTORY, "get 1"));
+    assert_eq!(prompt.history.len(), MAX_HISTORY);
+    assert_eq!(prompt.history[0].as_str(), "get 1");
     assert_eq!(Prompt::with_history(vec![String::new(); 2 * MAX_HISTORY]).history.len(), MAX_HISTORY);
 }
 
 #[test]
 fn letter_after_error_starts_new_line() {
-    let mut prompt = typed("PUT 123");
-    prompt.refuse(wrong(7..7));
+    let mut prompt = prompt_with("PUT 123");
+    prompt.refuse(error_at(7..7));
     prompt.edit(InputRequest::InsertChar('P'));
     assert_eq!(prompt.line(), "P");
     prompt.clear();
     prompt.earlier();
     assert_eq!(prompt.line(), "PUT 123");
 
-    prompt.refuse(wrong(7..7));
+    prompt.refuse(error_at(7..7));
     prompt.paste(" 456");
     assert_eq!(prompt.line(), "PUT 123 456", "a space continues the line");
     prompt.clear();
     prompt.paste("dial /ip4/1.2.3");
-    prompt.refuse(wrong(5..15));
+    prompt.refuse(error_at(5..15));
     prompt.edit(InputRequest::InsertChar('.'));
     prompt.edit(InputRequest::InsertChar('4'));
     assert_eq!(prompt.line(), "dial /ip4/1.2.3.4", "a character that starts no command continues the line");
     prompt.clear();
     prompt.paste("PUT 123 456");
-    prompt.refuse(wrong(4..7));
+    prompt.refuse(error_at(4..7));
     prompt.edit(InputRequest::DeletePrevChar);
     prompt.edit(InputRequest::InsertChar('4'));
     assert_eq!(prompt.line(), "PUT 124 456", "a correction continues the line");
@@ -103,8 +109,8 @@ fn letter_after_error_starts_new_line() {
 
 #[test]
 fn error_disappears_on_change_not_on_move() {
-    let mut prompt = typed("get a b");
-    prompt.refuse(wrong(4..5));
+    let mut prompt = prompt_with("get a b");
+    prompt.refuse(error_at(4..5));
     assert_eq!(prompt.cursor(), 5);
     prompt.edit(InputRequest::GoToStart);
     assert!(prompt.error.is_some());
@@ -114,8 +120,8 @@ fn error_disappears_on_change_not_on_move() {
 
 #[test]
 fn paste_drops_control_characters_and_is_bounded() {
-    assert_eq!(typed("\u{feff}put a\tb\x1b[2J\n").line(), "put a b[2J");
-    let mut prompt = typed("");
+    assert_eq!(prompt_with("\u{feff}put a\tb\x1b[2J\n").line(), "put a b[2J");
+    let mut prompt = prompt_with("");
     assert!(prompt.paste(&"x".repeat(MAX_LINE - 1)));
     assert!(!prompt.paste("ä"));
     assert_eq!(prompt.line().len(), MAX_LINE - 1, "a text that does not fit is refused as a whole");
@@ -123,23 +129,28 @@ fn paste_drops_control_characters_and_is_bounded() {
     assert!(prompt.edit(InputRequest::InsertChar('a')));
     assert_eq!(prompt.line().len(), MAX_LINE);
     prompt.edit(InputRequest::DeleteLine);
-    assert!(prompt.edit(InputRequest::Yank) && !prompt.edit(InputRequest::Yank));
+    assert!(prompt.edit(InputRequest::Yank));
+    assert!(!prompt.edit(InputRequest::Yank));
     assert_eq!(prompt.line().len(), MAX_LINE);
 }
 
 #[test]
 fn pasted_lines_are_submitted_one_by_one() {
-    let mut prompt = typed("put a b\r\n\n  get a\nclosest a\n");
-    assert_eq!((prompt.line(), prompt.pasted.len()), ("put a b", 2));
+    let mut prompt = prompt_with("put a b\r\n\n  get a\nclosest a\n");
+    assert_eq!(prompt.line(), "put a b");
+    assert_eq!(prompt.pasted.len(), 2);
     assert_eq!(prompt.submit(), "put a b");
-    assert_eq!((prompt.line(), prompt.pasted.len()), ("  get a", 1));
+    assert_eq!(prompt.line(), "  get a");
+    assert_eq!(prompt.pasted.len(), 1);
     assert_eq!(prompt.submit(), "get a");
     assert_eq!(prompt.submit(), "closest a");
-    assert!(prompt.is_empty() && prompt.pasted.is_empty());
+    assert!(prompt.is_empty());
+    assert!(prompt.pasted.is_empty());
     assert_eq!(prompt.history[prompt.history.len() - 3..], ["put a b", "get a", "closest a"]);
-    let mut prompt = typed("get a\nget b");
+    let mut prompt = prompt_with("get a\nget b");
     prompt.clear();
-    assert!(prompt.is_empty() && prompt.pasted.is_empty(), "clearing the line discards all pasted lines");
+    assert!(prompt.is_empty(), "clearing the line discards all pasted lines");
+    assert!(prompt.pasted.is_empty(), "clearing the line discards all pasted lines");
 }
 
 #[test]
@@ -154,7 +165,8 @@ fn suggestion_comes_from_history_then_from_commands() {
         ("g", Some("et other")),
         ("get g", Some("reeting")),
         ("get greeting", None),
-        ("put", Some(" greeting hello")), // `putt` was a typo
+        // The line `putt x` is not suggested, because it is not a valid command.
+        ("put", Some(" greeting hello")),
         ("boo", Some("tstrap")),
         ("mode cl", Some("ient")),
         ("", None),
@@ -166,10 +178,11 @@ fn suggestion_comes_from_history_then_from_commands() {
 
 #[test]
 fn suggestion_is_taken_only_at_the_end_of_the_line() {
-    let mut prompt = typed("g");
+    let mut prompt = prompt_with("g");
     assert_eq!(prompt.clone().submit(), "g");
     prompt.edit(InputRequest::GoToEnd);
-    assert_eq!((prompt.line(), prompt.suggestion()), ("get b", None));
+    assert_eq!(prompt.line(), "get b");
+    assert_eq!(prompt.suggestion(), None);
     prompt.edit(InputRequest::GoToPrevChar);
     prompt.edit(InputRequest::DeleteTillEnd);
     assert_eq!(prompt.suggestion().as_deref(), Some("b"));

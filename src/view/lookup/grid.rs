@@ -369,7 +369,7 @@ mod tests {
     fn crowded_cell_is_truncated_before_its_column_is_dropped() {
         let mut grid = grid(&[&[9]]);
         grid.rows[0].cells[1].extend(cell(9, PeerState::Failed));
-        assert_eq!(first_row(grid, 9), ["●●●+15"]);
+        assert_eq!(first_row(grid, 9), ["●●+16"]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ratatui::{layout::Rect, text::Span};
+use ratatui::{layout::Rect, style::Style, text::Span};
 
 use super::{
     BoxLabels, Dot, Map, boxes,
@@ -86,6 +86,7 @@ pub(in crate::view) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Sce
             legend.push("○", theme.quiet, "reached");
             legend.push("×", theme.bad, "not reached");
         }
+        Crowd::Known { .. } if state.peers.len() <= MAX_NAMED_PEERS => legend.push("○", Style::new(), "known peer"),
         Crowd::Known { .. } | Crowd::None => legend.push("·", theme.quiet, "known peer"),
     }
     if has_shading {

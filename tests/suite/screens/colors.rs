@@ -1,68 +1,20 @@
-//! The themes: their colors on every screen, and whether they can be read.
+//! The themes: which role each text has, and whether it can be read.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::HashSet;
 
-use kadscope::view::{Theme, Themes};
-use ratatui::{
-    buffer::{Buffer, Cell},
-    style::{Color, Modifier},
-};
+use kadscope::view::Colors;
+use ratatui::style::Modifier;
 
-use super::{Page, all_worlds, busy};
+use super::*;
 
-/// Returns red, green and blue of a color of the terminal's table that is the same everywhere (from 16 on).
-fn rgb(color: Color) -> [f64; 3] {
-    if let Color::Rgb(red, green, blue) = color {
-        return [red, green, blue].map(f64::from);
-    }
-    let Color::Indexed(number @ 16..) = color else { panic!("{color} differs between terminals") };
-    let level = |level: u8| if level == 0 { 0.0 } else { f64::from(level).mul_add(40.0, 55.0) };
-    match number {
-        232.. => [f64::from(number - 232).mul_add(10.0, 8.0); 3],
-        _ => [(number - 16) / 36, (number - 16) / 6 % 6, (number - 16) % 6].map(level),
-    }
-}
+/// The least contrast of text for levels AA and AAA of WCAG 2.2.
+const MIN_TEXT_CONTRAST: f64 = 4.5;
+const MIN_HIGH_CONTRAST: f64 = 7.0;
+/// Borders and shading are meant to recede, and only have to be visible.
+const MIN_FRAME_CONTRAST: f64 = 2.0;
 
-fn linear(color: Color) -> [f64; 3] {
-    rgb(color).map(|value| match value / 255.0 {
-        value if value <= 0.04045 => value / 12.92,
-        value => ((value + 0.055) / 1.055).powf(2.4),
-    })
-}
-
-/// Returns the contrast of two colors (WCAG 2.2).
-fn contrast(one: Color, other: Color) -> f64 {
-    let luminance = |color| {
-        let [red, green, blue] = linear(color);
-        0.0722f64.mul_add(blue, 0.2126f64.mul_add(red, 0.7152 * green))
-    };
-    let (one, other) = (luminance(one), luminance(other));
-    (one.max(other) + 0.05) / (one.min(other) + 0.05)
-}
-
-/// Returns text and background of each cell that is not blank, with an example.
-fn pairs(buffer: &Buffer) -> BTreeMap<String, (Color, Color)> {
-    let cells = buffer.content.iter().filter(|cell| !cell.symbol().trim().is_empty());
-    cells.map(|cell| (format!("{} {}", cell.fg, cell.bg), (cell.fg, cell.bg))).collect()
-}
-
-#[test]
-fn every_text_has_enough_contrast() {
-    let themes = Themes::default();
-    for name in themes.names().into_iter().filter(|name| name != "terminal") {
-        let theme = Theme::new(&themes.get(&name).expect("it is listed"));
-        let least = if name.starts_with("high-contrast") { 7.0 } else { 4.5 };
-        for (world, scene) in all_worlds() {
-            for (_, (text, background)) in pairs(&scene.draw(160, 48, &theme).0) {
-                let contrast = contrast(text, background);
-                assert!(contrast >= least, "{name}, {world}: {text} on {background} has {contrast:.1}");
-            }
-        }
-    }
-}
-
-/// Background and text of popular palettes.
-const PALETTES: [(&str, u32, u32); 10] = [
+/// The names, backgrounds and text colors of popular terminal palettes.
+const TERMINAL_PALETTES: [(&str, u32, u32); 10] = [
     ("Solarized dark", 0x00_2b36, 0x83_9496),
     ("Solarized light", 0xfd_f6e3, 0x65_7b83),
     ("Gruvbox dark", 0x28_2828, 0xeb_dbb2),
@@ -72,116 +24,203 @@ const PALETTES: [(&str, u32, u32); 10] = [
     ("GNOME", 0x17_1421, 0xd0_cfcc),
     ("Windows Terminal", 0x0c_0c0c, 0xcc_cccc),
     ("xterm", 0xff_ffff, 0x00_0000),
-    ("a console", 0x00_0000, 0xaa_aaaa),
+    ("Linux console", 0x00_0000, 0xaa_aaaa),
 ];
 
-#[test]
-fn default_colors_can_be_told_apart_in_popular_palettes() {
-    let colors = Themes::default().get("terminal").expect("it is listed");
-    let distance = |one, other| {
-        let squares = rgb(one).into_iter().zip(rgb(other)).map(|(one, other)| (one - other).powi(2));
-        squares.sum::<f64>().sqrt()
-    };
-    for (name, background, text) in PALETTES {
-        let [background, text] = [background, text].map(Color::from_u32);
-        for color in [colors.good, colors.bad, colors.mark, colors.quiet] {
-            let contrast = contrast(color, background);
-            assert!(contrast >= 3.0, "{name}: {color} has {contrast:.1}");
-        }
-        for color in [colors.good, colors.bad, colors.mark] {
-            assert!(distance(color, text) > 60.0, "{name}: {color} is like the text: {:.0}", distance(color, text));
-        }
+/// Texts that start in the color of a role, except in a selected row, a dimmed pane or an explanation.
+const TEXTS_BY_ROLE: [(&str, &[&str]); 7] = [
+    ("accent", &["@ you", "F2 Peers", "F6 Network", "─ referred"]),
+    ("good", &["✓", "● connected", "● responded", "● running"]),
+    ("active", &["1 in flight", "○ waiting", "▸ next", "□ close, but no copy", "+ pending"]),
+    ("mark", &["◆ key", "◆ 0001", "■you", "■ holds", "around “"]),
+    ("bad", &["✗", "× failed", "× not reached", "× stopped", "≠ another  ", "Not found."]),
+    ("quiet", &["hash of “", "referred by ", "bucket, prefix", "type a command", "↓ more"]),
+    ("frame", &["░ many nodes", "╭ 1… "]),
+];
+
+pub(super) fn built_in(name: &str) -> Colors {
+    Themes::default().get(name).expect("the theme should be built in")
+}
+
+/// Returns red, green and blue from 0 to 255. The first 16 indexed colors have no fixed values.
+fn rgb(color: Color) -> [f64; 3] {
+    let cube_level = |level: u8| if level == 0 { 0.0 } else { f64::from(level).mul_add(40.0, 55.0) };
+    match color {
+        Color::Rgb(red, green, blue) => [red, green, blue].map(f64::from),
+        Color::Indexed(index @ 232..) => [f64::from(index - 232).mul_add(10.0, 8.0); 3],
+        Color::Indexed(index @ 16..) => [(index - 16) / 36, (index - 16) / 6 % 6, (index - 16) % 6].map(cube_level),
+        _ => panic!("{color} differs between terminals"),
     }
 }
 
-/// Simulates how color-blind people see a color, in linear RGB (Viénot, Brettel and Mollon, 1999).
+fn linear_rgb(color: Color) -> [f64; 3] {
+    rgb(color).map(|channel| match channel / 255.0 {
+        value if value <= 0.04045 => value / 12.92,
+        value => ((value + 0.055) / 1.055).powf(2.4),
+    })
+}
+
+/// Returns the contrast ratio of two colors, as defined by WCAG 2.2.
+fn contrast(first: Color, second: Color) -> f64 {
+    let luminance = |color| {
+        let [red, green, blue] = linear_rgb(color);
+        0.0722_f64.mul_add(blue, 0.2126_f64.mul_add(red, 0.7152 * green))
+    };
+    let first = luminance(first);
+    let second = luminance(second);
+    (first.max(second) + 0.05) / (first.min(second) + 0.05)
+}
+
+fn distance(first: [f64; 3], second: [f64; 3]) -> f64 {
+    first.into_iter().zip(second).map(|(a, b)| (a - b).powi(2)).sum::<f64>().sqrt()
+}
+
+fn visible_cells(buffer: &Buffer) -> impl Iterator<Item = &Cell> {
+    buffer.content.iter().filter(|cell| !cell.symbol().trim().is_empty())
+}
+
+/// Returns whether a cell is part of a border, of shading, or an empty slot of a bucket.
+fn is_decoration(cell: &Cell, colors: &Colors) -> bool {
+    cell.fg == colors.frame() && cell.symbol().starts_with(|symbol| matches!(symbol, '\u{2500}'..='\u{259f}' | '·'))
+}
+
+/// The worlds include scripts that dim some panes.
 #[test]
-fn color_blind_theme_has_colors_that_differ_for_everybody() {
-    let colors = Themes::default().get("color-blind").expect("it is listed");
-    let without_red = |[red, green, blue]: [f64; 3]| {
-        let yellow = 0.11238f64.mul_add(red, 0.88762 * green);
-        [yellow, yellow, 0.00401f64.mul_add(red - green, blue)]
-    };
-    let without_green = |[red, green, blue]: [f64; 3]| {
-        let yellow = 0.29275f64.mul_add(red, 0.70725 * green);
-        [yellow, yellow, 0.02234f64.mul_add(green - red, blue)]
-    };
-    let seen: [&dyn Fn([f64; 3]) -> [f64; 3]; 2] = [&without_red, &without_green];
-    let all = [colors.text, colors.good, colors.bad, colors.mark];
-    for see in seen {
-        for (nth, one) in all.iter().enumerate() {
-            for other in &all[nth + 1..] {
-                let (a, b) = (see(linear(*one)), see(linear(*other)));
-                let level = |value: f64| value.max(0.0).powf(1.0 / 2.4);
-                let apart = a.iter().zip(b).map(|(a, b)| (level(*a) - level(b)).powi(2)).sum::<f64>();
-                assert!(apart.sqrt() > 0.25, "{one} and {other}: {:.2}", apart.sqrt());
+fn every_text_has_enough_contrast() {
+    for theme_name in Themes::default().names().into_iter().filter(|name| name != "terminal") {
+        let colors = built_in(&theme_name);
+        let mut checked = HashSet::new();
+        for Fixture { name, world, snapshot_size: (width, height) } in FIXTURES.iter() {
+            let frame = world.draw(*width, *height, &Theme::new(&colors));
+            for cell in visible_cells(&frame.buffer) {
+                assert!(!cell.modifier.contains(Modifier::DIM), "{theme_name}, {name}: {cell:?}");
+                let is_decoration = is_decoration(cell, &colors);
+                if !checked.insert((cell.fg, cell.bg, is_decoration)) {
+                    continue;
+                }
+
+                let required = if theme_name.starts_with("high-contrast") {
+                    MIN_HIGH_CONTRAST
+                } else if is_decoration {
+                    MIN_FRAME_CONTRAST
+                } else {
+                    MIN_TEXT_CONTRAST
+                };
+                let contrast = contrast(cell.fg, cell.bg);
+                assert!(contrast >= required, "{theme_name}, {name}: {cell:?} has {contrast:.1}");
             }
         }
     }
 }
 
-/// What begins in the color of a role on every screen, except in a selected row and where `help` explains it.
-const ROLES: [(&str, &[&str]); 4] = [
-    ("good", &["┏ ▶", "✓", " connected ·", "● connected n", "● answered", "● running", "■ acknowledged"]),
-    ("bad", &["✗", "× failed   ", "× not reached", "× stopped", "Not found."]),
-    (
-        "mark",
-        &["○ asked", "○ dialing", "◌ no answer", "◆ mDNS", "● other DHT", "≠ another  ", "■ holds", "□ asked", "▸ #"],
-    ),
-    ("quiet", &["listens on", "type a command", "status  ", "Esc goes back", "↓ more", "║"]),
-];
+#[test]
+fn default_colors_can_be_told_apart_in_popular_palettes() {
+    let colors = Colors::TERMINAL;
+    for (name, background, text) in TERMINAL_PALETTES {
+        let background = Color::from_u32(background);
+        let text = Color::from_u32(text);
+        for color in [colors.accent(), colors.good, colors.active(), colors.mark, colors.bad] {
+            assert!(contrast(color, background) >= 3.0, "{name}: {color} has {:.2}", contrast(color, background));
+            assert!(distance(rgb(color), rgb(text)) > 60.0, "{name}: {color} looks like normal text");
+        }
+        assert!(contrast(colors.quiet, background) >= 3.0, "{name}");
+        assert!(contrast(colors.frame(), background) >= MIN_FRAME_CONTRAST, "{name}");
+    }
+}
+
+/// Returns how a color looks with protanopia and with deuteranopia (Viénot, Brettel and Mollon, 1999).
+fn simulate_color_blindness(color: Color) -> [[f64; 3]; 2] {
+    let [red, green, blue] = linear_rgb(color);
+    let without_red = 0.11238_f64.mul_add(red, 0.88762 * green);
+    let without_green = 0.29275_f64.mul_add(red, 0.70725 * green);
+    let protanopia = [without_red, without_red, 0.00401_f64.mul_add(red - green, blue)];
+    let deuteranopia = [without_green, without_green, 0.02234_f64.mul_add(green - red, blue)];
+    [protanopia, deuteranopia].map(|channels| channels.map(|channel| channel.max(0.0).powf(1.0 / 2.4)))
+}
 
 #[test]
-fn marks_and_words_have_color_of_their_role() {
-    let mut colors = Themes::default().get("dark").expect("it is listed");
-    let color_of = |role: &str| Color::from_u32(u32::from(role.as_bytes()[0]));
-    for (role, _) in ROLES {
-        colors.set(role, &color_of(role).to_string()).expect("a color");
+fn color_blind_theme_has_colors_that_differ_for_everybody() {
+    let colors = built_in("color-blind");
+    // Too few colors remain for five roles, so the roles of one group differ only by their glyphs.
+    let groups =
+        [vec![colors.text], vec![colors.good, colors.accent()], vec![colors.mark, colors.active()], vec![colors.bad]];
+
+    for (index, group) in groups.iter().enumerate() {
+        for first in group {
+            for second in groups[index + 1..].iter().flatten() {
+                for (a, b) in simulate_color_blindness(*first).into_iter().zip(simulate_color_blindness(*second)) {
+                    assert!(distance(a, b) > 0.25, "{first} and {second}: {:.2}", distance(a, b));
+                }
+            }
+        }
     }
-    let mut unseen: BTreeSet<&str> = ROLES.iter().flat_map(|(_, examples)| *examples).copied().collect();
+}
+
+#[test]
+fn glyphs_and_words_have_color_of_their_role() {
+    let color_of = |role_index: usize| Color::from_u32(u32::try_from(role_index).expect("there are few roles"));
+    let mut colors = built_in("dark");
+    for (index, (role, _)) in TEXTS_BY_ROLE.iter().enumerate() {
+        colors.set(role, &color_of(index).to_string()).expect("the role should exist");
+    }
+
+    let mut unseen: BTreeSet<&str> = TEXTS_BY_ROLE.iter().flat_map(|(_, texts)| *texts).copied().collect();
     let mut wrong = BTreeSet::new();
-    for (name, world) in all_worlds() {
-        if matches!(world.ui.page(), Some(Page::Words(_))) {
+    for Fixture { name, world, snapshot_size: (width, height) } in FIXTURES.iter() {
+        if matches!(world.ui.page(), Some(Page::Words(_))) || world.ui.spotlight(&world.state).is_some() {
             continue;
         }
-        let (buffer, _) = world.draw(160, 48, &Theme::new(&colors));
-        for (role, examples) in ROLES {
-            for example in examples {
-                for color in colors_at(&buffer, example) {
-                    unseen.remove(example);
-                    if color != color_of(role) {
-                        wrong.insert(format!("{name}: {example} is not {role}"));
+        let frame = world.draw(*width, *height, &Theme::new(&colors));
+        let screen = frame.text();
+        for (index, (role, texts)) in TEXTS_BY_ROLE.iter().enumerate() {
+            for text in texts.iter().filter(|text| screen.contains(**text)) {
+                unseen.remove(text);
+                for position in frame.find_all(text) {
+                    let cell = &frame.buffer[position];
+                    if cell.fg != color_of(index) && !cell.modifier.contains(Modifier::REVERSED) {
+                        wrong.insert(format!("{name}: {text:?} is not {role}"));
                     }
                 }
             }
         }
     }
-    assert!(wrong.is_empty() && unseen.is_empty(), "{wrong:#?}, on no screen: {unseen:?}");
+    assert!(wrong.is_empty(), "{wrong:#?}");
+    assert!(unseen.is_empty(), "on no screen: {unseen:?}");
 }
 
-/// Returns the color in which these words begin, wherever they are on the screen outside of selected rows.
-fn colors_at(buffer: &Buffer, words: &str) -> Vec<Color> {
-    let words: Vec<String> = words.chars().map(String::from).collect();
-    let rows = buffer.content.chunks(buffer.area.width.into());
-    let places = rows.flat_map(|row| row.windows(words.len()));
-    let places = places.filter(|cells| cells.iter().map(Cell::symbol).eq(&words));
-    let first = places.filter_map(|cells| cells.iter().find(|cell| cell.symbol() != " "));
-    first.filter(|cell| !cell.modifier.contains(Modifier::REVERSED)).map(|cell| cell.fg).collect()
-}
-
-/// The theme that `kadscope config` shows as an example, in terminals that cannot show its colors.
-#[test]
-fn own_theme_is_readable_with_few_colors() {
-    let mut colors = Themes::default().get("terminal").expect("it is listed");
-    let example = include_str!("../../../assets/config.toml").split("#[themes.mine]").nth(1).expect("it has a theme");
+/// Returns the example theme that `kadscope config` prints, without some of its roles.
+fn example_theme(omitted_roles: &[&str]) -> Colors {
+    let (_, example) = include_str!("../../../assets/config.toml").split_once("#[themes.mine]").expect("an example");
+    let mut colors = Colors::TERMINAL;
     for line in example.lines().filter_map(|line| line.strip_prefix('#')) {
-        let (name, color) = line.split_once(" = ").expect("a setting");
-        colors.set(name, color.trim_matches('"')).expect("a color");
+        let (role, color) = line.split_once(" = ").expect("each line should set a color");
+        if !omitted_roles.contains(&role) {
+            colors.set(role, color.trim_matches('"')).expect("the color should be valid");
+        }
     }
-    for count in [256, 16] {
-        let (buffer, _) = busy().draw(80, 24, &Theme::new(&colors.limited(count)));
-        for (pair, (text, background)) in pairs(&buffer) {
-            assert!(!matches!(text, Color::Rgb(..)) && text != background, "{count} colors: {pair}");
+    colors
+}
+
+#[test]
+fn theme_with_six_colors_derives_other_roles() {
+    let colors = example_theme(&["accent", "active", "frame"]);
+    assert_eq!(colors.accent(), colors.good);
+    assert_eq!(colors.active(), colors.mark);
+    assert_eq!(colors.frame(), colors.quiet);
+
+    let configured = [colors.text, colors.quiet, colors.good, colors.bad, colors.mark];
+    for cell in visible_cells(&busy().draw(120, 40, &Theme::new(&colors)).buffer) {
+        assert!(configured.contains(&cell.fg), "{cell:?}");
+    }
+}
+
+#[test]
+fn example_theme_is_readable_with_few_colors() {
+    for color_count in [256, 16] {
+        let theme = Theme::new(&example_theme(&[]).limited(color_count));
+        for cell in visible_cells(&busy().draw(80, 24, &theme).buffer) {
+            assert!(!matches!(cell.fg, Color::Rgb(..)), "{color_count} colors: {cell:?}");
+            assert_ne!(cell.fg, cell.bg, "{color_count} colors");
         }
     }
 }

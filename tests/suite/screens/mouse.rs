@@ -1,195 +1,233 @@
-//! Clicks and the wheel on the screen as drawn.
+//! Clicks and the wheel on the screen as it is drawn.
 
-use std::collections::HashSet;
+use std::{collections::HashSet, mem::discriminant};
 
-use crossterm::event::{Event as Input, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
+use crossterm::event::{Event as TerminalEvent, KeyModifiers, MouseButton, MouseEvent, MouseEventKind};
 use kadscope::{
     keymap,
-    ui::{ClickTarget, Sort, Topic, action::Effect},
+    ui::{Sort, action::Effect, node_list::NodesView},
     view::Drawn,
 };
-use ratatui::layout::Rect;
+use ratatui::layout::Position as ScreenPosition;
 
 use super::*;
 
-const SIZES: [(u16, u16); 5] = [(160, 48), (120, 40), (100, 30), (80, 24), (40, 12)];
+const CLICK: MouseEventKind = MouseEventKind::Down(MouseButton::Left);
+const TYPED_TEXT: &str = "get a";
 
-impl World {
-    fn drawn(&self, (width, height): (u16, u16)) -> Drawn {
-        let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a test backend does not fail");
-        let Self { state, demo, ui, now, .. } = self;
-        let scene = Scene { state, demo, ui, theme: &Theme::plain(), now: *now };
-        let mut drawn = Drawn::default();
-        terminal.draw(|frame| drawn = view::draw(frame, &scene)).expect("a test backend does not fail");
-        drawn
+/// A world in a window, with its latest frame.
+#[derive(Clone)]
+struct Window {
+    world: World,
+    width: u16,
+    height: u16,
+    drawn: Drawn,
+}
+
+impl Window {
+    fn new(world: World, (width, height): Size) -> Self {
+        let drawn = world.drawn(width, height);
+        Self { world, width, height, drawn }
     }
 
-    /// Applies mouse input to the drawn screen and draws it again. Returns the effect outside the UI.
-    fn mouse(&mut self, kind: MouseEventKind, at: (u16, u16), drawn: &mut Drawn, size: (u16, u16)) -> Option<Effect> {
-        let mouse = Input::Mouse(MouseEvent { kind, column: at.0, row: at.1, modifiers: KeyModifiers::NONE });
-        let spot = drawn.click_target_at(at.0, at.1).copied();
-        let action = keymap::action(&mouse, &self.ui, spot)?;
-        let effect = self.ui.update(action, &self.state, &self.demo, Timestamp(0));
-        *drawn = self.drawn(size);
-        self.ui.scrolled_at_most(drawn.max_scroll);
+    /// Applies mouse input, and draws the next frame. Returns the effect outside the UI.
+    fn send(&mut self, kind: MouseEventKind, position: ScreenPosition) -> Option<Effect> {
+        let mouse = MouseEvent { kind, column: position.x, row: position.y, modifiers: KeyModifiers::NONE };
+        let action = keymap::action(&TerminalEvent::Mouse(mouse), &self.world.ui, self.target_at(position))?;
+        let effect = self.world.perform(action);
+        self.drawn = self.world.drawn(self.width, self.height);
+        self.world.ui.scrolled_at_most(self.drawn.max_scroll);
         effect
     }
+
+    fn target_at(&self, position: ScreenPosition) -> Option<ClickTarget> {
+        self.drawn.click_target_at(position.x, position.y).copied()
+    }
+
+    /// Returns the rows of all lists, each with the position of its middle.
+    fn list_rows(&self) -> Vec<(ClickTarget, ScreenPosition)> {
+        let rows = self.drawn.click_targets.iter().filter(|(area, target)| {
+            !area.is_empty() && matches!(target, ClickTarget::Row(_, _, Some(_)) | ClickTarget::PageRow(_, Some(_)))
+        });
+        rows.map(|(area, target)| (*target, ScreenPosition::new(area.x + area.width / 2, area.y))).collect()
+    }
+
+    fn screen(&self) -> String {
+        self.world.screen(self.width, self.height)
+    }
 }
 
-const CLICK: MouseEventKind = MouseEventKind::Down(MouseButton::Left);
-
-/// Sorts nodes by their numbers, and selects none.
-fn by_number(ui: &mut Ui) {
-    ui.nodes.sort = Some(Sort::default());
-    ui.selected.remove(&Pane::Nodes);
-}
-
-/// Returns a world for each pane and page.
-fn panes_and_pages() -> Vec<World> {
-    let mut all: Vec<World> = [Pane::Peers, Pane::Buckets, Pane::Queries]
-        .into_iter()
-        .flat_map(|pane| {
-            [Focus::Prompt, Focus::Pane].map(|focus| busy().with(|ui| (ui.pane, ui.focus) = (pane, focus)))
-        })
-        .collect();
-    all.push(networks::held().with(by_number));
-    all.push(lookups::running().with(|ui| ui.pages.clear()));
-    all.push(bucket_opened().with(|ui| _ = ui.selected.remove(&Pane::Buckets)));
-    all.push(busy().with(|ui| (ui.pane, ui.focus, ui.zoomed) = (Pane::Buckets, Focus::Pane, true)));
-    all.push(page(Page::Notices));
-    all.push(page(Page::Notice(0)));
-    all.push(page(Page::Peer(id(3))).with(|ui| ui.pages[0].row = Some(Row::SwitchTo(id(3)))));
-    all.push(page(Page::Help { topic: None }));
-    all.push(page(Page::Words(Topic::Lookup)));
-    all.push(lookups::running());
-    all.push(lookups::done());
-    all
-}
-
-/// Returns the rows on the screen with a position in the middle of each.
-fn rows(drawn: &Drawn) -> Vec<(ClickTarget, (u16, u16))> {
-    let middle = |area: &Rect| (area.x + area.width / 2, area.y);
-    let rows = drawn.click_targets.iter().filter(|(area, _)| !area.is_empty());
-    let rows = rows.filter(|(_, spot)| matches!(spot, ClickTarget::Row(_, _, Some(_)) | ClickTarget::PageRow(..)));
-    rows.map(|(area, spot)| (*spot, middle(area))).collect()
-}
-
-fn row_of(spot: Option<&ClickTarget>) -> Option<Row> {
-    match spot {
-        Some(ClickTarget::Row(_, row, _) | ClickTarget::PageRow(row, _)) => Some(*row),
+fn row_of(target: ClickTarget) -> Option<Row> {
+    match target {
+        ClickTarget::Row(_, row, _) | ClickTarget::PageRow(row, _) => Some(row),
         _ => None,
+    }
+}
+
+/// Returns the list of demo nodes, sorted by number and without a selection.
+fn node_list() -> World {
+    let mut world = networks::value_stored();
+    world.ui.nodes.view = NodesView::List;
+    world.ui.nodes.sort = Some(Sort::default());
+    world.ui.selected.clear();
+    world
+}
+
+/// Returns a world for each pane and page, with some text in the command line.
+fn panes_and_pages() -> Vec<World> {
+    let mut worlds = vec![
+        node_list(),
+        panes::bucket_opened().with_ui(|ui| ui.selected.clear()),
+        busy().with_zoomed(Pane::Buckets),
+        busy().with_page(Page::Notices),
+        busy().with_page(Page::Notice(0)),
+        busy().with_page(Page::Peer(id(3))).with_ui(|ui| ui.pages[0].row = Some(Row::SwitchTo(id(3)))),
+        busy().with_page(Page::Help { topic: None }),
+        busy().with_page(Page::Words(Topic::Lookup)),
+        lookups::running().with_pane(Pane::Peers),
+        lookups::running(),
+        lookups::done(),
+    ];
+    for pane in [Pane::Peers, Pane::Buckets, Pane::Queries] {
+        worlds.push(busy().with_pane(pane));
+        worlds.push(busy().with_pane(pane).at_prompt());
+    }
+    for world in &mut worlds {
+        world.ui.prompt.paste(TYPED_TEXT);
+    }
+    worlds
+}
+
+/// Clicks twice on the first row of each kind, and on every `stride`th row.
+fn check_clicks_on_rows(sizes: &[Size], stride: usize) {
+    let mut clicked_kinds = HashSet::new();
+    for world in panes_and_pages() {
+        for size in sizes {
+            let original = Window::new(world.clone(), *size);
+            for (index, (target, position)) in original.list_rows().into_iter().enumerate() {
+                let kind = (discriminant(&target), row_of(target).map(|row| discriminant(&row)));
+                if !clicked_kinds.insert(kind) && index % stride != 0 {
+                    continue;
+                }
+
+                let mut window = original.clone();
+                if world.ui.page_row() != row_of(target) {
+                    assert_eq!(window.send(CLICK, position), None);
+                    let row_under_mouse = window.target_at(position).and_then(row_of);
+                    assert_eq!(row_under_mouse, row_of(target), "the row moved\n{}", window.screen());
+                }
+                let effect = window.send(CLICK, position);
+
+                let ui = &window.world.ui;
+                let has_opened = ui.pages.len() > world.ui.pages.len() || ui.open_bucket.is_some() || effect.is_some();
+                let is_empty_bucket = matches!(target, ClickTarget::Row(Pane::Buckets, ..)) && ui.remark.is_some();
+                assert!(has_opened || is_empty_bucket, "{target:?}\n{}", window.screen());
+                assert_eq!(ui.prompt.line(), TYPED_TEXT);
+            }
+        }
+    }
+    assert_eq!(clicked_kinds.len(), 8, "every kind of row should be clicked: {clicked_kinds:?}");
+}
+
+/// Clicks and scrolls in every 37th column of every `row_stride`th line.
+fn check_typed_text_is_kept(sizes: &[Size], row_stride: usize) {
+    for world in panes_and_pages() {
+        for (width, height) in sizes.iter().copied() {
+            let original = Window::new(world.clone(), (width, height));
+            for x in (0..width).step_by(37) {
+                for y in (0..height).step_by(row_stride) {
+                    let mut window = original.clone();
+                    for kind in [CLICK, MouseEventKind::ScrollDown, MouseEventKind::Down(MouseButton::Right)] {
+                        window.send(kind, ScreenPosition::new(x, y));
+                    }
+                    assert_eq!(window.world.ui.prompt.line(), TYPED_TEXT, "{x},{y} of {width}x{height}");
+                }
+            }
+        }
     }
 }
 
 #[test]
 fn first_click_selects_row_and_second_opens_it() {
-    let mut seen = HashSet::new();
-    for size in SIZES {
-        for place in panes_and_pages() {
-            let drawn = place.drawn(size);
-            for (spot, at) in rows(&drawn) {
-                let (mut world, mut drawn) = (place.clone(), drawn.clone());
-                world.ui.prompt.paste("get a");
-                if world.ui.page_row() != row_of(Some(&spot)) {
-                    assert_eq!(world.mouse(CLICK, at, &mut drawn, size), None);
-                    let again = row_of(drawn.click_target_at(at.0, at.1));
-                    assert_eq!(again, row_of(Some(&spot)), "{size:?} {spot:?}\n{}", world.screen(size.0, size.1));
-                }
-                let effect = world.mouse(CLICK, at, &mut drawn, size);
-                let is_open =
-                    world.ui.pages.len() > place.ui.pages.len() || world.ui.open_bucket.is_some() || effect.is_some();
-                let is_empty = matches!(spot, ClickTarget::Row(Pane::Buckets, ..)) && world.ui.remark.is_some();
-                assert!(is_open || is_empty, "{size:?} {spot:?}\n{}", world.screen(size.0, size.1));
-                assert_eq!(world.ui.prompt.line(), "get a", "the typed text is kept");
-                seen.insert((
-                    std::mem::discriminant(&spot),
-                    row_of(Some(&spot)).map(|row| std::mem::discriminant(&row)),
-                ));
-            }
-        }
-    }
-    assert_eq!(seen.len(), 8, "every kind of row in panes and on pages was clicked: {seen:?}");
+    check_clicks_on_rows(&[(120, 40), (80, 24), (40, 12)], 9);
 }
 
 #[test]
 fn clicks_and_scrolling_keep_typed_text() {
-    for size in [(160, 48), (80, 24), (40, 12)] {
-        for place in panes_and_pages() {
-            let drawn = place.drawn(size);
-            for (column, row) in
-                (0..size.0).step_by(37).flat_map(|column| (0..size.1).step_by(5).map(move |row| (column, row)))
-            {
-                let (mut world, mut drawn) = (place.clone(), drawn.clone());
-                world.ui.prompt.paste("get a");
-                for kind in [CLICK, MouseEventKind::ScrollDown, MouseEventKind::Down(MouseButton::Right)] {
-                    world.mouse(kind, (column, row), &mut drawn, size);
-                }
-                assert_eq!(world.ui.prompt.line(), "get a", "{column},{row} of {size:?}");
-            }
-        }
-    }
+    check_typed_text_is_kept(&[(80, 24)], 7);
 }
 
 #[test]
-fn page_bar_and_footer_can_be_clicked() {
-    let size = (100, 30);
-    let mut world = busy();
-    let mut drawn = world.drawn(size);
-    for (words, title) in [
-        ("F7 Records", "▶ Records"),
-        ("F8 Requests", "▶ Requests"),
-        ("F6 Network", "▶ Network"),
-        ("F5 Log", "▶ Log"),
-        ("F3 Table", "▶ Routing table"),
+fn function_keys_and_footer_can_be_clicked() {
+    let mut window = Window::new(busy(), (100, 30));
+    for (label, title) in [
+        ("F7 Records", "┏ F7 Records"),
+        ("F8 Requests", "┏ F8 Requests"),
+        ("F6 Network", "┏ F6 Network"),
+        ("F5 Log", "┏ F5 Log"),
+        ("Esc close", "┏ F6 Network"),
+        ("Esc back", "╭ F3 Routing table"),
+        ("F3 Routing table", "┏ F3 Routing table"),
         ("? explain", "Glossary"),
     ] {
-        let screen = world.screen(size.0, size.1);
-        let places =
-            screen.lines().zip(0..).filter_map(|(line, row)| Some((line[..line.find(words)?].chars().count(), row)));
-        let (column, row) = places.last().unwrap_or_else(|| panic!("no {words:?} in\n{screen}"));
-        world.mouse(CLICK, (u16::try_from(column).expect("is on the screen"), row), &mut drawn, size);
-        let screen = world.screen(size.0, size.1);
-        assert!(screen.contains(title), "{title}\n{screen}");
+        let positions = window.world.draw(100, 30, &Theme::plain()).find_all(label);
+        assert!(!positions.is_empty(), "{label:?} is missing from\n{}", window.screen());
+        window.send(CLICK, positions[positions.len() - 1]);
+        assert_shows(&window.world.draw(100, 30, &Theme::plain()).text(), title);
     }
 }
 
 #[test]
 fn clicked_completion_is_inserted() {
     for size in [(160, 48), (80, 24), (40, 12)] {
-        let mut world = busy().with(complete_p);
-        let mut drawn = world.drawn(size);
-        let second = drawn
-            .click_targets
-            .iter()
-            .find(|(_, spot)| *spot == ClickTarget::Candidate(1))
-            .expect("the menu shows two candidates")
-            .0;
-        world.mouse(CLICK, (second.x + 3, second.y), &mut drawn, size);
-        assert_eq!((world.ui.prompt.line(), &world.ui.pages), ("provide", &Vec::new()));
+        let mut window = Window::new(panes::completion_menu(), size);
+        let second = window.drawn.click_targets.iter().find(|(_, target)| *target == ClickTarget::Candidate(1));
+        let (area, _) = *second.expect("the menu should show two candidates");
+
+        window.send(CLICK, ScreenPosition::new(area.x + 3, area.y));
+        assert_eq!(window.world.ui.prompt.line(), "provide");
+        assert_eq!(window.world.ui.page(), None);
     }
 }
 
 #[test]
 fn wheel_reaches_end_of_lists_and_pages() {
-    let size = (80, 24);
-    let worlds: [(fn() -> World, _, _); 5] = [
-        (busy, (10, 5), "n5 "),
-        (busy, (60, 5), "›   4 251"),
-        (|| networks::held().with(by_number), (10, 16), "n199 "),
-        (|| page(Page::Help { topic: None }), (40, 6), "most requests from"),
-        (lookups::done, (40, 15), "key hash"),
+    let cases = vec![
+        (busy(), (10, 5), "n5 "),
+        (busy(), (10, 12), "›#4"),
+        (node_list(), (10, 16), "n199 "),
+        (busy().with_page(Page::Help { topic: None }), (40, 6), "most requests from"),
+        (lookups::done(), (40, 15), "key hash"),
     ];
-    for (world, at, last) in worlds {
-        let mut world = world();
-        let mut drawn = world.drawn(size);
-        assert!(!world.screen(size.0, size.1).contains(last), "{last} is visible from the start");
-        for _ in 0..260 {
-            world.mouse(MouseEventKind::ScrollDown, at, &mut drawn, size);
+    for (world, position, last_row) in cases {
+        let mut window = Window::new(world, (80, 24));
+        assert_hides(&window.screen(), last_row);
+
+        let mut notches = 0;
+        while !window.screen().contains(last_row) {
+            assert!(notches < 260, "{last_row:?} was not reached\n{}", window.screen());
+            window.send(MouseEventKind::ScrollDown, position.into());
+            notches += 1;
         }
-        assert!(world.screen(size.0, size.1).contains(last), "{last}\n{}", world.screen(size.0, size.1));
-        for _ in 0..260 {
-            world.mouse(MouseEventKind::ScrollUp, at, &mut drawn, size);
+        for _ in 0..notches {
+            window.send(MouseEventKind::ScrollUp, position.into());
         }
-        assert!(!world.screen(size.0, size.1).contains(last), "{last}\n{}", world.screen(size.0, size.1));
+        assert_hides(&window.screen(), last_row);
+    }
+}
+
+mod slow {
+    use super::*;
+
+    #[test]
+    #[ignore = "draws thousands of screens: cargo test -- --ignored slow::"]
+    fn every_row_can_be_selected_and_opened() {
+        check_clicks_on_rows(&[(160, 48), (120, 40), (100, 30), (80, 24), (40, 12)], 1);
+    }
+
+    #[test]
+    #[ignore = "draws thousands of screens: cargo test -- --ignored slow::"]
+    fn clicks_and_scrolling_keep_typed_text_at_any_size() {
+        check_typed_text_is_kept(&[(160, 48), (80, 24), (40, 12)], 5);
     }
 }

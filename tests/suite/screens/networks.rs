@@ -1,73 +1,72 @@
-//! Worlds with the view of the whole demo network.
+//! The view of the whole demo network on `F6`, and what the header says about that network.
 
-use std::time::Duration;
-
-use kadscope::{
-    ui::{Sort, node_list::SortKey},
-    view::Charset,
+use kadscope::ui::{
+    Sort,
+    node_list::{NodesView, SortKey},
 };
-use kadscope_engine::{dht::NodeRoles, state::demo::Holding};
+use kadscope_engine::dht::NodeRoles;
 
 use super::*;
 
-/// A demo network that stores a value, with stopped, silent and partitioned nodes.
-pub(super) fn held() -> World {
-    held_by("greeting")
+/// Returns a demo network that stores a value, with stopped, silent and partitioned nodes.
+/// The three nodes closest to the key have no copy.
+pub(super) fn value_stored() -> World {
+    value_stored_under("greeting")
 }
 
-fn held_by(name: &str) -> World {
+fn value_stored_under(name: &str) -> World {
     let mut world = demo_network(200);
     let key = Key::new(name);
     for number in 0..200_u16 {
-        let at = usize::from(number);
+        let index = usize::from(number);
         let life = match number {
             3..=9 => Life::Dead,
             12 => Life::Silent,
             199 => Life::Waiting,
             _ => Life::Alive,
         };
-        world.demo.set_life(at, life);
-        let node = &mut world.demo.nodes[at];
+        world.demo.set_life(index, life);
+        let node = &mut world.demo.nodes[index];
         node.side = u32::from((20..30).contains(&number));
         if life == Life::Alive {
-            (node.table, node.connections, node.served) = (60 + at % 30, at % 7, u64::from(number) * 3 % 11);
+            node.table = 60 + index % 30;
+            node.connections = index % 7;
+            node.served = u64::from(number) * 3 % 11;
         }
     }
     for number in world.demo.closest(&key.position(), 23, Some(&id(0))).into_iter().skip(3) {
         world.demo.holds(number, Holding::Value, &key, true);
     }
     world.demo.holds(0, Holding::Value, &key, true);
-    (world.demo.conditions.latency, world.demo.conditions.loss) = (Duration::from_millis(50), 10);
-    (world.demo.conditions.churn, world.demo.conditions.sides) = (30, 2);
-    start(&mut world, 70.0, 1, Kind::Put, name);
-    finish(&mut world, 70.1, 1, [23, 23, 0]);
+    world.demo.conditions.latency = Duration::from_millis(50);
+    world.demo.conditions.loss = 10;
+    world.demo.conditions.churn = 30;
+    world.demo.conditions.sides = 2;
+    world.start_query(70.0, 1, Kind::Put, name);
+    world.finish_query(70.1, 1, 23, 0);
     let nearest = world.demo.closest(&key.position(), 2, Some(&id(0)))[1];
     let nearest = world.demo.nodes[nearest].peer;
-    world.with(|ui| {
-        (ui.focus, ui.pane) = (Focus::Pane, Pane::Nodes);
-        ui.selected.insert(Pane::Nodes, Row::Peer(nearest));
-        ui.nodes.sort = None; // with a key, sorted by distance to it
-    })
+    world.with_selection(Pane::Nodes, Row::Peer(nearest))
 }
 
-/// No query yet, so nodes are sorted by distance to this node. The prompt has the focus.
-fn at_first() -> World {
-    demo_network(200).with(|ui| ui.pane = Pane::Nodes)
+/// Returns the view before any query, when distances are measured from this node.
+fn before_first_query() -> World {
+    demo_network(200).with_ui(|ui| ui.pane = Pane::Nodes)
 }
 
 fn filtered(filter: &str) -> World {
-    held().with(|ui| {
+    value_stored().with_ui(|ui| {
         filter.clone_into(&mut ui.filter);
         ui.nodes.sort = Some(Sort { by: SortKey::Served, is_reversed: true });
     })
 }
 
-/// Six guests: one is not identified, one is unreachable.
-fn visited() -> World {
-    let mut world = at_first();
+/// Returns a network with six guests. One has not identified itself, and one is unreachable.
+fn with_guests() -> World {
+    let mut world = before_first_query();
     for number in 0..6 {
-        let (peer, address) = (id(300 + number), format!("/ip4/192.168.1.{}/tcp/4001", 20 + number));
-        let address: Multiaddr = address.parse().expect("a multiaddr");
+        let peer = id(300 + number);
+        let address = multiaddr(&format!("/ip4/192.168.1.{}/tcp/4001", 20 + number));
         let guests = &mut world.demo.guests;
         guests.met(0, peer, address.clone());
         if number == 1 {
@@ -77,112 +76,110 @@ fn visited() -> World {
         if number > 0 {
             guests.identified(&peer, "js-libp2p/3.3.11".to_owned(), None, number != 4);
         }
-        world.hear(80.0, Event::GuestJoined { peer, address });
+        world.apply(80.0, Event::GuestJoined { peer, address });
     }
     world
 }
 
-/// Half of the nodes are still waiting to start.
+/// Returns a network in which half of the nodes are still waiting to start.
 fn building() -> World {
-    let mut world = at_first();
-    (100..200).for_each(|number| world.demo.set_life(number, Life::Waiting));
+    let mut world = before_first_query();
+    for index in 100..200 {
+        world.demo.set_life(index, Life::Waiting);
+    }
     world.demo.started = 100;
     world
 }
 
-/// Returns the worlds with the demo network by name.
-pub(super) fn worlds() -> Vec<(&'static str, World)> {
+pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
-        ("network-held", held()),
-        ("network-at-first", at_first()),
+        ("network-held", value_stored()),
+        ("network-idle", before_first_query()),
         ("network-filtered", filtered("alive")),
         ("network-holders", filtered("holds")),
         ("network-no-match", filtered("zzz")),
-        ("network-visited", visited()),
+        ("network-guests", with_guests()),
         ("network-building", building()),
-        ("network-not-yet", super::building().with(|ui| ui.pane = Pane::Nodes)),
+        ("network-not-yet", panes::building().with_ui(|ui| ui.pane = Pane::Nodes)),
     ]
 }
 
 #[test]
 fn narrow_title_keeps_number_of_holders() {
-    let title = |world: &World, width| {
-        let screen = world.screen(width, 24);
-        screen.lines().find(|line| line.starts_with('┏')).unwrap_or_default().to_owned()
-    };
-    let long = held_by("a greeting to all who come here today");
-    for (width, expected) in [
-        (50, "Network 200 · 20 and this node hold it"),
-        (70, "Network 200 · near a greeting to… · 20 and this node hold it"),
-        (80, "Network 200 · near a greeting to a… · 20 and this node hold it"),
-        (88, "Network 200 · 191 running · near a greeting to al… · 20 and this node hold it"),
-    ] {
-        assert!(title(&long, width).contains(expected), "{}", title(&long, width));
+    let long_key = value_stored_under("a greeting to all who come here today");
+    for width in [50, 70, 80, 88] {
+        assert_shows(line_with(&long_key.screen(width, 24), "╭ F6 Network"), "held by you and 20 others");
     }
-    let listed = filtered("holds");
-    assert!(title(&listed, 80).contains("Network 21 of 200 · /holds"), "{}", title(&listed, 80));
-    assert!(title(&listed, 80).contains("20 and this node hold it"), "{}", title(&listed, 80));
+    assert_shows(line_with(&long_key.screen(88, 24), "╭ F6 Network"), "around “a greeting");
+
+    let screen = filtered("holds").screen(80, 24);
+    assert_shows(&screen, "Network · /holds · 21 of 200 match · held by you and 20 others");
 }
 
 #[test]
 fn header_shows_number_of_running_nodes() {
-    let says = |world: &World, words: &str| {
-        let screen = world.screen(120, 30);
-        let header = screen.lines().next().unwrap_or_default();
-        assert!(header.ends_with(words), "{header}");
-    };
+    let header = |world: &World| world.screen(120, 30).lines().next().unwrap_or_default().to_owned();
     let mut world = demo_network(20);
-    says(&world, "demo network of 20");
+    assert_shows(&header(&world), "demo, 20 nodes ·");
+
     for number in 20..30 {
         world.demo.push(id(number));
     }
-    says(&world, "demo network of 20");
-    (20..30).for_each(|number| world.demo.set_life(number, Life::Alive));
-    says(&world, "demo network of 30");
+    assert_shows(&header(&world), "demo, 20 of 30 nodes up");
+
+    for index in 20..30 {
+        world.demo.set_life(index, Life::Alive);
+    }
+    assert_shows(&header(&world), "demo, 30 nodes ·");
+
     world.demo.set_life(3, Life::Dead);
-    says(&world, "demo network of 29");
+    assert_shows(&header(&world), "demo, 29 of 30 nodes up");
+
+    // A recording starts before it has listed its nodes.
     world.demo = DemoNetwork::of(20);
     world.demo.started = 20;
-    says(&world, "demo network of 20"); // as in a recording that has not listed its nodes yet
+    assert_shows(&header(&world), "demo, 20 nodes ·");
 }
 
 #[test]
-fn header_shows_nonstandard_kademlia_parameters() {
-    let header = |k, alpha| {
-        let mut world = demo_network(200);
-        (world.state.session.k, world.state.session.alpha) = (k, alpha);
-        world.screen(120, 30).lines().nth(1).unwrap_or_default().to_owned()
-    };
-    assert!(!header(20, 3).contains("instead"));
-    assert!(header(4, 3).contains(" k 4, but 20 in responses, in bootstrap, at lookup start "));
-    assert!(header(20, 10).contains(" α 10 instead of 3 "));
-    assert!(header(8, 5).contains(" α 5 instead of 3; k 8, but 20 in responses, in bootstrap, at lookup start "));
+fn header_shows_kademlia_parameters_and_log_shows_where_k_does_not_apply() {
+    const CAVEAT: &str = "20 in responses and bootstraps";
+
+    for (k, alpha) in [(20, 3), (4, 3), (20, 10), (8, 5)] {
+        let mut world = panes::demo_network_with_k(30, k);
+        world.state.session.alpha = alpha;
+        let screen = world.with_page(Page::Notices).screen(120, 30);
+        assert_shows(line_with(&screen, "kadscope"), &format!("k {k} · α {alpha}"));
+        assert_eq!(screen.contains(CAVEAT), k != 20, "{screen}");
+    }
 }
 
 #[test]
 fn large_network_shows_nodes_around_selection() {
-    let mut world = at_first();
-    for number in 200..10_000 {
-        world.demo.push(PeerId::random());
-        world.demo.set_life(number, Life::Alive);
-    }
-    let middle = world.demo.nodes[5_000].peer;
-    let world = world.with(|ui| {
-        ui.selected.insert(Pane::Nodes, Row::Peer(middle));
-        ui.nodes.sort = Some(Sort { by: SortKey::Near, is_reversed: false });
-        ui.filter = "n1".to_owned();
-    });
-    let screen = text_of(&world.draw(160, 48, &Theme::plain()).0);
-    assert!(screen.contains("n1") && screen.contains("of 10000"), "{screen}");
+    let mut world = before_first_query().with_filter("n1");
+    world.grow_demo_network(10_000);
+    world.ui.nodes.sort = Some(Sort { by: SortKey::Near, is_reversed: false });
+    let selected = Row::Peer(world.demo.nodes[1_500].peer);
+
+    let screen = world.with_selection(Pane::Nodes, selected).screen(160, 48);
+    assert_shows(&screen, "›n1500");
+    assert_shows(&screen, "of 10000 match");
 }
 
 #[test]
-fn nodes_that_lie_are_marked_also_in_ascii() {
-    let mut world = at_first().with(|ui| "sybil".clone_into(&mut ui.filter));
+fn sybils_are_marked_in_list_and_map_also_in_ascii() {
+    let mut world = before_first_query();
     world.demo.set_roles(&Arc::new(NodeRoles { sybils: vec![198, 199], ..NodeRoles::default() }));
-    for (charset, mark) in [(Charset::Unicode, '▲'), (Charset::Ascii, '^')] {
-        let screen = text_of(&world.draw(120, 40, &Theme::color().with_charset(charset)).0);
-        let is_marked = |line: &&str| line.contains(&format!("{mark} sybil")) && line.contains(" n19");
-        assert_eq!(screen.lines().filter(is_marked).count(), 2, "{screen}");
+    let list = world.clone().with_filter("sybil").with_ui(|ui| ui.nodes.view = NodesView::List);
+
+    for (charset, glyph) in [(Charset::Unicode, '▲'), (Charset::Ascii, '^')] {
+        let theme = Theme::color().with_charset(charset);
+        let screen = list.draw(120, 40, &theme).text();
+        for name in ["n198", "n199"] {
+            assert_shows(line_with(&screen, name), &format!("{glyph} sybil"));
+        }
+
+        let map = world.draw(100, 40, &theme).pane_text(Pane::Nodes);
+        assert_eq!(map.matches(glyph).count(), 3, "the map should have two sybils and their legend\n{map}");
     }
 }

@@ -1,160 +1,175 @@
 //! Worlds in a replay: a short session is recorded, read again, and shown at different times.
 
-use std::{fs, io::Write as _, path::Path, thread::sleep};
+use std::{fs, path::Path, thread};
 
+use kadscope::ui::status_message::StatusMessage;
 use kadscope_engine::{
     recording::{
         Overview, Player,
         line::{Derived, Encoder},
     },
-    session::{IS_RECORDING, Past, playback::Replay},
+    session::{IS_RECORDING, Past},
 };
 
 use super::*;
-use kadscope::ui::status_message::StatusMessage;
 
-/// Time of the last event in the session, in seconds.
-const END: f64 = 95.0;
+/// The time of the last event in the session.
+const END_SECONDS: f64 = 95.0;
 
-/// A session of 95 seconds: an idle network, a successful put, a get without result, a pause with a stepped lookup, and
+/// Returns a session of 95 seconds: an idle network, a successful put, a get without result, a pause with a stepped lookup, and
 /// a running lookup.
 fn session() -> World {
     let mut world = lookups::done();
-    let asked = |world: &mut World, seconds, n, peer| {
-        message(world, seconds, n, RpcKind::FindNode, id(peer), Phase::Asked { after_dial: false });
-        let answer = Phase::Answered { closer: vec![id(peer + 20)], unroutable: 0 };
-        message(world, seconds + 0.2, n, RpcKind::FindNode, id(peer), answer);
+    let exchange = |world: &mut World, seconds, n, peer| {
+        world.send(seconds, n, RpcKind::FindNode, id(peer), ASKED);
+        let answer = answered(vec![id(peer + 20)]);
+        world.send(seconds + 0.2, n, RpcKind::FindNode, id(peer), answer);
     };
-    start(&mut world, 80.0, 2, Kind::Get, "nothing");
-    (1..=3).for_each(|peer| asked(&mut world, 80.0, 2, peer));
-    finish(&mut world, 80.5, 2, [3, 3, 0]);
-    world.hear(84.0, Event::Command { n: 3, line: "pause".to_owned() });
-    world.hear(84.0, Event::Paused);
-    start(&mut world, 85.0, 4, Kind::Closest, "greeting");
-    (1..=3).for_each(|peer| asked(&mut world, 86.0, 4, peer));
-    world.hear(86.2, Event::Stepped { step: 1, asks: vec![id(1), id(2), id(3)] });
-    world.hear(90.0, Event::Resumed);
-    finish(&mut world, 90.5, 4, [3, 3, 0]);
-    start(&mut world, 94.0, 5, Kind::Providers, "漢字");
-    asked(&mut world, END - 0.2, 5, 4);
+    world.start_query(80.0, 2, Kind::Get, "nothing");
+    for peer in 1..=3 {
+        exchange(&mut world, 80.0, 2, peer);
+    }
+    world.finish_query(80.5, 2, 3, 0);
+    world.apply(84.0, Event::Command { n: 3, line: "pause".to_owned() });
+    world.apply(84.0, Event::Paused);
+    world.start_query(85.0, 4, Kind::Closest, "greeting");
+    for peer in 1..=3 {
+        exchange(&mut world, 86.0, 4, peer);
+    }
+    world.apply(86.2, Event::Stepped { step: 1, asks: vec![id(1), id(2), id(3)] });
+    world.apply(90.0, Event::Resumed);
+    world.finish_query(90.5, 4, 3, 0);
+    world.start_query(94.0, 5, Kind::Providers, "漢字");
+    exchange(&mut world, END_SECONDS - 0.2, 5, 4);
     world
 }
 
-/// Writes a recording of a session.
-fn record(world: &World, to: &Path) {
-    let (mut file, mut encoder) = (Vec::new(), Encoder::default());
+fn write_recording(world: &World, to: &Path) {
+    let mut file = Vec::new();
+    let mut encoder = Encoder::default();
     let mut write = |at: Timestamp, event: &Event| {
-        file.write_all(encoder.lines(at, event, &Derived::Nothing)).expect("memory takes all");
+        file.extend_from_slice(encoder.lines(at, event, &Derived::Nothing));
     };
-    let (first, others) = world.heard.split_first().expect("a session begins");
-    write(first.0, &first.1);
+    let ((start, session), others) = world.events.split_first().expect("the first event should describe the session");
+    write(*start, session);
     for (number, node) in world.demo.nodes.iter().enumerate() {
-        write(first.0, &Event::NodeStarted { name: format!("n{number}"), peer: node.peer });
+        write(*start, &Event::NodeStarted { name: format!("n{number}"), peer: node.peer });
     }
-    let mut others: Vec<_> = others.iter().filter(|(at, _)| *at <= super::at(END)).collect();
+    let mut others: Vec<_> = others.iter().filter(|(at, _)| *at <= timestamp(END_SECONDS)).collect();
     others.sort_by_key(|(at, _)| *at);
     for (at, event) in others {
         write(*at, event);
     }
-    fs::write(to, file).expect("can be written");
+    fs::write(to, file).expect("the recording should be writable");
 }
 
-/// Returns the replay at this time of the session.
-fn replay_at(seconds: f64) -> World {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = folder.path().join("session.jsonl");
-    let session = session();
-    record(&session, &path);
-    let mut player = Player::open(&path, Past::default()).expect("is a recording");
+/// Opens a recording, and waits until its background thread has read all of it.
+fn open_player(path: &Path) -> Player<Past> {
+    let player = Player::open(path, Past::default()).expect("the file should be a recording");
     while !player.overview().is_whole {
-        sleep(Duration::from_millis(1));
+        thread::yield_now();
     }
-    player.to_time(at(seconds));
-    let state = player.past().state().expect("a node is selected").clone();
-    let (demo, now, heard) = (player.past().demo().clone(), at(seconds), Vec::new());
+    player
+}
+
+fn replay_at(seconds: f64) -> World {
+    static SESSION: LazyLock<World> = LazyLock::new(session);
+
+    let folder = tempfile::tempdir().expect("a temporary folder should be available");
+    let path = folder.path().join("session.jsonl");
+    write_recording(&SESSION, &path);
+    let now = timestamp(seconds);
+    let mut player = open_player(&path);
+    player.to_time(now);
+
     let Overview { events, begin, end, is_whole, marks, mark, clocks } = player.overview();
-    let (event, playing, speed, marks) = (player.place().0, true, 0, marks.into());
-    let is_live = false;
-    let replay = Some(Replay {
+    let replay = Replay {
         now,
         begin,
         end,
-        event,
+        event: player.place().0,
         events,
-        playing,
+        playing: true,
         is_lecture: false,
         place: None,
-        is_live,
+        is_live: false,
         link: None,
-        speed,
+        speed: 0,
         is_whole,
-        marks,
+        marks: marks.into(),
         mark,
         clocks,
-    });
-    World { state, demo, ui: Ui { focus: Focus::Pane, replay, ..Ui::default() }, now, heard }
+    };
+    World {
+        state: player.past().state().expect("a node should be selected").clone(),
+        demo: player.past().demo().clone(),
+        ui: Ui { focus: Focus::Pane, replay: Some(replay), ..Ui::default() },
+        now,
+        events: Vec::new(),
+    }
 }
 
 fn stopped_at(seconds: f64) -> World {
-    replay_at(seconds).with(|ui| change(ui, |replay| replay.playing = false))
+    replay_at(seconds).with_ui(|ui| change_replay(ui, |replay| replay.playing = false))
 }
 
-fn change(ui: &mut Ui, change: impl FnOnce(&mut Replay)) {
+fn change_replay(ui: &mut Ui, change: impl FnOnce(&mut Replay)) {
     change(ui.replay.as_mut().expect("a recording is played"));
 }
 
-/// Playing at double speed before the first query; the marks are still ahead.
-pub(super) fn playing() -> World {
-    replay_at(68.0).with(|ui| change(ui, |replay| replay.speed = 1))
+/// Returns a replay at double speed, before the first query.
+fn playing() -> World {
+    replay_at(68.0).with_ui(|ui| change_replay(ui, |replay| replay.speed = 1))
 }
 
-/// Stopped during the lookup of the put, whose page is open.
-fn in_a_lookup() -> World {
-    stopped_at(70.03).with(|ui| {
+/// Returns a replay that has stopped during the put, whose page is open.
+fn during_lookup() -> World {
+    stopped_at(70.03).with_ui(|ui| {
         ui.pages = vec![Page::Query(QueryId(1)).into()];
-        change(ui, |replay| replay.speed = -3);
+        change_replay(ui, |replay| replay.speed = -3);
     })
 }
 
-/// Queries are paused at this time of the session.
+/// Returns a moment at which the recorded queries were paused.
 fn paused() -> World {
     stopped_at(88.0)
 }
 
-/// At the end, after a command that needs a network.
-fn at_the_end() -> World {
-    stopped_at(END).with(|ui| {
+/// Returns the end of the replay, after typing a command that needs a network.
+fn at_end() -> World {
+    stopped_at(END_SECONDS).with_ui(|ui| {
         ui.focus = Focus::Prompt;
         ui.remark = Some(StatusMessage::bad(IS_RECORDING));
     })
 }
 
-/// Only half of the recording is read.
+/// Returns a replay whose file has only been read in part.
 fn still_reading() -> World {
-    replay_at(62.0).with(|ui| {
-        change(ui, |replay| {
-            (replay.end, replay.events, replay.is_whole) = (at(82.0), 2_000, false);
+    replay_at(62.0).with_ui(|ui| {
+        change_replay(ui, |replay| {
+            replay.end = timestamp(82.0);
+            replay.events = 2_000;
+            replay.is_whole = false;
             let read = usize::try_from(82_000_000 / replay.mark).expect("few marks");
             replay.marks = replay.marks[..read].to_vec().into();
         });
     })
 }
 
-/// The demo network as known from the recording.
+/// Returns the demo network as the recording describes it.
 fn network() -> World {
-    stopped_at(81.0).with(|ui| {
+    stopped_at(81.0).with_ui(|ui| {
         ui.pane = Pane::Nodes;
         ui.selected.insert(Pane::Nodes, Row::Peer(id(3)));
     })
 }
 
-/// Returns the worlds in a replay by name.
-pub(super) fn worlds() -> Vec<(&'static str, World)> {
+pub(super) fn worlds() -> Vec<NamedWorld> {
     vec![
         ("replay-playing", playing()),
-        ("replay-lookup", in_a_lookup()),
+        ("replay-lookup", during_lookup()),
         ("replay-paused", paused()),
-        ("replay-end", at_the_end()),
+        ("replay-end", at_end()),
         ("replay-reading", still_reading()),
         ("replay-network", network()),
     ]

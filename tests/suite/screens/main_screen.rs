@@ -1,0 +1,150 @@
+//! The main screen while queries run, and the screen for an audience.
+
+use crossterm::event::KeyCode;
+use kadscope::view::Palette;
+use kadscope_engine::command::Drawing;
+
+use super::{
+    simulation::{QUERY, lookup},
+    *,
+};
+
+pub(super) fn worlds() -> Vec<NamedWorld> {
+    vec![
+        ("main-running", lookups::running().at_prompt()),
+        ("main-done", lookups::scored().at_prompt()),
+        ("main-presented", presented(lookups::running())),
+        ("main-three-queries", three_running_queries()),
+    ]
+}
+
+fn presented(world: World) -> World {
+    world.at_prompt().with_ui(|ui| ui.presents = true)
+}
+
+fn three_running_queries() -> World {
+    let mut world = lookups::running().at_prompt();
+    for (number, kind, key) in [(2, Kind::Get, "name"), (3, Kind::Provide, "song")] {
+        world.start_query(70.5, number, kind, key);
+        world.send(70.5, number, RpcKind::FindNode, id(2), ASKED);
+        world.send(70.6, number, RpcKind::FindNode, id(2), answered(vec![id(90)]));
+    }
+    world.now = timestamp(70.7);
+    world
+}
+
+#[test]
+fn three_running_queries_each_update_their_row() {
+    let before = three_running_queries();
+    let mut after = before.clone();
+    for number in 1..=3 {
+        after.send(70.7, number, RpcKind::FindNode, id(60), ASKED);
+    }
+
+    for (width, height) in WINDOW_SIZES {
+        let old_list = before.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
+        let new_list = after.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
+        for query in ["closest greeting", "get name", "provide song"] {
+            assert_ne!(line_with(&old_list, query), line_with(&new_list, query), "{width}x{height}");
+        }
+    }
+}
+
+#[test]
+fn semicolon_cycles_through_views_of_lookup() {
+    const DIAGRAM: &str = "hash of “greeting”";
+    const TIMELINE: &str = "├ Requests";
+
+    let mut world = lookups::scored().at_prompt();
+    for view in [LookupView::Both, LookupView::Timeline, LookupView::Diagram, LookupView::Off] {
+        assert_eq!(world.ui.lookup_view, view);
+        for (width, height) in WINDOW_SIZES {
+            let screen = world.screen(width, height);
+            let has_diagram = matches!(view, LookupView::Both | LookupView::Diagram);
+            let has_timeline = view == LookupView::Timeline || view == LookupView::Both && height >= 40;
+            assert_eq!(screen.contains(DIAGRAM), has_diagram, "{view:?}\n{screen}");
+            assert_eq!(screen.contains(TIMELINE), has_timeline, "{view:?}\n{screen}");
+            assert_shows(&screen, "put greeting");
+        }
+        world.press(KeyCode::Char(';'));
+    }
+    assert_eq!(world.ui.lookup_view, LookupView::Both);
+}
+
+#[test]
+fn next_peers_are_not_named_repeatedly() {
+    let world = lookups::paused().at_prompt().with_ui(|ui| ui.lookup_view = LookupView::Diagram);
+    let next = world.name(&lookup(&world).next(world.now)[0]);
+    for (width, height) in WINDOW_SIZES {
+        let queries = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
+        let mentions = queries.split(|c: char| !c.is_alphanumeric()).filter(|word| *word == next).count();
+        assert!(mentions <= 2, "{next}\n{queries}");
+    }
+}
+
+#[test]
+fn screen_is_animated_only_while_a_query_runs() {
+    let is_animated = |world: World| world.drawn(120, 40).is_animated;
+
+    assert!(is_animated(lookups::running()));
+    assert!(is_animated(lookups::running().at_prompt()));
+    assert!(is_animated(presented(lookups::running())));
+
+    assert!(!is_animated(lonely()));
+    assert!(!is_animated(demo_network(30)));
+    assert!(!is_animated(lookups::done()));
+    assert!(!is_animated(lookups::done().at_prompt()));
+    assert!(!is_animated(lookups::paused().at_prompt()));
+    assert!(!is_animated(lookups::running().with_page(Page::Help { topic: None })), "no spinner is visible");
+
+    let stopped_replay = Replay { playing: false, ..Replay::default() };
+    assert!(!is_animated(lookups::running().with_ui(|ui| ui.replay = Some(stopped_replay))));
+}
+
+#[test]
+fn presentation_hides_addresses_agents_and_indices() {
+    let world = presented(lookups::running());
+    for (width, height) in WINDOW_SIZES {
+        let screen = world.screen(width, height);
+        for detail in ["/memory/", "kadscope/0", "/ipfs/kad", "255"] {
+            assert_hides(&screen, detail);
+        }
+    }
+}
+
+#[test]
+fn result_of_put_counts_nodes_that_stopped_later() {
+    let mut world = presented(lookups::scored());
+    assert_shows(&world.screen(100, 30), "Stored on the 20 closest peers and on this node.");
+
+    let holders = world.state.queries.get(QUERY).expect("the query should have ended").stored.clone();
+    for (count, sentence) in [
+        (1, "One of them has since stopped."),
+        (2, "2 of them have since stopped."),
+        (20, "All of them have since stopped."),
+    ] {
+        for peer in holders.iter().take(count) {
+            world.demo.set_life(simulation::number_of(peer).into(), Life::Dead);
+        }
+        assert_shows(&world.screen(100, 30), sentence);
+    }
+}
+
+#[test]
+fn audience_sees_only_first_sentence_of_failure() {
+    let screen = presented(lookups::not_found()).screen(100, 30);
+    // The last line has the complete result, for the presenter.
+    let (above_last_line, _) = screen.rsplit_once('\n').expect("the screen should have several lines");
+    assert_shows(above_last_line, "Not found.");
+    assert_hides(above_last_line, "none has it");
+}
+
+#[test]
+fn saved_picture_is_light_in_light_theme() {
+    let world = presented(lookups::scored());
+    for (name, is_light) in [("light", true), ("high-contrast-light", true), ("dark", false), ("terminal", false)] {
+        let theme = Theme::new(&colors::built_in(name));
+        let picture = view::capture(&world.scene(&theme), Drawing::Svg { is_light: false, is_alone: false }, 100, 30);
+        assert_eq!(picture.contains(Palette::LIGHT.background), is_light, "{name}");
+    }
+}

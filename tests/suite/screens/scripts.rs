@@ -1,0 +1,199 @@
+//! The tour, lessons and scripts: their card, their directives, and what they hide.
+
+use kadscope::{
+    ui::action::{Action, Effect},
+    view::Colors,
+};
+use kadscope_engine::command::Figure;
+
+use super::{
+    simulation::{NODE_COUNT, Simulation},
+    *,
+};
+
+pub(super) fn worlds() -> Vec<NamedWorld> {
+    vec![
+        ("tour-start", tour()),
+        ("script-spotlight", lookups::scored().with_script(&["# These are your peers.", "#! show peers", "#! slide"])),
+        ("script-guess", guessing()),
+    ]
+}
+
+fn tour() -> World {
+    let mut world = panes::demo_network_with_k(NODE_COUNT, 4);
+    world.ui.play(Script::tour(&world.state.position, 4));
+    world
+}
+
+fn guessing() -> World {
+    let mut world = lookups::paused().at_prompt();
+    world.perform(Action::Paste("guess".to_owned()));
+    world.perform(Action::Submit);
+    world
+}
+
+/// Performs an action, and returns the command line that it runs.
+fn command_after(world: &mut World, action: Action) -> Option<String> {
+    match world.perform(action) {
+        Some(Effect::Run { line, .. }) => Some(line),
+        _ => None,
+    }
+}
+
+/// Returns every pane and page that could give an answer away, as text.
+fn all_views(world: &World) -> String {
+    let mut views = vec![world.clone(), world.clone().with_page(Page::Query(simulation::QUERY))];
+    for pane in [Pane::Peers, Pane::Buckets, Pane::Queries, Pane::Nodes] {
+        views.push(world.clone().with_zoomed(pane));
+    }
+    let mut screens: Vec<String> = views.iter().map(|view| view.screen(160, 48)).collect();
+    screens.push(world.screen(60, 15));
+    screens.join("\n")
+}
+
+#[test]
+fn each_quiz_hides_its_answer_in_all_panes() {
+    let world = lookups::scored().at_prompt();
+    let open = all_views(&world);
+
+    let mut leaks = Vec::new();
+    for figure in Figure::ALL {
+        let giveaways: &[&str] = match figure {
+            Figure::Nodes => &["200 nodes", "200 running", "199 known"],
+            Figure::K => &["k 20", "16/20", "20 of 100 known", "20 closest"],
+            Figure::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
+            Figure::Peers => &["87 peers", "Table 87", "16/20"],
+            Figure::Far => &["of 100 known", "100 nodes", "nodes*"],
+            Figure::FarPeers => &["20/20+", "20 of 100 known"],
+            Figure::Asked => &["├ Requests"],
+        };
+        let quiz = format!("quiz {} How many?", figure.word());
+        let asking = world.clone().with_script(&[&quiz]);
+        let hidden = all_views(&asking);
+        assert_shows(&hidden, "How many?");
+        for giveaway in giveaways {
+            assert_shows(&open, giveaway);
+            let lines = hidden.lines().filter(|line| line.contains(giveaway));
+            leaks.extend(lines.map(|line| format!("{quiz} {line}")));
+        }
+    }
+    assert!(leaks.is_empty(), "{leaks:#?}");
+}
+
+#[test]
+fn guess_hides_next_peers_in_all_panes() {
+    let open = all_views(&lookups::paused().at_prompt());
+    let world = guessing();
+    assert!(world.ui.is_guessing());
+    let hidden = all_views(&world);
+
+    // The timeline ranks the peers by distance.
+    for giveaway in ["▸", "├ Requests"] {
+        assert_shows(&open, giveaway);
+        assert!(!hidden.contains(giveaway), "{}", line_with(&hidden, giveaway));
+    }
+}
+
+#[test]
+fn progress_bar_of_tour_moves_with_every_enter() {
+    let mut simulation = Simulation::idle(tour());
+    let filled_halves = |world: &World| {
+        let screen = world.screen(80, 24);
+        let border = line_with(&screen, "Tour");
+        2 * border.matches('━').count() + border.matches('╸').count()
+    };
+
+    let mut progress = vec![filled_halves(&simulation.world)];
+    let mut next_query = 2;
+    while !simulation.world.screen(80, 24).contains("That was the tour.") {
+        for action in [Action::Accept, Action::Tick, Action::Tick, Action::Tick, Action::Tick] {
+            let line = command_after(&mut simulation.world, action).unwrap_or_default();
+            let seconds = simulation.seconds;
+            match line.split(' ').collect::<Vec<_>>()[..] {
+                ["pause"] => simulation.world.apply(seconds, Event::Paused),
+                ["resume"] => simulation.world.apply(seconds, Event::Resumed),
+                ["step"] => simulation.step(),
+                ["put", key, _] => simulation.start_query(Kind::Put, Key::new(key), 4),
+                ["get", key] => {
+                    simulation.world.start_query(seconds, next_query, Kind::Get, key);
+                    simulation.world.finish_query(seconds, next_query, 3, 0);
+                    next_query += 1;
+                }
+                _ => {}
+            }
+            simulation.wait(1.0);
+        }
+
+        let halves = filled_halves(&simulation.world);
+        assert!(progress.last() < Some(&halves), "{progress:?}\n{}", simulation.world.screen(80, 24));
+        progress.push(halves);
+    }
+    assert!(progress.len() > 10, "{progress:?}");
+    assert_eq!(progress.last(), Some(&(2 * (80 / 3))), "the bar should be full at the end");
+}
+
+#[test]
+fn show_directive_dims_other_panes() {
+    let bright_panes = |world: &World| -> Vec<Pane> {
+        let frame = world.draw(120, 40, &Theme::color());
+        let is_bright = |pane: &Pane| {
+            let dim_colors = [Colors::TERMINAL.quiet, Colors::TERMINAL.frame()];
+            let mut cells = frame.pane_area(*pane).positions().map(|position| &frame.buffer[position]);
+            cells.any(|cell| cell.symbol() != " " && !dim_colors.contains(&cell.fg))
+        };
+        [Pane::Peers, Pane::Buckets, Pane::Queries].into_iter().filter(is_bright).collect()
+    };
+    let showing = |name: &str| busy().with_script(&["# Look.", &format!("#! show {name}"), "get greeting"]);
+    let all = [Pane::Peers, Pane::Buckets, Pane::Queries];
+
+    assert_eq!(bright_panes(&showing("peers")), [Pane::Peers]);
+    assert_eq!(bright_panes(&showing("buckets")), [Pane::Buckets]);
+    assert_eq!(bright_panes(&showing("queries")), [Pane::Queries]);
+    assert_eq!(bright_panes(&showing("keyspace")), [Pane::Queries]);
+    assert_eq!(bright_panes(&showing("xor")), [Pane::Buckets, Pane::Queries]);
+    assert_eq!(bright_panes(&showing("buckets+queries")), [Pane::Buckets, Pane::Queries]);
+    assert_eq!(bright_panes(&showing("peers+queries")), [Pane::Peers, Pane::Queries]);
+    assert_eq!(bright_panes(&showing("all")), all);
+    assert_eq!(bright_panes(&showing("unknown")), all);
+    assert_eq!(bright_panes(&showing("peers").with_pane(Pane::Queries)), all, "a viewer can look around");
+
+    assert_shows(&showing("keyspace").screen(120, 40), "closest to the key");
+    assert_shows(&showing("xor").screen(120, 40), "XOR");
+}
+
+#[test]
+fn no_steps_directive_runs_only_next_query_without_pausing() {
+    let mut world = demo_network(10).with_script(&["#! no-steps", "get a", "get b"]);
+    assert_eq!(command_after(&mut world, Action::Accept).as_deref(), Some("get a"));
+
+    world.start_query(90.0, 1, Kind::Get, "a");
+    world.finish_query(90.1, 1, 3, 0);
+    for seconds in [91.0, 92.0] {
+        world.now = timestamp(seconds);
+        assert_eq!(command_after(&mut world, Action::Tick), None);
+    }
+    assert_eq!(command_after(&mut world, Action::Accept).as_deref(), Some("pause"));
+}
+
+#[test]
+fn slide_directive_shows_caption_until_enter() {
+    let mut world = demo_network(10).with_script(&["# Read this first.", "#! slide", "# Now fetch it.", "get a"]);
+    let slide = world.screen(80, 24);
+    assert_shows(&slide, "Read this first.");
+    assert_shows(&slide, "press Enter to continue");
+    assert_hides(&slide, "Now fetch it.");
+
+    assert_eq!(command_after(&mut world, Action::Accept), None);
+    let next = world.screen(80, 24);
+    assert_hides(&next, "Read this first.");
+    assert_shows(&next, "Now fetch it.");
+    assert_eq!(world.ui.script_line(), Some("get a"));
+}
+
+#[test]
+fn click_on_keyspace_figure_opens_no_page() {
+    let mut world = tour();
+    let target = *world.drawn(80, 24).click_target_at(50, 12).expect("the Queries pane should be clickable");
+    world.perform(Action::Click(target));
+    assert_eq!(world.ui.page(), None);
+}
