@@ -330,7 +330,7 @@ pub async fn run(
                 stale = !picture.is_frozen();
             }
             () = playback_moved(&mut replay), if !stale => {
-                ui.replay = replay.as_ref().map(|replay| replay.borrow().clone());
+                ui.set_replay(replay.as_ref().map(|replay| replay.borrow().clone()));
                 stale = true;
             }
             () = commands.closed() => return Ok(End::Closed),

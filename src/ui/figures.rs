@@ -83,10 +83,14 @@ fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>
     match figure {
         Figure::Holders => {
             let (what, key) = held?;
-            let name =
-                |number: usize| if Some(number) == me { "your own node".to_owned() } else { format!("n{number}") };
-            let names = some_names(demo.holders(*what, key).map(name), NAMED, 0);
-            (!names.is_empty()).then_some(names)
+            let (own, others): (Vec<_>, Vec<_>) = demo.holders(*what, key).partition(|number| Some(*number) == me);
+            let names = some_names(others.iter().map(|number| format!("n{number}")), NAMED, 0);
+            match (own.is_empty(), others.is_empty()) {
+                (true, true) => None,
+                (true, false) => Some(names),
+                (false, true) => Some("your own node".to_owned()),
+                (false, false) => Some(format!("your own node, plus {names}")),
+            }
         }
         Figure::Far => Some("about half, since the first bit is either 0 or 1".to_owned()),
         Figure::FarPeers => Some(format!("a bucket has {} slots", state.session.k)),

@@ -117,7 +117,7 @@ impl Ui {
             all.max_by_key(|query| query.id)
         };
         let selected = self.query().and_then(|id| state.queries.get(id));
-        selected.or_else(|| newest(Query::is_commanded)).or_else(|| newest(|query| !query.kind.is_automatic()))
+        selected.or_else(|| newest(Query::is_on_behalf_of_user)).or_else(|| newest(|query| !query.kind.is_automatic()))
     }
 
     /// Returns the open or selected bucket.

@@ -42,7 +42,7 @@ use guess::Guess;
 use kadscope_engine::{
     command::{Command, NodeCommand, meaning},
     dht::Timestamp,
-    session::playback::Replay,
+    session::playback::{Link, Replay},
     state::{DemoNetwork, Notice, State, find, notices::What},
 };
 use node_list::NodeListState;
@@ -174,6 +174,15 @@ impl Ui {
             self.prompt.understood = (line.to_owned(), meaning(line, &|word| find(state, demo, word)));
         }
         effect
+    }
+
+    /// Updates the playback position, and drops feedback that was given while the node was unreachable.
+    pub fn set_replay(&mut self, replay: Option<Replay>) {
+        let link = |replay: Option<&Replay>| replay?.link;
+        if link(self.replay.as_ref()) == Some(Link::Lost) && link(replay.as_ref()) == Some(Link::Connected) {
+            self.remark = None;
+        }
+        self.replay = replay;
     }
 
     fn act(&mut self, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {

@@ -149,7 +149,7 @@ impl TableLayout {
         let room = usize::from(width).saturating_sub(number + count + 3);
 
         let slots = slots_width(k);
-        let prefix = (bits::width(depth) + 1).max("bucket, prefix".len() - number - 1);
+        let prefix = (bits::width(depth) + 1).max("bucket, prefix ".len() - number - 1);
         if prefix + slots <= room {
             let has_extra_columns =
                 scene.ui.zoomed && !scene.ui.presents && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
@@ -351,7 +351,7 @@ fn note(scene: &Scene) -> Option<String> {
     if let Some(reason) = state.why_program_has_no_peers() {
         return Some(text::clean(&format!("{reason}.")).into_owned());
     }
-    if state.peers.is_empty() {
+    if state.peers.is_empty() || has_eligible_peer(scene) {
         return Some("All buckets are empty.".to_owned());
     }
 
@@ -361,6 +361,13 @@ fn note(scene: &Scene) -> Option<String> {
         servers => format!("none of the {servers} known servers has a dialable address"),
     };
     Some(format!("All buckets are empty: {reason}."))
+}
+
+/// Returns whether a connected server is about to appear in the table, whose report lags behind that of the peer.
+fn has_eligible_peer(scene: &Scene) -> bool {
+    let peers = &scene.state.peers;
+    let mut connected = peers.iter().take(peers.connected_count());
+    connected.any(|peer| peer.server == Some(true) && super::peers::dialable_address(peer).is_some())
 }
 
 /// Returns the facts about one bucket in a line.

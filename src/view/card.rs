@@ -25,6 +25,9 @@ const MIN_REMAINING_HEIGHT: u16 = 14;
 const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
 /// Each column of the progress bar can be filled by half, so this is enough for 80 key presses.
 const MAX_PROGRESS_WIDTH: u16 = 40;
+/// Recordings store captions with these separators, so they must not change.
+const POSITION_SEPARATOR: &str = " of ";
+const TEXT_SEPARATOR: &str = "  ";
 
 /// Returns the current caption as a recording stores it: after its position, as in `2 of 5  The caption`.
 ///
@@ -35,14 +38,14 @@ pub fn caption(scene: &Scene) -> String {
     }
     let Some(script) = scene.ui.caption() else { return String::new() };
     let (current, total) = script.place();
-    format!("{current} of {total}  {}", script_text(scene, script))
+    format!("{current}{POSITION_SEPARATOR}{total}{TEXT_SEPARATOR}{}", script_text(scene, script))
 }
 
 /// Splits a caption from [`caption`] into its position, if it has one, and its text.
 pub(super) fn split_caption(caption: &str) -> (Option<Progress>, &str) {
     let parse = || {
-        let (position, text) = caption.split_once("  ")?;
-        let (done, total) = position.split_once(" of ")?;
+        let (position, text) = caption.split_once(TEXT_SEPARATOR)?;
+        let (done, total) = position.split_once(POSITION_SEPARATOR)?;
         Some((Progress { done: done.parse().ok()?, total: total.parse().ok()? }, text))
     };
     parse().map_or((None, caption), |(progress, text)| (Some(progress), text))

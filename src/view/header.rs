@@ -104,6 +104,10 @@ fn facts(scene: &Scene) -> Vec<Part> {
         }
         facts.push(quiet(3, format!("α {}", session.alpha)));
     }
+    // Without an external address, the provider records of a tapped program contain no address.
+    if state.program.external.as_ref().is_some_and(Vec::is_empty) {
+        facts.push(quiet(3, "no external address".to_owned()));
+    }
     if !demo.conditions.latency.is_zero() {
         facts.push(quiet(4, format!("latency {}", text::duration(demo.conditions.latency))));
     }

@@ -67,6 +67,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return pane::draw_no_match(canvas, inside, scene, "peer", Searched::new(state.peers.len(), MAX_SEARCHED));
     }
     let shown = window.rows.len();
+    let legend = legend(scene, window.rows.iter().map(|(_, peer)| *peer));
     let rows = window.rows.into_iter().map(|(row, peer)| (row, PeerRow::from(peer)));
     draw_table(canvas, inside, scene, Pane::Peers, rows.collect());
     let (_, mut spare) = split_top(inside, to_u16(shown + 1));
@@ -81,7 +82,22 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if pane::filter(scene, Pane::Peers).is_none() {
         overflow.hidden = Some(state.peers.len() - shown);
     }
-    pane::draw_legend(canvas, area, scene, &Legend::default(), overflow);
+    pane::draw_legend(canvas, area, scene, &legend, overflow);
+}
+
+/// Explains the unusual glyphs among the visible peers. The legend of the routing table has the usual ones.
+fn legend<'a>(scene: &Scene, peers: impl Iterator<Item = &'a Peer>) -> Legend {
+    let mut legend = Legend::default();
+    let mut explained = Vec::new();
+    for peer in peers {
+        let label = StatusLabel::for_peer(scene, peer, peer.status);
+        let is_unusual = label.glyph != StatusLabel::new(scene, peer.status).glyph;
+        if is_unusual && !explained.contains(&label.glyph) {
+            explained.push(label.glyph);
+            legend.push(label.glyph, label.style, label.word);
+        }
+    }
+    legend
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
@@ -221,7 +237,7 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             let bit_count = to_u16((width + 1) / 5 * 4);
             Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
         })
-        .text("found by", width_if(!is_demo || is_detailed, [8, 9]), if is_demo { 7 } else { 3 }, |row, _| {
+        .text("found by", width_if(!is_demo || is_detailed, [9, 10]), if is_demo { 7 } else { 3 }, |row, _| {
             row.peer.map(|peer| found_by(scene, peer))
         })
         .text("address", width_if(has_addresses, if is_detailed { [24, 44] } else { [13, 40] }), 1, |row, _| {
@@ -335,7 +351,7 @@ fn why_undialable(scene: &Scene, peer: &Peer) -> Option<String> {
     Some(scene.state.mdns.peers.get(&peer.id)?.unusable?.to_string())
 }
 
-fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
+pub(super) fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
     peer.addresses.iter().find(|address| Way::of(address) == Way::Spoken)
 }
 

@@ -106,11 +106,13 @@ struct RunningQuery {
 
 impl Reporter {
     pub(crate) fn new() -> io::Result<Self> {
+        // Both clocks are read together, because any delay between them would shift every time of day.
+        let start_time = SystemTime::now();
         let start = Instant::now();
         Ok(Self {
             sinks: Sinks::new(start)?,
             start,
-            start_time: SystemTime::now(),
+            start_time,
             local_peer: None,
             can_read_store: false,
             listen_addresses: ListenAddresses::default(),

@@ -192,6 +192,11 @@ impl Query {
         matches!(self.cause, Cause::Command(_))
     }
 
+    /// Returns whether a command started the query, or the query delivered what an earlier command could not send.
+    pub fn is_on_behalf_of_user(&self) -> bool {
+        self.is_commanded() || self.deferral == Some(Deferral::Sent)
+    }
+
     /// Returns whether single peers are still being asked about its key.
     pub fn is_being_checked(&self) -> bool {
         !self.outcome.unconfirmed.is_empty() && self.held.is_none() && self.copies.is_none()

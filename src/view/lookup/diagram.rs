@@ -233,7 +233,7 @@ impl<'a> Diagram<'a> {
                 if state == PeerState::Holder { contents::holder_label(self.query.kind) } else { state.label() };
             legend.push(state.glyph(), state.style(theme), label);
         }
-        if !self.referrers.is_empty() {
+        if self.referrers.iter().any(|referrer| referrer.peer != self.scene.state.session.peer) {
             legend.push_either("─", theme.accent, ["referred (not forwarded)", "referred"]);
         }
         if self.has_counts && self.scene.demo.exists() {

@@ -36,8 +36,7 @@ pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) 
 
     let mut sentences = Vec::new();
     if query.finished.is_some() && !is_successful(query) {
-        let outcome = queries::outcome(scene, query);
-        sentences.push(Span::styled(as_sentence(first_sentence(&outcome)), theme.bad));
+        sentences.push(Span::styled(outcome_sentence(scene, query), theme.bad));
     } else if let Some(result) = result(scene, query, lookup).filter(|_| !scene.hides_holders()) {
         sentences.push(Span::styled(result, theme.strong));
     }
@@ -66,6 +65,14 @@ pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
     }
 }
 
+/// Returns the first sentence of the result, or all of it if the query began before this window opened.
+fn outcome_sentence(scene: &Scene, query: &Query) -> String {
+    let outcome = queries::outcome(scene, query);
+    // Such a result ends with what the program got, and there may be no notice that shows it.
+    let is_shown_whole = query.is_past() || query.is_partly_seen();
+    as_sentence(if is_shown_whole { &outcome } else { first_sentence(&outcome) })
+}
+
 fn is_successful(query: &Query) -> bool {
     query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok())
 }
@@ -73,7 +80,7 @@ fn is_successful(query: &Query) -> bool {
 /// Returns what a query has achieved, as soon as that is known.
 fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     let is_finished = query.finished.is_some();
-    let outcome = || as_sentence(first_sentence(&queries::outcome(scene, query)));
+    let outcome = || outcome_sentence(scene, query);
     match query.kind {
         _ if is_finished && (query.is_past() || query.is_partly_seen()) => Some(outcome()),
         Kind::Get => found_value(scene, query),

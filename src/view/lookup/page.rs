@@ -47,7 +47,10 @@ pub(in crate::view) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     if let Some(query) = scene.state.queries.get(id) {
         let name = format!(" {} {}", query.kind.word(), text::clean_key(&query.target(), 32));
         title.push(Part { priority: 1, spans: vec![queries::glyph(scene, query), Span::styled(name, theme.strong)] });
-        title.push(part(3, queries::summary(scene, query), theme.quiet));
+        let summary = queries::summary(scene, query);
+        if !summary.is_empty() {
+            title.push(part(3, summary, theme.quiet));
+        }
         title.push(part(4, text::duration(query.lasted(scene.now)), theme.quiet));
     }
     title
@@ -62,8 +65,8 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
         return;
     };
     queries::animate_if_running(canvas, scene, query);
-    // The ranks in the timeline would give a guess away.
-    if ui.is_guessing() || scene.hides_next_step() && query.finished.is_none() {
+    // The timeline and the details would give away a guess, or the answer to a quiz.
+    if ui.is_guessing() || scene.quiz().is_some() || scene.hides_next_step() && query.finished.is_none() {
         let legend = super::draw(canvas, inside, scene, query);
         return pane::draw_legend(canvas, frame, scene, &legend, Overflow::default());
     }

@@ -32,7 +32,7 @@ pub(super) struct Point {
 /// The peer whose referrals are drawn into one column.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Referrer {
-    peer: PeerId,
+    pub(super) peer: PeerId,
     cell: CellIndex,
     into_column: usize,
 }

@@ -30,7 +30,7 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, Position, StoreCheck, TAIL, Timestamp, times},
+    dht::{Failure, PeerId, Position, StoreCheck, TAIL, Timestamp, times},
     state::{
         Lookup, Query,
         lookup::{Hop, Stage, Storing},
@@ -245,7 +245,13 @@ impl<'a> Timeline<'a> {
         let hop = request.hop;
         let state = self.state(request);
         let (PeerState::Responded, Some(start), Some(end)) = (state, hop.asked, hop.ended) else {
-            return Line::styled(state.label(), state.style(theme));
+            let label = match (state, &hop.failure) {
+                (PeerState::Failed, Some(Failure::TimedOut)) => "timed out",
+                (PeerState::Failed, Some(Failure::Refused)) => "refused",
+                (PeerState::Failed, Some(Failure::Unreachable)) => "unreachable",
+                _ => state.label(),
+            };
+            return Line::styled(label, state.style(theme));
         };
 
         let mut line = Line::from(Span::styled(format!("{:>6} ", text::duration(end.since(start))), theme.quiet));
