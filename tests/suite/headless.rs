@@ -310,7 +310,7 @@ fn script_prints_one_result_per_command() {
     assert_eq!(export["name"], "n7");
     assert!(!export["queries"].as_array().expect("`queries` should be an array").is_empty());
 
-    assert_contains(&fs::read_to_string(screen).expect("failed to read the screen"), "n7 …");
+    assert_contains(&fs::read_to_string(screen).expect("failed to read the screen"), "n7 · demo");
 
     let recording = fs::read_to_string(recording).expect("failed to read the recording");
     assert_contains(recording.lines().next().expect("the recording should not be empty"), "\"event\":\"session\"");
@@ -836,7 +836,7 @@ fn captions_are_printed_and_quiz_waits_for_answer() {
     let expected_parts = [
         "\n12 nodes run here. Enter stores a value.\nok: put a: ",
         "\n\nHow many nodes have it now?\nType a number",
-        "\nType a number, such as 12. Enter alone shows the answer.\nok: Not 12: it is 5 (n0 (you) ",
+        "\nType a number, such as 12. Enter alone shows the answer.\nok: No, the answer is 5 (your own node, plus n",
         "\nWhat is k?\nType a number and press Enter; Enter alone shows it.\nok: The answer is 4.\n\nThe end.\n",
     ];
     assert_starts_with(&stdout, expected_parts[0]);

@@ -118,7 +118,7 @@ fn example_program_and_kadscope_share_values_side_by_side() {
     program.line("PUT greeting hello");
     program.wait_for("Stored greeting");
     window.wait_for("put greeting: acknowledged by 1 of 1 peer");
-    window.wait_for("1 asked, 1 answered");
+    window.wait_for("stored on 1 peer");
     node.line("get greeting");
     node.wait_for("hello");
     node.line("put answer 42");

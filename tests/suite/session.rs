@@ -265,7 +265,7 @@ async fn idle_screen_changes_once_per_minute() {
         sleep(Duration::from_secs(10)).await;
         let before = controls.changed_frames();
         let initial_text = controls.screen_text();
-        assert!(initial_text.contains("up <1 min"), "{initial_text}");
+        assert!(!initial_text.contains("· up "), "the uptime should appear only after a minute: {initial_text}");
 
         sleep(Duration::from_secs(49)).await;
         assert_eq!(controls.screen_text(), initial_text);
@@ -291,6 +291,10 @@ async fn age_of_old_peer_keeps_updating() {
     let (end, controls) = run_explorer(Ui::default(), DemoNetwork::default(), async |controls| {
         let peer = PeerId::random();
         controls.apply_event(dht::NodeEvent::PeerDiscovered { peer, via: dht::Via::Mdns, addresses: Vec::new() });
+
+        // Only the zoomed pane says when a peer was last seen.
+        controls.press(KeyCode::F(2), KeyModifiers::NONE).await;
+        controls.press(KeyCode::F(2), KeyModifiers::NONE).await;
 
         let recent_changes = count_changes(&controls, 59).await;
         assert!((10..=62).contains(&recent_changes), "{recent_changes} frames for a recently seen peer");
@@ -340,7 +344,7 @@ async fn resize_redraws_screen_but_focus_change_does_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn running_query_is_drawn_once_per_second() {
+async fn spinner_of_running_query_is_drawn_ten_times_per_second() {
     let (end, controls) = run_explorer(Ui::default(), DemoNetwork::default(), async |controls| {
         controls.apply_event(dht::NodeEvent::QueryStarted {
             query: QueryId(1),
@@ -358,7 +362,7 @@ async fn running_query_is_drawn_once_per_second() {
 
     assert_eq!(end, End::Done);
     let frames = controls.frame_count();
-    assert!((9..=13).contains(&frames), "{frames} frames in ten seconds");
+    assert!((99..=103).contains(&frames), "{frames} frames in ten seconds");
 }
 
 #[tokio::test(start_paused = true)]

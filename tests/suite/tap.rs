@@ -153,7 +153,7 @@ async fn viewer_shows_lookup_live_from_socket_and_from_file() {
     }
     for viewer in [&socket_viewer, &file_viewer] {
         viewer.wait_for("put answer: acknowledged by ");
-        viewer.wait_for("2 asked, 2 answered");
+        viewer.wait_until("two answered requests", |screen| screen.matches("││ ● ").count() == 2);
         // The quorum is one, so the second acknowledgment may arrive too late to be shown.
         viewer.wait_for("■ has it");
     }
@@ -245,8 +245,10 @@ fn program_in_another_language_gets_no_rust_advice() {
     fs::write(&file, lines).expect("failed to write the recording");
 
     let viewer = attach(&file);
-    viewer.wait_for("client: only sends requests");
+    viewer.wait_for("LIVE   client ");
     viewer.wait_for("does not report its routing");
+    let screen = viewer.contents();
+    assert!(!screen.contains("set_mode"), "{screen}");
 }
 
 #[cfg(unix)]
@@ -270,7 +272,7 @@ fn program_that_reports_only_requests_shows_its_result_but_no_connection_count()
 
     let viewer = attach(&file);
     viewer.wait_for("1 found, 1 of 1 queried peers responded");
-    viewer.wait_for("Peers 1");
+    viewer.wait_for("Peers · 1 known");
     let screen = viewer.contents();
     assert!(!screen.contains("0 connected"), "{screen}");
 }

@@ -1,90 +1,94 @@
 //! Files that the explorer writes: history, log, recordings, exports and screens.
 
-use std::{fs, os::unix::fs::FileTypeExt as _, path::Path};
+use std::{
+    fs,
+    os::unix::fs::{FileTypeExt as _, symlink},
+    path::Path,
+};
 
-use super::{Session, wait_until};
+use serde_json::Value;
+
+use super::{
+    Session, assert_contains, assert_lacks, key, path_in, read_file, replay::open_at_end, temp_dir, wait_for_file_text,
+    wait_until,
+};
 use crate::{
     common::skip,
     files::{null_device, pipe},
 };
 
-const DEMO: [&str; 5] = ["demo", "12", "--expert", "--seed", "1"];
-
-fn with_history(path: &Path) -> Session {
-    let session = Session::start_with(&DEMO, &[("KADSCOPE_HISTORY", path.to_str().expect("is text"))]);
-    session.wait_for("Peers");
-    session
+fn demo_with_history(path: &Path) -> Session {
+    Session::demo_with(&[], &[("KADSCOPE_HISTORY", &path.display().to_string())])
 }
 
 #[test]
 fn history_of_killed_sessions_is_kept() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = temp_dir();
     let path = folder.path().join("history");
-    let (mut one, mut other) = (with_history(&path), with_history(&path));
-    for (is_one, line) in [(true, "get first"), (false, "get second"), (true, "get third")] {
-        let session = if is_one { &mut one } else { &mut other };
-        session.type_keys(&format!("{line}\r"));
-        let is_kept = || fs::read_to_string(&path).is_ok_and(|lines| lines.ends_with(&format!("{line}\n")));
-        wait_until(is_kept, || format!("{line} is not kept"));
+    let mut sessions = [demo_with_history(&path), demo_with_history(&path)];
+    for (index, line) in [(0, "get first"), (1, "get second"), (0, "get third")] {
+        sessions[index].type_line(line);
+        wait_for_file_text(&folder, "history", &format!("{line}\n"));
     }
-    one.signal("KILL");
-    other.signal("KILL");
-    assert_eq!(fs::read_to_string(&path).expect("is text"), "get first\nget second\nget third\n");
+    for session in &sessions {
+        session.signal("KILL");
+    }
+    assert_eq!(read_file(&folder, "history"), "get first\nget second\nget third\n");
 }
 
 #[test]
-fn unreadable_history_is_left_alone() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn unreadable_history_is_reported_once_and_left_alone() {
+    let folder = temp_dir();
     let path = folder.path().join("history");
-    std::os::unix::fs::symlink(&path, &path).expect("a link"); // a link to itself, which not even root can read
-    let mut session = with_history(&path);
+    // Not even root can read a link to itself.
+    symlink(&path, &path).expect("failed to create the link");
+    let mut session = demo_with_history(&path);
     session.wait_for("the command history is not saved: ");
-    session.type_keys("get a\r");
-    session.wait_for("get a: not found");
-    assert!(!session.shows("the command history"), "it is reported once:\n{}", session.contents());
-    session.type_keys("quit\r");
-    session.end();
-    assert!(fs::symlink_metadata(&path).expect("is there").is_symlink());
+    session.run("get a", "get a: not found");
+    session.assert_hides("the command history");
+    session.quit();
+    assert!(path.is_symlink());
 }
 
 #[test]
 fn history_device_is_not_replaced() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = temp_dir();
     let Some(path) = null_device(folder.path()) else { return };
-    let mut session = with_history(&path);
-    session.type_keys("get a\r");
-    session.wait_for("get a: not found");
-    session.type_keys("quit\r");
-    session.end();
-    assert!(fs::metadata(&path).expect("is there").file_type().is_char_device());
+    let mut session = demo_with_history(&path);
+    session.run("get a", "get a: not found");
+    session.quit();
+    assert!(fs::metadata(&path).expect("the device should exist").file_type().is_char_device());
+}
+
+#[test]
+fn log_is_written_to_given_file() {
+    let session = Session::demo_with(&["--log", "log"], &[]);
+    assert!(session.home.path().join("log").exists());
+    session.quit();
 }
 
 #[test]
 fn full_log_leaves_screen_intact() {
     if !Path::new("/dev/full").exists() {
-        return skip("there is no /dev/full here");
+        skip("there is no /dev/full here");
+        return;
     }
-    let session = Session::start_with(&[&DEMO[..], &["--log", "/dev/full"]].concat(), &[("KADSCOPE_LOG", "debug")]);
+    let session = Session::demo_with(&["--log", "/dev/full"], &[("KADSCOPE_LOG", "debug")]);
     session.wait_for("the log is incomplete: /dev/full: No space left on device");
-    let written = String::from_utf8_lossy(&session.bytes()).into_owned();
-    assert!(!written.contains("tracing"), "{written}");
-    session.signal("TERM");
-    session.end();
+    assert_lacks(&String::from_utf8_lossy(&session.bytes()), "tracing");
+    session.terminate();
 }
 
 #[test]
 fn explorer_does_not_write_files_to_own_terminal() {
-    let mut session =
-        Session::start_with(&[&DEMO[..], &["--log", "/dev/stderr"]].concat(), &[("KADSCOPE_LOG", "debug")]);
-    session.wait_for("demo network of 12");
-    session.type_keys("get a\r"); // an idle network logs nothing
-    session.wait_for("the log is incomplete: /dev/stderr: the explorer uses this terminal");
+    let mut session = Session::demo_with(&["--log", "/dev/stderr"], &[("KADSCOPE_LOG", "debug")]);
+    // An idle network logs nothing.
+    session.run("get a", "the log is incomplete: /dev/stderr: the explorer uses this terminal");
     for (command, file) in [("record", "/dev/stdout"), ("export", "/dev/tty"), ("screen", "/dev/fd/2")] {
-        session.type_keys(&format!("{command} {file}\r"));
+        session.type_line(&format!("{command} {file}"));
         session.wait_for(&format!("{command}: cannot write {file}: the explorer uses this terminal"));
     }
-    session.signal("TERM");
-    session.end();
+    session.terminate();
 }
 
 #[test]
@@ -92,7 +96,7 @@ fn pipe_without_reader_does_not_freeze_explorer() {
     let mut session = Session::demo();
     pipe(session.home.path());
     for command in ["record", "export", "screen"] {
-        session.type_keys(&format!("{command} pipe\r"));
+        session.type_line(&format!("{command} pipe"));
         session.wait_for(&format!("{command}: cannot write pipe: no program reads from this pipe"));
     }
     session.signal("TERM");
@@ -101,13 +105,75 @@ fn pipe_without_reader_does_not_freeze_explorer() {
 }
 
 #[test]
-fn text_is_not_saved_as_image() {
+fn unsupported_formats_are_not_saved() {
     let mut session = Session::demo();
-    session.type_keys("screen lookup.PNG\r");
+    session.type_line("screen lookup.PNG");
     session.wait_for("lookup.PNG not saved: this format is not supported. Use a name that ends in .svg");
-    session.type_keys("export now.json.gz\r");
-    session.wait_for("now.json.gz not saved");
-    assert!(["lookup.PNG", "now.json.gz"].iter().all(|name| !session.home.path().join(name).exists()));
-    session.type_keys("quit\r");
-    session.end();
+    session.run("export now.json.gz", "now.json.gz not saved");
+    for name in ["lookup.PNG", "now.json.gz"] {
+        assert!(!session.home.path().join(name).exists(), "{name}");
+    }
+    session.quit();
+}
+
+#[test]
+fn explorer_and_replay_save_files() {
+    const NARRATION: &str = "Stored on 11 peers and on this node";
+
+    let mut live = Session::demo();
+    live.run("be n0", "n0 is already selected");
+    live.run("record a.jsonl", "recording to a.jsonl");
+    live.wait_for(" REC ");
+    live.run("put greeting hello", "acknowledged by 11 of 11");
+    live.run("export a.json", "export: saved a.json");
+    live.run("screen a.txt", "screen: saved a.txt");
+    live.run("screen /nowhere/a.txt", "screen: cannot write /nowhere/a.txt: No such file or directory");
+    live.run("record off", "lines to a.jsonl");
+    live.wait_until_hidden(" REC ");
+    let live_screen = read_file(&live.home, "a.txt");
+    assert_contains(&live_screen, NARRATION);
+    assert_eq!(live_screen.lines().count(), 30, "the file should have one line per row of the window");
+    assert_contains(&read_file(&live.home, "a.json"), "acknowledged by 11 of 11");
+
+    let (mut replay, _) = open_at_end(&path_in(&live.home, "a.jsonl"));
+    replay.wait_for(NARRATION);
+    replay.run(":export b.json", "export: saved b.json");
+    replay.run("screen b.txt", "screen: saved b.txt");
+    let replay_screen = read_file(&replay.home, "b.txt");
+    assert_contains(&replay_screen, " REPLAY");
+    assert_contains(&replay_screen, NARRATION);
+
+    let parse = |text: String| serde_json::from_str::<Value>(&text).expect("the export should be JSON");
+    let live_export = parse(read_file(&live.home, "a.json"));
+    let replay_export = parse(read_file(&replay.home, "b.json"));
+    for field in ["peer", "name", "buckets", "queries"] {
+        assert_eq!(live_export[field], replay_export[field], "{field}");
+    }
+    if Path::new("/dev/full").exists() {
+        replay.run("export /dev/full", "export: cannot write /dev/full: No space left on device");
+    }
+    replay.quit();
+    live.quit();
+}
+
+#[test]
+fn failed_recording_is_reported_and_explorer_continues() {
+    let mut session = Session::demo_with(&["--record", "gone.jsonl"], &[]);
+    session.wait_for(" REC ");
+    session.type_keys(key::F5);
+    session.wait_for("Notices, newest first");
+    let path = session.home.path().join("gone.jsonl");
+    wait_until(|| path.exists(), || session.contents());
+    fs::remove_file(&path).expect("failed to remove the recording");
+
+    // The query gives the recorder something to write.
+    session.run("put a b", "recording stopped: gone.jsonl was deleted");
+    session.wait_until_hidden(" REC ");
+    if Path::new("/dev/full").exists() {
+        session.run("record /dev/full", "recording stopped: cannot write /dev/full: No space left on device");
+        session.wait_until_hidden(" REC ");
+    }
+    session.run("get a", "get a: b (found ");
+    session.run("record here.jsonl", "recording to here.jsonl");
+    session.quit();
 }

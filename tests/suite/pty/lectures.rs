@@ -1,9 +1,20 @@
-//! A lecture with `--present`, live and as a recording, given with the keys of a presenter's remote control.
+//! Lectures with `--present`, live and recorded, controlled with the keys of a presenter's remote.
 
-use super::*;
+use std::time::{Duration, Instant};
 
-/// The presenter's key that goes on: `PageDown`.
-const ON: &str = "\x1b[6~";
+use tempfile::TempDir;
+
+use super::{
+    Session, TIME_LIMIT, key, path_in,
+    playback::{wait_for_change, wait_until_stable},
+    temp_dir, write_file,
+};
+
+/// A presenter's remote sends this key to go forward.
+const FORWARD: &str = key::PAGE_DOWN;
+/// After a query has ended, a script ignores keys for 400 ms. With `--present`, the screen does not show this.
+const PAUSE_BETWEEN_PRESSES: Duration = Duration::from_millis(450);
+const GUESS_QUESTION: &str = "Which peers does the next step ask?";
 
 const LECTURE: &str = "\
     #!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n\
@@ -13,126 +24,121 @@ const LECTURE: &str = "\
     kill holders:half:greeting\n\
     # The end.\n";
 
-/// Presses a key until this is shown. One press too many would run the next command, so each waits for the one before.
-fn press_until(session: &mut Session, key: &str, words: &str) {
+/// Presses a key until the screen shows `text`. Each press waits for the last, as one too many would run a command.
+#[track_caller]
+fn press_until(session: &mut Session, key: &str, text: &str) {
+    // Digits are ignored, because clocks change without a key press.
+    let read = |session: &Session| session.text().replace(|character: char| character.is_ascii_digit(), "");
     let deadline = Instant::now() + TIME_LIMIT;
-    let screen = |session: &Session| lessons::without_digits(&session.text());
     loop {
-        let text = lessons::settled(|| screen(session));
-        if text.contains(&lessons::without_digits(words)) {
+        let screen = wait_until_stable(PAUSE_BETWEEN_PRESSES, || read(session));
+        if screen.contains(text) {
             return;
         }
-        assert!(Instant::now() < deadline, "no {words:?} in\n{}", session.contents());
-        // The next caption may follow a running step without a key. In a replay, the screen does not change.
-        let runs = text.contains("and wait for") || text.contains("You sent the value");
-        if runs && lessons::changes(|| screen(session), &text) {
-            continue;
-        }
+        assert!(Instant::now() < deadline, "{text:?} is missing from\n{}", session.contents());
         session.type_keys(key);
-        lessons::changes(|| screen(session), &text); // without an effect, the key came too early
+        wait_for_change(&screen, || read(session));
     }
 }
 
-/// Starts a lecture with this script in a folder, with further arguments.
-fn start(folder: &TempDir, script: &str, arguments: &[&str]) -> Session {
-    let file = folder.path().join("lecture.kad");
-    fs::write(&file, script).expect("the folder is new");
-    let file = file.to_str().expect("is text");
-    Session::start(&[&["demo", "--script", file, "--present", "--latency", "0"], arguments].concat())
+fn start_lecture(folder: &TempDir, script: &str, arguments: &[&str]) -> Session {
+    let path = write_file(folder, "lecture.kad", script);
+    let session = Session::start(&[&["demo", "--script", &path, "--present", "--latency", "0"], arguments].concat());
+    session.wait_for("Where is it stored?");
+    session
+}
+
+fn replay_lecture(recording: &str) -> Session {
+    let session = Session::start(&["replay", recording, "--present"]);
+    session.wait_for("Where is it stored?");
+    session
+}
+
+#[track_caller]
+fn wait_for_paused_query(session: &Session, command: &str) {
+    session.wait_for_screen(&format!("{command:?} to be paused"), |screen| {
+        screen.lines().any(|line| line.contains(&format!("‖ {command} ")) && line.contains("paused"))
+    });
+}
+
+/// Plays [`LECTURE`] from its first command to its end, and checks that each result is shown.
+fn finish_lecture(mut session: Session, key: &str) {
+    session.type_keys(key);
+    wait_for_paused_query(&session, "put greeting");
+    press_until(&mut session, key, "Now half of them stop.");
+    session.wait_for("put greeting: acknowledged by 4 of 4");
+    press_until(&mut session, key, "The end.");
+    session.wait_for("✓ stopped n");
+    session.assert_hides("F2 ");
+    session.quit();
 }
 
 #[test]
-fn lecture_and_its_recording_go_on_with_presenter_keys_and_show_results() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let recording = folder.path().join("lecture.jsonl");
-    let recording = recording.to_str().expect("is text");
-    let mut live = start(&folder, LECTURE, &["--record", recording]);
-    live.wait_for("Where is it stored?");
-    press_until(&mut live, ON, "Now half of them stop.");
-    live.wait_for("put greeting: acknowledged by 4 of 4");
-    press_until(&mut live, ON, "The end.");
-    live.wait_for("✓ stopped n");
-    live.type_keys("quit\r");
-    live.end();
+fn lecture_and_its_recording_advance_with_presenter_keys_and_show_results() {
+    let folder = temp_dir();
+    let recording = path_in(&folder, "lecture.jsonl");
+    finish_lecture(start_lecture(&folder, LECTURE, &["--record", &recording]), FORWARD);
 
-    for key in [ON, "\r"] {
-        let mut replay = Session::start(&["replay", recording, "--present"]);
-        replay.wait_for("Where is it stored?");
-        replay.wait_for("This is what @ knows now."); // without a key
-        replay.type_keys(key);
-        replay.wait_for("put greeting  paused");
-        press_until(&mut replay, key, "Now half of them stop.");
-        replay.wait_for("put greeting: acknowledged by 4 of 4");
-        press_until(&mut replay, key, "The end.");
-        replay.wait_for("✓ stopped n");
-        assert!(!replay.shows("F2 "), "only the picture is shown: {}", replay.contents());
-        replay.type_keys("quit\r");
-        replay.end();
+    for key in [FORWARD, key::ENTER] {
+        let replay = replay_lecture(&recording);
+        // The node's buckets appear without a key press.
+        replay.wait_for("4 of 29 known");
+        finish_lecture(replay, key);
     }
 }
 
-/// What the room answered, and what it was to guess, must not be lost if the rehearsal is shown instead.
+/// A teacher may show the recording of a rehearsal, and the class should still get to answer and to guess.
 #[test]
 fn recording_of_lecture_shows_answers_but_no_next_step_to_guess() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let recording = folder.path().join("lecture.jsonl");
-    let recording = recording.to_str().expect("is text");
-    let question = "quiz holders How many nodes have it?\n# Now look for it.\nclosest tea\n# Which are next?\nguess\n";
-    let script = LECTURE.replace("# Now half of them stop.\n", question);
-    let mut live = start(&folder, &script, &["--record", recording]);
-    live.wait_for("Where is it stored?");
-    press_until(&mut live, ON, "How many nodes have it?");
-    press_until(&mut live, ON, "). Now look for it.");
-    press_until(&mut live, ON, "Which nodes does the next step ask?");
-    press_until(&mut live, ON, "The end.");
-    live.type_keys("quit\r");
-    live.end();
+    let folder = temp_dir();
+    let recording = path_in(&folder, "lecture.jsonl");
+    let questions = "quiz holders How many nodes have it?\n# Now look for it.\nclosest tea\n# Which are next?\nguess\n";
+    let script = LECTURE.replace("# Now half of them stop.\n", questions);
+    let mut live = start_lecture(&folder, &script, &["--record", &recording]);
+    for text in ["How many nodes have it?", "). Now look for it.", GUESS_QUESTION, "The end."] {
+        press_until(&mut live, FORWARD, text);
+    }
+    live.quit();
 
-    let mut replay = Session::start(&["replay", recording, "--present"]);
-    replay.wait_for("Where is it stored?");
-    press_until(&mut replay, ON, "How many nodes have it?");
-    press_until(&mut replay, ON, "). Now look for it.");
-    press_until(&mut replay, ON, "Which are next?");
-    replay.wait_for("closest tea  paused");
-    assert!(!replay.shows("▸n"), "the next nodes are shown: {}", replay.contents());
-    press_until(&mut replay, ON, "The end.");
-    replay.type_keys("quit\r");
-    replay.end();
+    let mut replay = replay_lecture(&recording);
+    for text in ["How many nodes have it?", "). Now look for it.", "Which are next?"] {
+        press_until(&mut replay, FORWARD, text);
+    }
+    wait_for_paused_query(&replay, "closest tea");
+    replay.assert_hides("▸n");
+    press_until(&mut replay, FORWARD, "The end.");
+    replay.quit();
 }
 
-/// A remote control has no Esc.
+/// A remote has no Esc key.
 #[test]
-fn page_for_question_is_large_and_presenter_key_goes_on() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let mut session = start(&folder, LECTURE, &[]);
-    session.wait_for("Where is it stored?");
-    press_until(&mut session, ON, "Now half of them stop.");
-    for (command, shown) in [("buckets", "Routing table"), ("copies greeting", "Copies")] {
-        session.type_keys(&format!("{command}\r"));
-        session.wait_for(shown);
-        assert!(!session.shows("F2 "), "only the page is shown: {}", session.contents());
+fn page_opened_during_lecture_fills_screen_and_presenter_key_closes_it() {
+    let folder = temp_dir();
+    let mut session = start_lecture(&folder, LECTURE, &[]);
+    press_until(&mut session, FORWARD, "Now half of them stop.");
+    for (command, title) in [("buckets", "Routing table"), ("copies greeting", "Copies")] {
+        session.run(command, title);
+        session.assert_hides("F2 ");
     }
-    session.wait_for("held by 4 of the 4 closest"); // so that `kill` need not wait for it
-    press_until(&mut session, ON, "The end.");
+    // Otherwise, `kill` would have to wait for `copies`.
+    session.wait_for("held by 4 of the 4 closest");
+    press_until(&mut session, FORWARD, "The end.");
     session.wait_for("✓ stopped n");
-    assert!(!session.shows("Copies"), "{}", session.contents());
-    session.type_keys("quit\r");
-    session.end();
+    session.assert_hides("Copies");
+    session.quit();
 }
 
 #[test]
 fn presenter_key_leaves_guess_and_makes_step() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = temp_dir();
     let script = LECTURE.replace("put greeting hello\n", "put greeting hello\n# Which are next?\nguess\n");
-    let mut session = start(&folder, &script, &[]);
-    session.wait_for("Where is it stored?");
-    press_until(&mut session, ON, "Which nodes does the next step ask?");
-    assert!(!session.shows("F2 "), "only what is to be guessed is shown: {}", session.contents());
-    session.type_keys(ON);
+    let mut session = start_lecture(&folder, &script, &[]);
+    press_until(&mut session, FORWARD, GUESS_QUESTION);
+    session.assert_hides("F2 ");
+    session.type_keys(FORWARD);
     session.wait_for("step 1");
-    press_until(&mut session, ON, "Now half of them stop.");
-    press_until(&mut session, ON, "The end.");
-    press_until(&mut session, ON, "the script has ended");
-    session.type_keys("quit\r");
-    session.end();
+    for text in ["Now half of them stop.", "The end.", "the script has ended"] {
+        press_until(&mut session, FORWARD, text);
+    }
+    session.quit();
 }

@@ -1,264 +1,292 @@
-//! The lessons of `kadscope learn`, played to their ends by a viewer who knows the answers, one who does not, and one who
-//! only presses Enter.
+//! The lessons of `kadscope learn`, played to their ends.
 
-use super::*;
+use std::{fs, path::Path, thread};
+
+use super::{
+    PROGRAM, Session, assert_contains, headless_command, key,
+    playback::{Invitation, ScriptState, advance, wait_for_invitation},
+    unwrap_lines,
+};
+
+const GUESS_PAGE_TITLE: &str = "Query #";
+const GUESS_RESULT: &str = " right. The step asked";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Viewer {
+    AlwaysRight,
+    AlwaysWrong,
+    OnlyPressesEnter,
+}
+
+/// How the lesson judged an answer or a guess.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Feedback {
     Right,
     Wrong,
-    Silent,
+    Skipped,
 }
 
-/// Runs a lesson as a script, and checks what it expects. Returns what it prints.
-fn checked(lesson: &str, seed: &str) -> String {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("assets/lessons/{lesson}.txt"));
-    let text = fs::read_to_string(&file).expect("a lesson");
-    let options = text.lines().next().and_then(|line| line.split_once("kadscope run ")).expect("options").1;
-    let output = Command::new(PROGRAM)
-        .env("KADSCOPE_CONFIG", "")
-        .arg("run")
-        .args(options.split(' '))
-        .args(["--seed", seed])
-        .arg(&file)
-        .output()
-        .expect("it starts");
-    let said = String::from_utf8_lossy(&output.stdout).into_owned();
-    let unexpected = said.lines().find(|line| line.starts_with("not ok: expect"));
-    assert_eq!(unexpected, None, "{lesson} with seed {seed} is not true: {said}");
-    said
+/// Runs a lesson without a screen, checks its `expect` lines, and returns its output.
+fn run_headless(lesson: &str, seed: &str) -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("assets/lessons/{lesson}.txt"));
+    let script = fs::read_to_string(&path).expect("failed to read the lesson");
+    let shebang = script.lines().next().unwrap_or_default();
+    let (_, options) = shebang.split_once("kadscope run ").expect("the lesson should start with a shebang");
+    let mut command = headless_command(PROGRAM, &["run"]);
+    command.args(options.split(' ')).args(["--seed", seed]).arg(&path);
+    let output = command.output().expect("failed to start");
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    let failure = stdout.lines().find(|line| line.starts_with("not ok: expect"));
+    assert_eq!(failure, None, "{lesson} with seed {seed}:\n{stdout}");
+    stdout
 }
 
-/// Returns the questions of a lesson, with the answers that it computes for this seed.
-fn answers(lesson: &str, seed: &str) -> Vec<(String, String)> {
-    let said = checked(lesson, seed);
-    let questions = said.lines().filter_map(|line| line.strip_prefix("ok: ")?.rsplit_once("? "));
-    questions.map(|(question, answer)| (format!("{question}?"), answer.to_owned())).collect()
+/// Finds the answer to the question in `caption` in the output of [`run_headless`], or in the row of the last query.
+fn right_answer<'a>(caption: &str, headless_output: &'a str, query_row: &'a str) -> &'a str {
+    // Without steps, the number of requests depends on who responds first, so the headless run cannot tell it.
+    if caption.ends_with("did you have to ask?") {
+        let (before, _) = query_row.split_once(" responded").expect("the query should have had responses");
+        return before.rsplit(' ').next().unwrap_or_default();
+    }
+
+    let mut quizzes = headless_output.lines().filter_map(|line| line.strip_prefix("ok: ")?.rsplit_once("? "));
+    let quiz = quizzes.find(|(question, _)| caption.ends_with(&format!("{question}?")));
+    let (_, answer) = quiz.unwrap_or_else(|| panic!("{caption:?} has no answer in\n{headless_output}"));
+    answer
 }
 
-/// Plays a lesson, and quits. Returns the responses to numbers and guesses.
-fn play(lesson: &str, seed: &str, viewer: Viewer) -> Vec<String> {
-    let (mut session, responses) = play_to_end(lesson, seed, viewer);
-    session.type_keys("quit\r");
-    session.end();
-    responses
-}
-
-fn play_to_end(lesson: &str, seed: &str, viewer: Viewer) -> (Session, Vec<String>) {
-    let answers = answers(lesson, seed);
+/// Plays a lesson to its end, and checks that it judges every answer as the viewer deserves.
+///
+/// Only a viewer who is always right needs `headless_output`.
+fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) -> Session {
     let mut session = Session::start(&["learn", lesson, "--seed", seed, "--latency", "0"]);
-    session.wait_for("1 of ");
-    let mut responses = Vec::new();
-    let deadline = Instant::now() + TIME_LIMIT;
+    let mut feedback = Vec::new();
+    let mut last_paused_query = String::new();
     loop {
-        thread::sleep(Duration::from_millis(20));
-        let text = session.text();
-        assert!(Instant::now() < deadline, "{lesson} does not continue: {text}");
-        if let Some((question, answer)) = answers.iter().find(|(question, _)| text.contains(question)) {
-            let typed = match viewer {
-                Viewer::Right => answer,
-                Viewer::Wrong => "1000",
-                Viewer::Silent => "",
-            };
-            session.wait_for("type a number and press Enter");
-            session.type_keys(&format!("{typed}\r"));
-            if viewer == Viewer::Silent {
-                session.wait_for("press Enter again to see it");
-                session.type_keys("\r");
+        let state = wait_for_invitation(&session);
+        if let Some(row) = &state.paused_query {
+            last_paused_query.clone_from(row);
+        }
+        match state.invitation {
+            Some(Invitation::AnswerQuiz) => {
+                let answer = || right_answer(&state.caption(), headless_output, &last_paused_query);
+                feedback.push(answer_quiz(&mut session, &state, viewer, answer));
             }
-            wait_until(|| !session.text().contains(question), || session.contents());
-            let all = ["is right.", "Close: it is", "Not 1000: it is", "The answer is"];
-            let text = session.text();
-            responses.extend(all.into_iter().find(|words| text.contains(words)).map(str::to_owned));
-        } else if text.contains("Enter lets you guess the next step") {
-            responses.extend(guess(&mut session, viewer));
-        } else if text.contains("Enter runs it") || text.contains("Enter makes the next step") {
-            press_enter(&mut session);
-        } else if text.contains("Enter starts the next lesson") || text.contains("type a command, e.g.") {
-            return (session, responses); // nothing is left to do
+            Some(Invitation::Guess) => feedback.extend(guess(&mut session, &state, viewer)),
+            Some(Invitation::StartNextLesson | Invitation::TypeCommand) => break,
+            Some(Invitation::RunCommand) if session.shows(">  kill ") => stop_nodes(&mut session, &state),
+            _ => advance(&mut session, &state),
         }
     }
-}
 
-/// Returns a text of the screen once it stays the same: all responses are in, and the frame is whole.
-pub(super) fn settled(text: impl Fn() -> String) -> String {
-    let mut before = text();
-    loop {
-        thread::sleep(Duration::from_millis(100));
-        let now = text();
-        if now == before {
-            return now;
-        }
-        before = now;
-    }
-}
-
-/// Returns whether a text of the screen changes within ten seconds.
-pub(super) fn changes(text: impl Fn() -> String, before: &str) -> bool {
-    let since = Instant::now();
-    while text() == before && since.elapsed() < Duration::from_secs(10) {
-        thread::sleep(Duration::from_millis(10));
-    }
-    text() != before
-}
-
-/// Leaves out numbers: times always change.
-pub(super) fn without_digits(text: &str) -> String {
-    text.replace(|character: char| character.is_ascii_digit(), "")
-}
-
-/// Presses Enter, and waits for its effect. A second Enter would answer the next question if the program is slow. Without
-/// an effect, the key came too early.
-pub(super) fn press_enter(session: &mut Session) {
-    // Queries and prompt.
-    let lower = |session: &Session| {
-        let text = session.text();
-        let start = text.rfind("┌ Queries").or_else(|| text.rfind("▶ Queries")).unwrap_or(0);
-        without_digits(&text[start..])
+    let expected = match viewer {
+        Viewer::AlwaysRight => Feedback::Right,
+        Viewer::AlwaysWrong => Feedback::Wrong,
+        Viewer::OnlyPressesEnter => Feedback::Skipped,
     };
-    let before = settled(|| lower(session));
-    if !before.contains("Enter runs it") && !before.contains("Enter makes the next step") {
-        return;
-    }
-    session.type_keys("\r");
-    changes(|| lower(session), &before);
+    assert!(!feedback.is_empty(), "{lesson} asks nothing");
+    assert_eq!(feedback, vec![expected; feedback.len()], "{lesson} with seed {seed}");
+    session
 }
 
-/// What the page of a guess says first, and when it is complete.
-const WHICH: &str = "Which nodes does the next step ask?";
-const COMPLETE: &str = " right. The step asked";
+/// Runs the suggested `kill`, and waits until the header counts fewer nodes, because the next answer depends on it.
+fn stop_nodes(session: &mut Session, state: &ScriptState) {
+    let before = session.contents();
+    advance(session, state);
+    session.wait_for_screen("the nodes to stop", |screen| screen.lines().next() != before.lines().next());
+}
 
-/// Marks the peer that the first key selects, and then further ones, until the guess is complete.
-fn mark(session: &mut Session, first: &str, further: &str) {
+fn answer_quiz<'a>(
+    session: &mut Session,
+    state: &ScriptState,
+    viewer: Viewer,
+    right_answer: impl FnOnce() -> &'a str,
+) -> Feedback {
+    const RESPONSES: [(&str, Feedback); 4] = [
+        ("Yes, ", Feedback::Right),
+        ("Close! The answer is", Feedback::Right),
+        ("No, the answer is", Feedback::Wrong),
+        ("The answer is", Feedback::Skipped),
+    ];
+
+    match viewer {
+        Viewer::AlwaysRight => session.type_line(right_answer()),
+        Viewer::AlwaysWrong => session.type_line("1000"),
+        Viewer::OnlyPressesEnter => {
+            session.type_keys(key::ENTER);
+            session.wait_for("press Enter again to see it");
+            session.type_keys(key::ENTER);
+        }
+    }
+    session.wait_for_value("the response to the answer", |screen| {
+        let caption = ScriptState::from_screen(screen).caption();
+        let (_, feedback) = RESPONSES.into_iter().find(|(text, _)| caption.starts_with(text))?;
+        (caption != state.caption()).then_some(feedback)
+    })
+}
+
+/// Returns the text of the page for a guess, without the card above it, which may show the previous result.
+fn guess_page(screen: &str) -> Option<String> {
+    screen.split_once(GUESS_PAGE_TITLE).map(|(_, page)| unwrap_lines(page))
+}
+
+/// Guesses the next step: the closest candidates are right, and the farthest are wrong.
+///
+/// Returns `None` if the lookup has just ended, so that nothing is left to guess.
+fn guess(session: &mut Session, state: &ScriptState, viewer: Viewer) -> Option<Feedback> {
+    session.type_keys(key::ENTER);
+    session.wait_for_screen("the page of the guess", |screen| {
+        guess_page(screen).is_some() || ScriptState::from_screen(screen).invitation != Some(Invitation::Guess)
+    });
+    if !session.shows(GUESS_PAGE_TITLE) {
+        return None;
+    }
+    session.wait_for_wrapped("Which peers does the next step ask?");
+    let feedback = match viewer {
+        Viewer::AlwaysRight => mark_peers(session, key::UP, key::UP),
+        Viewer::AlwaysWrong => mark_peers(session, key::HOME, key::DOWN),
+        Viewer::OnlyPressesEnter => Feedback::Skipped,
+    };
+    session.type_keys(key::ESC);
+    session.wait_for_screen("the guessed step", |screen| {
+        let current = ScriptState::from_screen(screen);
+        guess_page(screen).is_none()
+            && current.caption().contains("The step asked")
+            && current.paused_query != state.paused_query
+    });
+    Some(feedback)
+}
+
+/// Selects peers with `first_key` and then with `next_key`, and marks them until the guess is complete.
+fn mark_peers(session: &mut Session, first_key: &str, next_key: &str) -> Feedback {
     let mut marked = 0;
-    while !session.text().contains(COMPLETE) {
-        session.type_keys(&format!("{}\r", if marked == 0 { first } else { further }));
+    loop {
+        session.type_line(if marked == 0 { first_key } else { next_key });
         marked += 1;
-        let is_marked = || {
-            let text = session.text();
-            text.contains(&format!("{marked} marked. Which else?")) || text.contains(COMPLETE)
-        };
-        wait_until(is_marked, || session.contents());
+        let progress = format!("{marked} marked. Which other peers?");
+        let page = session.wait_for_value("the mark", |screen| {
+            guess_page(screen).filter(|page| page.contains(&progress) || page.contains(GUESS_RESULT))
+        });
+        if page.contains(&format!("{marked} of {marked}{GUESS_RESULT}")) {
+            return Feedback::Right;
+        }
+        if page.contains(GUESS_RESULT) {
+            return Feedback::Wrong;
+        }
     }
 }
 
-/// Guesses a step: the closest peers to choose from, or the farthest.
-fn guess(session: &mut Session, viewer: Viewer) -> Option<String> {
-    session.type_keys("\r");
-    let is_over = || {
-        let hints =
-            ["Enter makes the next step", "Enter runs it", "Enter starts the next lesson", "type a command, e.g."];
-        hints.iter().any(|words| session.shows(words))
-    };
-    let is_asked = || session.text().contains(WHICH);
-    wait_until(|| is_asked() || is_over() || session.shows("guess when all"), || session.contents());
-    if !is_asked() {
-        return None; // the lookup has just ended
+fn play(lesson: &str, seed: &str, viewers: &[Viewer]) {
+    let headless_output = run_headless(lesson, seed);
+    for viewer in viewers {
+        play_to_end(lesson, seed, *viewer, &headless_output).quit();
     }
-    if viewer != Viewer::Silent {
-        let [first, further] = if viewer == Viewer::Right { ["\x1b[A", "\x1b[A"] } else { ["\x1b[H", "\x1b[B"] };
-        mark(session, first, further);
-    }
-    session.type_keys("\x1b");
-    let is_closed = || !session.shows("Esc goes back");
-    wait_until(is_closed, || session.contents());
-    if viewer == Viewer::Silent {
-        return Some("no guess".to_owned());
-    }
-    wait_until(|| session.text().contains(COMPLETE), || session.contents());
-    let text = session.text();
-    let result: Vec<&str> = text.split(" right. The step").next()?.rsplit(' ').take(3).collect();
-    Some(result.into_iter().rev().collect::<Vec<_>>().join(" "))
 }
 
-/// Plays a lesson for each viewer, and checks that the responses fit.
-fn play_for_all(lesson: &str, seed: &str) {
-    for viewer in [Viewer::Right, Viewer::Wrong, Viewer::Silent] {
-        let responses = play(lesson, seed, viewer);
-        assert!(!responses.is_empty(), "{lesson} asks nothing of {viewer:?}");
-        let is_right = |response: &String| match response.split_once(" of ") {
-            Some((right, all)) => right.rsplit(' ').next() == Some(all), // peers that were marked
-            None => response == "is right." || response == "Close: it is", // how many are asked depends on who is first
-        };
-        let right = responses.iter().filter(|response| is_right(response)).count();
-        let expected = if viewer == Viewer::Right { responses.len() } else { 0 };
-        assert_eq!(right, expected, "{lesson} with seed {seed} for {viewer:?}: {responses:?}");
-    }
+/// Plays a lesson that waits for real time to pass, and meanwhile runs it without a screen.
+fn play_timed(lesson: &str, seed: &str, viewer: Viewer) {
+    thread::scope(|scope| {
+        scope.spawn(|| run_headless(lesson, seed));
+        play_to_end(lesson, seed, viewer, "").quit();
+    });
 }
 
 #[test]
-fn distance_lesson_can_be_played() {
-    play_for_all("distance", "7");
+fn distance_lesson_judges_answers() {
+    play("distance", "7", &[Viewer::AlwaysRight, Viewer::AlwaysWrong]);
 }
 
 #[test]
-fn lookup_lesson_can_be_played() {
-    play_for_all("lookup", "7");
+fn lookup_lesson_judges_guesses() {
+    play("lookup", "7", &[Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter]);
 }
 
 #[test]
 fn copies_lesson_can_be_played() {
-    play_for_all("copies", "7");
+    play("copies", "7", &[Viewer::AlwaysRight]);
 }
 
 #[test]
 fn providers_lesson_can_be_played() {
-    play_for_all("providers", "7");
+    play("providers", "7", &[Viewer::AlwaysRight]);
 }
 
-#[test]
-fn next_lesson_receives_every_key() {
-    let (mut session, _) = play_to_end("distance", "7", Viewer::Silent);
-    session.type_keys("\r");
-    session.wait_for("1 of 8"); // the lesson `lookup`
-    session.wait_for("Enter runs it");
-    for key in ["a", "ab", "abc"] {
-        session.type_keys(&key[key.len() - 1..]);
-        session.wait_for(&format!("n0> {key}"));
-    }
-    session.type_keys("\x03quit\r");
-    session.end();
-}
-
-/// Time passes in this one, and in the next.
 #[test]
 fn expiry_lesson_can_be_played() {
-    assert!(!play("expiry", "7", Viewer::Silent).is_empty());
+    play_timed("expiry", "7", Viewer::OnlyPressesEnter);
 }
 
 #[test]
 fn churn_lesson_can_be_played() {
-    assert!(!play("churn", "7", Viewer::Silent).is_empty());
+    play_timed("churn", "7", Viewer::OnlyPressesEnter);
 }
 
 #[test]
-fn attack_lesson_can_be_played() {
-    play_for_all("attack", "8");
+fn next_lesson_receives_every_key() {
+    let mut session = play_to_end("distance", "7", Viewer::OnlyPressesEnter, "");
+    session.type_keys(key::ENTER);
+    session.wait_for("Lesson: lookup");
+    session.wait_for("press Enter to run it");
+    for (key, line) in [("a", "n0> a"), ("b", "n0> ab"), ("c", "n0> abc")] {
+        session.type_keys(key);
+        session.wait_for(line);
+    }
+    session.type_keys(key::CTRL_C);
+    session.quit();
 }
 
-/// The lesson pauses this query, so that its result does not depend on who responds first. Its `expect` would then check
-/// `step`, not the query.
 #[test]
-fn liars_of_attack_lesson_hide_the_value() {
-    let said = checked("attack", "8");
-    assert!(said.contains("none has it. All 4 closest nodes found are liars"), "{said}");
+fn attack_lesson_can_be_played_and_ignores_extra_presses_at_its_end() {
+    // The lesson pauses this query, so that its result does not depend on who responds first. An `expect` there would
+    // check `step` instead of the query, so the result is checked here.
+    let headless_output = run_headless("attack", "8");
+    assert_contains(&headless_output, "none has it. All 4 closest nodes found are liars");
+
+    let mut session = play_to_end("attack", "8", Viewer::AlwaysRight, &headless_output);
+    session.type_keys(&key::ENTER.repeat(10));
+    session.wait_for("the lesson has ended");
+    // Commands run in order, so this result also shows that no extra press has switched nodes.
+    session.type_keys("be n147");
+    session.wait_for("n147> be n147");
+    session.assert_shows("F2 Peers");
+    session.assert_hides("Peer n");
+    session.type_keys(key::ENTER);
+    session.wait_for("n147 is already selected");
+    session.quit();
 }
 
 mod slow {
-    use super::*;
+    use std::thread;
+
+    use super::{Viewer, play, play_timed};
+
+    const ALL_VIEWERS: [Viewer; 3] = [Viewer::AlwaysRight, Viewer::AlwaysWrong, Viewer::OnlyPressesEnter];
+
+    #[test]
+    #[ignore = "takes minutes: cargo test -- --ignored slow::"]
+    fn attack_lesson_can_be_played_by_every_viewer() {
+        play("attack", "8", &ALL_VIEWERS);
+    }
 
     #[test]
     #[ignore = "takes minutes: cargo test -- --ignored slow::"]
     fn lessons_are_true_with_ten_seeds() {
-        let seeds = || (1..=10).map(|seed: u8| seed.to_string());
         thread::scope(|scope| {
             for lesson in ["distance", "lookup", "copies", "providers"] {
-                scope.spawn(move || seeds().for_each(|seed| play_for_all(lesson, &seed)));
+                scope.spawn(move || {
+                    for seed in 1..=10 {
+                        play(lesson, &seed.to_string(), &ALL_VIEWERS);
+                    }
+                });
             }
+            // More threads would slow the machine down too much for the short timers of these lessons.
             for lesson in ["expiry", "churn"] {
-                for first in 0..2 {
-                    let some = seeds().skip(first).step_by(2); // more at once would be too slow for their short times
-                    scope.spawn(move || some.for_each(|seed| _ = play(lesson, &seed, Viewer::Wrong)));
+                for seeds in [1..=5, 6..=10] {
+                    scope.spawn(move || {
+                        for seed in seeds {
+                            play_timed(lesson, &seed.to_string(), Viewer::AlwaysWrong);
+                        }
+                    });
                 }
             }
         });

@@ -313,9 +313,12 @@ async fn put_shows_its_call_site_and_result() {
     assert_eq!(call.kad, query_id.to_string());
 
     let late_viewer = attach(&socket);
-    late_viewer.wait_for("The program got `QuorumFailed`");
+    late_viewer.wait_until("the program's result", |screen| {
+        // The sentence may be wrapped, but the name of the error stays in one piece.
+        screen.contains("got") && screen.contains("`QuorumFailed`")
+    });
     late_viewer.wait_for("before this window opened");
-    late_viewer.wait_for("client: set_mode(Some(Mode::Server))");
+    late_viewer.wait_for("client: call set_mode(Some(Mode::Server))");
 
     let snapshot = SocketClient::connect(&socket).read_snapshot();
     let lists_both_peers =
@@ -382,7 +385,7 @@ async fn value_found_before_attaching_is_not_reported_as_missing() {
 
     let viewer = attach(&socket);
     viewer.wait_for("get greeting");
-    viewer.wait_for("its earlier requests are not known");
+    viewer.wait_for("The query began before kadscope attached");
 
     spawn_swarm(slow_peer);
     viewer.wait_for("The program got `Ok`");
@@ -434,14 +437,14 @@ async fn viewer_hides_features_that_a_tapped_program_lacks() {
     let mut viewer = attach(&socket);
     viewer.wait_for("1 connected");
     viewer.press(OPEN_PEER_DETAILS);
-    viewer.wait_for("discovered by");
+    viewer.wait_for("found by");
     let details = viewer.contents();
     for hidden in ["Ping it", "not known yet", "not measured", "agent"] {
         assert!(!details.contains(hidden), "{hidden:?} should be hidden: {details}");
     }
 
     viewer.line("help");
-    viewer.wait_for("expect TEXT");
+    viewer.wait_for("export FILE");
     let help = viewer.contents();
     for hidden in ["put KEY", "dial "] {
         assert!(!help.contains(hidden), "{hidden:?} should be hidden: {help}");
@@ -470,7 +473,7 @@ async fn viewer_warns_when_the_swarm_is_not_polled() {
         }
     });
 
-    let socket_viewer = attach(&socket);
+    let mut socket_viewer = attach(&socket);
     let file_viewer = attach(&file);
     for viewer in [&socket_viewer, &file_viewer] {
         viewer.wait_for("has not polled its swarm for");
@@ -479,7 +482,10 @@ async fn viewer_warns_when_the_swarm_is_not_polled() {
 
     resume.send(()).expect("the event loop has exited");
     socket_viewer.wait_for(" LIVE ");
-    socket_viewer.wait_for("external /ip4/192.0.2.7/tcp/4001");
+    socket_viewer.line("log");
+    socket_viewer.wait_until("the external address", |screen| {
+        screen.lines().any(|line| line.contains("external addresses") && line.contains("/ip4/192.0.2.7/tcp/4001"))
+    });
 }
 
 #[tokio::test(flavor = "multi_thread")]

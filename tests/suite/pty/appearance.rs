@@ -1,0 +1,115 @@
+//! Colors, character sets, and how output is written to the terminal.
+
+use std::cell::Cell;
+
+use portable_pty::CommandBuilder;
+
+use super::{BEGIN_FRAME, END_FRAME, PROGRAM, Session, key, temp_dir, wait_until, write_file};
+use crate::common::terminal::Terminal;
+
+/// Returns the parameters of every SGR sequence (`ESC [ … m`) that sets a color other than the default.
+fn color_sequences(output: &str) -> Vec<&str> {
+    output.split("\x1b[").skip(1).filter_map(sgr_parameters).filter(|parameters| sets_color(parameters)).collect()
+}
+
+fn sgr_parameters(sequence: &str) -> Option<&str> {
+    let end = sequence.find(|character: char| !matches!(character, '0'..='9' | ';' | ':'))?;
+    sequence[end..].starts_with('m').then(|| &sequence[..end])
+}
+
+fn sets_color(parameters: &str) -> bool {
+    let mut codes = parameters.split([';', ':']).map(|code| code.parse::<u16>().unwrap_or(0));
+    codes.any(|code| matches!(code, 30..=38 | 40..=48 | 58 | 90..=97 | 100..=107))
+}
+
+fn assert_has_colors(variables: &[(&str, &str)]) {
+    let session = Session::demo_with(&[], variables);
+    let has_colors = || !color_sequences(&String::from_utf8_lossy(&session.bytes())).is_empty();
+    wait_until(has_colors, || format!("the screen has no colors with {variables:?}"));
+    session.quit();
+}
+
+#[test]
+fn no_color_disables_all_colors() {
+    let mut session = Session::demo_with(&[], &[("NO_COLOR", "1")]);
+    session.run("put greeting hello", "acknowledged by");
+    session.type_keys("\t?");
+    session.wait_for("Esc close");
+    session.type_keys(key::CTRL_L);
+    session.signal("TERM");
+    let output = session.into_raw_output();
+    assert_eq!(color_sequences(&output), Vec::<&str>::new());
+}
+
+#[test]
+fn theme_in_configuration_file_overrides_no_color() {
+    let folder = temp_dir();
+    let config = write_file(&folder, "config.toml", "theme = 'dark'");
+    assert_has_colors(&[("NO_COLOR", "1"), ("KADSCOPE_CONFIG", &config)]);
+}
+
+#[test]
+fn empty_no_color_keeps_colors() {
+    assert_has_colors(&[("NO_COLOR", "")]);
+}
+
+#[test]
+fn non_utf8_locale_shows_only_ascii() {
+    let arguments = ["demo", "60", "--k", "4", "--expert", "--seed", "1", "--latency", "10ms"];
+    let mut session = Session::start_with(&arguments, &[("LC_ALL", "C")]);
+    session.wait_for("Peers");
+    session.run("put greeting grün", "acknowledged by 4 of 4");
+    open_first_query(&mut session);
+    session.signal("TERM");
+    let output = session.into_raw_output();
+    assert_eq!(output.chars().find(|character| !character.is_ascii()), None);
+}
+
+#[test]
+fn ascii_option_replaces_symbols_but_not_text() {
+    let mut session = Session::demo_with(&["--ascii"], &[]);
+    session.run("put 城市 grün", "put 城市: acknowledged by");
+    open_first_query(&mut session);
+    session.type_keys("get grün");
+    session.wait_for("get grün");
+    let screen = session.contents();
+    let symbol = screen.chars().find(|character| !character.is_ascii() && !"城市ü".contains(*character));
+    assert_eq!(symbol, None, "{screen}");
+    session.terminate();
+}
+
+fn open_first_query(session: &mut Session) {
+    session.type_keys(&[key::F4, key::DOWN, key::ENTER].concat());
+    session.wait_for("Query #");
+}
+
+#[test]
+fn every_frame_is_one_synchronized_update() {
+    let mut session = Session::demo();
+    session.type_line("quit");
+    let output = session.into_raw_output();
+    let begun = output.matches(BEGIN_FRAME).count();
+    let ended = output.matches(END_FRAME).count();
+    assert!(begun > 0);
+    assert!(ended >= begun, "{begun} frames began, but only {ended} ended");
+}
+
+#[test]
+fn progress_is_shown_only_in_the_foreground() {
+    let foreground = format!("{PROGRAM} run --demo 12 -c 'wait 3s'");
+    let background = format!("set -m; {foreground} & wait");
+    for (line, expects_progress) in [(background, false), (foreground, true)] {
+        let mut command = CommandBuilder::new("bash");
+        command.args(["-c", &format!("{line}; echo done")]);
+        command.env("KADSCOPE_CONFIG", "");
+        let terminal = Terminal::start(command, 80, 24);
+        let saw_progress = Cell::new(false);
+        terminal.wait_until("done", |screen| {
+            if screen.contains("wait 3s: ") {
+                saw_progress.set(true);
+            }
+            screen.contains("done")
+        });
+        assert_eq!(saw_progress.get(), expects_progress, "{line}");
+    }
+}

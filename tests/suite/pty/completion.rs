@@ -1,0 +1,73 @@
+//! Completion of arguments with Tab in real shells.
+
+use std::{fs, process::Command};
+
+use portable_pty::CommandBuilder;
+
+use super::{key, search_path_with_program, temp_dir, write_file};
+use crate::common::{skip, terminal::Terminal};
+
+/// Each pair is what the user types, and what Tab completes it to.
+const COMPLETIONS: [(&str, &str); 11] = [
+    ("learn cop", "learn copies "),
+    ("--theme sun", "--theme sunset "),
+    ("run --network cam", "run --network campus "),
+    ("replay lec", "replay lectures/"),
+    ("demo --record lectures/mon", "demo --record lectures/monday.jsonl "),
+    ("demo --sc", "demo --script "),
+    ("--theme=sun", "--theme=sunset "),
+    ("--peer @lec", "--peer @lectures/"),
+    ("--peer=@lectures/mon", "--peer=@lectures/monday.jsonl "),
+    (r"replay my\ fi", r"replay my\ files/"),
+    (r"replay my\ files/pe", r"replay my\ files/peers.txt "),
+];
+
+/// Starts a shell without the user's settings, and loads the completions as `completions --help` describes.
+fn assert_completes(shell: &str, arguments: &[&str], load_command: &str) {
+    if Command::new(shell).args(["-c", ":"]).output().is_err() {
+        skip(&format!("{shell} is not installed"));
+        return;
+    }
+    let folder = temp_dir();
+    for (subfolder, file) in [("lectures", "monday.jsonl"), ("my files", "peers.txt")] {
+        fs::create_dir(folder.path().join(subfolder)).expect("failed to create the folder");
+        write_file(&folder, &format!("{subfolder}/{file}"), "");
+    }
+    let config = write_file(&folder, "config.toml", "[themes.sunset]\n[networks.campus]\nprotocol = '/campus/kad'");
+
+    let mut command = CommandBuilder::new(shell);
+    command.args(arguments);
+    command.cwd(folder.path());
+    command.env("PATH", search_path_with_program());
+    command.env("TERM", "xterm");
+    command.env("HOME", folder.path());
+    command.env("KADSCOPE_CONFIG", config);
+    let mut terminal = Terminal::start(command, 200, 50);
+    terminal.line(&format!("{load_command}; echo lo''aded"));
+    terminal.wait_for("\nloaded");
+
+    for (typed, completed) in COMPLETIONS {
+        terminal.press(&format!("kadscope {typed}\t"));
+        // The plus sign reveals whether the completion ends with a space.
+        terminal.press("+");
+        terminal.wait_for(&format!("kadscope {completed}+"));
+        terminal.press(key::CTRL_U);
+    }
+}
+
+#[test]
+fn tab_completes_values_in_bash() {
+    assert_completes("bash", &["--norc", "--noprofile", "-i"], "source <(kadscope completions bash)");
+}
+
+#[test]
+fn tab_completes_values_in_fish() {
+    assert_completes("fish", &["--no-config", "-i"], "kadscope completions fish | source");
+}
+
+#[test]
+fn tab_completes_values_in_zsh() {
+    let load_command =
+        "mkdir f; kadscope completions zsh > f/_kadscope; fpath=($PWD/f $fpath); autoload -U compinit; compinit -u";
+    assert_completes("zsh", &["-f", "-i"], load_command);
+}

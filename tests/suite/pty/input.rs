@@ -1,0 +1,138 @@
+//! Typing, pasting and the mouse.
+
+use serde_json::Value;
+use vt100::MouseProtocolMode;
+
+use super::{MouseButton, Session, key, read_file, wait_until};
+
+#[test]
+fn explorer_shows_typed_command_and_result() {
+    let mut session = Session::demo();
+    session.type_keys("put greeting hello");
+    session.wait_for("put greeting hello");
+    session.type_keys(key::ENTER);
+    session.wait_for("acknowledged by");
+    session.quit();
+}
+
+#[test]
+fn mouse_selects_opens_scrolls_and_can_be_disabled() {
+    const SELECTED_ROW: &str = "›○ n4 ";
+
+    let mut session = Session::demo();
+    wait_until(|| session.mouse_mode() == MouseProtocolMode::PressRelease, || "mouse input is off".to_owned());
+    session.wait_for("11 known");
+    session.type_keys("get a");
+    session.use_mouse(MouseButton::Left, session.locate(" n4 "));
+    session.use_mouse(MouseButton::Left, session.locate(SELECTED_ROW));
+    session.wait_for("Peer n4 ");
+    session.wait_for("n0> get a");
+
+    // Esc closes the page, but keeps the typed line.
+    session.type_keys(key::ESC);
+    let row = session.locate(SELECTED_ROW);
+    session.assert_shows("n0> get a");
+    session.use_mouse(MouseButton::WheelUp, row);
+    session.wait_until_hidden(SELECTED_ROW);
+
+    session.type_keys(key::CTRL_C);
+    session.type_line("mouse off");
+    wait_until(|| session.mouse_mode() == MouseProtocolMode::None, || "mouse input is still on".to_owned());
+    session.type_line("mouse on");
+    session.quit();
+}
+
+#[test]
+fn history_search_finds_line_by_substring() {
+    let mut session = Session::demo();
+    session.run("get needle", "get needle: not found");
+    session.type_line("help");
+    session.type_keys(key::CTRL_R);
+    session.type_keys("eedl");
+    session.wait_for("history: eedl");
+    session.type_keys(key::ENTER);
+    session.wait_for("n0> get needle");
+    session.type_keys(key::CTRL_C);
+    session.quit();
+}
+
+#[test]
+fn lines_typed_at_once_run_in_order() {
+    let mut session = Session::demo_with(&["--record", "all.jsonl"], &[]);
+    let lines: Vec<String> = (0..400).map(|index| format!("remove key{index}")).collect();
+    session.type_line(&lines.join("\r"));
+
+    let recording = || read_file(&session.home, "all.jsonl");
+    wait_until(
+        || recording().matches(r#""event":"command_finished""#).count() >= lines.len(),
+        || format!("some commands did not run:\n{}", session.contents()),
+    );
+    let recorded_lines: Vec<Value> = recording()
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).expect("the line should be JSON"))
+        .filter(|event| event["event"] == "command")
+        .map(|event| event["line"].clone())
+        .collect();
+    assert_eq!(recorded_lines, lines);
+    session.terminate();
+}
+
+#[test]
+fn pasted_lines_run_one_by_one() {
+    let mut session = Session::demo();
+    session.paste("put a b\nget a\nclosest a\n");
+    session.wait_for("pasted 3 lines");
+    session.assert_shows("put a b");
+    session.assert_hides("get a ");
+    for expected in ["pasted 2 lines", "get a: b (found", "closest a: 11 found"] {
+        session.type_keys(key::ENTER);
+        session.wait_for(expected);
+    }
+    session.quit();
+}
+
+#[test]
+fn pasted_lines_about_same_key_run_one_after_another() {
+    let mut session = Session::start(&["demo", "30", "--expert", "--seed", "7", "--latency", "100ms"]);
+    session.wait_for("demo, 30 nodes");
+    session.paste("# my homework\nput a b\n```\nkill holders:2:a\nget a\n");
+    session.type_keys(&key::ENTER.repeat(3));
+    session.wait_for("`get a` starts when `kill holders:2:a` has ended");
+    session.wait_for("get a: b (found here and at 18 ");
+    session.wait_until_hidden("starts when");
+    session.type_line("# a note");
+    session.quit();
+}
+
+/// In tmux and over slow connections, Esc and the next key arrive together.
+#[test]
+fn escape_followed_at_once_by_command_closes_and_runs_it() {
+    // Without colors, the focused pane has a thick border.
+    let mut session = Session::demo_with(&[], &[("NO_COLOR", "1")]);
+    let places = [("?", "Esc close"), (key::F2, "┏ F2 Peers"), ("/n3", "/n3")];
+    for (index, (keys, marker)) in places.into_iter().enumerate() {
+        let commands = [
+            (format!("put key{index} value"), format!("put key{index}: acknowledged")),
+            (format!("get key{index}"), format!("get key{index}: value")),
+        ];
+        for (line, result) in commands {
+            session.type_keys(keys);
+            session.wait_for(marker);
+            session.run(&format!("{}{line}", key::ESC), &result);
+            session.wait_until_hidden(marker);
+            session.assert_hides("PAUSED");
+        }
+    }
+    session.quit();
+}
+
+/// A screen reader reads every change on a terminal aloud.
+#[test]
+fn run_never_rewrites_lines_when_commands_are_typed() {
+    let mut session = Session::start(&["run", "--demo", "3", "-"]);
+    session.wait_for("type a command");
+    session.run("wait 3s", "ok: waited 3s");
+    session.assert_shows("kadscope: wait 3s …");
+    assert!(!session.bytes().contains(&0x1b), "{}", session.contents());
+    session.quit();
+}

@@ -1,0 +1,70 @@
+//! What the main screen shows in terminals of different sizes.
+
+use super::{PANE_TITLES, PROGRAM, SMALL_DEMO, Session, assert_contains, key, size, unwrap_lines};
+
+/// Returns the rows of a pane in the left column, without its borders and its column headings.
+fn left_pane_rows<'a>(screen: &'a str, title: &str) -> Vec<&'a str> {
+    let lines = screen.lines().skip_while(|line| !line.contains(title)).skip(2);
+    lines.map_while(|line| line.strip_prefix('│')?.split('│').next()).map(str::trim).collect()
+}
+
+pub(super) fn count_visible_peers(screen: &str) -> usize {
+    left_pane_rows(screen, "F2 Peers").iter().filter(|row| row.starts_with(['●', '○'])).count()
+}
+
+pub(super) fn visible_buckets(screen: &str) -> Vec<u8> {
+    let rows = left_pane_rows(screen, "F3 Routing table");
+    rows.iter().filter_map(|row| row.strip_prefix('#')?.split(' ').next()?.parse().ok()).collect()
+}
+
+/// Returns the screen after a `put` in the default demo network.
+fn screen_after_put(rows: u16, columns: u16) -> String {
+    let arguments = ["demo", "--seed", "7", "--expert"];
+    let mut session = Session::start_in(size(rows, columns), PROGRAM, &arguments, &[]);
+    session.wait_for("demo, 200 nodes");
+    session.run("put greeting hello", "put greeting: acknowledged");
+    session.wait_for("1 done");
+    let screen = session.contents();
+    session.quit();
+    screen
+}
+
+#[test]
+fn large_window_shows_ten_peers_and_all_buckets_after_put() {
+    let screen = screen_after_put(36, 120);
+    assert!(count_visible_peers(&screen) >= 10, "{screen}");
+    assert_eq!(visible_buckets(&screen), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9], "{screen}");
+}
+
+#[test]
+fn small_window_shows_three_peers_all_non_empty_buckets_and_whole_result_after_put() {
+    let screen = screen_after_put(24, 80);
+    assert!(count_visible_peers(&screen) >= 3, "{screen}");
+    assert_eq!(visible_buckets(&screen), [0, 1, 2, 3, 4, 5, 7, 9], "{screen}");
+    assert_contains(
+        &unwrap_lines(&screen),
+        "put greeting: acknowledged by 20 of 20 peers. Stored at 20 of the true 20 closest nodes",
+    );
+}
+
+#[test]
+fn terminal_without_size_defaults_to_80x24() {
+    let session = Session::start_in(size(0, 0), PROGRAM, &SMALL_DEMO, &[]);
+    for title in PANE_TITLES {
+        session.wait_for(title);
+    }
+    assert_eq!(session.locate("Ctrl-C quit").row, 24);
+    session.terminate();
+}
+
+#[test]
+fn explorer_survives_any_terminal_size() {
+    let mut session = Session::demo();
+    for (rows, columns) in [(1, 1), (5, 20), (24, 80), (2, 300), (200, 3), (1, 1), (60, 200), (30, 100)] {
+        session.resize(rows, columns);
+        session.type_keys("x");
+    }
+    session.wait_for("xxxxxxxx");
+    session.type_keys(key::CTRL_C);
+    session.quit();
+}

@@ -1,0 +1,141 @@
+//! A fixture that runs `kadscope serve` as a service manager does.
+
+use std::{
+    fs::{self, OpenOptions},
+    io::Write as _,
+    os::unix::net::UnixStream,
+    process::{Child, Stdio},
+};
+
+use tempfile::TempDir;
+
+use super::{
+    LOOPBACK_ONLY, PROGRAM, Session, headless_command, path_in, read_file, send_signal, temp_dir, wait_for_file_text,
+    wait_until,
+};
+
+const STARTED_NOTICE: &str = "listening on";
+
+/// A node without a terminal. Its socket and its notices are files in the folder.
+pub(super) struct Server {
+    process: Child,
+    pub(super) folder: TempDir,
+}
+
+impl Server {
+    pub(super) fn start(arguments: &[&str]) -> Self {
+        Self::start_in(temp_dir(), arguments)
+    }
+
+    pub(super) fn start_in(folder: TempDir, arguments: &[&str]) -> Self {
+        let process = spawn(&folder, arguments);
+        let server = Self { process, folder };
+        server.wait_for_notice(STARTED_NOTICE);
+        server
+    }
+
+    /// Starts a stopped node again, and waits until it listens.
+    pub(super) fn restart(&mut self, arguments: &[&str]) {
+        let earlier_starts = self.count_starts();
+        self.process = spawn(&self.folder, arguments);
+        wait_until(|| self.count_starts() > earlier_starts, || self.notices());
+    }
+
+    fn count_starts(&self) -> usize {
+        self.notices().matches(STARTED_NOTICE).count()
+    }
+
+    /// Ends the node with SIGTERM, and checks that it succeeds.
+    pub(super) fn stop(&mut self) {
+        self.signal("TERM");
+        let status = self.process.wait().expect("failed to wait for the node");
+        assert!(status.success(), "{}", self.notices());
+    }
+
+    pub(super) fn pid(&self) -> u32 {
+        self.process.id()
+    }
+
+    pub(super) fn signal(&self, name: &str) {
+        send_signal(self.pid(), name);
+    }
+
+    pub(super) fn path(&self, name: &str) -> String {
+        path_in(&self.folder, name)
+    }
+
+    pub(super) fn socket(&self) -> String {
+        self.path("socket")
+    }
+
+    pub(super) fn read(&self, name: &str) -> String {
+        read_file(&self.folder, name)
+    }
+
+    pub(super) fn notices(&self) -> String {
+        self.read("notices")
+    }
+
+    pub(super) fn address(&self) -> String {
+        let notices = self.notices();
+        let line = notices.lines().find_map(|line| line.split_once(STARTED_NOTICE));
+        let (_, address) = line.expect("the node should be listening");
+        address.trim().to_owned()
+    }
+
+    #[track_caller]
+    pub(super) fn wait_for_text(&self, name: &str, text: &str) {
+        wait_for_file_text(&self.folder, name, text);
+    }
+
+    #[track_caller]
+    pub(super) fn wait_for_notice(&self, text: &str) {
+        self.wait_for_text("notices", text);
+    }
+
+    /// Sends commands without waiting for their results.
+    pub(super) fn send(&self, lines: &str) {
+        let mut stream = UnixStream::connect(self.socket()).expect("failed to connect to the node");
+        stream.write_all(format!("{lines}\n").as_bytes()).expect("failed to send the commands");
+    }
+
+    /// Renames a file in the node's folder, as log rotation does.
+    pub(super) fn rename(&self, from: &str, to: &str) {
+        fs::rename(self.path(from), self.path(to)).expect("failed to rename the file");
+    }
+
+    /// Opens a window on the node's socket.
+    pub(super) fn attach(&self) -> Session {
+        self.attach_to("socket")
+    }
+
+    /// Opens a window on a socket or a recording in the node's folder.
+    pub(super) fn attach_to(&self, name: &str) -> Session {
+        let window = Session::start(&["attach", &self.path(name)]);
+        window.wait_for(" LIVE ");
+        window
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        // Both calls fail if the node has already ended.
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+fn spawn(folder: &TempDir, arguments: &[&str]) -> Child {
+    let notices = OpenOptions::new().create(true).append(true).open(path_in(folder, "notices"));
+    headless_command("setsid", &[PROGRAM, "serve"])
+        .args(LOOPBACK_ONLY)
+        .args(["--identity", &path_in(folder, "key"), "--socket", &path_in(folder, "socket")])
+        .args(arguments)
+        .env("KADSCOPE_TEST_CLOCK", path_in(folder, "clock"))
+        .env("KADSCOPE_LOG", "debug")
+        .current_dir(folder.path())
+        .stdout(Stdio::null())
+        .stderr(notices.expect("failed to open the file for notices"))
+        .spawn()
+        .expect("failed to start the node")
+}

@@ -1,0 +1,166 @@
+//! The guided tour of `demo`.
+
+use super::{
+    PANE_TITLES, PROGRAM, Session, key,
+    layout::{count_visible_peers, visible_buckets},
+    playback::{Invitation, ScriptState, advance, wait_for_invitation},
+    size,
+};
+
+/// A part of each caption of the tour, in order.
+const CAPTIONS: [&str; 9] = [
+    FIRST_CAPTION,
+    "the closest nodes now hold the value",
+    "Can a different node find the value?",
+    "You are now a different node",
+    "it ended at the same nodes",
+    "stop two of the nodes",
+    "Is the value lost?",
+    "The value survived",
+    LAST_CAPTION,
+];
+pub(super) const FIRST_CAPTION: &str = "How do you find those";
+const LAST_CAPTION: &str = "That was the tour";
+const PAUSED_NOTICE: &str = "Tour paused.";
+const MAX_PRESSES: usize = 25;
+
+#[derive(Default)]
+struct TourLog {
+    captions: Vec<&'static str>,
+    /// The state before each press of Enter.
+    states: Vec<ScriptState>,
+}
+
+/// Starts the tour in a window of 120x36.
+fn start_tour(nodes: &str, seed: &str) -> Session {
+    let session = Session::start_in(size(36, 120), PROGRAM, &["demo", nodes, "--seed", seed, "--latency", "0"], &[]);
+    session.wait_for(&format!("demo, {nodes} nodes"));
+    session
+}
+
+/// Presses Enter until the last caption appears. `on_caption` is called with the number of each new caption.
+fn play_tour(mut session: Session, on_caption: impl Fn(&mut Session, usize)) -> TourLog {
+    let mut log = TourLog::default();
+    loop {
+        let state = wait_for_invitation(&session);
+        assert!((1..=2).contains(&state.caption_lines.len()), "{}", session.contents());
+        assert_shows_all_panes(&session);
+
+        let caption = CAPTIONS.into_iter().find(|caption| state.caption().contains(caption));
+        if let Some(caption) = caption
+            && log.captions.last() != Some(&caption)
+        {
+            log.captions.push(caption);
+            if caption == LAST_CAPTION {
+                session.quit();
+                return log;
+            }
+            on_caption(&mut session, log.captions.len());
+            continue;
+        }
+
+        advance(&mut session, &state);
+        log.states.push(state);
+        assert!(log.states.len() <= MAX_PRESSES, "the tour is too long: {:#?}", log.states);
+    }
+}
+
+fn assert_tour_is_complete(nodes: &str, seed: &str) {
+    let log = play_tour(start_tour(nodes, seed), |_, _| {});
+    assert_eq!(log.captions, CAPTIONS, "seed {seed}");
+    let steps = log.states.iter().filter(|state| state.invitation == Some(Invitation::Step)).count();
+    assert!((2..=10).contains(&steps), "seed {seed}: {steps} steps");
+}
+
+#[track_caller]
+fn assert_shows_all_panes(session: &Session) {
+    for title in PANE_TITLES {
+        session.assert_shows(title);
+    }
+}
+
+/// Runs a command that the tour did not suggest, and checks that the card gives way to one line.
+fn pause_tour(session: &mut Session, key: &str) {
+    session.run(&format!("closest {key}"), &format!("closest {key}: "));
+    session.assert_shows(PAUSED_NOTICE);
+    session.assert_hides("╭ Tour");
+    assert_shows_all_panes(session);
+}
+
+#[test]
+fn first_screen_shows_all_four_panes() {
+    for window in [size(24, 80), size(36, 120)] {
+        let session = Session::start_in(window, PROGRAM, &["demo", "--seed", "7"], &[]);
+        session.wait_for("demo, 200 nodes");
+        session.wait_for_wrapped(FIRST_CAPTION);
+        assert_shows_all_panes(&session);
+        session.quit();
+    }
+}
+
+#[test]
+fn tour_takes_at_most_25_presses_with_captions_of_two_lines() {
+    assert_tour_is_complete("200", "7");
+}
+
+#[test]
+fn own_command_pauses_tour_and_enter_continues_it() {
+    let log = play_tour(start_tour("60", "7"), |session, number| {
+        pause_tour(session, &format!("other{number}"));
+        session.type_keys(key::ENTER);
+        session.wait_for_wrapped(CAPTIONS[number - 1]);
+        session.assert_hides(PAUSED_NOTICE);
+    });
+    assert_eq!(log.captions, CAPTIONS);
+}
+
+#[test]
+fn suggested_command_continues_paused_tour() {
+    let mut session = start_tour("60", "7");
+    session.wait_for("put greeting hello   (press Enter to run it");
+    pause_tour(&mut session, "coffee");
+    session.type_line("put greeting hello");
+    session.wait_for_wrapped(CAPTIONS[1]);
+    session.assert_hides(PAUSED_NOTICE);
+    session.quit();
+}
+
+/// The commands are typed at once, either as early as possible or after the first screen is complete.
+#[test]
+fn readme_commands_give_their_results_on_normal_screen() {
+    for marker in ["n0>", "hash of “"] {
+        let mut session = Session::start(&["demo"]);
+        session.wait_for(marker);
+        session.type_keys("put greeting hello\rget greeting\r");
+        session.wait_for("put greeting: acknowledged by 4 of 4 peers");
+        session.wait_for("get greeting: hello (found here and at ");
+
+        session.assert_hides("PAUSED");
+        session.assert_hides("╭ Tour");
+        assert_shows_all_panes(&session);
+        let screen = session.contents();
+        assert!(count_visible_peers(&screen) >= 3, "{screen}");
+        assert!(visible_buckets(&screen).len() >= 5, "{screen}");
+        session.quit();
+    }
+}
+
+#[test]
+fn get_typed_during_tour_waits_for_put_of_same_key() {
+    let mut session = Session::start(&["demo", "30", "--seed", "7", "--latency", "100ms"]);
+    session.wait_for("put greeting hello   (press Enter to run it");
+    session.type_keys("put greeting hello\rget greeting\r");
+    session.type_keys(key::F5);
+    session.wait_for("get greeting: hello (found here and at 20 peers)");
+    session.quit();
+}
+
+mod slow {
+    #[test]
+    #[ignore = "takes minutes: cargo test -- --ignored slow::"]
+    fn tour_is_complete_with_ten_seeds() {
+        for seed in 1..=10 {
+            super::assert_tour_is_complete("200", &seed.to_string());
+        }
+    }
+}
