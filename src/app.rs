@@ -249,7 +249,7 @@ pub async fn run(
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut drawn = tokio::time::Instant::now();
     let (mut stale, mut resized) = (true, false);
-    let mut caption = (String::new(), false);
+    let mut caption = dht::Caption::default();
     loop {
         let redraw_interval = if picture.is_animated() { SPINNER_REDRAW_INTERVAL } else { AGES };
         select! {
@@ -258,7 +258,7 @@ pub async fn run(
             _ = frames.tick(), if stale => {
                 let is_recording = commands.is_recording();
                 if is_recording && !ui.recording {
-                    caption.0.clear(); // the recording needs it again
+                    caption = dht::Caption::default(); // the recording needs it again
                 }
                 ui.recording = is_recording;
                 if let Some(why) = commands.remote().and_then(session::Remote::recording_failed) {
@@ -279,7 +279,7 @@ pub async fn run(
                     let now = picture.with(ui, caption_to_report).filter(|now| *now != caption);
                     if let Some(now) = now.filter(|_| commands.has_last_command_begun()) {
                         caption.clone_from(&now);
-                        commands.hub.say(dht::Event::Caption { text: now.0, guess: now.1 });
+                        commands.hub.say(dht::Event::Caption(now.into()));
                     }
                 }
                 drawn = tokio::time::Instant::now();
@@ -350,16 +350,14 @@ async fn playback_moved(replay: &mut Option<watch::Receiver<Replay>>) {
     }
 }
 
-/// Returns the caption, and whether the viewer guesses the next step; `None` while a query of the script starts. In a
-/// recording, the caption after a command must follow it.
-fn caption_to_report(scene: &Scene) -> Option<(String, bool)> {
+/// Returns the caption to record, or `None` while a query of the script starts. In a recording, the caption after a
+/// command must follow it.
+fn caption_to_report(scene: &Scene) -> Option<dht::Caption> {
     let script = scene.ui.script.as_ref();
     if script.is_some_and(|script| script.awaits_query(scene.state)) {
         return None;
     }
-    let caption = view::caption(scene);
-    let guess = !caption.is_empty() && scene.ui.hides_next_step();
-    Some((caption, guess))
+    Some(view::recorded_caption(scene))
 }
 
 /// Changes the colors to those of a theme, and returns what to say. Without a name, lists the themes.

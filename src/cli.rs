@@ -139,6 +139,9 @@ enum Subcommands {
         /// Save it as a web page that plays it step by step, instead of showing it
         #[arg(long, value_name = "FILE", value_parser = path_parser())]
         html: Option<PathBuf>,
+        /// Title of the web page [default: the name of its file]
+        #[arg(long, value_name = "TEXT", requires = "html")]
+        title: Option<String>,
     },
     /// Tell whether the lookups in a recording follow the rules of Kademlia
     #[command(after_help = check::EXAMPLES)]
@@ -221,6 +224,9 @@ struct Run {
     /// Play the script as a lecture, and save it as a web page that shows it step by step
     #[arg(long, value_name = "FILE", value_parser = path_parser(), conflicts_with_all = ["json", "captions", "command", "metrics"])]
     html: Option<PathBuf>,
+    /// Title of the web page [default: the name of its file]
+    #[arg(long, value_name = "TEXT", requires = "html")]
+    title: Option<String>,
     /// Time limit for each command [default: 2m]
     #[arg(long, value_name = "DUR", value_parser = parse_duration)]
     timeout: Option<Duration>,
@@ -270,7 +276,7 @@ pub enum Task {
     /// Plays a script and saves it as a web page.
     ExportScript(app::lecture::Config),
     /// Saves a recording as a web page.
-    ExportRecording { recording: PathBuf, page: PathBuf },
+    ExportRecording { recording: PathBuf, page: app::lecture::PageOptions },
     /// Connects standard input and output to the socket of a running node.
     Forward(PathBuf),
     /// Runs commands on a node in another process, and prints their results.
@@ -552,8 +558,12 @@ impl Arguments {
                 }
                 Task::Serve(serve::Config { session, record, socket, read_only, metrics })
             }
-            Some(Subcommands::Replay { file, html: Some(page) }) => Task::ExportRecording { recording: file, page },
-            Some(Subcommands::Replay { file, html: None }) => Task::Show { settings, shown: Shown::Recording(file) },
+            Some(Subcommands::Replay { file, html: Some(path), title }) => {
+                Task::ExportRecording { recording: file, page: app::lecture::PageOptions { path, title } }
+            }
+            Some(Subcommands::Replay { file, html: None, .. }) => {
+                Task::Show { settings, shown: Shown::Recording(file) }
+            }
             Some(Subcommands::Attach(attach)) => attach.into_task(settings),
             Some(Subcommands::Check(check)) => Task::Check(check.into_config(&options)),
             Some(Subcommands::Compare(compare)) => {
@@ -651,7 +661,8 @@ impl Run {
         let session = options.into_session(&User::this("kadscope run", None), demo)?;
 
         let script = match (self.script, self.html) {
-            (Some(script), Some(page)) => {
+            (Some(script), Some(path)) => {
+                let page = app::lecture::PageOptions { path, title: self.title };
                 return Ok(Task::ExportScript(app::lecture::Config { session, script, page, record, ready, timeout }));
             }
             (Some(path), None) if path.as_os_str() == "-" => ScriptSource::Stdin,

@@ -85,8 +85,8 @@ fn run_command(arguments: cli::Arguments) -> Result<End, Error> {
     let result = match task {
         Task::Explore(config) => runtime.block_on(app::start(config)),
         Task::Show { settings, shown } => runtime.block_on(app::replay(settings, shown)),
-        Task::ExportScript(config) => runtime.block_on(app::lecture::of_script(config)),
-        Task::ExportRecording { recording, page } => app::lecture::of_recording(&recording, &page),
+        Task::ExportScript(config) => runtime.block_on(app::lecture::export_script(config)),
+        Task::ExportRecording { recording, page } => app::lecture::export_recording(&recording, &page),
         Task::Forward(socket) => forward(&socket),
         Task::RunRemote { place, commands } => run_remote(&place, &commands),
         Task::Run(config) => runtime.block_on(headless::run(config)),

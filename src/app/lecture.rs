@@ -1,4 +1,4 @@
-//! `--html`: plays a script or a recording as `--present` does, without a terminal, and saves each step in a web page.
+//! Implements `--html`: plays a script or a recording without a terminal, and saves its steps as a web page.
 
 use std::{
     collections::HashMap,
@@ -31,174 +31,258 @@ use kadscope_engine::{
     command::Command,
     dht::{Answer, Detail, Event, PeerId, times},
     files,
-    session::{self, Commands, Observed, Progress, RecordTo, Session, playback::Replay},
+    session::{self, Commands, LectureStop, Observed, Progress, RecordTo, Session, playback::Replay},
     state::notices::What,
 };
 
-/// How often the script is continued.
-const TICK: Duration = Duration::from_millis(10);
-/// For how many ticks a step must be complete: demo nodes report what they hold a moment later.
-const CALM: u32 = 12;
+const TICK_INTERVAL: Duration = Duration::from_millis(10);
+/// A step must stay complete for this many ticks, because demo nodes report their records with a short delay.
+const SETTLE_TICKS: u32 = 12;
 
-/// A script that is played for a page.
+/// The web page to write.
+pub struct PageOptions {
+    pub path: PathBuf,
+    /// The title of the page. The default is the name of its file.
+    pub title: Option<String>,
+}
+
+impl PageOptions {
+    /// Accepts only the file extensions of web pages, so that a mistake cannot overwrite the script or the recording.
+    fn check_extension(&self) -> Result<(), Error> {
+        let extension = self.path.extension().unwrap_or_default();
+        if extension.eq_ignore_ascii_case("html") || extension.eq_ignore_ascii_case("htm") {
+            Ok(())
+        } else {
+            Err(self.error("use a name that ends in .html"))
+        }
+    }
+
+    fn save(&self, page: &Page) -> Result<End, Error> {
+        if page.is_too_long() {
+            return Err(
+                self.error(&format!("it would have more than {MAX_STEPS} steps. Use a shorter recording or script"))
+            );
+        }
+
+        let file_name = self.path.file_stem().unwrap_or_default().to_string_lossy();
+        let title = self.title.as_deref().filter(|title| !title.trim().is_empty()).unwrap_or(&file_name);
+        let (html, step_count) = page.render(title);
+        files::replace(&self.path, html.as_bytes()).map_err(|error| Error::Page(self.path.clone(), error))?;
+        say(&format!("saved {}: {}", self.path.display(), times(step_count, "step")));
+        Ok(End::Done)
+    }
+
+    fn error(&self, reason: &str) -> Error {
+        Error::Page(self.path.clone(), io::Error::other(reason))
+    }
+}
+
+/// The settings for exporting a script.
 pub struct Config {
     pub session: session::Config,
     pub script: PathBuf,
-    pub page: PathBuf,
+    pub page: PageOptions,
     pub record: Option<RecordTo>,
-    /// How long to wait for a first peer, and for each step.
+    /// How long to wait for the first peer.
     pub ready: Duration,
+    /// The time limit for each step.
     pub timeout: Duration,
 }
 
-/// Saves a recording as a page.
+/// Saves a recording as a web page.
 ///
 /// # Errors
-/// Returns why the recording cannot be played, or the page cannot be written.
-pub fn of_recording(recording: &Path, file: &Path) -> Result<End, Error> {
-    check_name(file)?;
-    let (ui, theme) = (&Ui { replay: Some(Replay::default()), presents: true, ..Ui::default() }, &Theme::color());
+/// Returns an error if the recording cannot be read or the page cannot be written.
+pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<End, Error> {
+    options.check_extension()?;
+    let ui = Ui { replay: Some(Replay::default()), presents: true, is_web_page: true, ..Ui::default() };
+    let theme = Theme::color();
+
     let mut page = Page::default();
-    session::each_stop(recording, |state, demo, now| page.add(&Scene { state, demo, ui, theme, now }))
+    let add_step = |stop: LectureStop| {
+        let LectureStop { state, demo, now, follows_command } = stop;
+        page.add(&Scene { state, demo, ui: &ui, theme: &theme, now }, follows_command);
+        !page.is_too_long()
+    };
+    session::each_stop(recording, add_step)
         .map_err(|reason| Error::Unreadable { file: recording.display().to_string(), reason })?;
-    save(&page, file)
+    options.save(&page)
 }
 
-/// Plays a script, and saves it as a page.
+/// Plays a script and saves it as a web page.
 ///
 /// # Errors
-/// Returns why the script cannot be played, or the page cannot be written.
-pub async fn of_script(config: Config) -> Result<End, Error> {
-    let Config { session, script, page: file, record, ready, timeout } = config;
-    check_name(&file)?;
+/// Returns an error if the script cannot be played or the page cannot be written.
+pub async fn export_script(config: Config) -> Result<End, Error> {
+    let Config { session, script, page: options, record, ready, timeout } = config;
+    options.check_extension()?;
     if script.as_os_str() == "-" {
-        return Err(refusal(&file, "give the script as a file, not on standard input"));
+        return Err(options.error("give the script as a file, not on standard input"));
     }
-    let script = Some(script::open(&script, &|name| session.peer(name))?);
+    let script = script::open(&script, &|name| session.peer(name))?;
+
     let stop = stopped()?;
     let (Session { mut task, observed, demo, commands }, progress) =
         lifecycle::start(session, record.as_ref(), |hub| Ok(hub.progress()))?;
-    let picture = Picture::new(observed.borrow().clone(), demo, Theme::color(), commands.hub.clone());
-    let (hub, ui) = (commands.hub.clone(), Ui { script, presents: true, pane: Pane::Queries, ..Ui::default() });
-    let presenter = Presenter { ui, picture, observed, commands, progress, open: HashMap::new(), selected: None };
-    let ended = select! {
+    let hub = commands.hub.clone();
+    let node = observed.borrow().clone();
+    let presenter = Presenter {
+        ui: Ui { script: Some(script), presents: true, is_web_page: true, pane: Pane::Queries, ..Ui::default() },
+        picture: Picture::new(node, demo, Theme::color(), hub.clone()),
+        observed,
+        commands,
+        progress,
+        pending: HashMap::new(),
+        selected_node: None,
+    };
+
+    let result = select! {
         biased;
         end = stop => end,
-        page = presenter.play(ready, timeout) => page.map_err(|why| refusal(&file, &why)).and_then(|page| save(&page, &file)),
+        played = presenter.play(ready, timeout) => match played {
+            Ok(page) => options.save(&page),
+            Err(error) => Err(options.error(&error.to_string())),
+        },
         ended = &mut task => return lifecycle::of_task(ended).and(Err(Error::Panicked)),
     };
-    lifecycle::finish(task, &hub).await.and(ended)
+    lifecycle::finish(task, &hub).await.and(result)
 }
 
-/// Refuses other names than those of web pages: the script or the recording could be overwritten.
-fn check_name(file: &Path) -> Result<(), Error> {
-    let is_page =
-        file.extension().is_some_and(|ending| ["html", "htm"].iter().any(|of| ending.eq_ignore_ascii_case(of)));
-    if is_page { Ok(()) } else { Err(refusal(file, "use a name that ends in .html")) }
+#[derive(Debug, thiserror::Error)]
+#[error("step {number} did not end in time: raise --timeout")]
+struct StepTimeout {
+    number: usize,
 }
 
-fn save(page: &Page, file: &Path) -> Result<End, Error> {
-    if page.steps() > MAX_STEPS {
-        return Err(refusal(
-            file,
-            &format!("it would have more than {MAX_STEPS} steps. Use a shorter recording or script"),
-        ));
-    }
-    let html = page.html(&file.file_stem().unwrap_or_default().to_string_lossy());
-    files::replace(file, html.as_bytes()).map_err(|error| Error::Page(file.to_owned(), error))?;
-    say(&format!("saved {}: {}", file.display(), times(page.steps(), "step")));
-    Ok(End::Done)
+/// How far a command has got that has not ended yet.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum CommandStage {
+    Submitted,
+    QueryStarted,
 }
 
-fn refusal(file: &Path, why: &str) -> Error {
-    Error::Page(file.to_owned(), io::Error::other(why))
-}
-
-/// Presses `PageDown` whenever a step is complete.
+/// Plays a script like a speaker who presses `PageDown` whenever a step is complete.
 struct Presenter {
     ui: Ui,
     picture: Picture,
     observed: Observed,
     commands: Commands,
     progress: UnboundedReceiver<Progress>,
-    /// The commands that have not ended, and whether each has started a query.
-    open: HashMap<u64, bool>,
-    /// The node that `be` has selected.
-    selected: Option<PeerId>,
+    /// The commands that have not ended, by number.
+    pending: HashMap<u64, CommandStage>,
+    /// The node that `be` last selected.
+    selected_node: Option<PeerId>,
 }
 
 impl Presenter {
-    async fn play(mut self, ready: Duration, time_limit: Duration) -> Result<Page, String> {
-        let (mut page, mut waiting) = (Page::default(), Waiting::new());
-        let _ = self.picture.demo.wait_for(|demo| !demo.is_building()).await; // an error is that of the session
-        let _ = timeout(ready, self.picture.node.wait_for(|state| state.buckets.entries() > 0)).await;
+    async fn play(mut self, ready_timeout: Duration, step_timeout: Duration) -> Result<Page, StepTimeout> {
+        // These channels close only if the session fails, which the caller reports.
+        let _ = self.picture.demo.wait_for(|demo| !demo.is_building()).await;
+        let _ = timeout(ready_timeout, self.picture.node.wait_for(|state| state.buckets.entries() > 0)).await;
+
+        let mut page = Page::default();
+        let mut status = Waiting::new();
+        let mut follows_command = false;
         loop {
-            let (begun, mut calm) = (Instant::now(), 0);
-            while calm < CALM {
-                self.tick().await;
-                waiting.show(&format!("playing step {}", page.steps() + 1));
-                calm = if self.picture.with(&self.ui, |scene| self.is_complete(scene)) { calm + 1 } else { 0 };
-                if calm == 0 && begun.elapsed() > time_limit {
-                    return Err(format!("step {} did not end in time: raise --timeout", page.steps() + 1));
-                }
+            self.settle(page.step_count() + 1, step_timeout, &mut status).await?;
+            if let Some(caption) = self.picture.with(&self.ui, caption_to_report) {
+                // The event puts the caption into the recording, if there is one.
+                self.commands.hub.say(Event::Caption(caption.into()));
             }
-            if let Some((text, guess)) = self.picture.with(&self.ui, caption_to_report) {
-                self.commands.hub.say(Event::Caption { text, guess }); // for a recording
-            }
-            if !self.picture.with(&self.ui, |scene| page.add(scene)) || self.ui.caption().is_none_or(Script::is_at_end)
-            {
+            self.picture.with(&self.ui, |scene| page.add(scene, follows_command));
+            if page.is_too_long() || self.ui.caption().is_none_or(Script::is_at_end) {
                 return Ok(page);
             }
-            self.ui.prompt.clear(); // a line that was refused
-            let waits_at =
-                |ui: &Ui| ui.caption().filter(|script| script.remaining_wait(ui.now).is_some()).map(Script::place);
-            match waits_at(&self.ui) {
-                None => self.act(Action::MovePage(1)),
-                place => {
-                    while waits_at(&self.ui) == place {
-                        self.tick().await;
-                    }
-                }
-            }
+
+            // A command that was refused is still in the prompt.
+            self.ui.prompt.clear();
+            follows_command = self.ui.script_line().is_some();
+            self.advance().await;
         }
     }
 
+    /// Waits until the step with this number is complete.
+    async fn settle(&mut self, number: usize, time_limit: Duration, status: &mut Waiting) -> Result<(), StepTimeout> {
+        let start = Instant::now();
+        let mut complete_ticks = 0;
+        while complete_ticks < SETTLE_TICKS {
+            self.tick().await;
+            status.show(&format!("playing step {number}"));
+            if self.picture.with(&self.ui, |scene| self.is_step_complete(scene)) {
+                complete_ticks += 1;
+            } else if start.elapsed() > time_limit {
+                return Err(StepTimeout { number });
+            } else {
+                complete_ticks = 0;
+            }
+        }
+        Ok(())
+    }
+
+    /// Presses `PageDown`, or lets the time of a `wait` command pass.
+    async fn advance(&mut self) {
+        let Some(position) = self.wait_position() else {
+            self.perform(Action::MovePage(1));
+            return;
+        };
+        while self.wait_position() == Some(position) {
+            self.tick().await;
+        }
+    }
+
+    /// Returns the position in the script if a `wait` command is running there.
+    fn wait_position(&self) -> Option<usize> {
+        let script = self.ui.caption()?;
+        script.remaining_wait(self.ui.now)?;
+        let (position, _) = script.place();
+        Some(position)
+    }
+
     async fn tick(&mut self) {
-        sleep(TICK).await;
+        sleep(TICK_INTERVAL).await;
         while let Ok(progress) = self.progress.try_recv() {
             match progress {
-                Progress::Started(n) => _ = self.open.insert(n, true),
+                Progress::Started(number) => {
+                    self.pending.insert(number, CommandStage::QueryStarted);
+                }
                 Progress::Ended(ended) => {
-                    self.open.remove(&ended.n);
-                    if let What::Answered(Answer { detail: Some(Detail::Be(number)), .. }) = ended.what {
-                        self.selected = Some(self.picture.demo.borrow().nodes[number].peer);
+                    self.pending.remove(&ended.n);
+                    if let What::Answered(Answer { detail: Some(Detail::Be(index)), .. }) = ended.what {
+                        self.selected_node = Some(self.picture.demo.borrow().nodes[index].peer);
                     }
                 }
             }
         }
         self.picture.node = self.observed.borrow().clone();
-        self.act(Action::Tick);
+        self.perform(Action::Tick);
     }
 
-    fn act(&mut self, action: Action) {
+    fn perform(&mut self, action: Action) {
         match self.picture.update(&mut self.ui, action) {
             Some(Effect::Run { line, command: Command::Session(command) }) => {
                 use_file(line, command, &mut self.ui, &mut self.commands, &self.picture);
             }
             Some(Effect::Run { line, command }) => {
-                self.open.extend(self.commands.give(line, command).map(|n| (n, false)));
+                if let Ok(number) = self.commands.give(line, command) {
+                    self.pending.insert(number, CommandStage::Submitted);
+                }
             }
-            _ => {} // the others need a terminal
+            // All other effects need a terminal.
+            _ => {}
         }
     }
 
-    /// Returns whether everything has happened that the last press does.
-    fn is_complete(&self, Scene { state, ui, now, .. }: &Scene) -> bool {
-        let is_selected = self.selected.is_none_or(|peer| state.session.peer == peer && state.has_arrived);
+    /// Returns whether all effects of the last key press have happened.
+    fn is_step_complete(&self, scene: &Scene) -> bool {
+        let Scene { state, ui, now, .. } = *scene;
         let Some(script) = ui.caption() else { return true };
         if script.has_query() {
-            return script.awaits_step(state, *now) && self.open.values().all(|is_query| *is_query);
+            let has_only_queries = self.pending.values().all(|stage| *stage == CommandStage::QueryStarted);
+            return has_only_queries && script.awaits_step(state, now);
         }
-        is_selected && self.open.is_empty() && (!script.needs_ticks() || script.remaining_wait(*now).is_some())
+
+        let has_switched_node = self.selected_node.is_none_or(|peer| state.session.peer == peer && state.has_arrived);
+        let is_script_idle = !script.needs_ticks() || script.remaining_wait(now).is_some();
+        has_switched_node && self.pending.is_empty() && is_script_idle
     }
 }

@@ -31,7 +31,7 @@ pub use pages::{MAX_CHANGED, OpenPage, Page, Topic};
 pub use panes::{LookupView, Pane, VIEWS};
 pub use prompt::Prompt;
 pub use rows::{Place, Row, Rows};
-pub use script::{Progress, Script};
+pub use script::{Cue, Progress, Script};
 pub use sort::Sort;
 pub use spotlight::Spotlight;
 
@@ -128,6 +128,8 @@ pub struct Ui {
     pub timeline_sort: Sort<TimelineColumn>,
     /// Whether the screen is shown to an audience: no addresses, agents or indexes, and more room for the rest.
     pub presents: bool,
+    /// Whether the views are drawn for a web page, where hints about keys and scrolling do not apply.
+    pub is_web_page: bool,
     /// The last script that was played, such as the guided tour.
     pub script: Option<Script>,
     /// Whether the app must resume the queries before the effect of the last action.

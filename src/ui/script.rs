@@ -41,6 +41,8 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cue {
     pub caption: String,
+    /// The caption, split at the lines that have only `#`.
+    paragraphs: Vec<String>,
     /// Empty after the last command.
     pub line: String,
     pub part: Part,
@@ -59,7 +61,33 @@ pub struct Progress {
 
 impl Cue {
     fn new(part: Part) -> Self {
-        Self { caption: String::new(), line: String::new(), part, spotlight: None, skips_steps: false }
+        Self {
+            caption: String::new(),
+            paragraphs: Vec::new(),
+            line: String::new(),
+            part,
+            spotlight: None,
+            skips_steps: false,
+        }
+    }
+
+    fn add_comment(&mut self, comment: &str) {
+        if !self.caption.is_empty() {
+            self.caption.push(' ');
+        }
+        self.caption.push_str(comment);
+
+        match self.paragraphs.last_mut().filter(|last| !last.is_empty() && !comment.is_empty()) {
+            Some(last) => {
+                last.push(' ');
+                last.push_str(comment);
+            }
+            None => self.paragraphs.push(comment.to_owned()),
+        }
+    }
+
+    pub fn is_slide(&self) -> bool {
+        self.part == Part::Slide
     }
 
     /// Returns about how many key presses it takes.
@@ -178,14 +206,12 @@ impl Script {
                     _ => {}
                 }
             } else if let Some(comment) = line.strip_prefix('#') {
-                // Only the last paragraph above a command is its caption.
+                // Only the last block of comments above a command is its caption.
                 if std::mem::take(&mut is_after_blank) {
                     next.caption.clear();
+                    next.paragraphs.clear();
                 }
-                if !next.caption.is_empty() {
-                    next.caption.push(' ');
-                }
-                next.caption.push_str(comment.trim());
+                next.add_comment(comment.trim());
             } else if let Some(part) = Part::of(line) {
                 is_after_blank = false;
                 cues.push(Cue { line: line.to_owned(), part, ..std::mem::replace(&mut next, Cue::new(Part::End)) });
@@ -247,6 +273,17 @@ impl Script {
             Some(Cue { part: Part::Quiz(_, question), caption, .. }) => [&self.answer, caption, question],
             Some(cue) => [&self.answer, &cue.caption, ""],
         }
+    }
+
+    /// Returns the author's paragraphs of the current caption, followed by its question.
+    pub fn paragraphs(&self) -> Vec<&str> {
+        let cue = match (self.looks_at, self.cue()) {
+            (Some(shown), _) => &self.cues[shown],
+            (None, Some(cue)) if cue.part != Part::Guess || self.wants_guess() => cue,
+            (None, _) => return Vec::new(),
+        };
+        let [.., question] = self.caption();
+        cue.paragraphs.iter().map(String::as_str).chain([question]).filter(|text| !text.is_empty()).collect()
     }
 
     /// Returns the key of the last query before the current command, and what it stored or looked for.

@@ -4,7 +4,7 @@ use ratatui::{
     Frame, Terminal,
     backend::TestBackend,
     buffer::{Buffer, Cell},
-    layout::Rect,
+    layout::{Rect, Size},
     text::{Line, Span},
 };
 
@@ -33,13 +33,13 @@ pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> Stri
         Drawing::Svg { is_light, is_alone } => {
             let palette = if is_light || scene.theme.is_light() { Palette::LIGHT } else { Palette::DARK };
             let scene = &Scene { theme: &Theme::color(), ..*scene };
-            svg::of(&if is_alone { render_figure(scene, width) } else { render_screen(scene) }, &palette)
+            svg::render_svg(&if is_alone { render_figure(scene, width) } else { render_screen(scene) }, &palette)
         }
     }
 }
 
 fn render_figure(scene: &Scene, width: u16) -> Buffer {
-    let mut buffer = render_cropped(width, |canvas, area| {
+    let mut buffer = render_cropped(Size::new(width, FIGURE_HEIGHT), |canvas, area| {
         let (figure, legend_line) = split_top(area, area.height - 1);
         let legend = draw_figure(canvas, figure, scene);
         canvas.render_widget(legend.to_line(scene, width.into()), legend_line);
@@ -89,9 +89,9 @@ pub(super) fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Leg
 /// Renders a drawing without the blank space to its right and below it.
 ///
 /// Several blank lines in a row are reduced to one, even inside a frame.
-pub(super) fn render_cropped(width: u16, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
-    let area = Rect::new(0, 0, width, FIGURE_HEIGHT);
-    let buffer = render(width, FIGURE_HEIGHT, |frame| draw(&mut Canvas::new(frame), area));
+pub(super) fn render_cropped(Size { width, height }: Size, draw: impl FnOnce(&mut Canvas, Rect)) -> Buffer {
+    let area = Rect::new(0, 0, width, height);
+    let buffer = render(width, height, |frame| draw(&mut Canvas::new(frame), area));
 
     let used_width = |row: &[Cell]| {
         let last = row.iter().rposition(|cell| !cell.symbol().trim().is_empty());

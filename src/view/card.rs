@@ -10,12 +10,12 @@ use super::{
     canvas::{Canvas, padded, to_u16},
     layout,
     line::{Part, part},
-    lookup,
+    lookup, markup,
     pane::{self, Emphasis},
     text,
 };
-use crate::ui::{Focus, Progress, Script, figures};
-use kadscope_engine::state::Query;
+use crate::ui::{Cue, Focus, Progress, Script, figures};
+use kadscope_engine::{dht::Caption, state::Query};
 
 /// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
 const USUAL_CAPTION_WIDTH: usize = 225;
@@ -34,11 +34,35 @@ const TEXT_SEPARATOR: &str = "  ";
 /// The result is empty if there is no caption.
 pub fn caption(scene: &Scene) -> String {
     if scene.ui.replay.is_some() {
-        return text::clean(&scene.demo.caption).into_owned();
+        return text::clean(&scene.demo.caption.text).into_owned();
     }
     let Some(script) = scene.ui.caption() else { return String::new() };
     let (current, total) = script.place();
     format!("{current}{POSITION_SEPARATOR}{total}{TEXT_SEPARATOR}{}", script_text(scene, script))
+}
+
+/// Returns the current caption with everything that a recording or a web page needs.
+pub fn recorded_caption(scene: &Scene) -> Caption {
+    if scene.ui.replay.is_some() {
+        return scene.demo.caption.clone();
+    }
+    let Some(script) = scene.ui.caption() else { return Caption::default() };
+
+    // Values are filled in after parsing, so that they are never read as markup.
+    let held = script.held();
+    let mut paragraphs: Vec<_> = script.paragraphs().into_iter().map(markup::parse).collect();
+    for span in paragraphs.iter_mut().flatten() {
+        span.text = figures::filled(&span.text, scene.state, scene.demo, held.as_ref());
+    }
+    let [answer, ..] = script.caption();
+    Caption {
+        text: caption(scene),
+        guess: scene.ui.hides_next_step(),
+        quiz: script.quiz().map(|figure| figure.word().to_owned()),
+        slide: script.cue().is_some_and(Cue::is_slide),
+        answer: answer.to_owned(),
+        markup: Some(paragraphs),
+    }
 }
 
 /// Splits a caption from [`caption`] into its position, if it has one, and its text.

@@ -71,8 +71,10 @@ pub(super) fn write(to: &mut PageWriter, scene: &Scene, key: &Key, what: CopyKin
         });
     }
     to.blank();
-    to.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
-    if rounds.marks.len() == 1 && !scene.ui.is_replay() {
+    if !scene.ui.is_web_page {
+        to.row(Row::Query(last.query), vec![Line::raw("  Open the lookup that found these peers (Enter)")]);
+    }
+    if rounds.marks.len() == 1 && !scene.ui.is_replay() && !scene.ui.is_web_page {
         let providers = if what == CopyKind::Provider { "--providers " } else { "" };
         let key = text::cut(&typed(key), MAX_KEY).into_owned();
         to.text(&format!("`copies {providers}{key} --every 30s` repeats this check, `copies off` stops it."));

@@ -1,127 +1,173 @@
-//! A lecture as a web page: for each step what `--present` shows, with the sentences as text and the picture as SVG. Styles
-//! and script are in `assets/page.html`. Texts of users and peers stand only in the content of elements, and are escaped.
+//! A lecture as a web page. Each step has its captions as text, a diagram as SVG, and the results of its commands.
+//!
+//! The styles and the script are in `assets/page.html`. All text from users and peers is escaped.
+
+mod captions;
+mod figure;
 
 use std::{collections::HashSet, fmt::Write as _};
 
-use super::{
-    Scene, caption, capture, card, draw_page_or_pane, is_body_covered, lookup::narration, pane::Legend, svg, text,
-};
-use crate::ui::{Pane, guess::QUESTION};
+use super::{Scene, card, lookup::narration, svg, text};
+use crate::ui::guess::QUESTION;
 use kadscope_engine::{
-    dht::Timestamp,
-    state::notices::{Tone, What},
+    dht::{Caption, Timestamp},
+    state::{
+        Notice, Query, State,
+        notices::{Tone, What},
+    },
 };
 
 const TEMPLATE: &str = include_str!("../../assets/page.html");
-/// The most steps: some megabytes, and more than anybody clicks through.
+/// A page with this many steps has several megabytes, and is longer than anybody will read.
 pub const MAX_STEPS: usize = 2_000;
-/// Columns of a picture, and of its form for phones, which has fewer names.
-const COLUMNS: [u16; 2] = [80, 66];
-/// Columns of a text at most: a value may have kilobytes.
-const MAX_TEXT: usize = 2_000;
+/// A paragraph is cut to this many columns, because a value can be kilobytes long.
+const MAX_PARAGRAPH_WIDTH: usize = 2_000;
 
-/// The steps so far.
+/// What the presenter sees between two key presses.
+#[derive(Default)]
+struct Step {
+    /// The caption that the terminal shows at this point. The page may show it later; see [`captions`].
+    caption: Caption,
+    /// Whether a command has run since the previous step.
+    follows_command: bool,
+    has_running_query: bool,
+    /// The HTML of the sentence about the diagram, and of the diagram itself.
+    body: String,
+    /// The HTML of the commands and results since the previous step.
+    results: String,
+}
+
+/// A web page that is built step by step.
 #[derive(Default)]
 pub struct Page {
-    steps: Vec<String>,
-    /// The time of the newest notice in them.
-    told_until: Option<Timestamp>,
+    steps: Vec<Step>,
+    /// The time of the newest notice that a step has covered.
+    newest_notice: Option<Timestamp>,
 }
 
 impl Page {
-    /// Adds what is shown now as a step, unless nothing has changed. Returns whether there is room for it.
-    pub fn add(&mut self, scene: &Scene) -> bool {
+    /// Adds the scene as a step, unless nothing has changed.
+    ///
+    /// `follows_command` says whether a command has run since the last call. The steps of a lookup do not count.
+    pub fn add(&mut self, scene: &Scene, follows_command: bool) {
+        let caption = card::recorded_caption(scene);
+        // The results could give the answer of a quiz away, so they wait for the next step.
+        let results = if caption.quiz.is_some() { String::new() } else { self.take_results(scene) };
+        let body = paragraph("narration", &narrate(scene)) + &figure::render(scene);
+
+        let is_unchanged = self.steps.last().is_some_and(|last| last.caption == caption && last.body == body);
+        if is_unchanged && results.is_empty() {
+            return;
+        }
+        let has_running_query = scene.state.queries.running().any(Query::is_commanded);
+        self.steps.push(Step { caption, follows_command, has_running_query, body, results });
+    }
+
+    /// Returns the HTML of the commands, results and errors that no step has shown yet.
+    fn take_results(&mut self, scene: &Scene) -> String {
         let Scene { state, ui, .. } = *scene;
-        let mut step = String::new();
-        let caption = caption(scene);
-        paragraph(&mut step, "caption", card::split_caption(&caption).1.trim());
-        let is_opened = is_body_covered(ui) && !ui.is_guessing() && (ui.page().is_some() || ui.pane != Pane::Queries);
-        match ui.followed(state).and_then(|query| Some((query, query.lookup()?))) {
-            _ if is_opened => {}
-            _ if ui.is_guessing() => paragraph(&mut step, "why", QUESTION),
-            Some((query, lookup)) => {
-                let sentences: Vec<_> =
-                    narration::sentences(scene, query, lookup).into_iter().map(|sentence| sentence.content).collect();
-                let words = format!("{} {} · {}", query.kind.word(), query.target(), sentences.join(" "));
-                paragraph(&mut step, "why", words.trim_end_matches([' ', '·']));
-            }
-            None if state.buckets.entries() == 0 => paragraph(&mut step, "why", "This node knows no peer yet."),
-            None => {}
-        }
-        let mut legend = Legend::default();
-        let [wide, narrow] = COLUMNS.map(|columns| {
-            svg::inline(&capture::render_cropped(columns, |canvas, area| {
-                if is_opened {
-                    draw_page_or_pane(canvas, area, scene);
-                } else {
-                    legend = capture::draw_figure(canvas, area, scene);
-                }
-            }))
-        });
-        let picture = if wide == narrow { wide } else { wide + &narrow };
-        let legend = svg::escaped(legend.to_line(scene, usize::MAX).to_string().trim());
-        let _ =
-            writeln!(step, "<figure aria-label=Picture><div>{picture}</div><figcaption>{legend}</figcaption></figure>");
-        if !ui.asks_for_number() {
-            self.add_results(&mut step, scene); // they may have the answer
-        }
-        if self.steps.last().is_none_or(|last| !last.starts_with(&step)) {
-            self.steps.push(step);
-        }
-        self.steps.len() <= MAX_STEPS
-    }
-
-    /// Writes the commands and results since the last step.
-    fn add_results(&mut self, step: &mut String, scene: &Scene) {
-        let news = scene.state.notices.newest_first().take_while(|notice| Some(notice.at) > self.told_until);
-        let mut ended = HashSet::new(); // a result may have been amended
-        let news = news.filter(|notice| !matches!(&notice.what, What::Ended { query, .. } if !ended.insert(*query)));
-        for notice in news.collect::<Vec<_>>().into_iter().rev() {
-            self.told_until = Some(notice.at);
-            let (what, tone) = (&notice.what, notice.what.tells());
-            let is_told = match what {
-                What::Typed(line) => !matches!(&line[..], "pause" | "step" | "resume"),
-                // its progress is in the sentence above the picture
-                What::Ended { query, .. } => {
-                    let query = scene.state.queries.get(*query);
-                    query.is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at))
-                }
-                _ => what.is_result(),
-            };
-            if is_told {
-                let class = match tone {
-                    Tone::Typed => "typed",
-                    Tone::Good => "good",
-                    Tone::Bad => "bad",
-                };
-                paragraph(step, class, &format!("{} {}", tone.mark(), what.said()));
+        let mut ended_queries = HashSet::new();
+        let mut notices = Vec::new();
+        for notice in state.notices.newest_first().take_while(|notice| Some(notice.at) > self.newest_notice) {
+            // The result of a query can be amended, and only its newest version is shown.
+            let is_outdated = matches!(&notice.what, What::Ended { query, .. } if !ended_queries.insert(*query));
+            if !is_outdated {
+                notices.push(notice);
             }
         }
-        let refusal = scene.ui.remark.as_ref().filter(|remark| !remark.is_good).map(|remark| remark.text.clone());
-        if let Some(error) = scene.ui.prompt.error.as_ref().map(ToString::to_string).or(refusal) {
-            paragraph(step, "bad", &format!("{} {error}", Tone::Bad.mark()));
+        if let Some(newest) = notices.first() {
+            self.newest_notice = Some(newest.at);
         }
+
+        let mut html = String::new();
+        for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
+            html += &result_paragraph(notice.what.tells(), &notice.what.said());
+        }
+        if let Some(error) = &ui.prompt.error {
+            html += &result_paragraph(Tone::Bad, &error.to_string());
+        } else if let Some(refusal) = ui.remark.as_ref().filter(|remark| !remark.is_good) {
+            html += &result_paragraph(Tone::Bad, &refusal.text);
+        }
+        html
     }
 
-    pub fn steps(&self) -> usize {
+    /// Returns the number of steps that were added.
+    pub fn step_count(&self) -> usize {
         self.steps.len()
     }
 
-    /// Returns the whole document.
-    pub fn html(&self, title: &str) -> String {
-        let (title, all) = (svg::escaped(&text::clean(title)), self.steps.len());
+    pub fn is_too_long(&self) -> bool {
+        self.steps.len() > MAX_STEPS
+    }
+
+    /// Returns the whole document, and the number of steps in it.
+    pub fn render(&self, title: &str) -> (String, usize) {
         let (head, tail) = TEMPLATE.split_once("{steps}").unwrap_or_default();
-        let mut html = head.replace("{title}", &title);
-        for (nth, step) in (1..).zip(&self.steps) {
-            let _ =
-                writeln!(html, "<section id={nth}><h2><a href=#{nth}>Step {nth} of {all}</a></h2>\n{step}</section>");
+        let mut html = head.replace("{title}", &svg::escape(&text::clean(title)));
+
+        let sections = captions::pair(&self.steps);
+        let total = sections.len();
+        for (number, (captions, step)) in (1..).zip(sections) {
+            let _ = writeln!(html, "<section id={number}><h2><a href=#{number}>Step {number} of {total}</a></h2>");
+            let _ = writeln!(html, "<header>\n{captions}</header>\n{}{}</section>", step.body, step.results);
         }
-        html + tail
+        (html + tail, total)
     }
 }
 
-fn paragraph(html: &mut String, class: &str, words: &str) {
-    if !words.trim().is_empty() {
-        let _ = writeln!(html, "<p class={class}>{}</p>", svg::escaped(&text::clean_cut(words, MAX_TEXT)));
+/// Returns the sentences that explain the diagram.
+fn narrate(scene: &Scene) -> String {
+    let Scene { state, ui, .. } = *scene;
+    if figure::shows_page_or_pane(scene) || figure::shows_lesson_figure(scene) {
+        return String::new();
     }
+    if ui.is_guessing() {
+        return QUESTION.to_owned();
+    }
+    let Some(query) = ui.followed(state) else {
+        let sentence = match state.buckets.entries() {
+            0 => "This node does not know any peers yet.",
+            _ => "The map shows this node's routing table.",
+        };
+        return sentence.to_owned();
+    };
+
+    let mut narration = format!("{} {}", query.kind.word(), query.target());
+    // The sentences have numbers that a quiz may be asking for.
+    if let Some(lookup) = query.lookup().filter(|_| scene.quiz().is_none()) {
+        for (index, sentence) in narration::sentences(scene, query, lookup).into_iter().enumerate() {
+            narration += if index == 0 { " · " } else { " " };
+            narration += &sentence.content;
+        }
+    }
+    narration
+}
+
+/// Returns whether a notice belongs below the diagram.
+fn is_shown(notice: &Notice, state: &State) -> bool {
+    match &notice.what {
+        What::Typed(line) => !matches!(line.as_str(), "pause" | "step" | "resume"),
+        // Until a query has finished, the sentence above the diagram reports its progress.
+        What::Ended { query, .. } => {
+            state.queries.get(*query).is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at))
+        }
+        other => other.is_result(),
+    }
+}
+
+fn result_paragraph(tone: Tone, text: &str) -> String {
+    let class = match tone {
+        Tone::Typed => "typed",
+        Tone::Good => "good",
+        Tone::Bad => "bad",
+    };
+    paragraph(class, &format!("{} {text}", tone.mark()))
+}
+
+/// Returns a paragraph of plain text, or nothing if the text is blank.
+fn paragraph(class: &str, text: &str) -> String {
+    if text.trim().is_empty() {
+        return String::new();
+    }
+    format!("<p class={class}>{}</p>\n", svg::escape(&text::clean_cut(text.trim(), MAX_PARAGRAPH_WIDTH)))
 }

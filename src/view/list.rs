@@ -3,6 +3,8 @@
 
 use std::collections::VecDeque;
 
+use kadscope_engine::dht::times;
+
 /// The visible rows.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct RowWindow<T> {
@@ -30,6 +32,15 @@ impl Overflow {
             (true, true) => "↑↓",
         };
         Some(self.hidden.map_or_else(|| format!("{arrows} more"), |count| format!("{arrows} {count} more")))
+    }
+
+    /// Returns a note such as `92 rows omitted` for a list that cannot be scrolled, unless all rows are visible.
+    pub(super) fn omission_note(self) -> Option<String> {
+        if !self.above && !self.below {
+            return None;
+        }
+        let rows = self.hidden.map_or_else(|| "some rows".to_owned(), |count| times(count, "row"));
+        Some(format!("{rows} omitted"))
     }
 }
 

@@ -23,7 +23,6 @@ use super::{
     text,
 };
 use crate::ui::{ClickTarget, LookupView};
-use diagram::Diagram;
 use kadscope_engine::{
     command::Figure,
     dht::{MAX_K, PeerId, peers},
@@ -34,6 +33,7 @@ use kadscope_engine::{
 };
 use timeline::Timeline;
 
+pub(super) use diagram::Diagram;
 pub(super) use narration::tour_caption;
 
 const MIN_SENTENCE_LINES: u16 = 2;

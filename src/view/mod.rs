@@ -40,6 +40,7 @@ mod list;
 mod log;
 mod lookup;
 mod map;
+mod markup;
 mod mdns;
 mod menu;
 mod names;
@@ -67,8 +68,8 @@ mod xor;
 
 pub use canvas::Drawn;
 pub use capture::capture;
-pub use card::caption;
-pub use svg::Palette;
+pub use card::{caption, recorded_caption};
+pub use svg::{Palette, render_svg};
 pub use theme::{Charset, Colors, Theme, Themes};
 
 use ratatui::{Frame, layout::Rect};
@@ -100,6 +101,9 @@ impl Scene<'_> {
 
     /// Returns the number that a quiz is asking for. The screen must not show it.
     fn quiz(&self) -> Option<Figure> {
+        if self.ui.replay.is_some() {
+            return self.demo.caption.quiz.as_deref().and_then(Figure::of_word);
+        }
         self.ui.script.as_ref().and_then(Script::quiz)
     }
 
@@ -113,9 +117,14 @@ impl Scene<'_> {
         self.quiz() == Some(Figure::Holders)
     }
 
+    /// Returns a hint about keys, or nothing on a web page, where the keys do not work.
+    fn key_hint(&self, hint: &'static str) -> &'static str {
+        if self.ui.is_web_page { "" } else { hint }
+    }
+
     /// Returns whether the viewer is to guess the next step of a lookup.
     fn hides_next_step(&self) -> bool {
-        self.ui.hides_next_step() || self.ui.replay.is_some() && self.demo.has_guess
+        self.ui.hides_next_step() || self.ui.replay.is_some() && self.demo.caption.guess
     }
 }
 

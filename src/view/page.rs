@@ -75,6 +75,9 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
 }
 
 fn title_with_key(scene: &Scene, key: &str, title: &str) -> Vec<Part> {
+    if scene.ui.is_web_page {
+        return vec![part(0, title, scene.theme.strong)];
+    }
     let mut first = part(0, format!("{key} "), scene.theme.strong_accent);
     first.spans.extend(part(0, title, scene.theme.strong).spans);
     vec![first]

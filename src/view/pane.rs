@@ -54,6 +54,11 @@ impl Legend {
         self
     }
 
+    /// Returns each glyph with its meaning.
+    pub(super) fn entries(&self) -> impl Iterator<Item = (&Span<'static>, &str)> {
+        self.0.iter().map(|entry| (&entry.glyph, entry.meaning.as_str()))
+    }
+
     /// Returns as many entries as fit into `width` columns.
     pub(super) fn to_line(&self, scene: &Scene, width: usize) -> Line<'static> {
         let entry_width = |meaning: &str| text::width(meaning) + 4;
@@ -121,7 +126,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, m
     }
     canvas.on_click(area, ClickTarget::Pane(pane));
 
-    let view = (1..).zip(VIEWS).find(|(_, other)| *other == Some(pane));
+    let view = (1..).zip(VIEWS).find(|(_, other)| *other == Some(pane) && !scene.ui.is_web_page);
     if let (Some((view, _)), Some(name)) = (view, title.first_mut()) {
         name.spans.insert(0, Span::styled(format!("F{} ", view + 1), scene.theme.strong_accent));
         if is_framed(canvas, area) {
@@ -183,7 +188,8 @@ pub(super) fn draw_legend(canvas: &mut Canvas, area: Rect, scene: &Scene, legend
     }
     let border = padded(area);
     let y = area.bottom() - 1;
-    let hint = overflow.hint().map(|hint| format!(" {hint} ")).unwrap_or_default();
+    let hint = if scene.ui.is_web_page { overflow.omission_note() } else { overflow.hint() };
+    let hint = hint.map(|hint| format!(" {hint} ")).unwrap_or_default();
     let hint_x = border.right().saturating_sub(to_u16(text::width(&hint)));
 
     let legend = legend.to_line(scene, hint_x.saturating_sub(border.x).into());

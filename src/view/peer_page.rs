@@ -72,7 +72,7 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     }
     if id == state.session.peer {
         page.text("This is the selected node: your commands run on it.");
-    } else if !actions.is_empty() && !ui.is_replay() {
+    } else if !actions.is_empty() && !ui.is_replay() && !ui.is_web_page {
         page.line(Line::styled(format!("  To query it for a key, type `ask {} KEY`.", tail(&id)), theme.quiet));
     }
 }
@@ -216,6 +216,6 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
 fn write_received(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     page.title("Records and requests from this peer");
     let count = scene.state.records.iter().filter(|(_, record)| record.from().as_ref() == Some(peer)).count();
-    page.fact("Records", &format!("{count} in this node's store last came from this peer (F7)"));
+    page.fact("Records", &format!("{count} in this node's store last came from this peer{}", scene.key_hint(" (F7)")));
     requests::write_from(page, scene, peer);
 }

@@ -143,7 +143,8 @@ fn about(scene: &Scene, key: &Key) -> String {
 pub(super) fn write_from(to: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     let of = |request: &&ServedRequest| request.peer == *peer;
     let log = &scene.state.requests;
-    to.fact("Requests", &format!("{} of the listed requests (F8)", log.newest_first().filter(of).count()));
+    let count = log.newest_first().filter(of).count();
+    to.fact("Requests", &format!("{count} of the listed requests{}", scene.key_hint(" (F8)")));
     for request in log.newest_first().filter(of).take(MAX_LISTED) {
         to.line(served(to, scene, request));
     }

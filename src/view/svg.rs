@@ -1,30 +1,46 @@
-//! Renders the screen as an SVG file, with each column where the terminal has it, whatever font the viewer uses.
+//! Renders a screen as SVG. Every character stays in its terminal column, whatever font the viewer uses.
 //!
-//! A run of ASCII characters with one style is one text element, stretched to its columns. Of all other characters
-//! (frames, bars, marks, wide ones), only repetitions share an element.
+//! A run of ASCII characters with one style becomes one text element, which is stretched to its columns. Other characters
+//! (borders, bars, glyphs and wide characters) share an element only with repetitions of themselves.
 
 use std::fmt::Write as _;
 
 use ratatui::{
     buffer::{Buffer, Cell},
-    style::Modifier,
+    style::{Color, Modifier, Style},
 };
 
 use super::{Colors, text};
 
-/// Width and height of a cell in pixels.
-const CELL: (usize, usize) = (9, 18);
-/// Pixels from the top of a cell to the baseline.
-const BASE: usize = 14;
-/// Pixels around the screen.
-const EDGE: usize = 9;
+// These lengths are in pixels.
+const CELL_WIDTH: usize = 9;
+const CELL_HEIGHT: usize = 18;
+/// The distance from the top of a cell to the baseline of its text.
+const BASELINE: usize = 14;
+/// The space around the screen in a standalone image.
+const MARGIN: usize = 9;
 
-/// The colors of a picture, as `#rrggbb`.
+/// The class names that `assets/page.html` defines in place of colors. Each is one letter, because a page has thousands.
+const CLASSES: Palette = Palette {
+    background: "v",
+    text: "",
+    quiet: "q",
+    frame: "f",
+    accent: "a",
+    good: "g",
+    active: "w",
+    bad: "r",
+    mark: "m",
+};
+const BOLD_CLASS: char = 'b';
+const UNDERLINED_CLASS: char = 'u';
+
+/// The colors of an image, as `#rrggbb`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Palette {
     pub background: &'static str,
     pub text: &'static str,
-    /// For less important text, which must still be readable.
+    /// The color of secondary text, which must still be readable.
     pub quiet: &'static str,
     pub frame: &'static str,
     pub accent: &'static str,
@@ -58,26 +74,26 @@ impl Palette {
         mark: "#8a2bb8",
     };
 
-    /// Returns the color for a cell that was drawn with the default theme.
-    fn color(&self, cell: &Cell) -> &'static str {
+    /// Returns the color that replaces a style of the default theme.
+    fn color(&self, style: Style) -> &'static str {
         let theme = Colors::TERMINAL;
-        match cell.fg {
+        match style.fg.unwrap_or(Color::Reset) {
             color if color == theme.accent() => self.accent,
             color if color == theme.good => self.good,
             color if color == theme.active() => self.active,
             color if color == theme.bad => self.bad,
             color if color == theme.mark => self.mark,
             color if color == theme.frame() => self.frame,
-            color if color == theme.quiet || cell.modifier.contains(Modifier::DIM) => self.quiet,
+            color if color == theme.quiet || style.add_modifier.contains(Modifier::DIM) => self.quiet,
             _ => self.text,
         }
     }
 }
 
-/// Returns a drawn screen as an SVG document.
-pub(super) fn of(buffer: &Buffer, palette: &Palette) -> String {
-    let (columns, rows) = (usize::from(buffer.area.width), usize::from(buffer.area.height));
-    let (width, height) = (columns * CELL.0 + 2 * EDGE, rows * CELL.1 + 2 * EDGE);
+/// Renders a screen that was drawn with the default theme as an SVG document, with one element per line.
+pub fn render_svg(buffer: &Buffer, palette: &Palette) -> String {
+    let width = usize::from(buffer.area.width) * CELL_WIDTH + 2 * MARGIN;
+    let height = usize::from(buffer.area.height) * CELL_HEIGHT + 2 * MARGIN;
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
          font-family=\"'DejaVu Sans Mono', Menlo, Consolas, monospace\" font-size=\"15\" xml:space=\"preserve\">\n\
@@ -85,188 +101,238 @@ pub(super) fn of(buffer: &Buffer, palette: &Palette) -> String {
          <rect width=\"100%\" height=\"100%\" fill=\"{}\"/>\n",
         palette.background
     );
-    for (row, cells) in buffer.content.chunks(columns.max(1)).enumerate() {
-        for run in runs(cells) {
-            write_run(&mut svg, palette, row, &run);
-        }
+    for run in runs(buffer) {
+        run.write(&mut svg, palette);
     }
-    svg.push_str("</svg>\n");
-    svg
+    svg + "</svg>\n"
 }
 
-/// Returns a drawn screen as an element of a web page, whose styles give it colors and size. It leaves out all that HTML does
-/// not need, since a page has many.
-pub(super) fn inline(buffer: &Buffer) -> String {
-    const CLASSES: Palette = Palette {
-        background: "v",
-        text: "",
-        quiet: "q",
-        frame: "f",
-        accent: "a",
-        good: "g",
-        active: "w",
-        bad: "r",
-        mark: "m",
-    };
+/// Renders a screen as an element of a web page, whose style sheet sets its colors and size.
+pub(super) fn render_inline(buffer: &Buffer) -> String {
     let columns = usize::from(buffer.area.width);
-    let (width, height) = (columns * CELL.0, usize::from(buffer.area.height) * CELL.1);
+    let width = columns * CELL_WIDTH;
+    let height = usize::from(buffer.area.height) * CELL_HEIGHT;
     let mut svg = format!("<svg viewBox=\"0 0 {width} {height}\" style=\"--columns:{columns}\">");
-    for (row, cells) in buffer.content.chunks(columns.max(1)).enumerate() {
-        for Run { column, columns, words, cell } in runs(cells) {
-            let (x, y, width, mut color) = (column * CELL.0, row * CELL.1, columns * CELL.0, CLASSES.color(cell));
-            if cell.modifier.contains(Modifier::REVERSED) {
-                let _ = write!(svg, "<rect x={x} y={y} width={width} height={} class=\"{color}\"/>", CELL.1);
-                color = CLASSES.background;
-            }
-            let class = |modifier, class| if cell.modifier.contains(modifier) { class } else { "" };
-            let class = [color, class(Modifier::BOLD, "b"), class(Modifier::UNDERLINED, "u")].concat();
-            let class = if class.is_empty() { class } else { format!(" class={class}") };
-            let length = if columns > 1 { format!(" textLength={width}") } else { String::new() };
-            let _ = write!(svg, "<text x={x} y={}{length}{class}>{}</text>", y + BASE, escaped(&words));
-        }
+    for run in runs(buffer) {
+        run.write_inline(&mut svg);
     }
     svg + "</svg>"
 }
 
-/// Cells of one style that are drawn as one text element.
-struct Run<'a> {
-    column: usize,
-    columns: usize,
-    words: String,
-    cell: &'a Cell,
+/// Returns the class that gives an element of a web page the color of a style.
+pub(super) fn color_class(style: Style) -> &'static str {
+    CLASSES.color(style)
 }
 
-/// Splits a row into runs, without blank ones that need no background.
-fn runs(cells: &[Cell]) -> Vec<Run<'_>> {
-    let mut runs: Vec<Run> = Vec::new();
-    let mut column = 0;
-    while let Some(cell) = cells.get(column) {
-        let (words, columns) = (cell.symbol(), text::width(cell.symbol()).max(1));
-        match runs.last_mut() {
-            Some(run)
-                if run.column + run.columns == column && has_same_style(run.cell, cell) && joins(&run.words, words) =>
-            {
-                run.words.push_str(words);
-                run.columns += columns;
-            }
-            _ => runs.push(Run { column, columns, words: words.to_owned(), cell }),
+/// Adjacent cells with one style, which are drawn as one text element.
+struct Run {
+    row: usize,
+    column: usize,
+    /// The width in columns.
+    width: usize,
+    text: String,
+    style: Style,
+}
+
+impl Run {
+    fn has(&self, modifier: Modifier) -> bool {
+        self.style.add_modifier.contains(modifier)
+    }
+
+    /// Returns whether the cell that follows this run can be added to it.
+    fn can_append(&self, cell: &Cell) -> bool {
+        if self.style.fg != Some(cell.fg) || self.style.add_modifier != cell.modifier {
+            return false;
         }
-        column += columns;
+        let symbol = cell.symbol();
+        if symbol.is_ascii() {
+            // After several blanks, a new column of a table may begin, whose position must be exact.
+            return self.text.is_ascii() && (symbol.trim().is_empty() || self.trailing_blanks() < 2);
+        }
+        self.text.ends_with(symbol) && self.text.chars().all(|character| self.text.starts_with(character))
     }
-    let is_seen = |run: &Run| run.cell.modifier.contains(Modifier::REVERSED);
-    for run in runs.iter_mut().filter(|run| !is_seen(run)) {
-        let words = run.words.trim_end();
-        run.columns -= run.words.len() - words.len(); // a blank is one byte and one column
-        run.words.truncate(words.len());
+
+    fn trailing_blanks(&self) -> usize {
+        self.text.len() - self.text.trim_end_matches(' ').len()
     }
-    runs.retain(|run| !run.words.is_empty());
+
+    /// Removes trailing blanks, unless they have a visible background.
+    fn trim_end(&mut self) {
+        if !self.has(Modifier::REVERSED) {
+            let blanks = self.trailing_blanks();
+            self.width -= blanks;
+            self.text.truncate(self.text.len() - blanks);
+        }
+    }
+
+    fn write(&self, svg: &mut String, palette: &Palette) {
+        let x = MARGIN + self.column * CELL_WIDTH;
+        let y = MARGIN + self.row * CELL_HEIGHT;
+        let width = self.width * CELL_WIDTH;
+        let mut fill = palette.color(self.style);
+        if self.has(Modifier::REVERSED) {
+            let _ = writeln!(svg, r#"<rect x="{x}" y="{y}" width="{width}" height="{CELL_HEIGHT}" fill="{fill}"/>"#);
+            fill = palette.background;
+        }
+        if self.text.trim().is_empty() {
+            return;
+        }
+
+        let y = y + BASELINE;
+        let _ =
+            write!(svg, r#"<text x="{x}" y="{y}" textLength="{width}" lengthAdjust="spacingAndGlyphs" fill="{fill}""#);
+        if self.has(Modifier::BOLD) {
+            svg.push_str(r#" font-weight="bold""#);
+        }
+        if self.has(Modifier::UNDERLINED) {
+            svg.push_str(r#" text-decoration="underline""#);
+        }
+        let _ = writeln!(svg, ">{}</text>", escape(&self.text));
+    }
+
+    /// Writes the run without the quotes and attributes that HTML does not need, to keep a page small.
+    fn write_inline(&self, svg: &mut String) {
+        let x = self.column * CELL_WIDTH;
+        let y = self.row * CELL_HEIGHT;
+        let width = self.width * CELL_WIDTH;
+        let mut class = color_class(self.style).to_owned();
+        if self.has(Modifier::REVERSED) {
+            let _ = write!(svg, r#"<rect x={x} y={y} width={width} height={CELL_HEIGHT} class="{class}"/>"#);
+            CLASSES.background.clone_into(&mut class);
+        }
+        if self.has(Modifier::BOLD) {
+            class.push(BOLD_CLASS);
+        }
+        if self.has(Modifier::UNDERLINED) {
+            class.push(UNDERLINED_CLASS);
+        }
+
+        let _ = write!(svg, "<text x={x} y={}", y + BASELINE);
+        if self.width > 1 {
+            let _ = write!(svg, " textLength={width}");
+        }
+        if !class.is_empty() {
+            let _ = write!(svg, " class={class}");
+        }
+        let _ = write!(svg, ">{}</text>", escape(&self.text));
+    }
+}
+
+/// Splits a screen into its visible runs.
+fn runs(buffer: &Buffer) -> Vec<Run> {
+    let mut runs: Vec<Run> = Vec::new();
+    for (row, cells) in buffer.content.chunks(usize::from(buffer.area.width.max(1))).enumerate() {
+        let mut column = 0;
+        while let Some(cell) = cells.get(column) {
+            let width = text::width(cell.symbol()).max(1);
+            match runs.last_mut() {
+                Some(run) if run.row == row && run.can_append(cell) => {
+                    run.text.push_str(cell.symbol());
+                    run.width += width;
+                }
+                _ => runs.push(Run { row, column, width, text: cell.symbol().to_owned(), style: cell.style() }),
+            }
+            column += width;
+        }
+    }
+
+    runs.iter_mut().for_each(Run::trim_end);
+    runs.retain(|run| !run.text.is_empty());
     runs
 }
 
-fn has_same_style(one: &Cell, other: &Cell) -> bool {
-    (one.fg, one.modifier) == (other.fg, other.modifier)
+/// Escapes a text for use as the content of an SVG or HTML element.
+pub(super) fn escape(text: &str) -> String {
+    let valid = text.replace(|character| !is_xml_char(character), "\u{fffd}");
+    valid.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// Returns whether a character can continue a run. ASCII continues ASCII, except after several blanks, where a new
-/// column may begin. Other characters continue only a run of themselves.
-fn joins(before: &str, next: &str) -> bool {
-    let blanks = before.len() - before.trim_end().len();
-    let is_ascii = before.is_ascii() && next.is_ascii() && (next.trim().is_empty() || blanks < 2);
-    is_ascii || before.ends_with(next) && before.chars().all(|c| before.starts_with(c)) && !next.is_ascii()
-}
-
-fn write_run(svg: &mut String, palette: &Palette, row: usize, run: &Run) {
-    let (x, y) = (EDGE + run.column * CELL.0, EDGE + row * CELL.1);
-    let width = run.columns * CELL.0;
-    let is_reversed = run.cell.modifier.contains(Modifier::REVERSED);
-    let color = palette.color(run.cell);
-    if is_reversed {
-        let _ = writeln!(svg, "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{}\" fill=\"{color}\"/>", CELL.1);
-    }
-    if run.words.trim().is_empty() {
-        return;
-    }
-    let fill = if is_reversed { palette.background } else { color };
-    let bold = if run.cell.modifier.contains(Modifier::BOLD) { " font-weight=\"bold\"" } else { "" };
-    let under = if run.cell.modifier.contains(Modifier::UNDERLINED) { " text-decoration=\"underline\"" } else { "" };
-    let _ = writeln!(
-        svg,
-        "<text x=\"{x}\" y=\"{}\" textLength=\"{width}\" lengthAdjust=\"spacingAndGlyphs\" fill=\"{fill}\"{bold}{under}>{}</text>",
-        y + BASE,
-        escaped(&run.words)
-    );
-}
-
-/// Returns a text as the content of an element.
-pub(super) fn escaped(words: &str) -> String {
-    let plain = words.replace(|c| !is_xml(c), "\u{fffd}");
-    plain.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
-/// Returns whether XML 1.0 allows a character, literally or escaped (its `Char`).
-fn is_xml(c: char) -> bool {
-    matches!(c, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'..)
+/// Returns whether XML 1.0 allows a character, either literally or escaped.
+fn is_xml_char(character: char) -> bool {
+    matches!(character, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'..)
 }
 
 #[cfg(test)]
 mod tests {
-    use ratatui::{layout::Rect, style::Style};
+    use ratatui::layout::Rect;
 
     use super::*;
 
-    fn drawn(line: &str, style: Style) -> String {
+    fn render_line(line: &str, style: Style) -> String {
         let mut buffer = Buffer::empty(Rect::new(0, 0, 12, 1));
         buffer.set_string(0, 0, line, style);
-        of(&buffer, &Palette::DARK)
+        render_svg(&buffer, &Palette::DARK)
+    }
+
+    #[track_caller]
+    fn assert_has_text(svg: &str, text: &str, x: usize, width: usize) {
+        let ending = format!(">{text}</text>");
+        let element = svg.lines().find(|line| line.ends_with(&ending)).unwrap_or_else(|| panic!("no {text} in {svg}"));
+        let position = format!(r#"<text x="{x}" y="23" textLength="{width}""#);
+        assert!(element.starts_with(&position), "expected {position}, found {element}");
     }
 
     #[test]
     fn characters_keep_their_columns() {
-        let svg = drawn("ab ──漢x", Style::new());
-        for (x, width, words) in [(9, 18, "ab"), (36, 18, "──"), (54, 18, "漢"), (72, 9, "x")] {
-            let text = format!("<text x=\"{x}\" y=\"23\" textLength=\"{width}\"");
-            assert!(svg.contains(&text) && svg.contains(&format!(">{words}</text>")), "{words}: {svg}");
-        }
-        let svg = drawn("a b   c", Style::new());
-        assert!(svg.contains(">a b</text>") && svg.contains("<text x=\"63\""), "columns stand apart: {svg}");
-        let svg = drawn("<&>", Style::new().add_modifier(Modifier::REVERSED));
-        assert!(
-            svg.contains("&lt;&amp;&gt;") && svg.contains("<rect x=\"9\" y=\"9\" width=\"27\" height=\"18\""),
-            "{svg}"
-        );
+        let svg = render_line("ab ──漢x", Style::new());
+        assert_has_text(&svg, "ab", 9, 18);
+        assert_has_text(&svg, "──", 36, 18);
+        assert_has_text(&svg, "漢", 54, 18);
+        assert_has_text(&svg, "x", 72, 9);
+    }
+
+    #[test]
+    fn several_blanks_start_a_new_element() {
+        let svg = render_line("a b   c", Style::new());
+        assert_has_text(&svg, "a b", 9, 27);
+        assert_has_text(&svg, "c", 63, 9);
+    }
+
+    #[test]
+    fn reversed_text_has_a_background() {
+        let svg = render_line("<&>", Style::new().add_modifier(Modifier::REVERSED));
+        assert_has_text(&svg, "&lt;&amp;&gt;", 9, 27);
+        assert!(svg.contains(r#"<rect x="9" y="9" width="27" height="18""#), "no background in {svg}");
     }
 
     #[test]
     fn only_xml_characters_are_written() {
-        for c in ['\0', '\u{8}', '\u{1b}', '\u{fffe}', '\u{ffff}'] {
-            assert_eq!(escaped(&format!("a{c}b")), "a\u{fffd}b");
+        for character in ['\0', '\u{8}', '\u{1b}', '\u{fffe}', '\u{ffff}'] {
+            assert_eq!(escape(&format!("a{character}b")), "a\u{fffd}b");
         }
         let allowed = "\t é\u{e000}\u{fffd}🚀\u{10ffff}";
-        assert_eq!(escaped(allowed), allowed);
-        assert!(drawn("a\u{ffff}b", Style::new()).chars().all(is_xml));
+        assert_eq!(escape(allowed), allowed);
+
+        let svg = render_line("a\u{ffff}b", Style::new());
+        assert_eq!(svg.chars().find(|character| !is_xml_char(*character)), None);
     }
 
-    /// Returns the contrast of two colors (WCAG 2.2, relative luminance).
-    fn contrast(one: &str, other: &str) -> f64 {
-        let luminance = |color: &str| -> f64 {
-            let channel = |at: usize| {
-                let value = f64::from(u8::from_str_radix(&color[at..at + 2], 16).expect("two digits")) / 255.0;
-                if value <= 0.04045 { value / 12.92 } else { ((value + 0.055) / 1.055).powf(2.4) }
-            };
-            0.2126 * channel(1) + 0.7152 * channel(3) + 0.0722 * channel(5)
+    /// Returns the relative luminance of a color, as WCAG 2.2 defines it.
+    fn luminance(color: &str) -> f64 {
+        let channel = |offset: usize| {
+            let byte = u8::from_str_radix(&color[offset..offset + 2], 16).expect("a channel should be two hex digits");
+            let value = f64::from(byte) / 255.0;
+            if value <= 0.04045 { value / 12.92 } else { ((value + 0.055) / 1.055).powf(2.4) }
         };
-        let (one, other) = (luminance(one), luminance(other));
-        (one.max(other) + 0.05) / (one.min(other) + 0.05)
+        0.2126 * channel(1) + 0.7152 * channel(3) + 0.0722 * channel(5)
+    }
+
+    fn contrast(first: &str, second: &str) -> f64 {
+        let first = luminance(first);
+        let second = luminance(second);
+        (first.max(second) + 0.05) / (first.min(second) + 0.05)
     }
 
     #[test]
     fn colors_have_enough_contrast() {
-        assert!((contrast("#000000", "#ffffff") - 21.0).abs() < 0.01);
+        let highest = contrast("#000000", "#ffffff");
+        assert!((highest - 21.0).abs() < 0.01, "black on white should have a contrast of 21, not {highest}");
+
         for palette in [Palette::DARK, Palette::LIGHT] {
             let Palette { background, text, quiet, accent, good, active, bad, mark, .. } = palette;
             for color in [text, quiet, accent, good, active, bad, mark] {
                 let contrast = contrast(color, background);
-                assert!(contrast >= 4.5, "{color} on {background}: {contrast}");
+                assert!(contrast >= 4.5, "{color} on {background} has a contrast of only {contrast}");
             }
         }
     }

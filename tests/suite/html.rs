@@ -1,6 +1,7 @@
-//! Lectures as web pages, and pictures without the screen around them.
+//! Lectures as web pages, and diagrams that are saved without the screen around them.
 
 use std::{
+    fmt::Write as _,
     fs,
     process::{Command, Stdio},
 };
@@ -10,190 +11,425 @@ use tempfile::TempDir;
 
 use crate::common::skip;
 
-const NETWORK: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
-const HOSTILE: &str = "# </p><script>alert(1)</script> {steps}\nput \"<img src=x>\u{202e}'\" </text></svg><script>alert(\"2\")</script>&amp;\nrecords\n";
+const SHEBANG: &str = "#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7\n";
+/// A script with HTML in its caption, its key and its value.
+const SCRIPT_WITH_HTML: &str = "# </p><script>alert(1)</script> {steps}\n\
+    put \"<img src=x>\u{202e}'\" </text></svg><script>alert(\"2\")</script>&amp;\n\
+    records\n";
 
-/// A folder with `lecture.kad`.
-pub(crate) struct Lecture(TempDir);
+/// A temporary directory that contains the script `lecture.kad`.
+pub(crate) struct Lecture {
+    dir: TempDir,
+}
+
+struct RunResult {
+    exit_code: Option<i32>,
+    /// Standard output, followed by standard error.
+    output: String,
+}
 
 impl Lecture {
-    fn of(lines: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        fs::write(folder.path().join("lecture.kad"), format!("{NETWORK}{lines}")).expect("is written");
-        Self(folder)
+    fn new(script: &str) -> Self {
+        let lecture = Self { dir: tempfile::tempdir().expect("failed to create directory") };
+        lecture.write("lecture.kad", &format!("{SHEBANG}{script}"));
+        lecture
     }
 
-    pub(crate) fn of_manual() -> Self {
-        let (_, rest) = include_str!("../../docs/learn.md").split_once(NETWORK).expect("the manual has a lecture");
-        Self::of(rest.split("```").next().expect("it ends"))
+    /// Creates the example lecture of the manual.
+    pub(crate) fn from_manual() -> Self {
+        let manual = include_str!("../../docs/learn.md");
+        Self::new(between(manual, SHEBANG, "```"))
     }
 
-    /// Returns the exit status, and all that was printed.
-    fn kadscope(&self, line: &str) -> (Option<i32>, String) {
+    fn run(&self, args: &[&str]) -> RunResult {
         let mut command = Command::new(env!("CARGO_BIN_EXE_kadscope"));
-        command.args(line.split(' ')).current_dir(&self.0).env("KADSCOPE_CONFIG", "").stdin(Stdio::null());
-        let output = command.output().expect("it starts");
-        (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).expect("is text"))
+        command.args(args).current_dir(&self.dir).env("KADSCOPE_CONFIG", "").stdin(Stdio::null());
+        let output = command.output().expect("failed to start kadscope");
+        RunResult {
+            exit_code: output.status.code(),
+            output: String::from_utf8([output.stdout, output.stderr].concat()).expect("output should be UTF-8"),
+        }
+    }
+
+    #[track_caller]
+    fn run_successfully(&self, args: &[&str]) {
+        let result = self.run(args);
+        assert_eq!(result.exit_code, Some(0), "{args:?} failed: {}", result.output);
     }
 
     fn read(&self, file: &str) -> String {
-        fs::read_to_string(self.0.path().join(file)).expect(file)
+        fs::read_to_string(self.dir.path().join(file)).unwrap_or_else(|error| panic!("failed to read {file}: {error}"))
     }
 
-    fn saved_by(&self, line: &str) -> String {
-        let (status, said) = self.kadscope(&format!("{line} --html lecture.html"));
-        assert_eq!(status, Some(0), "{said}");
+    fn write(&self, file: &str, content: &str) {
+        fs::write(self.dir.path().join(file), content)
+            .unwrap_or_else(|error| panic!("failed to write {file}: {error}"));
+    }
+
+    /// Runs kadscope with `--html`, and returns the page.
+    pub(crate) fn export(&self, args: &[&str]) -> String {
+        self.run_successfully(&[args, &["--html", "lecture.html"]].concat());
         self.read("lecture.html")
     }
 
-    pub(crate) fn page(&self) -> String {
-        self.saved_by("run lecture.kad --record lecture.jsonl")
+    /// Returns the page of the script, and records the script to `lecture.jsonl`.
+    fn export_script(&self) -> String {
+        self.export(&["run", "lecture.kad", "--record", "lecture.jsonl"])
+    }
+
+    fn export_recording(&self) -> String {
+        self.export(&["replay", "lecture.jsonl"])
+    }
+
+    /// Removes the fields from the recorded captions that older versions did not write.
+    fn downgrade_recording(&self) {
+        let mut recording = String::new();
+        for line in self.read("lecture.jsonl").lines() {
+            if line.contains(r#""event":"caption""#) {
+                let event: Value = serde_json::from_str(line).expect("a recorded line should be JSON");
+                let _ = write!(recording, r#"{{"t":{},"event":"caption","text":{}}}"#, event["t"], event["text"]);
+            } else {
+                recording += line;
+            }
+            recording.push('\n');
+        }
+        self.write("lecture.jsonl", &recording);
     }
 }
 
-/// Returns the paragraphs of each step.
-fn steps(page: &str) -> Vec<String> {
-    let texts = |step: &str| step.lines().filter(|line| line.starts_with("<p ")).collect();
-    page.split("<section ").skip(1).map(texts).collect()
+#[track_caller]
+fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
+    let (_, rest) = text.split_once(start).unwrap_or_else(|| panic!("no {start:?} in {text}"));
+    let (inside, _) = rest.split_once(end).unwrap_or_else(|| panic!("no {end:?} in {rest}"));
+    inside
+}
+
+/// Returns the HTML of each step.
+fn sections(page: &str) -> Vec<&str> {
+    between(page, "<main>", "</main>").split("<section ").skip(1).collect()
+}
+
+/// Returns the paragraphs of each step, without its diagram.
+fn step_texts(page: &str) -> Vec<String> {
+    let paragraphs = |section: &str| section.lines().filter(|line| line.starts_with("<p ")).collect();
+    sections(page).into_iter().map(paragraphs).collect()
+}
+
+/// Returns the index of the first step that contains a text.
+#[track_caller]
+fn find_step(page: &str, text: &str) -> usize {
+    let index = sections(page).iter().position(|section| section.contains(text));
+    index.unwrap_or_else(|| panic!("no step has {text:?}: {:#?}", step_texts(page)))
+}
+
+#[track_caller]
+fn assert_contains(text: &str, expected: &str) {
+    assert!(text.contains(expected), "expected {expected:?} in:\n{text}");
+}
+
+#[track_caller]
+fn assert_lacks(text: &str, unexpected: &str) {
+    assert!(!text.contains(unexpected), "unexpected {unexpected:?} in:\n{text}");
 }
 
 #[test]
-fn script_and_its_recording_have_same_steps() {
-    let lecture = Lecture::of_manual();
-    let page = lecture.page();
-    let played = steps(&page);
-    assert!(played[0].contains("caption>60 nodes run here"), "{played:#?}");
-    assert!(played[1].contains("&gt; put greeting hello") && played[1].contains("Ask the 3 closest"), "{played:#?}");
-    assert_eq!(page.matches("✓ put greeting: acknowledged").count(), 1, "{played:#?}");
-    let last = played.last().expect("it has steps");
-    assert!(last.contains("One copy is enough") && last.contains("✓ get greeting: hello"), "{last}");
-    assert!(page.len() / played.len() * 28 < 200_000, "{} bytes", page.len());
-    assert_eq!(steps(&lecture.saved_by("replay lecture.jsonl")), played);
+fn captions_appear_with_the_effect_of_their_command() {
+    let lecture = Lecture::from_manual();
+    let page = lecture.export_script();
+    let steps = step_texts(&page);
+
+    let put = find_step(&page, "&gt; put greeting hello");
+    let stored = find_step(&page, "✓ put greeting");
+    assert_eq!(find_step(&page, "Each value is stored"), put);
+    for step in &steps[put..=stored] {
+        assert_contains(step, "Each value is stored");
+    }
+    assert_eq!(find_step(&page, "Half of the 5 nodes"), find_step(&page, "&gt; kill holders"));
+    assert_eq!(find_step(&page, "Is it still found?"), find_step(&page, "&gt; get greeting"));
+    assert_eq!(find_step(&page, "One copy is enough"), find_step(&page, "✓ get greeting: hello"));
+
+    let bytes_per_step = page.len() / steps.len();
+    assert!(bytes_per_step < 10_000, "a step has {bytes_per_step} bytes on average");
+
+    assert_eq!(step_texts(&lecture.export_recording()), steps);
+    lecture.downgrade_recording();
+    assert_eq!(step_texts(&lecture.export_recording()), steps);
 }
 
 #[test]
-fn answers_come_with_next_press() {
-    let page = Lecture::of("quiz nodes How many run?\n# Soon.\nwait 300ms\nbe n7\nclosest tea\nguess\n").page();
-    let steps = steps(&page);
-    assert!(steps[0].contains("How many run?") && !steps[0].contains("60"), "{steps:#?}");
-    assert!(steps[1].contains("60") && steps[1].contains("Soon."), "{steps:#?}");
-    let question = page.find("Which nodes does the next step ask?</p>").expect("it asks");
-    let end = question + page[question..].find("</section>").expect("it ends");
-    assert!(!page[..end].contains("asked next") && !page[..end].contains('▸'), "{}", &page[..end]);
-    let next = page[end..].split("</section>").nth(1).expect("a step follows");
-    assert!(next.contains("The step asked n") && page.matches("The step asked").count() == 1, "{steps:#?}");
-    assert!(page[end..].contains("✓ closest tea: 4 found"), "{steps:#?}");
+fn slides_stay_with_the_current_diagram() {
+    let lecture = Lecture::new("# First.\n#! slide\n# Stop one.\nkill n9\n# Last.\n#! slide\n# The end.\n");
+    let page = lecture.export_script();
+    let positions = ["First.", "Stop one.", "&gt; kill n9", "Last.", "The end."].map(|text| find_step(&page, text));
+    assert_eq!(positions, [0, 1, 1, 1, 2]);
+    assert_eq!(step_texts(&lecture.export_recording()), step_texts(&page));
 }
 
 #[test]
-fn result_waits_for_the_answer_and_later_liars_change_no_picture() {
-    let page = Lecture::of("put a b\nquiz holders How many?\n# Now all lie.\nliars 100\n# The end.\n").page();
-    let steps = steps(&page);
-    let asked = steps.iter().position(|step| step.contains("How many?")).expect("it asks");
-    assert!(!steps[asked].contains("✓ put a") && steps[asked + 1].contains("✓ put a"), "{steps:#?}");
-    assert!(page.contains("nodes lie") && !page.contains('▲'), "{steps:#?}");
+fn answers_appear_in_the_step_after_their_question() {
+    let script = "quiz nodes How many run?\n# Soon.\nwait 300ms\nbe n7\nclosest tea\nguess\n";
+    let page = Lecture::new(script).export_script();
+    let steps = step_texts(&page);
+    assert_contains(&steps[0], "How many run?");
+    assert_lacks(&steps[0], "60");
+    assert_contains(&steps[1], "The answer is 60");
+    assert_contains(&steps[1], "Soon.");
+
+    let question = find_step(&page, "Which peers does the next step ask?");
+    assert!(find_step(&page, "▸") > question, "the next peers are marked before the guess");
+    assert_eq!(find_step(&page, "The step asked n"), question + 1);
+    assert_eq!(page.matches("The step asked").count(), 1, "{steps:#?}");
+    assert_contains(&steps.concat(), "✓ closest tea");
+    assert_lacks(&steps.concat(), "Enter");
+}
+
+#[test]
+fn quiz_hides_its_answer_in_scripts_and_recordings() {
+    let lecture = Lecture::new("put a b\nquiz holders How many have it?\nkill n9\nquiz peers How many peers?\n");
+    for page in [lecture.export_script(), lecture.export_recording()] {
+        let sections = sections(&page);
+        let holders = find_step(&page, "How many have it?");
+        for giveaway in ["✓ put a", "Stored on", "■"] {
+            assert_lacks(sections[holders], giveaway);
+            assert_contains(sections[holders + 1], giveaway);
+        }
+        assert_contains(sections[holders + 1], "The answer is 5");
+
+        let peers = find_step(&page, "How many peers?");
+        assert_lacks(sections[peers], "nodes*");
+        assert_contains(sections[peers + 1], "The answer is");
+    }
+}
+
+#[test]
+fn later_liars_do_not_change_an_earlier_diagram() {
+    let page = Lecture::new("put a b\n# Now all lie.\nliars 100\n# The end.\n").export_script();
+    assert_contains(&step_texts(&page).concat(), "nodes lie");
+    assert_lacks(&page, "▲");
 }
 
 #[test]
 fn recording_without_captions_stops_at_each_round() {
-    let lecture = Lecture::of("put a b\nget a\n");
-    assert_eq!(lecture.kadscope("run lecture.kad --record plain.jsonl").0, Some(0));
-    let steps = steps(&lecture.saved_by("replay plain.jsonl"));
-    assert!(steps.len() > 6 && steps.concat().contains("✓ get a: b"), "{steps:#?}");
+    let lecture = Lecture::new("put a b\nget a\n");
+    lecture.run_successfully(&["run", "lecture.kad", "--record", "lecture.jsonl"]);
+    let steps = step_texts(&lecture.export_recording());
+    assert!(steps.len() > 6, "too few steps: {steps:#?}");
+    assert_contains(&steps.concat(), "✓ get a: b");
 }
 
 #[test]
 fn script_is_not_overwritten_by_its_page() {
-    let lecture = Lecture::of("put a b\n");
-    let (status, said) = lecture.kadscope("run lecture.kad --html lecture.kad");
-    assert_eq!((status, &*said), (Some(2), "kadscope: lecture.kad not saved: use a name that ends in .html\n"));
-    assert!(lecture.read("lecture.kad").ends_with("put a b\n"));
+    let lecture = Lecture::new("put a b\n");
+    let result = lecture.run(&["run", "lecture.kad", "--html", "lecture.kad"]);
+    assert_eq!(result.exit_code, Some(2));
+    assert_eq!(result.output, "kadscope: lecture.kad not saved: use a name that ends in .html\n");
+    assert_contains(&lecture.read("lecture.kad"), "put a b\n");
 }
 
 #[test]
-fn sybils_are_marked_in_picture_and_header() {
-    let lecture = Lecture::of("sybils milk\nput milk green\nscreen put.txt\nput --region milk green\n");
-    let page = lecture.page();
-    assert!(page.contains("confirmed it, but they are sybils (▲). Only you keep it."), "{page}");
-    assert!(
-        steps(&page).last().is_some_and(|last| last.contains("in the region confirmed") && !last.contains("Only you"))
+fn title_is_an_option_and_defaults_to_the_file_name() {
+    let lecture = Lecture::new("# Hello.\nkill n9\n");
+    assert_contains(&lecture.export_script(), "<title>lecture</title>");
+    for source in [["run", "lecture.kad"], ["replay", "lecture.jsonl"]] {
+        let args = [&source[..], &["--title", "<Keys> & *values*"]].concat();
+        let page = lecture.export(&args);
+        assert_contains(&page, "<title>&lt;Keys&gt; &amp; *values*</title>");
+        assert_contains(&page, "<h1>&lt;Keys&gt; &amp; *values*</h1>");
+
+        let without_html = lecture.run(&args);
+        assert_eq!(without_html.exit_code, Some(2));
+        assert_contains(&without_html.output, "--html");
+    }
+}
+
+#[test]
+fn captions_have_markup_but_keys_and_values_do_not() {
+    let lecture = Lecture::new(
+        "#! no-steps\nput *a* `b`https://b.example\n#! no-steps\nget *a*\n\
+        # Only *{k}* nodes,\n# see [the paper](https://a.example/?x&y).\n#\n# `{verdict}` and {verdict}\n",
     );
-    assert_eq!(lecture.kadscope("run lecture.kad").0, Some(0)); // with the whole screen
-    let put = lecture.read("put.txt");
-    assert!(put.contains("▲n60") && put.lines().take(2).any(|line| line.contains("4 sybils")), "{put}");
+    for page in [lecture.export_script(), lecture.export_recording()] {
+        let link = r#"<a href="https://a.example/?x&amp;y" rel=noreferrer>the paper</a>"#;
+        assert_contains(
+            &page,
+            &format!("<p class=caption>Only <em>4</em> nodes, see {link}.</p>\n<p class=caption><code>"),
+        );
+        assert_contains(between(&page, "<code>", "</code>"), "*a*: `b`https://b.example");
+        assert_contains(between(&page, "</code>", "</p>"), "*a*: `b`https://b.example");
+        assert_eq!(page.matches("<a href=\"").count(), 1);
+    }
+
+    lecture.downgrade_recording();
+    let page = lecture.export_recording();
+    assert_contains(&page, "Only *4* nodes, see [the paper](https://a.example/?x&amp;y).");
+    assert_lacks(&page, "<code>");
 }
 
 #[test]
-fn text_of_users_is_no_markup() {
-    let page = Lecture::of(HOSTILE).page();
-    assert_eq!(page.matches("<script").count(), 1);
-    assert!(!page.contains("<img") && !page.contains('\u{202e}'));
-    assert!(page.contains("&lt;/script&gt; {steps}") && page.contains("&amp;amp;"));
+fn pages_and_panes_have_no_terminal_hints() {
+    let script = "#! no-steps\nput a b\npeers\nbuckets\nrecords\nrequests\nnetwork\nlog\ncopies a\n";
+    let page = Lecture::new(script).export_script();
+    let steps = sections(&page).concat();
+    assert_contains(&steps, "Routing table");
+    for hint in ["Esc", "Enter", "↓ ", ">F2", ">F3", ">F5", ">F6", ">F7", ">F8", "▐"] {
+        assert_lacks(&steps, hint);
+    }
 }
 
 #[test]
-fn picture_is_saved_alone_and_cut_to_its_content() {
-    let lecture = Lecture::of("put a b\nscreen x.svg --picture\nscreen x.txt --picture\nscreen x.png --picture\n");
-    let (_, said) = lecture.kadscope("run lecture.kad");
-    assert!(said.contains("x.png not saved") && said.contains("`rsvg-convert -o x.png x.svg`"), "{said}");
+fn narrow_diagram_keeps_all_names() {
+    let names = |figure: &str| {
+        let texts = figure.split("</text>").filter_map(|element| element.rsplit('>').next());
+        let is_name = |word: &&str| word.strip_prefix('n').is_some_and(|number| number.parse::<u32>().is_ok());
+        let mut names: Vec<String> = texts.flat_map(str::split_whitespace).filter(is_name).map(str::to_owned).collect();
+        names.sort();
+        names
+    };
+
+    let page = Lecture::from_manual().export_script();
+    let section = sections(&page)[find_step(&page, "✓ put greeting")];
+    let narrow = between(section, "<figure class=narrow>", "</figure>");
+    let wide = between(section, "<figure class=wide>", "</figure>");
+    assert!(names(wide).len() >= 8, "four peers should be named as responders and as holders: {wide}");
+    assert_eq!(names(narrow), names(wide));
+
+    let columns: usize = between(narrow, "--columns:", "\"").parse().expect("the width should be a number");
+    assert!(columns <= 60, "{columns} columns do not fit on a phone");
+}
+
+#[test]
+fn sybils_are_marked_in_diagram_and_header() {
+    let lecture = Lecture::new("sybils milk\nput milk green\nscreen put.txt\nput --region milk green\n");
+    let steps = step_texts(&lecture.export_script());
+    assert_contains(&steps.concat(), "but 4 sybils (▲) discarded it.");
+    assert_contains(steps.last().expect("the page should have steps"), "in the region acknowledged it");
+
+    // Without `--html`, `screen` saves the whole screen.
+    lecture.run_successfully(&["run", "lecture.kad"]);
+    let screen = lecture.read("put.txt");
+    assert_contains(&screen, "▲n60");
+    assert_contains(&screen.lines().take(2).collect::<String>(), "4 sybils");
+}
+
+#[test]
+fn text_from_users_is_escaped() {
+    let page = Lecture::new(SCRIPT_WITH_HTML).export_script();
+    assert_eq!(page.matches("<script").count(), 1, "only the page's own script should be there");
+    assert_lacks(&page, "<img");
+    assert_lacks(&page, "\u{202e}");
+    assert_contains(&page, "&lt;/script&gt; {steps}");
+    assert_contains(&page, "&amp;amp;");
+}
+
+#[test]
+fn refusals_are_shown_and_results_are_not_repeated() {
+    let steps = step_texts(&Lecture::new("census tea\nput --region a x\n").export_script());
+    assert_contains(&steps.concat(), "its region is not known");
+    assert_contains(&steps.concat(), " in the region");
+    for step in steps {
+        assert!(step.matches("✓ put a").count() <= 1, "the result is repeated in {step}");
+    }
+}
+
+#[test]
+fn diagram_is_saved_alone_and_cropped() {
+    let lecture = Lecture::new("put a b\nscreen x.svg --picture\nscreen x.txt --picture\nscreen x.png --picture\n");
+    let output = lecture.run(&["run", "lecture.kad"]).output;
+    assert_contains(&output, "x.png not saved");
+    assert_contains(&output, "`rsvg-convert -o x.png x.svg`");
+
     let text = lecture.read("x.txt");
-    let lines: Vec<_> = text.lines().collect();
-    assert!(lines[0].ends_with("the key a") && lines[lines.len() - 1].contains("● answered"), "{text}");
-    assert!(!text.contains("acknowledged") && !text.contains("\n\n\n"), "{text}");
-    let columns = lines.iter().map(|line| line.chars().count()).max().expect("it has lines");
-    assert!(lecture.read("x.svg").contains(&format!("viewBox=\"0 0 {} {}\"", columns * 9 + 18, lines.len() * 18 + 18)));
+    let lines: Vec<&str> = text.lines().collect();
+    assert_contains(lines[0], "hash of “a”");
+    assert_contains(lines[lines.len() - 1], "● responded");
+    assert_lacks(&text, "acknowledged");
+    assert_lacks(&text, "\n\n\n");
+
+    let columns = lines.iter().map(|line| line.chars().count()).max().expect("the diagram should have lines");
+    let view_box = format!("viewBox=\"0 0 {} {}\"", columns * 9 + 18, lines.len() * 18 + 18);
+    assert_contains(&lecture.read("x.svg"), &view_box);
 }
 
-/// Uses the page as a viewer does, and writes what it saw into the title.
-const VIEWER: &str = "<script>
-const visible = () => [...document.querySelectorAll('section')].filter(step => step.offsetHeight).map(step => step.id).join()
+/// Uses the page as a reader would, and reports the results in the document's title.
+const READER_SCRIPT: &str = "<script>
+const visibleSteps = () => [...document.querySelectorAll('section')].filter(step => step.offsetHeight)
 const press = key => document.body.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true }))
-const click = name => [...document.querySelectorAll('button')].find(button => button.textContent === name).click()
-const touch = (type, clientX) => {
+const click = label => [...document.querySelectorAll('button')].find(button => button.textContent === label).click()
+function touch(type, clientX) {
   const touches = [new Touch({ identifier: 1, target: document.body, clientX })]
-  document.body.dispatchEvent(new TouchEvent(type, { touches, changedTouches: touches, bubbles: true }))
+  const options = { touches, changedTouches: touches, bubbles: true, cancelable: true }
+  return document.body.dispatchEvent(new TouchEvent(type, options))
+}
+let swipesLeftToBrowser = 0
+function swipe(from, to) {
+  touch('touchstart', from)
+  if (touch('touchmove', to)) swipesLeftToBrowser += 1
+  touch('touchend', to)
 }
 onload = () => {
-  const seen = [() => {}, () => click('Next'), () => click('Back'), () => press('ArrowLeft'), () => press('Home'),
-    () => press('PageUp'), () => press(' '), () => { touch('touchstart', 300); touch('touchend', 100) }
-  ].map(act => { act(); return visible() })
-  document.title = JSON.stringify({ seen: seen.join(' '), link: location.hash, scripts: document.scripts.length,
-    loaded: performance.getEntriesByType('resource').length, said: document.querySelector('[aria-live]').textContent.slice(0, 6) })
-  console.log('the viewer is done')
+  const actions = [
+    () => {},
+    () => click('Next'),
+    () => click('Back'),
+    () => press('ArrowLeft'),
+    () => press('Home'),
+    () => press('PageUp'),
+    () => press(' '),
+    () => swipe(300, 100),
+    () => swipe(100, 300),
+  ]
+  const visited = actions.map(action => {
+    action()
+    return visibleSteps().map(step => step.id).join()
+  })
+  document.title = JSON.stringify({
+    visited: visited.join(' '),
+    link: location.hash,
+    scripts: document.scripts.length,
+    downloads: performance.getEntriesByType('resource').length,
+    announced: document.querySelector('[aria-live]').textContent.slice(0, 6),
+    swipesLeftToBrowser,
+  })
+  console.log('the reader is done')
 }
 </script>";
 
 #[test]
 fn page_works_in_browser() {
-    let runs = |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success());
-    let Some(browser) = ["chromium", "google-chrome"].into_iter().find(runs) else {
-        return skip("there is no Chromium");
+    let is_installed =
+        |name: &&str| Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success());
+    let Some(browser_name) = ["chromium", "google-chrome"].into_iter().find(is_installed) else {
+        return skip("Chromium is not installed");
     };
-    let lecture = Lecture::of(HOSTILE);
-    let file = lecture.0.path().join("viewed.html");
-    fs::write(&file, lecture.page() + VIEWER).expect("is written");
-    let mut browser = Command::new(browser);
-    #[cfg(unix)]
-    browser.args(rustix::process::geteuid().is_root().then_some("--no-sandbox"));
-    browser.args(["--headless", "--disable-gpu", "--no-first-run", "--dump-dom", "--enable-logging=stderr"]);
-    browser.args([
-        "--disable-background-networking",
-        "--disable-component-update",
-        "--host-resolver-rules=MAP * ~NOTFOUND",
-    ]);
-    browser.arg(format!("--user-data-dir={}", lecture.0.path().join("profile").display()));
-    let output = browser.arg(format!("file://{}#3", file.display())).output().expect("it starts");
-    let (dom, log) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-    let console: Vec<_> = log.lines().filter(|line| line.contains(":CONSOLE")).collect();
-    assert!(matches!(console[..], [only] if only.contains("the viewer is done")), "{log}");
-    let title = dom.split_once("<title>").and_then(|(_, rest)| rest.split_once("</title>")).expect("a title").0;
-    let wanted = json!({ "seen": "3 4 3 2 1 1 2 3", "link": "#3", "scripts": 2, "loaded": 0, "said": "Step 3" });
-    assert_eq!(serde_json::from_str::<Value>(title).expect(title), wanted);
-}
+    let lecture = Lecture::new(SCRIPT_WITH_HTML);
+    lecture.write("test.html", &(lecture.export_script() + READER_SCRIPT));
 
-#[test]
-fn refusals_are_shown_and_results_once() {
-    let page = Lecture::of("census tea\nput --region a x\n").page();
-    assert!(page.contains("its region is not known"));
-    assert!(steps(&page).iter().all(|step| step.matches("✓ put a").count() <= 1) && page.contains(" in the region"));
+    let mut browser = Command::new(browser_name);
+    #[cfg(unix)]
+    if rustix::process::geteuid().is_root() {
+        browser.arg("--no-sandbox");
+    }
+    browser.args(["--headless", "--disable-gpu", "--no-first-run", "--dump-dom", "--enable-logging=stderr"]);
+    browser.args(["--disable-background-networking", "--disable-component-update"]);
+    browser.arg("--host-resolver-rules=MAP * ~NOTFOUND");
+    browser.arg(format!("--user-data-dir={}", lecture.dir.path().join("profile").display()));
+    browser.arg(format!("file://{}#3", lecture.dir.path().join("test.html").display()));
+    let output = browser.output().expect("failed to start the browser");
+
+    let log = String::from_utf8_lossy(&output.stderr);
+    let console: Vec<&str> = log.lines().filter(|line| line.contains(":CONSOLE")).collect();
+    assert_eq!(console.len(), 1, "expected one console message in:\n{log}");
+    assert_contains(console[0], "the reader is done");
+
+    let dom = String::from_utf8_lossy(&output.stdout);
+    let report: Value = serde_json::from_str(between(&dom, "<title>", "</title>")).expect("the report should be JSON");
+    let expected = json!({
+        "visited": "3 4 3 2 1 1 2 3 2",
+        "link": "#2",
+        "scripts": 2,
+        "downloads": 0,
+        "announced": "Step 2",
+        "swipesLeftToBrowser": 0,
+    });
+    assert_eq!(report, expected);
 }

@@ -1162,7 +1162,7 @@ async fn lecture_with_late_caption_waits_for_first_key_press() {
         Event::Node(NodeEvent::Session(SessionInfo { nodes: 1, ..SessionInfo::of(numbered_peer(1)) })),
         Event::Node(NodeEvent::Requests(Box::default())), // This event ends the snapshot.
         Event::Node(NodeEvent::RoutingTable { buckets: Vec::new() }),
-        Event::Caption { text: "1 of 1  Where is it stored?".to_owned(), guess: false },
+        Event::Caption(kadscope_engine::dht::Caption::plain("1 of 1  Where is it stored?").into()),
         Event::Command { n: 1, line: "put greeting hello".to_owned() },
     ];
     write_events(&path, (0..).map(Timestamp).zip(&events));
@@ -1171,7 +1171,7 @@ async fn lecture_with_late_caption_waits_for_first_key_press() {
     let replay = playback.replay.borrow().clone();
     assert!(replay.is_lecture, "a recording with captions is a lecture");
     assert!(!replay.playing, "a lecture should wait for a key press");
-    assert_eq!(playback.session.demo.borrow().caption, "1 of 1  Where is it stored?");
+    assert_eq!(playback.session.demo.borrow().caption.text, "1 of 1  Where is it stored?");
 }
 
 #[tokio::test]

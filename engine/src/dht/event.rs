@@ -8,8 +8,9 @@ use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Answer, Copies, CopyKind, CrawlCounts, CrawlPlan, CrawlSummary, Crawled, Failure, Key, KeyReport, MdnsReport,
-    NodeEvent, Pinged, QueryId, Quorum, RegionStored, RemoteTable, StoreCheck, Truth, Warning, field, query::held,
+    Answer, Caption, Copies, CopyKind, CrawlCounts, CrawlPlan, CrawlSummary, Crawled, Failure, Key, KeyReport,
+    MdnsReport, NodeEvent, Pinged, QueryId, Quorum, RegionStored, RemoteTable, StoreCheck, Truth, Warning, field,
+    query::held,
 };
 
 /// Something that happened at a node or in the explorer.
@@ -147,13 +148,8 @@ pub enum Event {
     },
     /// This node's queries continue.
     Resumed,
-    /// The caption that a script on the screen shows from now on; empty if none.
-    Caption {
-        text: String,
-        /// Whether the viewer guesses the next step, so that the screen does not show it.
-        #[serde(default, skip_serializing_if = "field::is_default")]
-        guess: bool,
-    },
+    /// The caption that a script on the screen shows from now on.
+    Caption(Box<Caption>),
     /// Another demo node was selected. Its snapshot follows.
     Looking {
         /// The node's name, e.g. `n7`.

@@ -32,7 +32,7 @@ pub use hub::{CommandOutcome, Finish, Hub, Progress, RecordTo};
 pub use past::Past;
 pub use program::{DocumentRenderer, Given, perform};
 pub use remote::{Place, Remote, ask, other_instances, pass_on};
-pub use replay::{Replayed, attach, each_stop, look_into, replay};
+pub use replay::{LectureStop, Replayed, attach, each_stop, look_into, replay};
 pub use signals::{Hangups, Signal, stopped, stopped_service};
 
 use std::sync::Arc;

@@ -70,6 +70,8 @@ pub struct Past {
     progress: HashMap<QueryId, QueryProgress>,
     /// Whether a command was entered since the caption last changed.
     has_command_since_caption: bool,
+    /// The number of commands so far, without those that pause, step or resume queries.
+    command_count: usize,
     /// Warnings about lines that precede the event that identifies the node.
     early_warnings: Vec<String>,
     /// The rules that lookups are checked against. With `None`, they are derived from each session.
@@ -99,6 +101,10 @@ impl Past {
     /// Returns the demo network as an `Arc`, so that a pointer comparison can detect changes.
     pub(super) fn shared_demo(&self) -> &Arc<DemoNetwork> {
         &self.demo
+    }
+
+    pub(super) fn command_count(&self) -> usize {
+        self.command_count
     }
 
     fn observed_peer(&self) -> Option<PeerId> {
@@ -253,13 +259,16 @@ impl Replayable for Past {
             Event::Node(NodeEvent::Session(session)) => self.on_session(session),
             Event::Looking { peer, .. } => self.select_node(*peer),
             Event::Truth { query, truth } => self.record_holders(*query, &truth.holders),
-            Event::Caption { text, guess } => {
+            Event::Caption(caption) => {
                 self.has_command_since_caption = false;
-                let demo = self.demo_mut();
-                text.clone_into(&mut demo.caption);
-                demo.has_guess = *guess;
+                self.demo_mut().caption.clone_from(caption);
             }
-            Event::Command { .. } => self.has_command_since_caption = true,
+            Event::Command { line, .. } => {
+                self.has_command_since_caption = true;
+                if !matches!(line.as_str(), "pause" | "step" | "resume") {
+                    self.command_count += 1;
+                }
+            }
             Event::NodeStarted { name, peer } => self.set_life(name, *peer, Life::Alive),
             Event::NodeStopped { name, peer } => self.on_node_stopped(name, *peer),
             Event::NetworkStarted(started) => self.on_network_started(started),
@@ -295,11 +304,13 @@ impl Replayable for Past {
                 _ => true,
             },
             // After a question, a key press shows the next caption without running a command.
-            Event::Caption { text, .. } => {
+            Event::Caption(caption) => {
                 let current = &self.demo.caption;
-                !self.has_command_since_caption
-                    && !current.is_empty()
-                    && caption_number(text) != caption_number(current)
+                // The closing caption has the same number as the last command, which may be a question or a slide.
+                let has_advanced = caption_number(&caption.text) != caption_number(&current.text)
+                    || current.quiz.is_some() && caption.quiz.is_none()
+                    || current.slide && !caption.slide;
+                !self.has_command_since_caption && !current.is_empty() && has_advanced
             }
             _ => false,
         }
@@ -330,7 +341,7 @@ fn placeholder_peer_id(node_index: usize) -> PeerId {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dht::{Cause, Key, Kind, Outcome, Phase, RpcKind, Via};
+    use crate::dht::{Caption, Cause, Key, Kind, Outcome, Phase, RpcKind, Via};
 
     fn started_session() -> Past {
         let mut past = Past::default();
@@ -402,20 +413,20 @@ mod tests {
         let mut past = Past::default();
         let events = [
             Event::Node(NodeEvent::Session(SessionInfo::of(PeerId::random()))),
-            Event::Caption { text: "1 of 2".to_owned(), guess: false },
+            Event::Caption(Caption::plain("1 of 2").into()),
             Event::Looking { name: "n5".to_owned(), peer: PeerId::random() },
         ];
         for event in events {
             past.apply(event, Timestamp(1));
         }
-        assert_eq!(past.demo().caption, "1 of 2");
+        assert_eq!(past.demo().caption.text, "1 of 2");
     }
 
     #[test]
     fn key_presses_of_presenter_are_detected() {
         let mut past = started_session();
         let command = |line: &str| Event::Command { n: 1, line: line.to_owned() };
-        let caption = |text: &str| Event::Caption { text: text.to_owned(), guess: false };
+        let caption = |text: &str| Event::Caption(Caption::plain(text).into());
         let query_started = Event::Node(NodeEvent::QueryStarted {
             query: QueryId(1),
             kind: Kind::Get,
@@ -475,7 +486,7 @@ mod tests {
             answered(near),
             answered(far),
             Event::Node(NodeEvent::QueryFinished { query, asked: 2, answered: 2, failed: 0, outcome }),
-            Event::Caption { text: "The end.".to_owned(), guess: false },
+            Event::Caption(Caption::plain("The end.").into()),
         ]);
 
         assert_eq!(milestones, [true, true, false, false, true, true, true]);

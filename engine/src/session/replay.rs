@@ -75,20 +75,33 @@ pub fn replay(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> 
     spawn_player(player, None, is_lecture)
 }
 
+/// A point in a recording where a presenter would stop.
+#[derive(Clone, Copy)]
+pub struct LectureStop<'a> {
+    pub state: &'a State,
+    pub demo: &'a DemoNetwork,
+    pub now: Timestamp,
+    /// Whether a command other than `pause`, `step` or `resume` was entered since the previous stop.
+    pub follows_command: bool,
+}
+
 /// Calls `visit` at each point where a presenter would stop in a recording, until it returns `false`.
 ///
 /// # Errors
 /// Returns an error if the file cannot be read or is not a recording.
-pub fn each_stop(
-    path: &Path,
-    mut visit: impl FnMut(&State, &DemoNetwork, Timestamp) -> bool,
-) -> Result<(), Unreadable> {
+pub fn each_stop(path: &Path, mut visit: impl FnMut(LectureStop) -> bool) -> Result<(), Unreadable> {
     let mut player = open_recording(path, &|_| ())?;
     seek_to_initial_state(&mut player)?;
     let is_lecture = seek_to_lecture_start(&mut player);
 
+    let mut command_count = player.past().command_count();
     while let Some(state) = player.past().state() {
-        let should_continue = visit(state, player.past().demo(), event_time(&player));
+        let past = player.past();
+        let follows_command = past.command_count() > command_count;
+        command_count = past.command_count();
+
+        let should_continue =
+            visit(LectureStop { state, demo: past.demo(), now: event_time(&player), follows_command });
         if !should_continue || player.next_at().is_none() {
             break;
         }

@@ -17,7 +17,7 @@ use std::{
 use super::{State, filter::occurs, guests::Guests};
 use crate::{
     command::node_number,
-    dht::{Key, Kind, NodeRoles, PeerId, Position},
+    dht::{Caption, Key, Kind, NodeRoles, PeerId, Position},
 };
 
 /// Keys of a recording whose holders are kept.
@@ -39,10 +39,8 @@ pub struct DemoNetwork {
     pub conditions: Conditions,
     pub guests: Guests,
     /// The caption that a recorded script shows.
-    pub caption: String,
+    pub caption: Caption,
     roles: Arc<NodeRoles>,
-    /// Whether its viewer guesses the next step.
-    pub has_guess: bool,
     /// What the node whose page is open knows, as last reported.
     pub inside: Option<Arc<State>>,
     by_position: ByPosition,

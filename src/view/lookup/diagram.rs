@@ -45,8 +45,10 @@ const CPL_TITLE: &str = "shared";
 const MIN_GRID_WIDTH: usize = 26;
 /// The width of the column of node counts, with a gap before it.
 const COUNT_WIDTH: usize = 8;
+/// A diagram that keeps all names shows prefixes and node counts only from this width on.
+const MIN_WIDTH_FOR_NAMES_AND_PREFIXES: u16 = 70;
 
-pub(super) struct Diagram<'a> {
+pub(in crate::view) struct Diagram<'a> {
     scene: &'a Scene<'a>,
     query: &'a Query,
     key: Position,
@@ -95,8 +97,32 @@ impl<'a> Diagram<'a> {
         diagram
     }
 
+    /// Lays out a diagram of any height, in which every peer has its name. Crowded cells take several lines.
+    ///
+    /// The diagram is wider than `width` if one name per line is still too much.
+    pub(in crate::view) fn with_all_names(scene: &'a Scene<'a>, query: &'a Query, width: u16) -> Option<Self> {
+        let lookup = query.lookup()?;
+        let mut diagram = Self::new(scene, query, lookup, Size::new(width, u16::MAX));
+        if width < MIN_WIDTH_FOR_NAMES_AND_PREFIXES {
+            diagram.prefix_bits = None;
+            diagram.has_counts = false;
+        }
+
+        diagram.grid = contents::build_grid(scene, query, lookup);
+        let offset = diagram.grid_offset();
+        let needed = diagram.grid.wrap_cells(diagram.width.saturating_sub(offset));
+        diagram.width = diagram.width.max(offset + needed);
+        diagram.grid.fit_width(diagram.width - offset);
+        diagram.referrers = referrals::choose_referrers(&mut diagram.grid);
+        Some(diagram)
+    }
+
+    pub(in crate::view) fn size(&self) -> Size {
+        Size::new(to_u16(self.width), self.height())
+    }
+
     /// Puts a blank line between the rows if the diagram then still fits into `height` lines.
-    pub(super) fn spread(&mut self, height: u16) {
+    pub(in crate::view) fn spread(&mut self, height: u16) {
         self.pitch = 2;
         if self.height() > height {
             self.pitch = 1;
@@ -116,7 +142,7 @@ impl<'a> Diagram<'a> {
         self.prefix_width() + if self.has_counts { COUNT_WIDTH } else { 0 } + 2
     }
 
-    pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect) {
+    pub(in crate::view) fn draw(&self, canvas: &mut Canvas, area: Rect) {
         let theme = self.scene.theme;
         let (key_line, rest) = split_top(area, self.has_key_line.into());
         let (titles, body) = split_top(rest, 1);
@@ -133,7 +159,10 @@ impl<'a> Diagram<'a> {
 
         for (index, row) in self.grid.rows.iter().enumerate() {
             let y = body.y.saturating_add(to_u16(index * self.pitch));
-            self.draw_row_label(canvas, body, y, row);
+            let is_continuation = index > 0 && self.grid.rows[index - 1].cpls == row.cpls;
+            if !is_continuation {
+                self.draw_row_label(canvas, body, y, row);
+            }
             for column in 0..self.grid.columns.len() {
                 let mut x = grid_x.saturating_add(to_u16(self.grid.offset(column)));
                 for piece in self.grid.pieces(index, column) {
@@ -217,7 +246,7 @@ impl<'a> Diagram<'a> {
     }
 
     /// Returns the meanings of the glyphs that the diagram contains.
-    pub(super) fn legend(&self) -> Legend {
+    pub(in crate::view) fn legend(&self) -> Legend {
         let theme = self.scene.theme;
         let marks = self.grid.rows.iter().flat_map(|row| row.cells.iter().flatten());
         let mut states: Vec<PeerState> = marks

@@ -50,6 +50,21 @@ pub(super) struct GridRow {
     pub(super) cells: Vec<Vec<Mark>>,
 }
 
+impl GridRow {
+    /// Returns the number of peers in the fullest cell, but at least 1.
+    fn longest_cell(&self) -> usize {
+        self.cells.iter().map(Vec::len).fold(1, usize::max)
+    }
+
+    /// Splits the row into as many rows as its peers need.
+    fn split(&self, marks_per_cell: usize) -> impl Iterator<Item = Self> {
+        (0..self.longest_cell()).step_by(marks_per_cell).map(move |first| {
+            let cells = self.cells.iter().map(|cell| cell.iter().skip(first).take(marks_per_cell).cloned().collect());
+            Self { cpls: self.cpls.clone(), node_count: self.node_count, cells: cells.collect() }
+        })
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum ColumnKind {
     ThisNode,
@@ -139,6 +154,23 @@ impl Grid {
                 cell.extend(marks);
             }
             index += 1;
+        }
+    }
+
+    /// Continues crowded cells in further rows, until all names fit into `width` or each has a row to itself.
+    ///
+    /// Returns the width that the names need.
+    pub(super) fn wrap_cells(&mut self, width: usize) -> usize {
+        let rows = std::mem::take(&mut self.rows);
+        let mut marks_per_cell = rows.iter().map(GridRow::longest_cell).max().unwrap_or(1);
+        loop {
+            self.rows = rows.iter().flat_map(|row| row.split(marks_per_cell)).collect();
+            let widths = (0..self.columns.len()).map(|column| self.titled_width(column, Detail::Names) + MIN_GAP);
+            let needed = widths.sum::<usize>() - MIN_GAP;
+            if needed <= width || marks_per_cell == 1 {
+                return needed;
+            }
+            marks_per_cell -= 1;
         }
     }
 

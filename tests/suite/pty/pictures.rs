@@ -1,178 +1,245 @@
-//! Creates the pictures of the manual: `cargo test --test suite -- --ignored pictures::`.
+//! Creates the images in `assets/` from a real terminal: `cargo test --test suite -- --ignored pictures::`.
 
-use std::{collections::BTreeMap, fmt::Write as _};
+mod animation;
 
-use super::*;
+use std::{
+    fs,
+    path::Path,
+    thread,
+    time::{Duration, Instant},
+};
 
-fn open_window(arguments: &[&str], columns: u16, rows: u16) -> Session {
-    let session = Session::start(arguments);
-    session.resize(rows, columns);
-    session.wait_for("demo network of");
-    thread::sleep(Duration::from_millis(500));
-    session
+use kadscope::view::{Palette, render_svg};
+use ratatui::{
+    buffer::Buffer,
+    layout::Rect,
+    style::{Color, Modifier},
+};
+
+use super::{PROGRAM, Session, size};
+use crate::{common::TIME_LIMIT, html::Lecture};
+use animation::Animation;
+
+const F3: &str = "\x1bOR";
+const F4: &str = "\x1bOS";
+const F6: &str = "\x1b[17~";
+const F7: &str = "\x1b[18~";
+const DOWN: &str = "\x1b[B";
+
+/// The time after which the screen shows all consequences of a command's result.
+const SETTLE_TIME: Duration = Duration::from_millis(600);
+/// A frame counts as complete if the terminal has received nothing for this long.
+const QUIET_TIME: Duration = Duration::from_millis(10);
+
+const MAX_ANIMATION_BYTES: usize = 400_000;
+/// How long the animation shows each typed character.
+const KEYSTROKE_TIME: Duration = Duration::from_millis(55);
+/// How long the animation takes for a lookup. The real duration depends on the machine's load.
+const LOOKUP_TIME: Duration = Duration::from_secs(3);
+const FRAMES_PER_LOOKUP: u32 = 15;
+
+/// A demo network with a fixed seed in a terminal with all colors.
+struct Demo {
+    session: Session,
 }
 
-/// Saves the screen as a picture.
-fn save_picture(session: &mut Session, name: &str) {
-    session.type_keys(&format!("screen {name}\r"));
-    session.wait_for(&format!("saved {name}"));
-    session.type_keys("clear\r");
-    let svg = fs::read_to_string(session.home.path().join(name)).expect("it is written");
-    fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join("assets").join(name), &svg).expect("it can be written");
-    assert!(svg.starts_with("<svg") && svg.ends_with("</svg>\n"), "{name}");
-}
+impl Demo {
+    fn start(options: &str, columns: u16, rows: u16) -> Self {
+        let command_line = format!("demo {options} --seed 7 --expert");
+        let args: Vec<&str> = command_line.split(' ').collect();
+        let session = Session::start_in(size(rows, columns), PROGRAM, &args, &[("COLORTERM", "truecolor")]);
+        session.wait_for("in your table");
+        thread::sleep(SETTLE_TIME);
+        Self { session }
+    }
 
-/// Seconds that each frame of the moving picture is shown, and the last one.
-const FRAME: (usize, usize) = (2, 5);
+    /// Types keys, and waits until the screen shows a text.
+    fn press(&mut self, keys: &str, expected: &str) {
+        self.session.type_keys(keys);
+        self.session.wait_for(expected);
+    }
 
-/// Returns pictures of the same size as one that moves. Each line of a picture is an element. Those that all frames have
-/// stand still; the others are grouped by the frames in which they are visible.
-fn moving(frames: &[String]) -> String {
-    let is_element = |line: &&str| {
-        line.starts_with("<rect x")
-            || line.starts_with("<text") && !line.contains(".svg") && !line.ends_with(">&gt;</text>")
-    }; // without `> screen FILE`
-    let mut shown: BTreeMap<&str, Vec<bool>> = BTreeMap::new();
-    let mut order = Vec::new();
-    for (nth, frame) in frames.iter().enumerate() {
-        for line in frame.lines().filter(is_element) {
-            let visible = shown.entry(line).or_insert_with(|| {
-                order.push(line);
-                vec![false; frames.len()]
-            });
-            visible[nth] = true;
+    fn run(&mut self, command: &str, expected: &str) {
+        self.press(&format!("{command}\r"), expected);
+    }
+
+    /// Returns the terminal's content as SVG. Unlike the `screen` command, this leaves no trace on the screen.
+    fn screenshot(&self) -> String {
+        let mut received = 0;
+        loop {
+            thread::sleep(QUIET_TIME);
+            let output = self.session.output.lock().expect("the reader thread should not panic");
+            if output.bytes.len() == received {
+                return render_svg(&to_buffer(output.terminal.screen()), &Palette::DARK);
+            }
+            received = output.bytes.len();
         }
     }
-    let mut groups: Vec<(&[bool], String)> = Vec::new();
-    for line in order {
-        let visible = shown[line].as_slice();
-        let group = groups.iter().position(|(other, _)| *other == visible).unwrap_or_else(|| {
-            groups.push((visible, String::new()));
-            groups.len() - 1
-        });
-        groups[group].1.extend([line, "\n"]);
+
+    fn settled_screenshot(&self) -> String {
+        thread::sleep(SETTLE_TIME);
+        self.screenshot()
     }
-    let seconds = FRAME.0 * (frames.len() - 1) + FRAME.1;
-    let mut moving = String::new();
-    moving.extend(frames[0].lines().take_while(|line| !is_element(line)).flat_map(|line| [line, "\n"]));
-    for (nth, (visible, lines)) in groups.iter().enumerate() {
-        if visible.iter().all(|visible| *visible) {
-            moving += lines;
-            continue;
+
+    fn save_screenshot(&self, name: &str) {
+        write_asset(name, &self.settled_screenshot());
+    }
+
+    /// Types a command with one frame per character, but does not run it.
+    fn film_typing(&mut self, animation: &mut Animation, command: &str) {
+        for (index, character) in command.char_indices() {
+            self.press(&character.to_string(), &format!("> {}", command[..=index].trim_end()));
+            thread::sleep(KEYSTROKE_TIME);
+            animation.push(self.screenshot(), KEYSTROKE_TIME);
         }
-        let at = |frame: usize| frame * FRAME.0 * 100_000 / seconds; // thousandths of a percent
-        let state = |visible: &bool| if *visible { "visible" } else { "hidden" };
-        let steps = visible.iter().enumerate().map(|(frame, visible)| {
-            format!("{}.{:03}%{{visibility:{}}}", at(frame) / 1000, at(frame) % 1000, state(visible))
-        });
-        let steps: String = steps.collect();
-        let _ = write!(
-            moving,
-            "<style>@keyframes f{nth}{{{steps}100%{{visibility:{}}}}}</style>\n\
-             <g style=\"animation:f{nth} {seconds}s step-end infinite\">\n{lines}</g>\n",
-            state(&visible[visible.len() - 1])
-        );
+        animation.push(self.screenshot(), 5 * KEYSTROKE_TIME);
     }
-    moving + "</svg>\n"
-}
 
-/// The first picture of the README: a lookup, step by step.
-#[test]
-#[ignore = "writes into the tree: cargo test --test suite -- --ignored pictures::"]
-fn moving_picture_of_lookup_is_taken() {
-    let mut session = open_window(&["demo", "200", "--k", "4", "--seed", "7", "--expert"], 110, 32);
-    session.type_keys("put greeting hello\r");
-    session.wait_for("Stored at 4");
-    session.type_keys("be far:1\rlatency 50ms\rpause\rget greeting\r");
-    session.wait_for("Ask the 3 closest");
-    let mut frames = Vec::new();
-    while frames.len() < 12 {
-        let name = format!("{}.svg", frames.len());
-        session.type_keys(&format!("clear\rscreen {name}\r"));
-        session.wait_for(&format!("saved {name}"));
-        frames.push(fs::read_to_string(session.home.path().join(name)).expect("it is written"));
-        if session.shows("so the search ended") {
-            break;
+    /// Runs the typed query, and adds evenly spaced frames until its result appears.
+    fn film_lookup(&mut self, animation: &mut Animation, result: &str) {
+        self.press("\r", "in flight");
+        let deadline = Instant::now() + TIME_LIMIT;
+        let mut frames = vec![self.screenshot()];
+        while !self.session.shows(result) {
+            assert!(Instant::now() < deadline, "no {result:?} in\n{}", self.session.contents());
+            frames.push(self.screenshot());
         }
-        session.type_keys(" ");
-        thread::sleep(Duration::from_secs(1)); // for the responses
+
+        for frame in frames.iter().step_by(frames.len().div_ceil(FRAMES_PER_LOOKUP as usize)) {
+            animation.push(frame.clone(), LOOKUP_TIME / FRAMES_PER_LOOKUP);
+        }
     }
-    assert!(frames.len() > 3, "the lookup has steps");
-    fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/steps.svg"), moving(&frames)).expect("can be written");
-    session.type_keys("quit\r");
-    session.end();
+
+    fn quit(mut self) {
+        self.session.type_keys("quit\r");
+        self.session.end();
+    }
+}
+
+/// Converts the emulator's screen. The cursor becomes a reversed cell.
+fn to_buffer(screen: &vt100::Screen) -> Buffer {
+    let (rows, columns) = screen.size();
+    let mut buffer = Buffer::empty(Rect::new(0, 0, columns.into(), rows.into()));
+    for position in buffer.area.positions() {
+        let source = screen.cell(position.y, position.x).expect("the position should be on the screen");
+        let has_cursor = !screen.hide_cursor() && screen.cursor_position() == (position.y, position.x);
+
+        let cell = &mut buffer[position];
+        if source.has_contents() {
+            cell.set_symbol(source.contents());
+        }
+        cell.fg = match source.fgcolor() {
+            vt100::Color::Default => Color::Reset,
+            vt100::Color::Idx(index) => Color::Indexed(index),
+            vt100::Color::Rgb(red, green, blue) => Color::Rgb(red, green, blue),
+        };
+        cell.modifier.set(Modifier::BOLD, source.bold());
+        cell.modifier.set(Modifier::DIM, source.dim());
+        cell.modifier.set(Modifier::UNDERLINED, source.underline());
+        cell.modifier.set(Modifier::REVERSED, source.inverse() || has_cursor);
+    }
+    buffer
+}
+
+fn write_asset(name: &str, content: &str) {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("assets").join(name);
+    fs::write(path, content).unwrap_or_else(|error| panic!("failed to write {name}: {error}"));
+}
+
+/// One node stores a value, and another one fetches it.
+#[test]
+#[ignore = "writes to assets/"]
+fn readme_animation() {
+    let mut demo = Demo::start("200 --k 4 --latency 120ms", 120, 34);
+    let mut animation = Animation::default();
+    animation.push(demo.settled_screenshot(), Duration::from_millis(900));
+
+    demo.film_typing(&mut animation, "put greeting hello");
+    demo.film_lookup(&mut animation, "✓ put greeting:");
+    animation.push(demo.settled_screenshot(), Duration::from_millis(1700));
+
+    demo.film_typing(&mut animation, "be n42");
+    demo.press("\r", "n42>");
+    animation.push(demo.settled_screenshot(), Duration::from_millis(600));
+
+    demo.film_typing(&mut animation, "get greeting");
+    demo.film_lookup(&mut animation, "The lookup ended");
+    animation.push(demo.settled_screenshot(), Duration::from_secs(3));
+    demo.quit();
+
+    let svg = animation.render();
+    assert!(svg.len() < MAX_ANIMATION_BYTES, "the animation has {} bytes", svg.len());
+    let seconds = animation.duration().as_secs();
+    assert!((13..=16).contains(&seconds), "the animation takes {seconds} seconds");
+    write_asset("demo.svg", &svg);
 }
 
 #[test]
-#[ignore = "writes into the tree: cargo test --test suite -- --ignored pictures::"]
-fn pictures_of_manual_are_taken() {
-    let page = crate::html::Lecture::of_manual().page();
-    fs::write(Path::new(env!("CARGO_MANIFEST_DIR")).join("assets/lecture.html"), page).expect("can be written");
-    let mut screen = open_window(&["demo", "--seed", "7", "--expert"], 140, 42);
-    screen.type_keys("put greeting hello world\r");
-    screen.wait_for("Stored at 20");
-    screen.type_keys("get greeting\r");
-    screen.wait_for("✓ get greeting: hello world (found");
-    save_picture(&mut screen, "screen.svg");
-    screen.type_keys("\x1bOR\x1bOR"); // F3 twice
-    screen.wait_for("not known");
-    save_picture(&mut screen, "tree.svg");
-    screen.type_keys("kill holders:10\r");
-    screen.wait_for("stopped");
-    screen.type_keys("\x1b[17~"); // F6
-    screen.wait_for("Network");
-    save_picture(&mut screen, "network.svg");
-    screen.type_keys("quit\r");
-    screen.end();
-
-    let times = ["--k", "4", "--record-ttl", "40s", "--republish", "12s"];
-    let mut records = open_window(&[&["demo", "60", "--seed", "7", "--expert"], &times[..]].concat(), 140, 28);
-    for (line, done) in [("put greeting hello world", "Stored at 4"), ("provide greeting", "told 4")] {
-        records.type_keys(&format!("{line}\r"));
-        records.wait_for(done);
-    }
-    records.type_keys("be n45\r");
-    records.wait_for("switched to n45");
-    records.type_keys("\x1b[18~"); // F7
-    records.wait_for("sent by n0");
-    thread::sleep(Duration::from_secs(14)); // long enough for one renewal of each record
-    save_picture(&mut records, "records.svg");
-    records.type_keys("quit\r");
-    records.end();
-
-    let mut lookup = open_window(&["demo", "1000", "--seed", "7", "--expert", "--latency", "50ms"], 160, 48);
-    lookup.type_keys("put greeting hello world\r");
-    lookup.wait_for("Stored at 20");
-    lookup.type_keys("\x1bOS\x1b[B\r"); // F4, down, Enter
-    lookup.wait_for("Esc goes back");
-    save_picture(&mut lookup, "lookup.svg");
-    lookup.type_keys("quit\r");
-    lookup.end();
+#[ignore = "writes to assets/"]
+fn example_lecture() {
+    let page = Lecture::from_manual().export(&["run", "lecture.kad", "--title", "How a DHT keeps a value"]);
+    write_asset("lecture.html", &page);
 }
 
 #[test]
-#[ignore = "writes into the tree: cargo test --test suite -- --ignored pictures::"]
-fn pictures_of_networks_are_taken() {
-    let mut screen = open_window(&["demo", "200", "--seed", "7", "--expert", "--latency", "10ms"], 140, 36);
-    for (line, done) in [("put greeting hello world", "Stored at 20"), ("copies greeting --every 1s", "held by 20 of")]
-    {
-        screen.type_keys(&format!("{line}\r"));
-        screen.wait_for(done);
-    }
-    thread::sleep(Duration::from_secs(4)); // several rounds of checks
-    screen.type_keys("kill holders:5\r");
-    screen.wait_for("held by 15 of");
-    thread::sleep(Duration::from_secs(4)); // several more rounds
-    save_picture(&mut screen, "copies.svg");
-    for (line, done) in [
-        ("copies off", "stopped the repeated checks"),
-        ("kill random:25", "stopped n"),
-        ("crawl --tables", "peers found"),
-    ] {
-        screen.type_keys(&format!("{line}\r"));
-        screen.wait_for(done);
-    }
-    save_picture(&mut screen, "crawl.svg");
-    screen.type_keys("quit\r");
-    screen.end();
+#[ignore = "writes to assets/"]
+fn main_screen_and_maps() {
+    let mut demo = Demo::start("200 --latency 20ms", 140, 42);
+    demo.run("put greeting hello world", "✓ put greeting:");
+    demo.run("get greeting", "✓ get greeting: hello world");
+    demo.session.wait_for("2 done");
+    demo.save_screenshot("screen.svg");
+
+    // The second press zooms the pane, which makes room for the map.
+    demo.press(&F3.repeat(2), "in your table");
+    demo.save_screenshot("map.svg");
+
+    demo.run("kill holders:10", "stopped n");
+    demo.press(F6, "╭ F6 Network");
+    demo.save_screenshot("network.svg");
+    demo.quit();
+}
+
+#[test]
+#[ignore = "writes to assets/"]
+fn query_page() {
+    let mut demo = Demo::start("1000 --latency 50ms", 160, 48);
+    demo.run("put greeting hello world", "✓ put greeting:");
+    demo.press(&format!("{F4}{DOWN}\r"), "╭ Query ");
+    demo.save_screenshot("lookup.svg");
+    demo.quit();
+}
+
+#[test]
+#[ignore = "writes to assets/"]
+fn records_pane() {
+    let mut demo = Demo::start("60 --k 4 --record-ttl 40s --republish 12s", 140, 24);
+    demo.run("put greeting hello world", "✓ put greeting:");
+    demo.run("provide greeting", "✓ provide greeting:");
+    demo.run("be n45", "n45>");
+    demo.press(F7, "╭ F7 Records");
+
+    // In this time, each record is republished once.
+    thread::sleep(Duration::from_secs(14));
+    demo.save_screenshot("records.svg");
+    demo.quit();
+}
+
+#[test]
+#[ignore = "writes to assets/"]
+fn copies_and_crawl() {
+    let several_checks = Duration::from_secs(4);
+    let mut demo = Demo::start("200 --latency 10ms", 140, 36);
+    demo.run("put greeting hello world", "✓ put greeting:");
+    demo.run("copies greeting --every 1s", "held by 20 of");
+    thread::sleep(several_checks);
+    demo.run("kill holders:5", "held by 15 of");
+    thread::sleep(several_checks);
+    demo.save_screenshot("copies.svg");
+
+    demo.run("copies off", "stopped the repeated checks");
+    demo.run("kill random:25", "stopped n");
+    demo.run("crawl --tables", "peers found");
+    demo.save_screenshot("crawl.svg");
+    demo.quit();
 }

@@ -8,12 +8,13 @@ use std::{
 
 use crate::{
     dht::{
-        Announcement, Answer, Bucket, Cause, Change, ChangeCause, Copies, CopyKind, CrawlCounts, CrawlEnd, CrawlPlan,
-        CrawlSummary, Crawled, DataWarning, Direction, EarlierChange, Entry, Event, Failure, HeldCopy, Ignored,
-        Interface, Key, KeyReport, Kind, LyingPeers, MdnsReport, Mode, Multiaddr, NodeEvent, NodeRoles, Obstacle,
-        Outcome, PeerId, Phase, Pinged, QueryCall, QueryId, QueryReturn, Quorum, RecordOrigin, RemoteBucket,
-        RemoteEntry, RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind, SessionInfo,
-        StartedNodes, StoreCheck, StoredProvider, StoredRecord, Truth, Unusable, Via, Warning, verdict::Code,
+        Announcement, Answer, Bucket, Caption, CaptionSpan, Cause, Change, ChangeCause, Copies, CopyKind, CrawlCounts,
+        CrawlEnd, CrawlPlan, CrawlSummary, Crawled, DataWarning, Direction, EarlierChange, Entry, Event, Failure,
+        HeldCopy, Ignored, Interface, Key, KeyReport, Kind, LyingPeers, MdnsReport, Mode, Multiaddr, NodeEvent,
+        NodeRoles, Obstacle, Outcome, PeerId, Phase, Pinged, QueryCall, QueryId, QueryReturn, Quorum, RecordOrigin,
+        RemoteBucket, RemoteEntry, RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind,
+        SessionInfo, StartedNodes, StoreCheck, StoredProvider, StoredRecord, Truth, Unusable, Via, Warning,
+        verdict::Code,
     },
     recording::line::{Derived, FinishedQuery},
 };
@@ -58,7 +59,7 @@ pub(super) fn events() -> Vec<(Event, Derived)> {
     all.extend(queries());
     all.extend(steps());
     for (text, guess) in [("1 of 2  Enter stores a value.", false), ("2 of 2  Which are next?", true)] {
-        all.push((Event::Caption { text: text.to_owned(), guess }, Derived::Nothing));
+        all.push((Event::Caption(Caption { guess, ..Caption::plain(text) }.into()), Derived::Nothing));
     }
     all.extend(programs().into_iter().map(|event| (Event::Node(event), Derived::Nothing)));
     all.extend(notices().take(EARLIER_WARNINGS).skip(FIRST_WARNINGS).map(|event| (event, Derived::Nothing)));
@@ -77,7 +78,24 @@ pub(super) fn events() -> Vec<(Event, Derived)> {
         all.push((Event::SendCanceled { key: key(), what }, Derived::Nothing));
     }
     all.extend(notices().skip(LATER_WARNINGS).map(|event| (event, Derived::Nothing)));
+    all.extend(lecture_captions().map(|caption| (Event::Caption(caption.into()), Derived::Nothing)));
     all
+}
+
+/// Returns captions with the fields that web pages use.
+fn lecture_captions() -> [Caption; 2] {
+    let span = |text: &str| CaptionSpan { text: text.to_owned(), ..CaptionSpan::default() };
+    let link = Some("https://example.org".to_owned());
+    let styled = CaptionSpan { emphasis: true, code: true, link, ..span("put") };
+    [
+        Caption { quiz: Some("holders".to_owned()), ..Caption::plain("1 of 2  How many?") },
+        Caption {
+            slide: true,
+            answer: "Yes, 5.".to_owned(),
+            markup: Some(vec![vec![span("See "), styled]]),
+            ..Caption::plain("2 of 2  Yes, 5. See [*`put`*](https://example.org)")
+        },
+    ]
 }
 
 /// Returns events with the fields that no other sample of them has.
@@ -152,7 +170,7 @@ fn batch(event: &Event) -> u8 {
         | Event::CommandFinished { answer: Answer { code: Code::OpenFiles, .. }, .. } => 3,
         Event::Truth { truth: Truth { is_lost: true, .. }, .. } => 4,
         Event::Node(NodeEvent::QueryCalled(call)) if call.ran.is_some() => 5,
-        Event::Caption { guess: true, .. } => 6,
+        Event::Caption(caption) if caption.guess => 6,
         Event::NetworkStarted(_) => 7,
         Event::Truth { truth: Truth { replaced: Some(_), .. }, .. }
         | Event::Notice {

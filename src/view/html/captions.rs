@@ -1,0 +1,141 @@
+//! Pairs captions with the diagrams that they describe, and renders their markup.
+//!
+//! The terminal shows the caption of a command before the command runs, and a speaker bridges the gap. A reader needs it
+//! beside the command's effect, so it moves to the next step, and stays while that command's lookup is stepped through.
+//! Slides, questions, answers and the closing caption describe the current diagram, so they do not move.
+
+use super::{MAX_PARAGRAPH_WIDTH, Step, paragraph};
+use crate::view::{card, markup, svg, text};
+use kadscope_engine::dht::{Caption, CaptionSpan};
+
+/// Returns the steps to show, each after the HTML of its captions.
+pub(super) fn pair(steps: &[Step]) -> Vec<(String, &Step)> {
+    let mut sections = Vec::new();
+    // The caption of the latest command is taken from before it ran, when `{verdict}` was still the previous result.
+    let mut command_caption: Option<&Caption> = None;
+
+    for (index, step) in steps.iter().enumerate() {
+        let previous = index.checked_sub(1).map(|index| &steps[index]);
+        match previous {
+            Some(previous) if step.follows_command => command_caption = Some(&previous.caption),
+            Some(previous) if previous.has_running_query => {}
+            _ => command_caption = None,
+        }
+
+        let precedes_command = steps.get(index + 1).is_some_and(|next| next.follows_command);
+        let is_same_command = step.has_running_query
+            && command_caption.is_some_and(|caption| position(caption) == position(&step.caption));
+        let own = if precedes_command || is_same_command { String::new() } else { render(&step.caption) };
+        if !own.is_empty() && !step.follows_command {
+            command_caption = None;
+        }
+
+        let mut html = paragraph("answer", &step.caption.answer);
+        html.extend(command_caption.map(render).filter(|moved| *moved != own));
+        html += &own;
+
+        if let Some(previous) = previous.filter(|previous| html.is_empty() && is_pause(previous, step)) {
+            if previous.caption.slide && previous.body == step.body && step.results.is_empty() {
+                // All that was new in this step is the caption that has moved on.
+                continue;
+            }
+            html = render(&previous.caption);
+        }
+        sections.push((html, step));
+    }
+    sections
+}
+
+/// Returns whether the script went from one step to the next without running anything, as it does after a slide or `wait`.
+fn is_pause(previous: &Step, step: &Step) -> bool {
+    !step.follows_command && !previous.has_running_query && previous.caption.quiz.is_none()
+}
+
+/// Returns the number of the script's command that a caption belongs to.
+fn position(caption: &Caption) -> Option<usize> {
+    let (progress, _) = card::split_caption(&caption.text);
+    progress.map(|progress| progress.done)
+}
+
+/// Returns the HTML of a caption, without the answer to an earlier question.
+fn render(caption: &Caption) -> String {
+    let Some(paragraphs) = &caption.markup else {
+        let (_, text) = card::split_caption(&caption.text);
+        return paragraph("caption", text);
+    };
+
+    let mut html = String::new();
+    for spans in paragraphs {
+        html += "<p class=caption>";
+        html.extend(spans.iter().map(render_span));
+        html += "</p>\n";
+    }
+    html
+}
+
+fn render_span(span: &CaptionSpan) -> String {
+    let mut html = svg::escape(&text::clean_cut(&span.text, MAX_PARAGRAPH_WIDTH));
+    if span.code {
+        html = format!("<code>{html}</code>");
+    }
+    if span.emphasis {
+        html = format!("<em>{html}</em>");
+    }
+    if let Some(url) = span.link.as_deref().filter(|url| markup::is_web_url(url)) {
+        let url = svg::escape(&text::clean(url)).replace('"', "&quot;");
+        html = format!("<a href=\"{url}\" rel=noreferrer>{html}</a>");
+    }
+    html
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn step(text: &str) -> Step {
+        Step { caption: Caption::plain(text), ..Step::default() }
+    }
+
+    fn after_command(step: Step) -> Step {
+        Step { follows_command: true, ..step }
+    }
+
+    fn in_lookup(step: Step) -> Step {
+        Step { has_running_query: true, ..step }
+    }
+
+    fn paired_texts(steps: &[Step]) -> Vec<String> {
+        let strip_tags = |html: String| html.replace("<p class=caption>", "").replace("</p>\n", "");
+        pair(steps).into_iter().map(|(html, _)| strip_tags(html)).collect()
+    }
+
+    #[test]
+    fn caption_stays_with_its_command_until_the_result() {
+        let steps = [
+            step("1 of 2  Store."),
+            after_command(in_lookup(step("1 of 2  Store, refilled."))),
+            in_lookup(step("1 of 2  Store, refilled.")),
+            step("2 of 2  Stop."),
+            after_command(step("2 of 2  End.")),
+        ];
+        assert_eq!(paired_texts(&steps), ["", "Store.", "Store.", "Store.", "Stop.End."]);
+    }
+
+    #[test]
+    fn slide_is_shown_once_and_wait_keeps_its_caption() {
+        let mut steps = [step("1 of 2  First."), step("2 of 2  Stop."), after_command(step("2 of 2  "))];
+        assert_eq!(paired_texts(&steps), ["First.", "First.", "Stop."]);
+
+        steps[0].caption.slide = true;
+        assert_eq!(paired_texts(&steps), ["First.", "Stop."]);
+    }
+
+    #[test]
+    fn links_from_recordings_are_checked_and_escaped() {
+        let link = |url: &str| {
+            render_span(&CaptionSpan { text: "a".to_owned(), link: Some(url.to_owned()), ..CaptionSpan::default() })
+        };
+        assert_eq!(link("javascript://%0aalert(1)"), "a");
+        assert_eq!(link("https://b/\"><i>"), "<a href=\"https://b/&quot;&gt;&lt;i&gt;\" rel=noreferrer>a</a>");
+    }
+}
