@@ -1,15 +1,15 @@
-//! Addresses: the peer ID at their end, their scope, and which are safe to dial.
+//! Multiaddr helpers: classifying addresses by scope, and deciding which are safe to dial.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
-/// How far an address reaches, from the most local to the public Internet.
+/// The scope in which an address is reachable, ordered from the most local to the public Internet.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum AddressScope {
     Process,
     Machine,
-    /// Link-local.
+    /// A link-local address.
     Link,
     /// A private network, or carrier-grade NAT.
     Private,
@@ -17,81 +17,104 @@ pub enum AddressScope {
 }
 
 impl AddressScope {
-    /// Returns the scope of the IP address or memory port at the start of an address. `None` for DNS names, which may
-    /// lead anywhere, and for multicast and unspecified addresses.
+    /// Returns the scope of the IP address or memory port at the start of `address`. Returns `None` for DNS names,
+    /// which may resolve to anything, and for multicast and unspecified addresses.
     pub fn of(address: &Multiaddr) -> Option<Self> {
         match address.iter().next()? {
             Protocol::Memory(_) => Some(Self::Process),
-            Protocol::Ip4(ip) => Self::of_ip(ip.into()),
-            Protocol::Ip6(ip) => Self::of_ip(ip.into()),
+            Protocol::Ip4(ip) => Self::from_ip(ip.into()),
+            Protocol::Ip6(ip) => Self::from_ip(ip.into()),
             Protocol::Ip6zone(_) => Some(Self::Link),
             _ => None,
         }
     }
 
-    /// Returns the scope of an IP address. One that embeds an IPv4 address (mapped, NAT64, 6to4) has the scope of that.
-    fn of_ip(ip: IpAddr) -> Option<Self> {
+    /// Returns the scope of an IP address. An IPv6 address that embeds an IPv4 address (mapped, NAT64, 6to4) has the
+    /// scope of the embedded address.
+    fn from_ip(ip: IpAddr) -> Option<Self> {
         match ip.to_canonical() {
-            IpAddr::V4(ip) => Self::of_ip4(ip),
+            IpAddr::V4(ip) => Self::from_ipv4(ip),
             IpAddr::V6(ip) => match ip.segments() {
-                [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => Self::of_ip4(ip4(high, low)),
-                [0x64, 0xff9b, 1, ..] => Some(Self::Private), // RFC 8215
-                [0, 0, 0, 0, 0, 0, high, low] if high != 0 => Self::of_ip4(ip4(high, low)), // IPv4-compatible
-                _ => Self::of_ip6(ip),
+                [0x64, 0xff9b, 0, 0, 0, 0, high, low] | [0x2002, high, low, ..] => {
+                    Self::from_ipv4(ipv4_from_segments(high, low))
+                }
+                // RFC 8215 reserves this prefix for local NAT64.
+                [0x64, 0xff9b, 1, ..] => Some(Self::Private),
+                // This is the deprecated IPv4-compatible form.
+                [0, 0, 0, 0, 0, 0, high, low] if high != 0 => Self::from_ipv4(ipv4_from_segments(high, low)),
+                _ => Self::from_ipv6(ip),
             },
         }
     }
 
-    fn of_ip4(ip: Ipv4Addr) -> Option<Self> {
+    fn from_ipv4(ip: Ipv4Addr) -> Option<Self> {
         let [first, second, third, _] = ip.octets();
         match first {
-            0 | 224.. => None, // this network, multicast, reserved, broadcast
+            // These are the "this network", multicast, reserved and broadcast ranges.
+            0 | 224.. => None,
             127 => Some(Self::Machine),
             169 if second == 254 => Some(Self::Link),
             _ if ip.is_private() => Some(Self::Private),
-            100 if second & 0xc0 == 64 => Some(Self::Private), // RFC 6598
-            192 if (second, third) == (0, 0) => Some(Self::Private), // RFC 6890: protocol assignments
-            198 if second & 0xfe == 18 => Some(Self::Private), // RFC 2544: benchmarks
+            // RFC 6598 reserves 100.64.0.0/10 for carrier-grade NAT.
+            100 if second & 0xc0 == 64 => Some(Self::Private),
+            // RFC 6890 reserves 192.0.0.0/24 for protocol assignments.
+            192 if second == 0 && third == 0 => Some(Self::Private),
+            // RFC 2544 reserves 198.18.0.0/15 for benchmarks.
+            198 if second & 0xfe == 18 => Some(Self::Private),
             _ => Some(Self::Public),
         }
     }
 
-    fn of_ip6(ip: Ipv6Addr) -> Option<Self> {
-        match ip.segments()[0] {
-            _ if ip.is_loopback() => Some(Self::Machine),
-            _ if ip.is_unspecified() || ip.is_multicast() => None,
-            0 => None, // reserved
-            first if first & 0xffc0 == 0xfe80 => Some(Self::Link),
-            first if first & 0xfe00 == 0xfc00 || first & 0xffc0 == 0xfec0 => Some(Self::Private),
-            _ => Some(Self::Public),
+    fn from_ipv6(ip: Ipv6Addr) -> Option<Self> {
+        let first_segment = ip.segments()[0];
+        let is_reserved = first_segment == 0;
+        let is_site_local = first_segment & 0xffc0 == 0xfec0;
+
+        if ip.is_loopback() {
+            Some(Self::Machine)
+        } else if ip.is_unspecified() || ip.is_multicast() || is_reserved {
+            None
+        } else if ip.is_unicast_link_local() {
+            Some(Self::Link)
+        } else if ip.is_unique_local() || is_site_local {
+            Some(Self::Private)
+        } else {
+            Some(Self::Public)
         }
     }
 }
 
-fn ip4(high: u16, low: u16) -> Ipv4Addr {
+fn ipv4_from_segments(high: u16, low: u16) -> Ipv4Addr {
     Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low))
 }
 
-/// Returns whether to dial `address`, learned from a peer in scope `named_from`. Prevents a remote peer from making
-/// this node probe private networks. DNS names are refused because the remote peer may decide where they lead.
-/// Addresses with a second host or port are refused because transports dial the last one.
-pub fn may_dial(address: &Multiaddr, named_from: AddressScope) -> bool {
-    is_plain(address) && AddressScope::of(address).is_some_and(|scope| scope >= named_from)
+/// Returns whether it is safe to dial an address that was learned from a peer in `source_scope`.
+///
+/// This check prevents a remote peer from making this node probe private networks. DNS names are rejected because the
+/// remote peer may control what they resolve to. Addresses with a second host or port are rejected because transports
+/// dial the last one.
+pub fn may_dial(address: &Multiaddr, source_scope: AddressScope) -> bool {
+    is_single_destination(address) && AddressScope::of(address).is_some_and(|scope| scope >= source_scope)
 }
 
 /// Returns whether an address is a plain TCP, QUIC, WebSocket or memory address, with or without a peer ID.
-fn is_plain(address: &Multiaddr) -> bool {
-    use Protocol as P;
+fn is_single_destination(address: &Multiaddr) -> bool {
     let address = without_peer(address.clone());
-    let is_web_socket =
-        |part: &P| matches!(part, P::Tls | P::Sni(_)) || matches!(part, P::Ws(path) | P::Wss(path) if path == "/");
-    let mut parts = address.iter().filter(|part| !is_web_socket(part));
+    let protocols: Vec<_> = address.iter().filter(|protocol| !is_websocket_layer(protocol)).collect();
     matches!(
-        [parts.next(), parts.next(), parts.next(), parts.next()],
-        [Some(P::Ip4(_) | P::Ip6(_)), Some(P::Tcp(_)), None, None]
-            | [Some(P::Ip4(_) | P::Ip6(_)), Some(P::Udp(_)), Some(P::QuicV1), None]
-            | [Some(P::Memory(_)), None, None, None]
+        protocols.as_slice(),
+        [Protocol::Ip4(_) | Protocol::Ip6(_), Protocol::Tcp(_)]
+            | [Protocol::Ip4(_) | Protocol::Ip6(_), Protocol::Udp(_), Protocol::QuicV1]
+            | [Protocol::Memory(_)]
     )
+}
+
+fn is_websocket_layer(protocol: &Protocol<'_>) -> bool {
+    match protocol {
+        Protocol::Tls | Protocol::Sni(_) => true,
+        Protocol::Ws(path) | Protocol::Wss(path) => path == "/",
+        _ => false,
+    }
 }
 
 /// Returns the peer ID at the end of an address.
@@ -102,7 +125,7 @@ pub fn peer_of(address: &Multiaddr) -> Option<PeerId> {
     }
 }
 
-/// Removes the peer ID at the end of an address.
+/// Removes the peer ID from the end of an address, if there is one.
 pub fn without_peer(mut address: Multiaddr) -> Multiaddr {
     if peer_of(&address).is_some() {
         address.pop();
@@ -116,7 +139,7 @@ mod tests {
 
     use super::*;
 
-    fn at(ip: IpAddr) -> Multiaddr {
+    fn tcp_address(ip: IpAddr) -> Multiaddr {
         Multiaddr::from(ip).with(Protocol::Tcp(4001))
     }
 
@@ -178,17 +201,18 @@ mod tests {
 
     proptest! {
         #[test]
-        fn public_peer_can_name_only_public_addresses(ip: IpAddr, bits: u32) {
-            let is_near = match ip.to_canonical() {
+        fn only_public_addresses_from_public_peers_are_dialed(ip: IpAddr, bits: u32) {
+            let is_local = match ip.to_canonical() {
                 IpAddr::V4(ip) => ip.is_private() || ip.is_loopback() || ip.is_link_local() || ip.is_unspecified(),
                 IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
             };
-            prop_assert!(!(is_near && may_dial(&at(ip), AddressScope::Public)));
+            prop_assert!(!(is_local && may_dial(&tcp_address(ip), AddressScope::Public)));
+
             let [a, b, c, d] = bits.to_be_bytes();
-            for near in [[10, b, c, d], [127, b, c, d], [192, 168, c, d], [172, 16 | a & 15, c, d], [169, 254, c, d]] {
-                let ip4 = Ipv4Addr::from(near);
-                for same in [IpAddr::from(ip4), ip4.to_ipv6_mapped().into(), ip4.to_ipv6_compatible().into()] {
-                    prop_assert!(!may_dial(&at(same), AddressScope::Public), "{same}");
+            for octets in [[10, b, c, d], [127, b, c, d], [192, 168, c, d], [172, 16 | a & 15, c, d], [169, 254, c, d]] {
+                let ipv4 = Ipv4Addr::from(octets);
+                for form in [IpAddr::from(ipv4), ipv4.to_ipv6_mapped().into(), ipv4.to_ipv6_compatible().into()] {
+                    prop_assert!(!may_dial(&tcp_address(form), AddressScope::Public), "{form}");
                 }
             }
             prop_assert!(!may_dial(&Multiaddr::empty().with(Protocol::Memory(bits.into())), AddressScope::Machine));

@@ -1,60 +1,65 @@
-//! Known behavior of DHT programs, by the agent name that they report.
+//! Known quirks of other DHT implementations, detected from the agent version that a peer reports.
 
 use super::name::is_binary_cid;
 
-/// The first Kubo version, after `0.`, that adds a peer to its routing table even if that peer knows no other
-/// (go-libp2p-kad-dht 0.26).
-const KUBO_TAKES_ALL: u32 = 30;
+/// The minor version of the first Kubo release (0.30, with go-libp2p-kad-dht 0.26) that adds a peer to its routing
+/// table even if that peer knows no other peers.
+const FIRST_KUBO_WITHOUT_PEER_CHECK: u32 = 30;
 
-/// Bytes of the longest key for which go-libp2p-kad-dht keeps providers.
-const MAX_GO_KEY: usize = 80;
+/// The length in bytes of the longest key for which go-libp2p-kad-dht stores providers.
+const MAX_GO_PROVIDER_KEY_LEN: usize = 80;
 
-/// Known behavior of a program.
+/// The known quirks of a DHT implementation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a habit of its own")]
+#[expect(clippy::struct_excessive_bools, reason = "the quirks are independent of each other")]
 pub struct ProgramTraits {
-    /// It queries a new peer for its closest peers, and does not add it if it returns none: Kubo before 0.30.
+    /// The implementation asks a new peer for its closest peers, and does not add it to the routing table if it returns
+    /// none. Kubo did this before 0.30.
     pub checks_newcomers: bool,
-    /// It acknowledges a value even if its validator refuses it: js-libp2p (`@libp2p/kad-dht`).
+    /// The implementation acknowledges a value even if its validator rejects it. js-libp2p (`@libp2p/kad-dht`) does
+    /// this.
     pub acknowledges_unread: bool,
-    /// It keeps providers only for keys that are CIDs: js-libp2p.
-    pub needs_cids: bool,
-    /// It keeps providers only for short keys: go-libp2p-kad-dht.
-    pub needs_short_keys: bool,
-    /// It ignores the TTL that is sent with a value, and uses its own: all but libp2p-kad.
+    /// The implementation stores providers only for keys that are CIDs. js-libp2p does this.
+    pub requires_cid_keys: bool,
+    /// The implementation stores providers only for short keys. go-libp2p-kad-dht does this.
+    pub limits_key_length: bool,
+    /// The implementation ignores the TTL that is sent with a value and applies its own. All but libp2p-kad do this.
     pub ignores_ttl: bool,
 }
 
 impl ProgramTraits {
-    /// Returns the known behavior of the program with this agent name.
+    /// Looks up the quirks of the implementation that reports this agent version.
     pub fn of(agent: &str) -> Self {
-        let is_of = |programs: &[&str]| programs.iter().any(|name| agent.starts_with(name));
-        let is_js = is_of(&["js-libp2p", "js-ipfs", "helia/", "@helia/"]);
-        let version = agent.strip_prefix("kubo/0.").map(|rest| rest.split(|c: char| !c.is_ascii_digit()));
-        let version: Option<u32> = version.and_then(|mut parts| parts.next()?.parse().ok());
-        let is_go = is_of(&["kubo/", "go-ipfs/", "go-libp2p", "github.com/libp2p/go-libp2p"]);
+        let has_prefix = |prefixes: &[&str]| prefixes.iter().any(|prefix| agent.starts_with(prefix));
+        let is_js = has_prefix(&["js-libp2p", "js-ipfs", "helia/", "@helia/"]);
+        let is_go = has_prefix(&["kubo/", "go-ipfs/", "go-libp2p", "github.com/libp2p/go-libp2p"]);
+        let is_python = agent.starts_with("py-libp2p");
+        let is_old_kubo = agent.starts_with("go-ipfs/")
+            || kubo_minor_version(agent).is_some_and(|minor| minor < FIRST_KUBO_WITHOUT_PEER_CHECK);
+
         Self {
-            checks_newcomers: is_of(&["go-ipfs/"]) || version.is_some_and(|version| version < KUBO_TAKES_ALL),
+            checks_newcomers: is_old_kubo,
             acknowledges_unread: is_js,
-            needs_cids: is_js,
-            needs_short_keys: is_go,
-            ignores_ttl: is_go || is_js || is_of(&["py-libp2p"]),
+            requires_cid_keys: is_js,
+            limits_key_length: is_go,
+            ignores_ttl: is_go || is_js || is_python,
         }
     }
 
-    /// Returns whether it drops providers of this key because the key is not a CID.
+    /// Returns whether the implementation drops provider records because `key` is not a CID.
     pub fn misses_cid(self, key: &[u8]) -> bool {
-        self.needs_cids && !is_binary_cid(key)
+        self.requires_cid_keys && !is_binary_cid(key)
     }
 
-    /// Returns whether it drops providers of this key because the key is too long.
+    /// Returns whether the implementation drops provider records because `key` is too long.
     pub fn finds_too_long(self, key: &[u8]) -> bool {
-        self.needs_short_keys && key.len() > MAX_GO_KEY
+        self.limits_key_length && key.len() > MAX_GO_PROVIDER_KEY_LEN
     }
 
-    /// Returns whether its API takes CIDs, so that its applications announce multihashes: the Go and JavaScript stacks.
+    /// Returns whether the implementation's API takes CIDs, so that applications announce multihashes. This is true of
+    /// the Go and JavaScript stacks.
     pub fn provides_by_hash(self) -> bool {
-        self.needs_cids || self.needs_short_keys
+        self.requires_cid_keys || self.limits_key_length
     }
 
     pub fn keeps_providers_of(self, key: &[u8]) -> bool {
@@ -62,13 +67,20 @@ impl ProgramTraits {
     }
 }
 
+/// Returns the minor version from an agent version of the form `kubo/0.MINOR…`.
+fn kubo_minor_version(agent: &str) -> Option<u32> {
+    let version = agent.strip_prefix("kubo/0.")?;
+    let digits = version.split(|c: char| !c.is_ascii_digit()).next()?;
+    digits.parse().ok()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn only_old_kubos_check_newcomers() {
-        for (agent, checks) in [
+    fn only_old_kubo_versions_check_new_peers() {
+        for (agent, expected) in [
             ("kubo/0.22.0/", true),
             ("kubo/0.29.0/3f0947b/docker", true),
             ("kubo/0.30.0/", false),
@@ -79,7 +91,7 @@ mod tests {
             ("kubo/", false),
             ("js-libp2p/3.3.0 node/24", false),
         ] {
-            assert_eq!(ProgramTraits::of(agent).checks_newcomers, checks, "{agent}");
+            assert_eq!(ProgramTraits::of(agent).checks_newcomers, expected, "{agent}");
         }
     }
 }

@@ -1,63 +1,79 @@
-//! Texts that look the same but have different bytes: `é` as one character or as two, letters of other alphabets, wide
-//! letters, no-break spaces. Keys are bytes, so each of these is another key.
+//! Detection of confusable strings, which look the same but have different bytes.
+//!
+//! Examples are `é` as one code point or two, letters from other alphabets, full-width letters and no-break spaces.
+//! DHT keys are compared as bytes, so each of these spellings is a different key.
 
 use unicode_security::skeleton;
 
 use super::is_hostile;
 
-/// Characters that are examined: more than any key that is read by eye.
-const MAX_EXAMINED: usize = 10_000;
+/// The number of characters to examine. No key that a person compares by eye is longer.
+const MAX_EXAMINED_CHARS: usize = 10_000;
 
-/// Returns whether two texts look the same, but differ. ASCII characters such as `1` and `l` are not mistaken for each
-/// other.
-pub fn looks_like(one: &str, other: &str) -> bool {
-    one != other && !(one.is_ascii() && other.is_ascii()) && shape(one) == shape(other)
+/// Returns whether two different strings look the same. Two ASCII strings, such as `1` and `l`, never count as
+/// confusable.
+pub fn looks_like(left: &str, right: &str) -> bool {
+    let both_ascii = left.is_ascii() && right.is_ascii();
+    left != right && !both_ascii && visual_skeleton(left) == visual_skeleton(right)
 }
 
-/// Returns the part of a text that begins with what looks like `sought`, if it differs from that.
-pub fn find_alike<'a>(sought: &str, text: &'a str) -> Option<&'a str> {
-    if sought.is_ascii() && text.is_ascii() || text.contains(sought) {
+/// Searches `haystack` for a lookalike of `needle`, and returns the rest of `haystack` from the match on. Returns
+/// `None` if `haystack` contains `needle` itself.
+pub fn find_alike<'a>(needle: &str, haystack: &'a str) -> Option<&'a str> {
+    let both_ascii = needle.is_ascii() && haystack.is_ascii();
+    if both_ascii || haystack.contains(needle) {
         return None;
     }
-    let (mut shapes, mut starts) = (String::new(), Vec::new());
-    for (at, c) in text.char_indices().take(MAX_EXAMINED) {
-        shapes.push_str(&shape(c.encode_utf8(&mut [0; 4])));
-        starts.resize(shapes.len(), at);
+
+    // `source_offsets` maps each byte of the skeleton to the character in `haystack` that produced it.
+    let mut haystack_skeleton = String::new();
+    let mut source_offsets = Vec::new();
+    for (offset, c) in haystack.char_indices().take(MAX_EXAMINED_CHARS) {
+        haystack_skeleton.push_str(&visual_skeleton(c.encode_utf8(&mut [0; 4])));
+        source_offsets.resize(haystack_skeleton.len(), offset);
     }
-    let found = shapes.find(&shape(sought)).and_then(|at| starts.get(at));
-    found.map(|at| &text[*at..])
+
+    let match_offset = haystack_skeleton.find(&visual_skeleton(needle))?;
+    let start = *source_offsets.get(match_offset)?;
+    Some(&haystack[start..])
 }
 
-/// Returns where a text that looks like `this` first differs from it: `é (U+00E9) instead of e (U+0065)`.
-pub fn difference(this: &str, other: &str) -> String {
-    let (mut left, mut right) = (this.chars(), other.chars());
+/// Describes the first character in which `actual` differs from `expected`, e.g. `é (U+00E9) instead of e (U+0065)`.
+pub fn difference(expected: &str, actual: &str) -> String {
+    let mut expected_chars = expected.chars();
+    let mut actual_chars = actual.chars();
     loop {
-        let (usual, found) = (left.next(), right.next());
-        if usual != found || usual.is_none() {
-            return format!("{} instead of {}", named(found), named(usual));
+        let expected_char = expected_chars.next();
+        let actual_char = actual_chars.next();
+        if expected_char != actual_char || expected_char.is_none() {
+            return format!("{} instead of {}", describe_char(actual_char), describe_char(expected_char));
         }
     }
 }
 
-fn named(c: Option<char>) -> String {
+fn describe_char(c: Option<char>) -> String {
     match c {
         None => "nothing".to_owned(),
-        Some(c) if c.is_alphanumeric() && !is_hostile(c) => {
-            format!("{c} (U+{:04X})", u32::from(c))
-        }
+        Some(c) if c.is_alphanumeric() && !is_hostile(c) => format!("{c} (U+{:04X})", u32::from(c)),
         Some(c) => format!("U+{:04X}", u32::from(c)),
     }
 }
 
-/// Returns the same text for all texts that look the same. Each character is treated alone, so that the shape of a part
-/// is a part of the shape.
-fn shape(text: &str) -> String {
-    let is_seen = |c: &char| !matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}');
-    text.chars()
-        .take(MAX_EXAMINED)
-        .filter(is_seen)
-        .flat_map(|c| skeleton(c.encode_utf8(&mut [0; 4])).collect::<Vec<_>>())
-        .collect()
+/// Maps all strings that look the same to the same string.
+///
+/// Each character is mapped separately, so the skeleton of a substring is a substring of the skeleton.
+fn visual_skeleton(text: &str) -> String {
+    let mut result = String::new();
+    for c in text.chars().take(MAX_EXAMINED_CHARS) {
+        if !is_invisible(c) {
+            result.extend(skeleton(c.encode_utf8(&mut [0; 4])));
+        }
+    }
+    result
+}
+
+fn is_invisible(c: char) -> bool {
+    matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}')
 }
 
 #[cfg(test)]
@@ -65,8 +81,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_with_other_bytes_look_the_same() {
-        for (one, other, difference_) in [
+    fn confusable_strings_are_detected_and_described() {
+        for (left, right, description) in [
             ("caf\u{e9}", "cafe\u{301}", "e (U+0065) instead of é (U+00E9)"),
             ("ａｂｃ", "abc", "a (U+0061) instead of ａ (U+FF41)"),
             ("a b", "a\u{a0}b", "U+00A0 instead of U+0020"),
@@ -74,19 +90,20 @@ mod tests {
             ("film\u{200b}", "film", "nothing instead of U+200B"),
             ("it’s", "it's", "U+0027 instead of U+2019"),
         ] {
-            assert!(looks_like(one, other) && looks_like(other, one), "{one} {other}");
-            assert_eq!(difference(one, other), difference_);
+            assert!(looks_like(left, right), "{left} {right}");
+            assert!(looks_like(right, left), "{right} {left}");
+            assert_eq!(difference(left, right), description);
         }
-        for (one, other) in [("k1", "kl"), ("café", "cafe"), ("a", "a"), ("ä", "ö"), ("", "")] {
-            assert!(!looks_like(one, other), "{one} {other}");
+        for (left, right) in [("k1", "kl"), ("café", "cafe"), ("a", "a"), ("ä", "ö"), ("", "")] {
+            assert!(!looks_like(left, right), "{left} {right}");
         }
     }
 
     #[test]
-    fn alike_part_of_text_is_found() {
+    fn lookalike_substring_is_found() {
         let text = "get a: caf\u{e9} (found here)";
         assert_eq!(find_alike("cafe\u{301}", text), Some("caf\u{e9} (found here)"));
-        assert_eq!(find_alike("caf\u{e9}", text), None, "it is there");
+        assert_eq!(find_alike("caf\u{e9}", text), None, "an exact match is not a lookalike");
         assert_eq!(find_alike("tea", text), None);
     }
 }

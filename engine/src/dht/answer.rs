@@ -1,41 +1,41 @@
-//! The result of a command that is not a query, or that could not start one. Its sentence is written where the command
-//! runs.
+//! The result of a command that is not a query, or that failed to start one. The code that runs the command writes the
+//! message.
 
 use libp2p::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Failure, Key, field::known, uncapitalized, verdict::Code};
+use super::{Failure, Key, field::deserialize_if_known, uncapitalized, verdict::Code};
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Answer {
     pub code: Code,
-    /// The whole sentence.
+    /// The complete message for the user.
     pub text: String,
-    /// The failure behind it, if there is one.
+    /// The underlying failure, if any.
     pub failure: Option<Failure>,
-    /// What kadscope itself does with the result, if anything.
+    /// Structured information for kadscope's own use.
     pub detail: Option<Detail>,
 }
 
-/// What code needs to know about a result. It is not in the line, so a recorded answer has none.
+/// Structured information about a command's result. It is not serialized, so results read from a recording have none.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Detail {
-    /// This peer responded to a ping, or to a direct query for a key.
+    /// The peer responded to a ping or to a direct request for a key.
     Responded(PeerId),
-    /// The routing table of this peer was read.
+    /// The peer's routing table was read.
     TableRead(PeerId),
-    /// The peer of a direct query could not be reached. `None` if the address contains no peer ID.
+    /// The target of a direct request was unreachable. The peer is `None` if the address contains no peer ID.
     NotReached(Option<PeerId>),
-    /// This command found no peer to start from. The node does not know the reason; its state adds it.
+    /// The named command had no peer to start from. The node does not know why, so the state adds the reason.
     NoPeers(&'static str),
-    /// This node does not have this key. Its state adds whether it knows one that looks the same.
+    /// The local node does not have this key. The state adds a hint if it knows a key that looks the same.
     NoKey(Key),
-    /// A crawl has ended. The state adds what follows from all of its results.
+    /// A crawl has ended. The state adds a summary of its results.
     Crawled,
-    /// This demo node is selected.
+    /// The demo node with this index is now selected.
     Be(usize),
-    /// An audience does not need to see it: queries were paused, or a file was saved.
+    /// The result is of no interest to an audience, e.g. because it only confirms a pause or a saved file.
     Aside,
 }
 
@@ -52,35 +52,34 @@ impl Answer {
         Self::new(Code::Failed, text)
     }
 
-    /// Returns the answer of a command that found no peer to start from.
-    pub fn no_peers(command: &'static str, why: Option<&str>) -> Self {
-        let why = why.map_or_else(|| "no peers to query: the routing table is empty".to_owned(), uncapitalized);
-        let text = format!("{command}: {why}");
+    /// Creates the result of a command that had no peer to start from.
+    pub fn no_peers(command: &'static str, reason: Option<&str>) -> Self {
+        let reason = reason.map_or_else(|| "no peers to query: the routing table is empty".to_owned(), uncapitalized);
+        let text = format!("{command}: {reason}");
         Self { detail: Some(Detail::NoPeers(command)), ..Self::new(Code::NoneQueried, text) }
     }
 
-    /// Returns the answer of a command whose key this node does not have.
+    /// Creates the result of a command whose key the local node does not have.
     pub fn no_key(key: &Key, text: String) -> Self {
         Self { detail: Some(Detail::NoKey(key.clone())), ..Self::failed(text) }
     }
 
-    /// Returns whether the command succeeded.
     pub fn is_ok(&self) -> bool {
         self.code == Code::Ok
     }
 }
 
 impl From<Result<String, String>> for Answer {
-    fn from(done: Result<String, String>) -> Self {
-        done.map_or_else(Self::failed, Self::ok)
+    fn from(result: Result<String, String>) -> Self {
+        result.map_or_else(Self::failed, Self::ok)
     }
 }
 
-/// An answer in a line. Only its code and its sentence are read back.
+/// The serialized form of a command's result. Only the code and the message are read back.
 #[derive(Serialize, Deserialize)]
-struct AnswerFields {
+struct SerializedResult {
     ok: bool,
-    #[serde(default, deserialize_with = "known")]
+    #[serde(default, deserialize_with = "deserialize_if_known")]
     outcome: Option<Code>,
     verdict: String,
     #[serde(skip_deserializing, skip_serializing_if = "Option::is_none")]
@@ -88,16 +87,27 @@ struct AnswerFields {
 }
 
 impl Serialize for Answer {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let failure = self.failure.as_ref().map(Failure::code);
-        AnswerFields { ok: self.is_ok(), outcome: Some(self.code), verdict: self.text.clone(), failure }.serialize(to)
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let fields = SerializedResult {
+            ok: self.is_ok(),
+            outcome: Some(self.code),
+            verdict: self.text.clone(),
+            failure: self.failure.as_ref().map(Failure::code),
+        };
+        fields.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Answer {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let AnswerFields { ok, outcome, verdict, .. } = AnswerFields::deserialize(from)?;
-        let code = outcome.filter(|code| (*code == Code::Ok) == ok);
-        Ok(Self::new(code.unwrap_or(if ok { Code::Ok } else { Code::Failed }), verdict))
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let SerializedResult { ok, outcome, verdict, .. } = SerializedResult::deserialize(deserializer)?;
+
+        // If the code is missing, unknown or contradicts `ok`, then `ok` decides.
+        let code = match outcome {
+            Some(code) if (code == Code::Ok) == ok => code,
+            _ if ok => Code::Ok,
+            _ => Code::Failed,
+        };
+        Ok(Self::new(code, verdict))
     }
 }

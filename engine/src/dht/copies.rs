@@ -1,4 +1,4 @@
-//! Which of the peers closest to a key hold it.
+//! Results of the `copies` command, which checks which of the peers closest to a key hold a record for it.
 
 use std::{
     collections::BTreeSet,
@@ -9,11 +9,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{
     Failure, Key, Kind, PeerId, SignedValue,
-    field::{self, failure_if, is_default, known, seconds},
+    field::{self, deserialize_if_known, deserialize_optional_failure, is_default, seconds},
 };
 
 kadscope_tap::enum_with_words! {
-    /// What the peers are asked for.
+    /// The kind of record that a check asks for.
     pub enum CopyKind(word) as "a kind of copy" {
         Value = "value",
         Provider = "provider",
@@ -21,7 +21,7 @@ kadscope_tap::enum_with_words! {
 }
 
 impl CopyKind {
-    /// Returns the kind of query that asks for it.
+    /// Returns the kind of query that checks for this kind of record.
     pub fn kind(self) -> Kind {
         match self {
             Self::Value => Kind::Copies,
@@ -30,61 +30,74 @@ impl CopyKind {
     }
 }
 
-/// What the closest peers hold of a key.
+/// The records that the closest peers hold for a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Copies {
     pub what: CopyKind,
-    /// The k closest peers that responded to the lookup, and closer ones that did not; closest first, without this
-    /// node.
+    /// The k closest peers that responded to the lookup, plus any closer peers that did not. The list is sorted by
+    /// distance and excludes the local node.
     pub closest: Vec<HeldCopy>,
-    /// Whether this node's store has it, too.
+    /// Whether the local store also holds the record.
     pub here: bool,
-    /// The providers that were dialed, at most a few, each with the reason if it was unreachable.
+    /// The few providers that were dialed, each with the failure if it was unreachable.
     pub providers: Vec<(PeerId, Option<Failure>)>,
 }
 
-/// What one of the closest peers holds of a key.
+/// The record that one of the closest peers holds for a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct HeldCopy {
     #[serde(with = "field")]
     pub peer: PeerId,
-    /// Whether it has the value, or knows a provider.
+    /// Whether the peer holds the value or knows a provider.
+    #[serde(rename = "has")]
     pub has: bool,
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub value: Option<Vec<u8>>,
-    /// Time until the peer drops the value, if reported.
+    /// The time until the value expires at the peer, if the peer reported it.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<Duration>,
-    /// The providers it knows, at most a few.
+    /// The first few providers that the peer returned.
     #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub providers: Vec<PeerId>,
-    /// How many more it returned.
+    /// The number of providers that the peer returned beyond those in `providers`.
     #[serde(default, skip_serializing_if = "is_default")]
     pub more_providers: usize,
-    /// Why it did not respond.
-    #[serde(flatten, deserialize_with = "failure_if")]
+    /// The reason why the peer did not respond.
+    #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     pub failure: Option<Failure>,
 }
 
 impl HeldCopy {
-    /// Returns a peer that has nothing.
+    /// Creates the entry for a peer that holds no record.
     pub fn none(peer: PeerId) -> Self {
-        let (has, value, expires_in, providers, more_providers, failure) = Default::default();
-        Self { peer, has, value, expires_in, providers, more_providers, failure }
+        Self {
+            peer,
+            has: false,
+            value: None,
+            expires_in: None,
+            providers: Vec::new(),
+            more_providers: 0,
+            failure: None,
+        }
     }
 
-    /// Returns a peer that did not respond.
+    /// Creates the entry for a peer that did not respond.
     pub fn unknown(peer: PeerId, failure: Failure) -> Self {
         Self { failure: Some(failure), ..Self::none(peer) }
     }
+
+    /// Returns the number of providers that the peer returned, including those that were not stored.
+    fn provider_count(&self) -> usize {
+        self.providers.len() + self.more_providers
+    }
 }
 
-/// What one of the closest peers has, in short.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
+/// A summary of what one of the closest peers holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CopyMark {
     Has,
-    /// A value other than the best one.
+    /// The peer holds a value other than the best one.
     HasOther,
     HasNot,
     NoAnswer,
@@ -93,10 +106,10 @@ pub enum CopyMark {
 }
 
 impl CopyMark {
-    /// Returns the mark of a peer, given the best value.
-    pub fn of(copy: &HeldCopy, common: Option<&[u8]>) -> Self {
+    /// Classifies a peer's response by comparing it with the best value.
+    pub fn of(copy: &HeldCopy, best_value: Option<&[u8]>) -> Self {
         match copy {
-            HeldCopy { value: Some(value), .. } if Some(value.as_slice()) != common => Self::HasOther,
+            HeldCopy { value: Some(value), .. } if Some(value.as_slice()) != best_value => Self::HasOther,
             HeldCopy { has: true, .. } => Self::Has,
             HeldCopy { failure: Some(Failure::GivenUp), .. } => Self::GivenUp,
             HeldCopy { failure: Some(_), .. } => Self::NoAnswer,
@@ -104,9 +117,9 @@ impl CopyMark {
         }
     }
 
-    /// Returns its symbol and its label.
-    pub fn word(self, what: CopyKind) -> &'static str {
-        match (self, what) {
+    /// Returns a symbol followed by a short label.
+    pub fn word(self, kind: CopyKind) -> &'static str {
+        match (self, kind) {
             (Self::HasOther, _) => "≠ another",
             (Self::Has, CopyKind::Provider) => "■ known",
             (Self::Has, CopyKind::Value) => "■ has it",
@@ -118,22 +131,23 @@ impl CopyMark {
 }
 
 impl Copies {
-    /// Returns how many of the closest peers have it.
+    /// Returns how many of the closest peers hold the record.
     pub fn held(&self) -> usize {
         self.closest.iter().filter(|copy| copy.has).count()
     }
 
-    /// Returns how many providers were returned: at least this many if not all of them were kept.
+    /// Returns the number of distinct providers that the peers returned. This is a lower bound if any list was
+    /// truncated.
     pub fn named_providers(&self) -> usize {
-        let kept: BTreeSet<&PeerId> = self.closest.iter().flat_map(|copy| &copy.providers).collect();
-        let of_one = self.closest.iter().map(|copy| copy.providers.len() + copy.more_providers).max().unwrap_or(0);
-        kept.len().max(of_one)
+        let distinct: BTreeSet<&PeerId> = self.closest.iter().flat_map(|copy| &copy.providers).collect();
+        let longest_list = self.closest.iter().map(HeldCopy::provider_count).max().unwrap_or(0);
+        distinct.len().max(longest_list)
     }
 
-    /// Returns how many of the closest peers returned all of these providers.
+    /// Returns how many of the closest peers returned every known provider.
     pub fn knowing_all(&self) -> usize {
-        let all = self.named_providers();
-        self.closest.iter().filter(|copy| copy.providers.len() + copy.more_providers >= all).count()
+        let total = self.named_providers();
+        self.closest.iter().filter(|copy| copy.provider_count() >= total).count()
     }
 
     /// Returns how many of the closest peers responded.
@@ -141,34 +155,39 @@ impl Copies {
         self.closest.iter().filter(|copy| copy.failure.is_none()).count()
     }
 
-    /// Returns the value to compare the others with: the most common one, or the closest peer's if several are. Of IPNS
-    /// records, the one that is valid at this time and has the highest sequence. `None` if no peer has a value.
+    /// Returns the value against which the others are compared, or `None` if no peer holds a value.
+    ///
+    /// Among IPNS records, the best one is valid at `now` and has the highest sequence number. Otherwise, the most
+    /// common value wins, and ties go to the closest peer.
     pub fn best_value(&self, key: &Key, now: Option<SystemTime>) -> Option<&[u8]> {
-        let values = || self.closest.iter().filter_map(|copy| copy.value.as_deref());
-        let rank = |value: &[u8]| SignedValue::of(key, value).map(|signed| signed.rank(now));
-        let ranked = values().map(|value| (rank(value), values().filter(|other| *other == value).count(), value));
-        let best = ranked.rev().max_by_key(|(rank, count, _)| (*rank, *count)); // reversed: the first of equals wins
-        best.map(|(.., value)| value)
+        let values: Vec<&[u8]> = self.closest.iter().filter_map(|copy| copy.value.as_deref()).collect();
+
+        // `max_by_key` returns the last of several equal elements, so the closest peer has to come last.
+        values.iter().copied().rev().max_by_key(|&value| {
+            let rank = SignedValue::of(key, value).map(|signed| signed.rank(now));
+            let occurrences = values.iter().filter(|&&other| other == value).count();
+            (rank, occurrences)
+        })
     }
 }
 
-/// Copies in a line: peers have their rank, and unreachable providers are listed again.
+/// The serialized form of a report. It adds the rank of each peer, and lists unreachable providers separately.
 #[derive(Serialize, Deserialize)]
-struct CopiesFields {
-    #[serde(default, deserialize_with = "known")]
+struct SerializedCopies {
+    #[serde(default, deserialize_with = "deserialize_if_known")]
     what: Option<CopyKind>,
     #[serde(default, skip_serializing_if = "is_default")]
     here: bool,
     #[serde(default)]
-    closest: Vec<Ranked>,
+    closest: Vec<RankedCopy>,
     #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
     providers: Vec<PeerId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    unreached: Option<Vec<Unreached>>,
+    unreached: Option<Vec<UnreachableProvider>>,
 }
 
 #[derive(Serialize, Deserialize)]
-struct Ranked {
+struct RankedCopy {
     #[serde(default)]
     rank: usize,
     #[serde(flatten)]
@@ -176,7 +195,7 @@ struct Ranked {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Unreached {
+struct UnreachableProvider {
     #[serde(with = "field")]
     peer: PeerId,
     #[serde(flatten)]
@@ -184,31 +203,35 @@ struct Unreached {
 }
 
 impl Serialize for Copies {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let Self { what, closest, here, providers } = self.clone();
-        let unreached =
-            providers.iter().filter_map(|(peer, why)| Some(Unreached { peer: *peer, failure: why.clone()? }));
-        CopiesFields {
-            what: Some(what),
-            here,
-            closest: closest.into_iter().zip(1..).map(|(copy, rank)| Ranked { rank, copy }).collect(),
-            unreached: (!providers.is_empty()).then(|| unreached.collect()),
-            providers: providers.iter().map(|(peer, _)| *peer).collect(),
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let closest = self.closest.iter().cloned().zip(1..).map(|(copy, rank)| RankedCopy { rank, copy }).collect();
+
+        let mut providers = Vec::new();
+        let mut unreached = Vec::new();
+        for (peer, failure) in &self.providers {
+            providers.push(*peer);
+            if let Some(failure) = failure {
+                unreached.push(UnreachableProvider { peer: *peer, failure: failure.clone() });
+            }
         }
-        .serialize(to)
+        let unreached = if providers.is_empty() { None } else { Some(unreached) };
+
+        SerializedCopies { what: Some(self.what), here: self.here, closest, providers, unreached }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Copies {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let CopiesFields { what, here, closest, providers, unreached } = CopiesFields::deserialize(from)?;
-        let unreached = unreached.unwrap_or_default();
-        let why = |peer| unreached.iter().find(|one| one.peer == peer).map(|one| one.failure.clone());
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let serialized = SerializedCopies::deserialize(deserializer)?;
+        let unreached = serialized.unreached.unwrap_or_default();
+        let find_failure =
+            |peer| unreached.iter().find(|provider| provider.peer == peer).map(|provider| provider.failure.clone());
+
         Ok(Self {
-            what: what.unwrap_or(CopyKind::Value),
-            closest: closest.into_iter().map(|ranked| ranked.copy).collect(),
-            here,
-            providers: providers.into_iter().map(|peer| (peer, why(peer))).collect(),
+            what: serialized.what.unwrap_or(CopyKind::Value),
+            closest: serialized.closest.into_iter().map(|ranked| ranked.copy).collect(),
+            here: serialized.here,
+            providers: serialized.providers.into_iter().map(|peer| (peer, find_failure(peer))).collect(),
         })
     }
 }

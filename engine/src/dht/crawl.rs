@@ -1,4 +1,4 @@
-//! A crawl through the whole network: its settings, progress and results.
+//! Settings, progress and results of a crawl of the whole network.
 
 use std::{fmt, time::Duration};
 
@@ -6,31 +6,31 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::{
     Failure, Multiaddr, PeerId, duration,
-    field::{self, failure_if, millis},
+    field::{self, deserialize_optional_failure, millis},
     peers, times,
 };
 
-/// Default number of peers that a crawl queries in parallel.
+/// The default number of peers that a crawl queries in parallel.
 pub const PARALLEL: usize = 128;
-/// Default limit of peers that a crawl knows.
-pub const MOST_PEERS: usize = 50_000;
+/// The default limit on the number of peers that a crawl tracks.
+pub const DEFAULT_PEER_LIMIT: usize = 50_000;
 
 /// The settings of a crawl.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub struct CrawlPlan {
-    /// Whether to read whole routing tables, and not just enough of them to find more peers.
+    /// Whether to read complete routing tables, rather than just enough to discover more peers.
     #[serde(rename = "tables")]
     pub has_tables: bool,
-    /// Peers to query in parallel, at least one. This also limits the open connections.
+    /// The number of peers to query in parallel, at least one. This also limits the number of open connections.
     pub parallel: usize,
-    /// Peers to know at most. Further ones are ignored.
+    /// The maximum number of peers to track. Further peers are ignored.
     pub limit: usize,
 }
 
 impl Default for CrawlPlan {
     fn default() -> Self {
-        Self { has_tables: false, parallel: PARALLEL, limit: MOST_PEERS }
+        Self { has_tables: false, parallel: PARALLEL, limit: DEFAULT_PEER_LIMIT }
     }
 }
 
@@ -42,34 +42,34 @@ pub struct Crawled {
     /// Whether a connection could be opened, even if no response followed.
     #[serde(rename = "reachable", default)]
     pub is_reachable: bool,
-    /// Where it was reached, or else an address that another peer returned.
+    /// The address at which the peer was reached, or else an address that another peer returned for it.
     #[serde(default, with = "field")]
     pub address: Option<Multiaddr>,
-    /// The program and its version, as reported by the peer; `None` if it did not identify itself in time.
+    /// The agent version that the peer reported, or `None` if it did not identify itself in time.
     #[serde(default)]
     pub agent: Option<String>,
-    /// As reported by the peer.
+    /// The protocols that the peer reported.
     #[serde(default)]
     pub protocols: Vec<String>,
-    /// The peers that it returned; `None` if its table was not read, or not returned.
+    /// The entries of the peer's routing table, or `None` if the table was not requested or not returned.
     #[serde(default, with = "field")]
     pub table: Option<Vec<PeerId>>,
-    /// Why it was not reached, or did not respond to every request.
-    #[serde(flatten, deserialize_with = "failure_if")]
+    /// The reason why the peer was unreachable or did not respond to every request.
+    #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     pub failure: Option<Failure>,
 }
 
 impl Serialize for Crawled {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         #[derive(Serialize)]
-        struct Line<'a> {
+        struct SerializedPeer<'a> {
             #[serde(with = "field")]
             peer: PeerId,
             reachable: bool,
             #[serde(with = "field", skip_serializing_if = "Option::is_none")]
             address: Option<Multiaddr>,
             #[serde(skip_serializing_if = "Option::is_none")]
-            agent: Option<&'a String>,
+            agent: Option<&'a str>,
             #[serde(skip_serializing_if = "Option::is_none")]
             protocols: Option<&'a [String]>,
             #[serde(with = "field", skip_serializing_if = "Option::is_none")]
@@ -77,16 +77,24 @@ impl Serialize for Crawled {
             #[serde(flatten)]
             failure: Option<&'a Failure>,
         }
-        let Self { peer, is_reachable: reachable, address, agent, protocols, table, failure } = self;
-        let (peer, reachable, address, table) = (*peer, *reachable, address.clone(), table.clone());
-        let (agent, failure) = (agent.as_ref(), failure.as_ref());
-        let protocols = agent.map(|_| &**protocols); // a peer that identified itself may have none
-        Line { peer, reachable, address, agent, protocols, table, failure }.serialize(to)
+
+        // A peer that identified itself always gets a protocol list, even an empty one.
+        let protocols = if self.agent.is_some() { Some(self.protocols.as_slice()) } else { None };
+        let fields = SerializedPeer {
+            peer: self.peer,
+            reachable: self.is_reachable,
+            address: self.address.clone(),
+            agent: self.agent.as_deref(),
+            protocols,
+            table: self.table.clone(),
+            failure: self.failure.as_ref(),
+        };
+        fields.serialize(serializer)
     }
 }
 
 impl Crawled {
-    /// Returns whether it responded to every request.
+    /// Returns whether the peer responded to every request.
     pub fn has_answered(&self) -> bool {
         self.is_reachable && self.failure.is_none()
     }
@@ -96,30 +104,35 @@ impl Crawled {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, Default)]
 #[serde(default)]
 pub struct CrawlCounts {
-    /// Peers found, without this node.
+    /// The number of peers discovered, excluding the local node.
     #[serde(rename = "peers")]
     pub known: usize,
-    /// Peers that were reached and queried.
+    /// The number of peers that were reached and queried.
     pub reachable: usize,
     pub unreachable: usize,
-    /// Peers that are being queried.
+    /// The number of peers that are being queried.
+    #[serde(rename = "under_way")]
     pub under_way: usize,
-    /// Requests that got a response.
+    /// The number of requests that received a response.
     pub requests: u64,
 }
 
 impl CrawlCounts {
-    /// Counts a peer that is finished.
-    pub fn note(&mut self, found: &Crawled) {
-        *(if found.is_reachable { &mut self.reachable } else { &mut self.unreachable }) += 1;
+    /// Counts a completed visit.
+    pub fn note(&mut self, peer: &Crawled) {
+        if peer.is_reachable {
+            self.reachable += 1;
+        } else {
+            self.unreachable += 1;
+        }
     }
 
-    /// Returns how many peers are finished.
+    /// Returns the number of completed visits.
     pub fn done(&self) -> usize {
         self.reachable + self.unreachable
     }
 
-    /// Returns how many peers have not been started.
+    /// Returns the number of peers that are still waiting to be queried.
     pub fn waiting(&self) -> usize {
         self.known.saturating_sub(self.done() + self.under_way)
     }
@@ -133,7 +146,7 @@ kadscope_tap::enum_with_words! {
         /// More peers were found than the limit allows.
         Limit = "limit",
         Stopped = "stopped",
-        /// This program may not open enough files for even one more connection.
+        /// The limit on open files does not allow another connection.
         OpenFiles = "open_files",
     }
 }
@@ -143,7 +156,7 @@ kadscope_tap::enum_with_words! {
 pub struct CrawlSummary {
     #[serde(flatten)]
     pub counts: CrawlCounts,
-    /// Peers that responded to every request.
+    /// The number of peers that responded to every request.
     #[serde(default)]
     pub answered: usize,
     #[serde(rename = "ms", with = "millis")]
@@ -153,12 +166,12 @@ pub struct CrawlSummary {
 }
 
 impl CrawlSummary {
-    /// Returns the summary of a crawl that was stopped.
-    pub fn stopped(counts: CrawlCounts, answered: usize, took: Duration) -> Self {
-        Self { counts: CrawlCounts { under_way: 0, ..counts }, answered, took, end: CrawlEnd::Stopped }
+    /// Creates the summary of a crawl that was stopped.
+    pub fn stopped(counts: CrawlCounts, answered: usize, elapsed: Duration) -> Self {
+        Self { counts: CrawlCounts { under_way: 0, ..counts }, answered, took: elapsed, end: CrawlEnd::Stopped }
     }
 
-    /// Returns whether it was not cut short, and a peer responded.
+    /// Returns whether the crawl ran to its end and at least one peer responded.
     pub fn is_ok(&self) -> bool {
         self.answered > 0 && matches!(self.end, CrawlEnd::Done | CrawlEnd::Limit)
     }
@@ -174,8 +187,10 @@ impl fmt::Display for CrawlSummary {
         if self.answered < reachable {
             write!(f, "; {} of those reached did not respond", reachable - self.answered)?;
         }
+
         let requests = times(usize::try_from(requests).unwrap_or(usize::MAX), "request");
         write!(f, ". {requests} in {}", duration(self.took))?;
+
         match self.end {
             CrawlEnd::Done => Ok(()),
             CrawlEnd::Limit => f.write_str(". Limit reached, more peers exist: `crawl --limit N` raises it"),

@@ -1,11 +1,11 @@
-//! Warnings about the folder with a node's own records.
+//! Warnings about the data directory, which stores the records that a node publishes.
 
 use super::{Key, name::spoken, shown};
 
-/// A problem with the folder of `--data`.
+/// A problem with the directory given by `--data`.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, strum::IntoStaticStr)]
 pub enum DataWarning {
-    /// The file with the records was damaged.
+    /// The records file was damaged.
     #[error(
         "{file} is damaged at line {line}. It was set aside as {aside}, and the records that can still be read were \
          restored"
@@ -14,10 +14,10 @@ pub enum DataWarning {
     Damaged {
         file: String,
         line: u64,
-        /// Where the damaged file is now.
+        /// The path to which the damaged file was moved.
         aside: String,
     },
-    /// Another program moved or changed the file while the node ran.
+    /// Another program moved or changed the records file while the node was running.
     #[error(
         "another program moved or changed {file}. The node has written it again, with all of its records. Leave it \
          out of log rotation{}",
@@ -26,24 +26,24 @@ pub enum DataWarning {
     #[strum(serialize = "data_replaced")]
     Replaced {
         file: String,
-        /// Where the changed file is now, if it was there and not empty.
+        /// The path to which the changed file was moved, unless it was missing or empty.
         aside: Option<String>,
     },
-    /// There is no such file, but one that seems to be it under another name.
+    /// The records file is missing, but the directory contains what seems to be a renamed copy.
     #[error(
         "{file} is missing, so this node starts without its earlier records. {found} in the same folder may have \
          them: stop the node, and rename that file"
     )]
     #[strum(serialize = "data_missing")]
     Missing { file: String, found: String },
-    /// The file was moved or changed, and cannot be written again.
+    /// The records file was moved or changed, and rewriting it failed.
     #[error(
         "{file} was moved or changed, and cannot be written again: {reason}. If the node ended now, its records would \
          be lost"
     )]
     #[strum(serialize = "data_not_written")]
     NotWritten { file: String, reason: String },
-    /// Other peers hold a newer value of this node.
+    /// Peers hold a newer value from this node than the data directory does.
     #[error(
         "{name} is not republished: the data folder has {}, but {peers} {} a newer value of this node: {}. Perhaps a \
          backup was restored. `put {name}` with the right value publishes it; `remove {name}` drops the one in the \
@@ -53,10 +53,11 @@ pub enum DataWarning {
     #[strum(serialize = "outdated_value")]
     Outdated {
         key: Key,
-        /// The value in the folder.
+        /// The value in the data directory.
         ours: Vec<u8>,
+        /// The newer value.
         theirs: Vec<u8>,
-        /// How many peers returned theirs.
+        /// The number of peers that returned the newer value.
         peers: usize,
     },
 }

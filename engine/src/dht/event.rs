@@ -1,6 +1,7 @@
-//! Everything that kadscope reports, as one enum: the events of any Kademlia node ([`NodeEvent`]), and kadscope's own.
-//! serde derives the line format from both enums: a line has the fields of its event in the order of their definition.
-//! Fields that older recordings lack need a default.
+//! The events that kadscope reports: those of any Kademlia node ([`NodeEvent`]) and its own.
+//!
+//! The JSON Lines format is derived from both enums, and fields are written in declaration order. A field that older
+//! recordings lack must have a default.
 
 use std::{net::IpAddr, sync::Arc, time::SystemTime};
 
@@ -10,30 +11,30 @@ use serde::{Deserialize, Serialize};
 use super::{
     Answer, Caption, Copies, CopyKind, CrawlCounts, CrawlPlan, CrawlSummary, Crawled, Failure, Key, KeyReport,
     MdnsReport, NodeEvent, Pinged, QueryId, Quorum, RegionStored, RemoteTable, StoreCheck, Truth, Warning, field,
-    query::held,
+    query::store_checks,
 };
 
 /// Something that happened at a node or in the explorer.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Event {
-    /// What any Kademlia node does. Its lines have the names of these events.
+    /// An event that any Kademlia node can emit. It is serialized under the name of the inner event.
     #[serde(skip)]
     Node(NodeEvent),
-    /// This machine has a new address that peers may reach, or has one again.
+    /// A network interface gained or regained an address that peers may be able to reach.
     InterfaceUp {
         name: String,
         #[serde(with = "field")]
         address: IpAddr,
     },
-    /// The address was removed, or the interface is down.
+    /// An address was removed, or its interface went down.
     InterfaceDown {
         name: String,
         #[serde(with = "field")]
         address: IpAddr,
     },
-    /// The time of day at this moment, because it was set meanwhile, or because a window needs it. From now on, it dates
-    /// all events of the session.
+    /// The current wall-clock time, emitted when the system clock changes or a viewer needs it. From then on, all
+    /// events of the session are dated relative to it.
     Clock {
         #[serde(with = "field")]
         time: SystemTime,
@@ -46,7 +47,7 @@ pub enum Event {
         #[serde(with = "field")]
         peer: PeerId,
     },
-    /// The peer has not announced itself for [`LAPSED_FOR`](super::LAPSED_FOR) since.
+    /// A peer whose mDNS announcement expired did not announce itself again within the grace period.
     PeerForgotten {
         #[serde(with = "field")]
         peer: PeerId,
@@ -54,18 +55,20 @@ pub enum Event {
     Mdns(MdnsReport),
     /// A command was entered.
     Command {
-        /// Its number in the session.
+        /// The number of the command within the session.
+        #[serde(rename = "n")]
         n: u64,
-        /// As typed.
+        /// The command line as it was typed.
         line: String,
     },
-    /// A command finished that is not a query, or that could not start one.
+    /// A command finished without starting a query.
     CommandFinished {
+        #[serde(rename = "n")]
         n: u64,
         #[serde(flatten)]
         answer: Answer,
     },
-    /// The value of this query was also sent to the other peers of its key's region.
+    /// The value of a `put` was also sent to the other peers in its key's region.
     RegionStored {
         query: QueryId,
         #[serde(flatten)]
@@ -73,24 +76,25 @@ pub enum Event {
     },
     /// A large value was fetched again after it was stored.
     ReadBack {
-        /// The query that stored it.
+        /// The query that stored the value.
         query: QueryId,
         /// The number of peers that returned it.
         #[serde(rename = "copies")]
         holders: usize,
     },
-    /// Peers that may or may not have stored a value were asked for it.
+    /// Peers that did not clearly confirm a `put` were asked whether they hold the value.
     StoreChecked {
-        /// The query that stored it.
+        /// The query that stored the value.
         query: QueryId,
         /// The result for each peer, in the order of [`StoreCheck::ALL`]. Empty if the peers could no longer be
         /// queried.
-        #[serde(flatten, with = "held")]
+        #[serde(flatten, with = "store_checks")]
         held: Vec<(PeerId, StoreCheck)>,
     },
-    /// A record of this node has reached no peer. It will be sent as soon as a server is reachable.
+    /// A record published by this node reached no peer. It will be sent as soon as a server is reachable.
     RecordUnsent {
         key: Key,
+        #[serde(rename = "what")]
         what: CopyKind,
         /// The query that could not send the record. Its end is reported next.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -99,6 +103,7 @@ pub enum Event {
     /// A record that was waiting for a server has reached a peer.
     RecordSent {
         key: Key,
+        #[serde(rename = "what")]
         what: CopyKind,
         /// The query that sent the record. Its end is reported next.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -107,10 +112,11 @@ pub enum Event {
     /// A record that was waiting for a server will not be sent: it was removed or replaced, or it is outdated.
     SendCanceled {
         key: Key,
+        #[serde(rename = "what")]
         what: CopyKind,
     },
     Pinged(Box<Pinged>),
-    /// A peer reported what it knows of a key.
+    /// A peer responded to a direct request for a key.
     #[serde(rename = "told")]
     KeyReport(Box<KeyReport>),
     /// The actual routing table of a demo node whose table is about to be read by requests.
@@ -122,7 +128,7 @@ pub enum Event {
     },
     /// A peer's routing table was read.
     RemoteTable(Arc<RemoteTable>),
-    /// The peers closest to a key were asked for it.
+    /// The peers closest to a key were asked whether they hold its record.
     Copies {
         /// The query that found these peers.
         query: QueryId,
@@ -138,15 +144,15 @@ pub enum Event {
     CrawlFinished(CrawlSummary),
     /// This node's queries are paused. It still responds to other peers.
     Paused,
-    /// The paused queries made one step.
+    /// The paused queries advanced by one step.
     Stepped {
         /// The number of the step since the pause.
         step: u64,
-        /// The peers that it queries.
-        #[serde(default, with = "field")]
+        /// The peers that are queried in this step.
+        #[serde(rename = "asks", default, with = "field")]
         asks: Vec<PeerId>,
     },
-    /// This node's queries continue.
+    /// This node's queries were resumed.
     Resumed,
     /// The caption that a script on the screen shows from now on.
     Caption(Box<Caption>),
@@ -171,9 +177,9 @@ pub enum Event {
         #[serde(with = "field")]
         peer: PeerId,
     },
-    /// From now on, these demo nodes do not behave like normal ones.
+    /// The set of demo nodes with a special role changed.
     NodeRoles(Arc<NodeRoles>),
-    /// A peer from outside joined the demo network: a guest.
+    /// An external peer, called a guest, joined the demo network.
     GuestJoined {
         #[serde(with = "field")]
         peer: PeerId,
@@ -187,7 +193,7 @@ pub enum Event {
         #[serde(flatten)]
         failure: Failure,
     },
-    /// The actual state of a query's key, as the demo network knows it. Sent just before the query ends.
+    /// The actual state of a query's key, which only a demo network knows. It is emitted just before the query ends.
     Truth {
         query: QueryId,
         #[serde(flatten)]
@@ -200,26 +206,26 @@ pub enum Event {
     },
 }
 
-/// Demo nodes with consecutive numbers.
+/// A batch of demo nodes with consecutive indices.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct StartedNodes {
-    /// The number of the first.
+    /// The index of the first node.
     pub first: usize,
     #[serde(with = "field")]
     pub peers: Vec<PeerId>,
 }
 
-/// Demo nodes that do not behave like normal ones, by number.
+/// The indices of the demo nodes that have a special role.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct NodeRoles {
-    /// They hide a key. Stopped ones remain in the list.
+    /// Nodes that hide a particular key. Stopped nodes remain in the list.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sybils: Vec<usize>,
-    /// They lie about all keys.
+    /// Nodes that lie about every key.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub liars: Vec<usize>,
-    /// They are clients, and cannot be dialed.
+    /// Nodes that run in client mode and cannot be dialed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unreachable: Vec<usize>,
 }

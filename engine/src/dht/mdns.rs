@@ -1,5 +1,5 @@
-//! What a node hears by mDNS, with which libp2p programs find each other on a local network (libp2p specification,
-//! discovery/mdns.md).
+//! Reports about mDNS, which libp2p nodes use to discover each other on a local network. See `discovery/mdns.md` in the
+//! libp2p specification.
 
 use std::{fmt, net::IpAddr, time::Duration};
 
@@ -7,13 +7,13 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::{
     PeerId,
-    field::{self, known, seconds},
+    field::{self, deserialize_if_known, seconds},
 };
 
 /// How long a peer is still reported after its announcement expired.
 pub const LAPSED_FOR: Duration = Duration::from_secs(60);
 
-/// What was heard since the last report.
+/// The mDNS activity since the previous report.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, Default)]
 pub struct MdnsReport {
     /// The interfaces that the node listens on, with the totals of each.
@@ -22,12 +22,12 @@ pub struct MdnsReport {
     /// The peers that announced themselves since the last report, each once.
     #[serde(default)]
     pub announcements: Vec<Announcement>,
-    /// The messages and peers among them that cannot be used.
-    #[serde(default, deserialize_with = "ignored")]
+    /// The responses and announced peers that cannot be used.
+    #[serde(default, deserialize_with = "deserialize_ignored")]
     pub ignored: Vec<Ignored>,
 }
 
-/// A network interface, and how many messages about libp2p arrived there.
+/// A network interface, with counts of the libp2p mDNS messages that arrived on it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Interface {
     #[serde(with = "field")]
@@ -35,12 +35,16 @@ pub struct Interface {
     /// The length of the network prefix, in bits.
     pub prefix: u8,
     /// Queries from this machine, including those of other programs.
+    #[serde(rename = "asked")]
     pub asked: u64,
     /// Queries from other machines.
+    #[serde(rename = "heard")]
     pub heard: u64,
     /// Responses that contain this node.
+    #[serde(rename = "answered")]
     pub answered: u64,
     /// Responses that contain other peers.
+    #[serde(rename = "answers")]
     pub answers: u64,
 }
 
@@ -52,17 +56,18 @@ pub struct Announcement {
     pub from: IpAddr,
     #[serde(with = "field")]
     pub peer: PeerId,
+    /// The time since the announcement was received.
     #[serde(with = "seconds")]
     pub ago: Duration,
-    /// Time until the announcement expires.
-    #[serde(with = "seconds")]
+    /// The time until the announcement expires.
+    #[serde(rename = "lapses_in", with = "seconds")]
     pub lapses_in: Duration,
-    /// Why none of the announced addresses can be used, if that is so.
-    #[serde(default, deserialize_with = "known", skip_serializing_if = "Option::is_none")]
+    /// The reason why none of the announced addresses can be used, or `None` if one can.
+    #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
     pub unusable: Option<Unusable>,
 }
 
-/// A response that cannot be used, or a peer in it.
+/// A response, or a peer within a response, that cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Ignored {
     /// The sender of the message.
@@ -76,15 +81,15 @@ pub struct Ignored {
 kadscope_tap::enum_with_words! {
     /// Why a response, or a peer in it, cannot be used.
     pub enum Unusable(code, text) as "a reason to ignore a message" {
-        /// It is not a DNS message.
+        /// The packet is not a DNS message.
         Garbled = "garbled" => "not a DNS message",
-        /// It has no TXT record with an address.
+        /// The response has no TXT record with an address.
         NoTxt = "no_txt" => "response without an address (no TXT record)",
-        /// Its addresses contain no peer ID.
+        /// The announced addresses contain no peer ID.
         NoPeer = "no_peer" => "response without a peer ID in its addresses",
-        /// It has only loopback addresses, and comes from another machine.
+        /// The response comes from another machine, but announces only loopback addresses.
         Loopback = "loopback" => "loopback addresses only",
-        /// It has no address with a transport that kadscope supports.
+        /// None of the announced addresses uses a transport that kadscope supports.
         NotSpoken = "not_spoken" => "no transport that kadscope supports",
         /// Another program has this node's identity.
         Twin = "twin" => "another program uses this node's identity",
@@ -94,11 +99,11 @@ kadscope_tap::enum_with_words! {
     }
 }
 
+/// Formats the message counts of an interface.
 pub fn mdns_interface(interface: &Interface) -> String {
-    let Interface { asked, heard, answered, answers, .. } = *interface;
     format!(
-        "queries: {asked} from this machine, {heard} from others; responses: {answered} for this node, {answers} for \
-         others"
+        "queries: {} from this machine, {} from others; responses: {} for this node, {} for others",
+        interface.asked, interface.heard, interface.answered, interface.answers
     )
 }
 
@@ -108,17 +113,23 @@ impl fmt::Display for Unusable {
     }
 }
 
-/// Reads ignored messages, except those whose reason is from a later version.
-fn ignored<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Ignored>, D::Error> {
+/// Deserializes a list of ignored responses, skipping those whose reason was added in a later version.
+fn deserialize_ignored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Ignored>, D::Error> {
     #[derive(Deserialize)]
-    struct Fields {
+    struct RawEntry {
         #[serde(with = "field")]
         from: IpAddr,
         #[serde(default, with = "field")]
         peer: Option<PeerId>,
-        #[serde(deserialize_with = "known")]
+        #[serde(deserialize_with = "deserialize_if_known")]
         reason: Option<Unusable>,
     }
-    let all = Vec::<Fields>::deserialize(from)?.into_iter();
-    Ok(all.filter_map(|Fields { from, peer, reason }| Some(Ignored { from, peer, reason: reason? })).collect())
+
+    let mut ignored = Vec::new();
+    for entry in Vec::<RawEntry>::deserialize(deserializer)? {
+        if let Some(reason) = entry.reason {
+            ignored.push(Ignored { from: entry.from, peer: entry.peer, reason });
+        }
+    }
+    Ok(ignored)
 }

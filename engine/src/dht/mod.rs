@@ -1,6 +1,7 @@
-//! The data types of a Kademlia DHT that the node, the recordings and the screen share.
+//! Kademlia data types that are shared by the node, the recordings and the user interface.
 //!
-//! Only data: no swarm, terminal or clock. The only libp2p types are values (`PeerId`, `Multiaddr`).
+//! This module contains only data and formatting. It uses no swarm, terminal or clock, and its only libp2p types are
+//! plain values such as `PeerId` and `Multiaddr`.
 
 mod address;
 mod agent;
@@ -30,7 +31,7 @@ pub use agent::ProgramTraits;
 pub use answer::{Answer, Detail};
 pub use caption::{Caption, CaptionSpan};
 pub use copies::{Copies, CopyKind, CopyMark, HeldCopy};
-pub use crawl::{CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Crawled, MOST_PEERS, PARALLEL};
+pub use crawl::{CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Crawled, DEFAULT_PEER_LIMIT, PARALLEL};
 pub use data_warning::DataWarning;
 pub use event::{Event, NodeRoles, StartedNodes};
 pub use kadscope_tap::{

@@ -1,21 +1,18 @@
-//! Names as users write them: CIDs, peer IDs in any form, and the keys of IPNS and public key records.
+//! Parsing and formatting of the names that users type: CIDs, peer IDs in any encoding, and the keys of IPNS and public
+//! key records.
 //!
 //! ```text
 //!   bafkrei… zb2rh… /ipfs/Qm… ipfs://Qm…   CID           its multihash is the key of its providers
-//!   12D3… Qm… 16Uiu2… bafz… k51… /…/p2p/…  peer ID       a multihash, too, only in another base
-//!   /ipns/NAME  /pk/PEER                   record name   the prefix and the ID's bytes are the key of a record
-//!   https://HOST/ipfs/CID/…                link          means the path, wherever the gateway is
+//!   12D3… Qm… 16Uiu2… bafz… k51… /…/p2p/…  peer ID       also a multihash, in a different base
+//!   /ipns/NAME  /pk/PEER                   record name   the key is the prefix plus the bytes of the ID
+//!   https://HOST/ipfs/CID/…                link          equivalent to the path, for any gateway
 //! ```
 //!
-//! Sources: the specifications of multiformats (CID, multibase, multihash), libp2p (peer IDs) and IPNS.
+//! The formats are defined by the multiformats (CID, multibase, multihash), libp2p peer ID and IPNS specifications.
 
-use std::{fmt, str::FromStr as _};
+use std::{borrow::Cow, fmt, iter, str::FromStr as _};
 
-use cid::{
-    CidGeneric, Version,
-    multibase::Base,
-    multihash::{self, Multihash},
-};
+use cid::{CidGeneric, Version, multibase::Base, multihash::Multihash};
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 
 use super::{Key, hex};
@@ -24,44 +21,47 @@ use super::{Key, hex};
 pub type Cid = CidGeneric<128>;
 
 /// The multicodec of a CID that is a peer ID.
-const LIBP2P_KEY: u64 = 0x72;
+const LIBP2P_KEY_CODEC: u64 = 0x72;
 /// The multicodec of sha2-256.
-const SHA2_256: u64 = 0x12;
+const SHA2_256_CODE: u64 = 0x12;
 /// The multicodec of the identity hash, whose digest is the content itself.
-const IDENTITY: u64 = 0x00;
-/// Bytes of the shortest peer ID in use, a sha2-256 multihash. Shorter ones parse too, but are words that look like one
+const IDENTITY_HASH_CODE: u64 = 0x00;
+/// The length in bytes of the shortest peer ID in use, a sha2-256 multihash. Shorter input may parse as well, but only
 /// by accident.
-const MIN_PEER_ID: usize = 34;
-/// Bytes of the shortest digest (sha1) that no word has by accident. Shorter CIDs are accepted only after a prefix such
-/// as `/ipfs/`.
-const MIN_DIGEST: usize = 20;
-/// Characters from which on a word may be an ID: the shortest in use is a little longer.
-const SHORTEST_ID: usize = 40;
-/// Characters with which only CIDs and peer IDs begin. With these, a short word may be one that was cut.
-const CERTAIN_STARTS: [&str; 6] = ["bafybei", "bafkrei", "bafzaaj", "k51qzi5uqu5", "12D3KooW", "16Uiu2HA"];
-/// Characters with which CIDs and peer IDs begin, and a few other words.
-const STARTS: [&str; 8] = ["Qm", "bafy", "bafk", "bafz", "k51", "12D3KooW", "16Uiu2", "zdj7"];
-/// Characters of the longest word to parse: far more than any name has, and few enough for base58, which takes
-/// quadratic time.
-const MAX_WORD: usize = 2_000;
+const MIN_PEER_ID_BYTES: usize = 34;
+/// The length in bytes of the shortest digest (sha1) that an ordinary word cannot contain by accident. Shorter CIDs are
+/// accepted only after a prefix such as `/ipfs/`.
+const MIN_DIGEST_BYTES: usize = 20;
+/// The length from which a word may be a CID or peer ID. The shortest ID in use is slightly longer.
+const MIN_ID_CHARS: usize = 40;
+/// Prefixes that occur only in CIDs and peer IDs. Even a short word with such a prefix is taken for a truncated ID.
+const UNAMBIGUOUS_ID_PREFIXES: [&str; 6] = ["bafybei", "bafkrei", "bafzaaj", "k51qzi5uqu5", "12D3KooW", "16Uiu2HA"];
+/// Prefixes of CIDs and peer IDs that also occur in a few ordinary words.
+const LIKELY_ID_PREFIXES: [&str; 8] = ["Qm", "bafy", "bafk", "bafz", "k51", "12D3KooW", "16Uiu2", "zdj7"];
+/// Prefixes of paths and links that usually contain a name.
+const LINK_PREFIXES: [&str; 9] =
+    ["/ipfs/", "ipfs://", "/ipns/", "ipns://", "/pk/", "/p2p/", "dweb:", "http://", "https://"];
+/// The length of the longest word to parse. The limit is far above any real name, and bounds the quadratic cost of
+/// decoding base58.
+const MAX_WORD_LEN: usize = 2_000;
 
-/// The meaning of a word that is more than text.
+/// A word that denotes content, a peer or a record, as opposed to plain text.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Name {
     Content(Cid),
     Peer(PeerId),
-    /// A CID of version 0 and a peer ID can look alike, and have the same bytes.
+    /// A sha2-256 multihash in base58, which is both a valid version 0 CID and a valid peer ID.
     ContentOrPeer(PeerId),
-    /// The record of an IPNS name, or of a public key.
+    /// The key of an IPNS record or a public key record.
     Record(Namespace, PeerId),
 }
 
-/// The kinds of records that are found by peer ID.
+/// The namespaces of records whose key contains a peer ID.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Namespace {
-    /// What an IPNS name currently points to.
+    /// Records that hold the current target of an IPNS name.
     Ipns,
-    /// A public key that is too long to be part of the peer ID.
+    /// Records that hold a public key that is too long to be embedded in its peer ID.
     Pk,
 }
 
@@ -75,17 +75,16 @@ impl Namespace {
 }
 
 impl Name {
-    /// Parses a word; returns `None` if it is just text.
+    /// Parses a word. Returns `None` if it is plain text.
     pub fn of(word: &str) -> Option<Self> {
-        if word.len() > MAX_WORD {
+        if word.len() > MAX_WORD_LEN {
             return None;
         }
-        let linked = linked_path(word);
-        let word = linked.as_deref().unwrap_or(word);
-        record(word).or_else(|| content_path(word)).or_else(|| bare(word))
+        let path = resolve_gateway_link(word);
+        parse_record_path(&path).or_else(|| parse_content_path(&path)).or_else(|| parse_bare_id(&path))
     }
 
-    /// Returns the key that it stands for: a multihash, or a prefix and a multihash.
+    /// Returns the DHT key for this name: a multihash, preceded by the namespace in the case of a record.
     pub fn key(&self) -> Key {
         match self {
             Self::Content(cid) => Key::new(cid.hash().to_bytes()),
@@ -94,7 +93,7 @@ impl Name {
         }
     }
 
-    /// Returns the peer, if it may be one.
+    /// Returns the peer ID if this name can denote a peer.
     pub fn peer(&self) -> Option<PeerId> {
         match self {
             Self::Peer(peer) | Self::ContentOrPeer(peer) => Some(*peer),
@@ -103,147 +102,191 @@ impl Name {
     }
 }
 
-/// Parses `/ipns/NAME` and `/pk/PEER`, with or without a path. Names that are not peer IDs, such as domains, have no
-/// record in a DHT.
-fn record(word: &str) -> Option<Name> {
-    let in_ipns = ipns_path(word).map(|name| (Namespace::Ipns, name));
-    let (namespace, name) = in_ipns.or_else(|| Some((Namespace::Pk, word.strip_prefix("/pk/")?)))?;
-    let peer = before_path(name).find_map(bare)?.peer()?;
-    Some(Name::Record(namespace, peer))
+/// Parses `/ipns/NAME` and `/pk/PEER`, optionally followed by a path. Names that are not peer IDs, such as domains,
+/// have no record in the DHT.
+fn parse_record_path(word: &str) -> Option<Name> {
+    let (namespace, path) = match strip_ipns_prefix(word) {
+        Some(path) => (Namespace::Ipns, path),
+        None => (Namespace::Pk, word.strip_prefix("/pk/")?),
+    };
+    let name = candidate_ids(path).find_map(parse_bare_id)?;
+    Some(Name::Record(namespace, name.peer()?))
 }
 
-/// Parses `/ipfs/CID` and `ipfs://CID`, with or without a path. After such a prefix, any CID is accepted, however
-/// short.
-fn content_path(word: &str) -> Option<Name> {
-    let path = word.strip_prefix("/ipfs/").or_else(|| behind(word, "ipfs://"))?;
-    before_path(path).find_map(|name| bare(name).or_else(|| Cid::from_str(name).ok().map(Name::Content)))
+/// Parses `/ipfs/CID` and `ipfs://CID`, optionally followed by a path. After such a prefix, any CID is accepted,
+/// however short.
+fn parse_content_path(word: &str) -> Option<Name> {
+    let path = strip_ipfs_prefix(word)?;
+    candidate_ids(path).find_map(|id| parse_bare_id(id).or_else(|| Cid::from_str(id).ok().map(Name::Content)))
 }
 
-/// Returns the path that the link of an IPFS gateway stands for, e.g. `/ipfs/CID/file`. Gateways have the name in the
-/// path of the link, or in its host: `https://CID.ipfs.example.org/file`.
-fn linked_path(word: &str) -> Option<String> {
-    let is_path = |path: &str| path.starts_with("/ipfs/") || path.starts_with("/ipns/");
-    if let Some(path) = behind(word, "dweb:") {
-        return is_path(path).then(|| path.to_owned());
+/// Converts a link to an IPFS gateway to the equivalent path, and returns any other word unchanged.
+fn resolve_gateway_link(word: &str) -> Cow<'_, str> {
+    gateway_path(word).map_or(Cow::Borrowed(word), Cow::Owned)
+}
+
+/// Returns the path that a gateway link refers to, e.g. `/ipfs/CID/file`.
+///
+/// The name is either in the path of the link, or in its host, as in `https://CID.ipfs.example.org/file`.
+fn gateway_path(word: &str) -> Option<String> {
+    let is_ipfs_path = |path: &str| path.starts_with("/ipfs/") || path.starts_with("/ipns/");
+    if let Some(path) = strip_prefix_ignore_case(word, "dweb:") {
+        return is_ipfs_path(path).then(|| path.to_owned());
     }
-    let link = behind(word, "https://").or_else(|| behind(word, "http://"))?;
+
+    let link = strip_prefix_ignore_case(word, "https://").or_else(|| strip_prefix_ignore_case(word, "http://"))?;
     let host = link.split('/').next()?;
     let path = &link[host.len()..];
-    if is_path(path) {
+    if is_ipfs_path(path) {
         return Some(path.to_owned());
     }
-    let mut labels = host.splitn(3, '.');
-    match (labels.next()?, labels.next()?) {
-        (name, namespace @ ("ipfs" | "ipns")) => Some(format!("/{namespace}/{name}{path}")),
-        _ => None,
-    }
+
+    let mut labels = host.split('.');
+    let name = labels.next()?;
+    let namespace = labels.next()?;
+    matches!(namespace, "ipfs" | "ipns").then(|| format!("/{namespace}/{name}{path}"))
 }
 
-/// Returns whether a word that is not a valid name can only be a CID or peer ID that was cut or mistyped.
+/// Returns whether a word that failed to parse is certainly a truncated or mistyped CID or peer ID.
 pub fn is_damaged(word: &str) -> bool {
-    let linked = linked_path(word);
-    let word = linked.as_deref().unwrap_or(word);
-    let path = word.strip_prefix("/ipfs/").or_else(|| behind(word, "ipfs://")).or_else(|| ipns_path(word));
-    let id = path.unwrap_or(word);
-    let id = id.split(['/', '?', '#']).next().unwrap_or_default();
-    let begins = |starts: &[&str]| starts.iter().any(|start| id.len() > start.len() && id.starts_with(start));
-    id.bytes().all(|byte| byte.is_ascii_alphanumeric())
-        && (begins(&CERTAIN_STARTS) || id.len() >= SHORTEST_ID && begins(&STARTS))
+    let word = resolve_gateway_link(word);
+    let path = strip_ipfs_prefix(&word).or_else(|| strip_ipns_prefix(&word)).unwrap_or(&word);
+    let id = first_segment(path);
+    if !is_alphanumeric(id) {
+        return false;
+    }
+
+    let extends_any =
+        |prefixes: &[&str]| prefixes.iter().any(|prefix| id.len() > prefix.len() && id.starts_with(prefix));
+    extends_any(&UNAMBIGUOUS_ID_PREFIXES) || (id.len() >= MIN_ID_CHARS && extends_any(&LIKELY_ID_PREFIXES))
 }
 
-/// Returns whether a word is an IPNS path whose name was cut or mistyped.
+/// Returns whether a word is an IPNS path with a truncated or mistyped name.
 pub fn is_damaged_ipns(word: &str) -> bool {
-    ipns_path(linked_path(word).as_deref().unwrap_or(word)).is_some() && is_damaged(word)
+    strip_ipns_prefix(&resolve_gateway_link(word)).is_some() && is_damaged(word)
 }
 
-/// Returns whether a word is an IPNS path with a DNS name, such as `/ipns/docs.ipfs.tech`. A name server has its record.
+/// Returns whether a word is an IPNS path with a DNS name, such as `/ipns/docs.ipfs.tech`. Such names are resolved
+/// through DNS rather than the DHT.
 pub fn is_dns_name(word: &str) -> bool {
-    let linked = linked_path(word);
-    let name = ipns_path(linked.as_deref().unwrap_or(word)).and_then(|path| path.split(['/', '?', '#']).next());
-    name.is_some_and(|name| name.split('.').count() > 1 && name.split('.').all(|label| !label.is_empty()))
+    let word = resolve_gateway_link(word);
+    let Some(path) = strip_ipns_prefix(&word) else { return false };
+    let name = first_segment(path);
+    name.contains('.') && name.split('.').all(|label| !label.is_empty())
 }
 
-fn ipns_path(word: &str) -> Option<&str> {
-    word.strip_prefix("/ipns/").or_else(|| behind(word, "ipns://"))
-}
-
-/// Returns the text after a scheme, whose case does not matter.
-fn behind<'a>(word: &'a str, scheme: &str) -> Option<&'a str> {
-    word.get(..scheme.len()).filter(|start| start.eq_ignore_ascii_case(scheme)).map(|_| &word[scheme.len()..])
-}
-
-/// Returns whether a word that is not a valid name looks like one: a mistyped CID or peer ID, a link, an address. Such
-/// words are used as text.
+/// Returns whether a word that failed to parse resembles a name: a mistyped CID or peer ID, a link, or an address.
+/// Such words are treated as text.
 pub fn is_nearly_one(word: &str) -> bool {
-    const LINKS: [&str; 9] =
-        ["/ipfs/", "ipfs://", "/ipns/", "ipns://", "/pk/", "/p2p/", "dweb:", "http://", "https://"];
-    let begins = |with: &&str| word.get(..with.len()).is_some_and(|start| start.eq_ignore_ascii_case(with));
-    let is_long = word.len() >= SHORTEST_ID && word.bytes().all(|byte| byte.is_ascii_alphanumeric());
-    LINKS.iter().any(begins) || is_long && STARTS.iter().any(|id| word.starts_with(id)) || address(word).is_some()
+    let is_link = LINK_PREFIXES.iter().any(|prefix| strip_prefix_ignore_case(word, prefix).is_some());
+    let resembles_id = word.len() >= MIN_ID_CHARS
+        && is_alphanumeric(word)
+        && LIKELY_ID_PREFIXES.iter().any(|prefix| word.starts_with(prefix));
+    is_link || resembles_id || address(word).is_some()
 }
 
-/// Returns whether these bytes are a CID and nothing else. Every sha2-256 multihash is one, of version 0.
+/// Returns whether `bytes` is exactly one binary CID. Every sha2-256 multihash is a valid version 0 CID.
 pub fn is_binary_cid(bytes: &[u8]) -> bool {
     Cid::try_from(bytes).is_ok_and(|cid| cid.to_bytes() == bytes)
 }
 
-/// Returns the possible names before a path, longest first: base64 may contain slashes.
-fn before_path(path: &str) -> impl Iterator<Item = &str> {
-    let path = path.split(['?', '#']).next().unwrap_or_default();
-    std::iter::successors(Some(path), |longer| longer.rsplit_once('/').map(|(name, _)| name))
+fn strip_ipfs_prefix(word: &str) -> Option<&str> {
+    word.strip_prefix("/ipfs/").or_else(|| strip_prefix_ignore_case(word, "ipfs://"))
 }
 
-/// Parses a CID or peer ID without a prefix.
-fn bare(word: &str) -> Option<Name> {
+fn strip_ipns_prefix(word: &str) -> Option<&str> {
+    word.strip_prefix("/ipns/").or_else(|| strip_prefix_ignore_case(word, "ipns://"))
+}
+
+fn strip_prefix_ignore_case<'a>(word: &'a str, prefix: &str) -> Option<&'a str> {
+    let (start, rest) = word.split_at_checked(prefix.len())?;
+    start.eq_ignore_ascii_case(prefix).then_some(rest)
+}
+
+fn first_segment(path: &str) -> &str {
+    path.split(['/', '?', '#']).next().unwrap_or_default()
+}
+
+fn is_alphanumeric(word: &str) -> bool {
+    word.bytes().all(|byte| byte.is_ascii_alphanumeric())
+}
+
+/// Returns every prefix of `path` that could be an ID, longest first. There can be several, because base64 may
+/// contain slashes.
+fn candidate_ids(path: &str) -> impl Iterator<Item = &str> {
+    let without_query = path.split(['?', '#']).next().unwrap_or_default();
+    iter::successors(Some(without_query), |candidate| candidate.rsplit_once('/').map(|(parent, _)| parent))
+}
+
+/// Parses a CID or peer ID that has no path prefix.
+fn parse_bare_id(word: &str) -> Option<Name> {
+    // The `cid` crate would skip everything up to `/ipfs/` and parse the rest.
     if word.starts_with('/') || word.contains("/ipfs/") {
-        return None; // the crate would parse what follows it
+        return None;
     }
-    if let Some(peer) = PeerId::from_str(word).ok().filter(|peer| peer.to_bytes().len() >= MIN_PEER_ID) {
-        let is_content_too = is_sha2_256(&peer.to_bytes());
-        return Some(if is_content_too { Name::ContentOrPeer(peer) } else { Name::Peer(peer) });
+
+    if let Ok(peer) = PeerId::from_str(word)
+        && peer.to_bytes().len() >= MIN_PEER_ID_BYTES
+    {
+        let is_also_cid = is_sha2_256(&peer.to_bytes());
+        return Some(if is_also_cid { Name::ContentOrPeer(peer) } else { Name::Peer(peer) });
     }
+
     let cid = Cid::from_str(word).ok()?;
-    if cid.codec() == LIBP2P_KEY
+    let hash = cid.hash();
+    if cid.codec() == LIBP2P_KEY_CODEC
         && cid.version() == Version::V1
-        && let Ok(peer) = PeerId::from_bytes(&cid.hash().to_bytes())
+        && let Ok(peer) = PeerId::from_bytes(&hash.to_bytes())
     {
         return Some(Name::Peer(peer));
     }
-    let is_inline = cid.hash().code() == IDENTITY && word.starts_with("baf"); // the usual form
-    let is_whole = function(cid.hash().code()).is_some() && cid.hash().digest().len() >= MIN_DIGEST;
-    (is_inline || is_whole).then_some(Name::Content(cid)) // with an unknown hash, it may just be a word
+
+    // An ordinary word can parse as a CID by accident. Accept only inline CIDs in their usual base32 form, and CIDs
+    // with a full digest from a known hash function.
+    let is_inline = hash.code() == IDENTITY_HASH_CODE && word.starts_with("baf");
+    if is_inline || has_full_known_digest(hash) { Some(Name::Content(cid)) } else { None }
 }
 
-fn is_sha2_256(bytes: &[u8]) -> bool {
-    bytes.len() == 34 && bytes.starts_with(&[0x12, 0x20])
+fn has_full_known_digest(hash: &Multihash<128>) -> bool {
+    hash_function_name(hash.code()).is_some() && hash.digest().len() >= MIN_DIGEST_BYTES
 }
 
-/// Parses an address; returns `None` if it is invalid or empty.
+fn is_sha2_256(multihash: &[u8]) -> bool {
+    // The multihash consists of the function code, the digest length and 32 bytes of digest.
+    multihash.len() == 34 && multihash.starts_with(&[0x12, 0x20])
+}
+
+/// Parses a multiaddr. Returns `None` if it is invalid or empty.
 pub fn address(word: &str) -> Option<Multiaddr> {
-    let word = word.trim_end_matches('/'); // like go-multiaddr
-    let parsed = (word.len() <= MAX_WORD).then(|| word.parse().ok().or_else(|| address_of_other_form(word)))?;
-    parsed.filter(|address: &Multiaddr| !address.is_empty())
+    // go-multiaddr also ignores trailing slashes.
+    let word = word.trim_end_matches('/');
+    if word.len() > MAX_WORD_LEN {
+        return None;
+    }
+    let parsed = word.parse().ok().or_else(|| parse_address_with_cid_peer(word))?;
+    if parsed.is_empty() { None } else { Some(parsed) }
 }
 
-/// Corrects an address with a DNS name after `/ip4/` or `/ip6/`.
+/// Returns the corrected form of an address that has a DNS name after `/ip4/` or `/ip6/`.
 pub fn with_dns(word: &str) -> Option<Multiaddr> {
-    let (dns, rest) = [("/ip4/", "/dns4/"), ("/ip6/", "/dns6/")]
-        .into_iter()
-        .find_map(|(ip, dns)| Some((dns, word.strip_prefix(ip)?)))?;
-    let name = rest.split('/').next()?;
-    let is_dns = name.contains(char::is_alphabetic) && !name.contains(':');
-    is_dns.then(|| address(&format!("{dns}{rest}")))?
+    let (dns_prefix, rest) = match word.strip_prefix("/ip4/") {
+        Some(rest) => ("/dns4/", rest),
+        None => ("/dns6/", word.strip_prefix("/ip6/")?),
+    };
+    let host = rest.split('/').next()?;
+    let is_host_name = host.contains(char::is_alphabetic) && !host.contains(':');
+    if is_host_name { address(&format!("{dns_prefix}{rest}")) } else { None }
 }
 
 /// Parses an address whose peer ID is written as a CID.
-fn address_of_other_form(word: &str) -> Option<Multiaddr> {
-    let (route, id) = word.rsplit_once("/p2p/")?;
+fn parse_address_with_cid_peer(word: &str) -> Option<Multiaddr> {
+    let (transport, id) = word.rsplit_once("/p2p/")?;
     let peer = Name::of(id)?.peer()?;
-    let route: Multiaddr = route.parse().ok()?;
-    Some(route.with(Protocol::P2p(peer)))
+    let transport: Multiaddr = transport.parse().ok()?;
+    Some(transport.with(Protocol::P2p(peer)))
 }
 
-/// A multihash: a hash function and its digest.
+/// A multihash, which consists of a hash function code and a digest.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Hash(Multihash<128>);
 
@@ -252,31 +295,31 @@ impl Hash {
         Self(*cid.hash())
     }
 
-    /// Parses a multihash. Identity hashes and short digests are refused: they are peer IDs or text.
-    fn of_bytes(bytes: &[u8]) -> Option<Self> {
-        let hash = multihash::Multihash::<128>::from_bytes(bytes).ok()?;
-        let is_hash = hash.code() != IDENTITY && function(hash.code()).is_some();
-        (is_hash && hash.digest().len() >= MIN_DIGEST).then_some(Self(hash))
+    /// Parses a multihash. Identity hashes and short digests are rejected, because they are peer IDs or text.
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let hash = Multihash::from_bytes(bytes).ok()?;
+        if hash.code() != IDENTITY_HASH_CODE && has_full_known_digest(&hash) { Some(Self(hash)) } else { None }
     }
 }
 
-/// The name of the hash function and the digest, e.g. `sha2-256 2cf24d…`.
+/// Formats the name of the hash function and the digest, e.g. `sha2-256 2cf24d…`.
 impl fmt::Display for Hash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match function(self.0.code()) {
+        match hash_function_name(self.0.code()) {
             Some(name) => f.write_str(name)?,
             None => write!(f, "{:#x}", self.0.code())?,
         }
-        write!(f, " {}", &hex(self.0.digest())[2..])
+        let digest = hex(self.0.digest());
+        write!(f, " {}", digest.trim_start_matches("0x"))
     }
 }
 
-/// Returns the name of a hash function used for content, as in the table of multicodecs.
-fn function(code: u64) -> Option<&'static str> {
+/// Returns the multicodec name of a hash function that is used for content addressing.
+fn hash_function_name(code: u64) -> Option<&'static str> {
     Some(match code {
-        IDENTITY => "identity",
+        IDENTITY_HASH_CODE => "identity",
         0x11 => "sha1",
-        SHA2_256 => "sha2-256",
+        SHA2_256_CODE => "sha2-256",
         0x13 => "sha2-512",
         0x14 => "sha3-512",
         0x15 => "sha3-384",
@@ -296,42 +339,45 @@ fn function(code: u64) -> Option<&'static str> {
     })
 }
 
-/// Returns a key as users write it: text, a multihash with its function, or a record's prefix and peer. Any other key
-/// as hex digits.
+/// Formats a key the way users write it: as text, as a multihash with its function, or as a record's namespace and
+/// peer. Any other key is formatted as hex.
 pub fn spoken(key: &Key) -> String {
-    match record_of(key) {
-        Some((Namespace::Ipns, peer)) => format!("/ipns/{}", ipns(&peer)),
+    match split_record_key(key) {
+        Some((Namespace::Ipns, peer)) => format!("/ipns/{}", format_ipns_name(&peer)),
         Some((Namespace::Pk, peer)) => format!("/pk/{peer}"),
-        None => Hash::of_bytes(key.bytes()).map_or_else(|| key.to_string(), |hash| hash.to_string()),
+        None => Hash::from_bytes(key.bytes()).map_or_else(|| key.to_string(), |hash| hash.to_string()),
     }
 }
 
-/// Returns the namespace and the peer, if the key is that of an IPNS record or a public key.
-pub(super) fn record_of(key: &Key) -> Option<(Namespace, PeerId)> {
+/// Splits the key of an IPNS record or a public key record into its namespace and peer ID.
+pub(super) fn split_record_key(key: &Key) -> Option<(Namespace, PeerId)> {
     [Namespace::Ipns, Namespace::Pk].into_iter().find_map(|namespace| {
         let name = key.bytes().strip_prefix(namespace.prefix().as_bytes())?;
         Some((namespace, PeerId::from_bytes(name).ok()?))
     })
 }
 
-/// Returns a peer ID as an IPNS name: a CID in base36.
-fn ipns(peer: &PeerId) -> String {
+/// Formats a peer ID as an IPNS name, which is a CID in base36.
+fn format_ipns_name(peer: &PeerId) -> String {
     let hash = Multihash::<128>::from_bytes(&peer.to_bytes());
-    let name = hash.ok().and_then(|hash| Cid::new_v1(LIBP2P_KEY, hash).to_string_of_base(Base::Base36Lower).ok());
+    let name = hash.ok().and_then(|hash| Cid::new_v1(LIBP2P_KEY_CODEC, hash).to_string_of_base(Base::Base36Lower).ok());
     name.unwrap_or_else(|| peer.to_base58())
 }
 
-/// Returns the peer if the key is certainly a peer ID. A sha2-256 multihash may be anything.
+/// Returns the peer ID if the key cannot be anything else. A sha2-256 multihash could also identify content.
 pub fn certain_peer(key: &Key) -> Option<PeerId> {
     possible_peer(key).filter(|peer| !is_sha2_256(&peer.to_bytes()))
 }
 
-/// Returns the peer if the key may be a peer ID.
+/// Returns the peer ID if the key can be read as one.
 pub fn possible_peer(key: &Key) -> Option<PeerId> {
-    PeerId::from_bytes(key.bytes()).ok().filter(|_| key.bytes().len() >= MIN_PEER_ID)
+    if key.bytes().len() < MIN_PEER_ID_BYTES {
+        return None;
+    }
+    PeerId::from_bytes(key.bytes()).ok()
 }
 
-/// Returns whether a key is the text of a CID. Content with a CID has providers, but no record.
+/// Returns whether a key is a CID in text form. Content with a CID has providers, but no value record.
 pub fn is_text_of_cid(key: &Key) -> bool {
     let name = std::str::from_utf8(key.bytes()).ok().and_then(Name::of);
     matches!(name, Some(Name::Content(_) | Name::ContentOrPeer(_)))

@@ -1,4 +1,4 @@
-//! What kadscope knows of a query beyond what any node reports: its quorum, which peers stored a value, and the truth.
+//! Query data that only kadscope's own nodes report: quorums, store checks and the ground truth of a demo network.
 
 use std::num::NonZeroUsize;
 
@@ -7,16 +7,16 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::field;
 
-/// What a peer responds when it is asked whether it keeps a value.
+/// The result of asking a peer whether it stored a value.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum StoreCheck {
-    /// It has this value.
+    /// The peer holds the value.
     Same,
-    /// It has another value of the key.
+    /// The peer holds a different value for the key.
     Other,
-    /// It has no value.
+    /// The peer holds no value for the key.
     Nothing,
-    /// It did not respond.
+    /// The peer did not respond.
     Unknown,
 }
 
@@ -27,91 +27,91 @@ impl StoreCheck {
 /// The actual state of a key at the end of a query. Only a demo network knows it, because it runs all the nodes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, Default)]
 pub struct Truth {
-    /// The running nodes closest to the key, closest first: at most k, without the node that ran the query, which kad
-    /// never returns.
+    /// Up to k running nodes closest to the key, sorted by distance. The querying node is excluded, because libp2p-kad
+    /// never returns it.
     #[serde(default, with = "field")]
     pub closest: Vec<PeerId>,
-    /// The running nodes that hold the record (for `provide` and `providers`: a provider record), closest first. May
-    /// include the node that ran the query.
+    /// The running nodes that hold the record (a provider record for `provide` and `providers`), sorted by distance.
+    /// The list may include the querying node.
     #[serde(default, with = "field")]
     pub holders: Vec<PeerId>,
-    /// Guests: their peer IDs are known, but not their records.
+    /// External peers, whose IDs are known but whose records are not.
     #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub guests: Vec<PeerId>,
-    /// If copies are counted: those of the closest that started after the record was first stored.
-    #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
+    /// The closest nodes that started after the record was first stored. Only `copies` queries fill this in.
+    #[serde(rename = "later", default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub later: Vec<PeerId>,
-    /// The running nodes that know the node that ran the query as a provider. `None` if it is about a value, and in older
-    /// recordings.
-    #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
+    /// The running nodes that list the querying node as a provider. This is `None` for queries about values, and in
+    /// older recordings.
+    #[serde(rename = "knowing", default, with = "field", skip_serializing_if = "Option::is_none")]
     pub knowing: Option<Vec<PeerId>>,
-    /// If several nodes publish a value for the key: their names, the first one first.
+    /// The names of the nodes that publish a value for the key, earliest first, if there are several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub publishers: Vec<String>,
-    /// The node that publishes the value, and the one whose own value it has replaced: their names.
+    /// The names of the node that publishes the value, and of the node whose own value it replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced: Option<(String, String)>,
-    /// The providers of the key that have stopped: others still return them until their records expire.
+    /// The providers that have stopped. Other nodes keep returning them until their records expire.
     #[serde(default, with = "field", skip_serializing_if = "Vec::is_empty")]
     pub stopped: Vec<PeerId>,
-    /// Whether nodes held the record, and all of them have stopped.
+    /// Whether the record was stored, but all nodes that held it have stopped.
     #[serde(rename = "lost", default, skip_serializing_if = "field::is_default")]
     pub is_lost: bool,
-    /// The number of nodes that cannot be dialed, so that no table has them.
+    /// The number of nodes that cannot be dialed, and are therefore in no routing table.
     #[serde(default, skip_serializing_if = "field::is_default")]
     pub unreachable: u32,
-    /// The peers that responded to the query, and lied.
+    /// The peers that responded to the query with lies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lying: Option<Box<LyingPeers>>,
 }
 
-/// Peers that confirm what is stored, and keep nothing.
+/// Peers that acknowledge records without storing them.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, Default)]
 #[serde(default)]
 pub struct LyingPeers {
-    /// They hide a key.
+    /// Peers that hide a particular key.
     #[serde(with = "field", skip_serializing_if = "Vec::is_empty")]
     pub sybils: Vec<PeerId>,
-    /// They lie about all keys.
+    /// Peers that lie about every key.
     #[serde(with = "field", skip_serializing_if = "Vec::is_empty")]
     pub liars: Vec<PeerId>,
 }
 
-/// How many equal responses or acknowledgments make a success, relative to the replication factor k.
+/// The number of matching responses or acknowledgments that a query needs, relative to the replication factor k.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, strum::Display)]
 #[strum(serialize_all = "lowercase")]
 pub enum Quorum {
     One,
     /// More than half of k.
     Majority,
-    /// All k.
+    /// All k peers.
     All,
-    /// This many, at most k.
+    /// A fixed number, capped at k.
     #[strum(to_string = "{0}")]
     N(NonZeroUsize),
 }
 
 impl Quorum {
-    /// Returns the number for this k.
+    /// Returns the required number of peers for the replication factor `k`.
     pub fn of(self, k: NonZeroUsize) -> NonZeroUsize {
         match self {
             Self::One => NonZeroUsize::MIN,
             Self::Majority => NonZeroUsize::MIN.saturating_add(k.get() / 2),
             Self::All => k,
-            Self::N(n) => n.min(k),
+            Self::N(count) => count.min(k),
         }
     }
 }
 
 impl Serialize for Quorum {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        to.collect_str(self)
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
     }
 }
 
 impl<'de> Deserialize<'de> for Quorum {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        field::parse(from, "a quorum", |text| match text {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        field::parse(deserializer, "a quorum", |text| match text {
             "one" => Some(Self::One),
             "majority" => Some(Self::Majority),
             "all" => Some(Self::All),
@@ -120,13 +120,13 @@ impl<'de> Deserialize<'de> for Quorum {
     }
 }
 
-/// Checks in a line: a list of peers for each result.
-pub(super) mod held {
+/// Serializes store checks as one list of peers per result.
+pub(super) mod store_checks {
     use super::{Deserialize, Deserializer, PeerId, Serialize, Serializer, StoreCheck, field};
 
     #[derive(Serialize, Deserialize, Default)]
     #[serde(default)]
-    struct Fields {
+    struct PeersByResult {
         #[serde(with = "field")]
         same: Vec<PeerId>,
         #[serde(with = "field")]
@@ -137,17 +137,31 @@ pub(super) mod held {
         unknown: Vec<PeerId>,
     }
 
-    pub(in crate::dht) fn serialize<S: Serializer>(held: &[(PeerId, StoreCheck)], to: S) -> Result<S::Ok, S::Error> {
-        let [same, other, nothing, unknown] =
-            StoreCheck::ALL.map(|one| held.iter().filter(|(_, held)| *held == one).map(|(peer, _)| *peer).collect());
-        Fields { same, other, nothing, unknown }.serialize(to)
+    pub(in crate::dht) fn serialize<S: Serializer>(
+        checks: &[(PeerId, StoreCheck)],
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        let mut lists = PeersByResult::default();
+        for &(peer, result) in checks {
+            match result {
+                StoreCheck::Same => lists.same.push(peer),
+                StoreCheck::Other => lists.other.push(peer),
+                StoreCheck::Nothing => lists.nothing.push(peer),
+                StoreCheck::Unknown => lists.unknown.push(peer),
+            }
+        }
+        lists.serialize(serializer)
     }
 
     pub(in crate::dht) fn deserialize<'de, D: Deserializer<'de>>(
-        from: D,
+        deserializer: D,
     ) -> Result<Vec<(PeerId, StoreCheck)>, D::Error> {
-        let Fields { same, other, nothing, unknown } = Fields::deserialize(from)?;
-        let lists = StoreCheck::ALL.into_iter().zip([same, other, nothing, unknown]);
-        Ok(lists.flat_map(|(held, peers)| peers.into_iter().map(move |peer| (peer, held))).collect())
+        let PeersByResult { same, other, nothing, unknown } = PeersByResult::deserialize(deserializer)?;
+
+        let mut checks = Vec::new();
+        for (result, peers) in StoreCheck::ALL.into_iter().zip([same, other, nothing, unknown]) {
+            checks.extend(peers.into_iter().map(|peer| (peer, result)));
+        }
+        Ok(checks)
     }
 }

@@ -1,58 +1,59 @@
-//! What a single peer reports when it is queried directly: its latency, what it knows of a key, its routing table.
+//! Results of direct requests to a single peer: its latency, its records for a key, and its routing table.
 
-use std::{fmt, time::Duration};
+use std::{collections::BTreeMap, fmt, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
 use super::{
     CONNECTION_LIMIT, Failure, Key, Multiaddr, PeerId, Position, RpcKind, duration, entries,
-    field::{self, failure_if, is_default, millis, seconds},
+    field::{self, deserialize_optional_failure, is_default, millis, seconds},
     name::spoken,
     peers, tail, tails, times, value_in_words,
 };
 
-/// Peers that a sentence lists.
-const MAX_LISTED: usize = 5;
+/// The maximum number of peers that a message lists.
+const MAX_LISTED_PEERS: usize = 5;
 
-/// Time within which a peer identifies itself, if it ever does.
+/// How long to wait for a peer to identify itself.
 pub const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Round trips per ping.
+/// The number of round trips that `ping` measures.
 pub const ROUND_TRIPS: usize = 5;
 
-/// The requests behind a [`KeyReport`].
+/// The requests that are sent to build a [`KeyReport`].
 pub const ASKED_OF_A_KEY: [RpcKind; 2] = [RpcKind::GetValue, RpcKind::GetProviders];
 
+/// The timings measured by `ping`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Pinged {
-    /// `None` if the address contains no peer ID, and no peer was reached there.
+    /// The peer, or `None` if the address contains no peer ID and no peer was reached there.
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub peer: Option<PeerId>,
-    /// Duration of the transport and security handshakes; `None` if they failed.
+    /// The duration of the transport and security handshakes, or `None` if they failed.
     #[serde(rename = "connect_ms", default, with = "millis", skip_serializing_if = "Option::is_none")]
     pub connect: Option<Duration>,
-    /// Time from then until the peer identified itself; `None` if it did not.
+    /// The time from the end of the handshakes until the peer identified itself, or `None` if it did not.
     #[serde(rename = "identify_ms", default, with = "millis", skip_serializing_if = "Option::is_none")]
     pub identify: Option<Duration>,
     #[serde(rename = "rtt_ms", default, with = "millis")]
     pub round_trips: Vec<Duration>,
-    /// Why it ended early.
-    #[serde(flatten, deserialize_with = "failure_if")]
+    /// The reason why the ping ended early.
+    #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     pub failure: Option<Failure>,
 }
 
-/// What a peer knows of a key.
+/// A peer's responses to direct requests for a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct KeyReport {
     #[serde(with = "field")]
     pub peer: PeerId,
     pub key: Key,
-    /// Total response time.
+    /// The total response time.
     #[serde(rename = "ms", with = "millis")]
     pub took: Duration,
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub value: Option<Vec<u8>>,
-    /// Time until the peer drops the value, if reported.
+    /// The time until the value expires at the peer, if the peer reported it.
     #[serde(default, with = "seconds", skip_serializing_if = "Option::is_none")]
     pub expires_in: Option<Duration>,
     #[serde(default, with = "field")]
@@ -60,53 +61,81 @@ pub struct KeyReport {
     /// The closest peers in the peer's routing table, which never include this node.
     #[serde(default, with = "field")]
     pub closer: Vec<PeerId>,
-    /// Requests without a response.
+    /// The requests that received no response.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unanswered: Vec<RpcKind>,
-    /// Why the first of them failed.
-    #[serde(flatten, deserialize_with = "failure_if")]
+    /// The reason why the first unanswered request failed.
+    #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     pub failure: Option<Failure>,
 }
 
 impl KeyReport {
-    /// Returns an empty report.
+    /// Creates an empty report.
     pub fn of(peer: PeerId, key: Key) -> Self {
-        let (value, expires_in, providers, closer, unanswered, failure) = Default::default();
-        Self { peer, key, took: Duration::ZERO, value, expires_in, providers, closer, unanswered, failure }
+        Self {
+            peer,
+            key,
+            took: Duration::ZERO,
+            value: None,
+            expires_in: None,
+            providers: Vec::new(),
+            closer: Vec::new(),
+            unanswered: Vec::new(),
+            failure: None,
+        }
     }
 
     /// Returns whether the peer responded to any request.
     pub fn has_answer(&self) -> bool {
         self.unanswered.len() < ASKED_OF_A_KEY.len()
     }
+
+    fn describe_value(&self) -> String {
+        match &self.value {
+            Some(value) => {
+                let expiry = self.expires_in.map(|ttl| format!(" (expires in {})", duration(ttl))).unwrap_or_default();
+                format!("value {}{expiry}", value_in_words(&self.key, value, None))
+            }
+            None if self.unanswered.contains(&RpcKind::GetValue) => "no response to GET_VALUE".to_owned(),
+            None => "no value".to_owned(),
+        }
+    }
+
+    fn describe_providers(&self) -> String {
+        if self.providers.is_empty() && self.unanswered.contains(&RpcKind::GetProviders) {
+            return "no response to GET_PROVIDERS".to_owned();
+        }
+        describe_peer_list(&self.providers, "provider")
+    }
 }
 
-/// A peer's routing table as that peer reports it. Entries may be stale. Not reported: entries without an address,
-/// their order and age, and pending entries.
+/// A peer's routing table, as reported by that peer. Entries may be stale. The protocol does not reveal pending
+/// entries, entries without an address, or the order and age of entries.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RemoteTable {
     #[serde(with = "field")]
     pub peer: PeerId,
-    /// Requests that got a response.
+    /// The number of requests that received a response.
     pub requests: u32,
     #[serde(rename = "ms", with = "millis")]
     pub took: Duration,
     /// Whether every bucket was read completely.
     #[serde(rename = "exact")]
     pub is_exact: bool,
-    /// Peers that one response contains and another should, but does not: the table changed meanwhile, or is made up.
+    /// The number of peers that appear in one response but are missing from another that should include them. Either
+    /// the table changed while it was read, or the peer fabricates entries.
     #[serde(default, skip_serializing_if = "is_default")]
     pub contradictions: u32,
-    /// Buckets that are not empty, by common prefix length with that peer.
+    /// The non-empty buckets, ordered by common prefix length with the peer.
     #[serde(default)]
     pub buckets: Vec<RemoteBucket>,
-    /// Why reading stopped early.
-    #[serde(flatten, deserialize_with = "failure_if")]
+    /// The reason why reading stopped early.
+    #[serde(flatten, deserialize_with = "deserialize_optional_failure")]
     pub failure: Option<Failure>,
 }
 
-/// Peers of a routing table that share exactly `cpl` leading bits with its owner. There may be more than k:
-/// go-libp2p-kad-dht splits buckets only when it has to.
+/// The entries of a routing table that share exactly `cpl` leading bits with its owner. There may be more than k,
+/// because go-libp2p-kad-dht splits buckets only when necessary.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RemoteBucket {
     pub cpl: u16,
@@ -117,16 +146,23 @@ pub struct RemoteBucket {
 pub struct RemoteEntry {
     #[serde(with = "field")]
     pub peer: PeerId,
-    /// As reported by the owner of the table.
+    /// The addresses that the owner of the table reported.
     #[serde(default, with = "field")]
     pub addresses: Vec<Multiaddr>,
 }
 
 impl RemoteTable {
-    /// Returns the table of a peer that did not respond.
-    pub fn unread(peer: PeerId, took: Duration, why: Failure) -> Self {
-        let (buckets, requests, is_exact, contradictions) = Default::default();
-        Self { peer, buckets, requests, took, is_exact, contradictions, failure: Some(why) }
+    /// Creates the empty table of a peer that did not respond.
+    pub fn unread(peer: PeerId, elapsed: Duration, failure: Failure) -> Self {
+        Self {
+            peer,
+            requests: 0,
+            took: elapsed,
+            is_exact: false,
+            contradictions: 0,
+            buckets: Vec::new(),
+            failure: Some(failure),
+        }
     }
 
     pub fn entries(&self) -> impl Iterator<Item = &RemoteEntry> {
@@ -142,32 +178,39 @@ impl RemoteTable {
         self.buckets.is_empty()
     }
 
-    /// Says how many entries the peer returned, and whether these are all.
+    /// Describes how many entries the peer returned, and whether the table is complete.
     pub fn completeness(&self) -> String {
-        if let (0, Some(why)) = (self.requests, &self.failure) {
-            return format!("no response: {}", no_response(why));
+        if self.requests == 0
+            && let Some(failure) = &self.failure
+        {
+            return format!("no response: {}", explain_no_response(failure));
         }
+
         let requests = times(self.requests as usize, "request");
-        let read = format!("{} returned, {requests}, {}", entries(self.len()), duration(self.took));
-        match (&self.failure, self.is_exact, self.contradictions) {
-            (Some(why), ..) => format!("{read}, incomplete: a request failed: {why}"),
-            (None, false, _) => format!("{read}, incomplete: it kept returning new peers"),
-            (None, true, 0) => format!("{read}, complete"),
-            (None, true, n) => format!(
-                "{read}, complete, but the responses disagree on {}: the table changed meanwhile, or the peer returns \
-                 false entries",
-                peers(n as usize)
-            ),
+        let summary = format!("{} returned, {requests}, {}", entries(self.len()), duration(self.took));
+        if let Some(failure) = &self.failure {
+            format!("{summary}, incomplete: a request failed: {failure}")
+        } else if !self.is_exact {
+            format!("{summary}, incomplete: it kept returning new peers")
+        } else if self.contradictions == 0 {
+            format!("{summary}, complete")
+        } else {
+            format!(
+                "{summary}, complete, but the responses disagree on {}: the table changed meanwhile, or the peer \
+                 returns false entries",
+                peers(self.contradictions as usize)
+            )
         }
     }
 }
 
 impl fmt::Display for Pinged {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { peer, connect, identify, round_trips, failure: why } = self;
+        let Self { peer, connect, identify, round_trips, failure } = self;
         if let Some(peer) = peer {
             write!(f, "{}: ", tail(peer))?;
         }
+
         match (connect.map(duration), identify.map(duration)) {
             (Some(connect), Some(identify)) => write!(f, "connected in {connect}, identified after {identify}")?,
             (Some(connect), None) => write!(f, "connected in {connect}, not identified")?,
@@ -176,45 +219,39 @@ impl fmt::Display for Pinged {
             }
             (None, _) => {
                 f.write_str("could not connect")?;
-                return why.as_ref().map_or(Ok(()), |why| write!(f, ": {why}"));
+                if let Some(failure) = failure {
+                    write!(f, ": {failure}")?;
+                }
+                return Ok(());
             }
         }
+
         if !round_trips.is_empty() {
-            let all: Vec<String> = round_trips.iter().map(|time| duration(*time)).collect();
-            write!(f, ", round trips {}", all.join(", "))?;
+            let formatted: Vec<String> = round_trips.iter().copied().map(duration).collect();
+            write!(f, ", round trips {}", formatted.join(", "))?;
         }
-        match (why, round_trips.len()) {
+        match (failure, round_trips.len()) {
             (None, _) => Ok(()),
-            (Some(why), 0) => write!(f, "; the first round trip failed: {why}"),
-            (Some(why), n) => write!(f, "; {n} of {ROUND_TRIPS} answered, the next failed: {why}"),
+            (Some(failure), 0) => write!(f, "; the first round trip failed: {failure}"),
+            (Some(failure), count) => write!(f, "; {count} of {ROUND_TRIPS} answered, the next failed: {failure}"),
         }
     }
 }
 
 impl fmt::Display for KeyReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { peer, key, took, value, expires_in, providers, closer, unanswered, failure: why } = self;
-        write!(f, "{} on {}: ", tail(peer), spoken(key))?;
-        if let (false, Some(why)) = (self.has_answer(), why) {
-            return write!(f, "no response: {}", no_response(why));
+        write!(f, "{} on {}: ", tail(&self.peer), spoken(&self.key))?;
+        if !self.has_answer()
+            && let Some(failure) = &self.failure
+        {
+            return write!(f, "no response: {}", explain_no_response(failure));
         }
-        let expires = expires_in.map(|left| format!(" (expires in {})", duration(left))).unwrap_or_default();
-        let value = match value {
-            Some(value) => format!("value {}{expires}", value_in_words(key, value, None)),
-            None if unanswered.contains(&RpcKind::GetValue) => "no response to GET_VALUE".to_owned(),
-            None => "no value".to_owned(),
-        };
-        let providers = match providers.len() {
-            0 if unanswered.contains(&RpcKind::GetProviders) => "no response to GET_PROVIDERS".to_owned(),
-            0 => "no provider".to_owned(),
-            n => format!("{}: {}", times(n, "provider"), tails(providers, MAX_LISTED, 0)),
-        };
-        let closer = match closer.len() {
-            0 => "no closer peer".to_owned(),
-            n => format!("{}: {}", times(n, "closer peer"), tails(closer, MAX_LISTED, 0)),
-        };
-        let why = why.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
-        write!(f, "{value}; {providers}{why}; {closer}; took {}", duration(*took))
+
+        write!(f, "{}; {}", self.describe_value(), self.describe_providers())?;
+        if let Some(failure) = &self.failure {
+            write!(f, " ({failure})")?;
+        }
+        write!(f, "; {}; took {}", describe_peer_list(&self.closer, "closer peer"), duration(self.took))
     }
 }
 
@@ -224,20 +261,29 @@ impl fmt::Display for RemoteTable {
     }
 }
 
-/// Says why a connected peer does not respond.
-fn no_response(why: &Failure) -> String {
-    match why {
-        Failure::NoProtocol => format!("{why}: it is a client, or in another network (--protocol)"),
-        why => why.to_string(),
+/// Explains why a connected peer did not respond.
+fn explain_no_response(failure: &Failure) -> String {
+    match failure {
+        Failure::NoProtocol => format!("{failure}: it is a client, or in another network (--protocol)"),
+        _ => failure.to_string(),
     }
 }
 
-/// Puts the entries of a peer's table into buckets, farthest first.
+/// Counts the peers and lists the first few, e.g. `2 providers: …` or `no provider`.
+fn describe_peer_list(peer_ids: &[PeerId], noun: &str) -> String {
+    if peer_ids.is_empty() {
+        return format!("no {noun}");
+    }
+    format!("{}: {}", times(peer_ids.len(), noun), tails(peer_ids, MAX_LISTED_PEERS, 0))
+}
+
+/// Groups the entries of a peer's routing table into buckets, farthest first.
 pub fn buckets_of(peer: &PeerId, entries: impl IntoIterator<Item = RemoteEntry>) -> Vec<RemoteBucket> {
-    let mut buckets = std::collections::BTreeMap::<u16, Vec<RemoteEntry>>::new();
+    let mut buckets = BTreeMap::<u16, Vec<RemoteEntry>>::new();
     let owner = Position::of_peer(peer);
     for entry in entries {
-        buckets.entry(owner.common_prefix(&Position::of_peer(&entry.peer))).or_default().push(entry);
+        let cpl = owner.common_prefix(&Position::of_peer(&entry.peer));
+        buckets.entry(cpl).or_default().push(entry);
     }
     buckets.into_iter().map(|(cpl, entries)| RemoteBucket { cpl, entries }).collect()
 }

@@ -1,11 +1,14 @@
-//! Sentences about changes in the routing table.
+//! Messages that describe routing table changes.
 
 use super::{Change, ChangeCause, RoutingChange};
 
-pub fn table_change(what: &RoutingChange, who: &str, other: Option<&str>) -> String {
-    let RoutingChange { cpl, change, cause, .. } = *what;
-    let other = other.unwrap_or("the least recently connected peer");
-    let why = match cause {
+/// Describes a routing table change in one line.
+///
+/// `peer` is the display name of the affected peer. `incumbent` names the bucket entry that was probed or evicted.
+pub fn table_change(routing_change: &RoutingChange, peer: &str, incumbent: Option<&str>) -> String {
+    let RoutingChange { cpl, change, cause, .. } = *routing_change;
+    let incumbent = incumbent.unwrap_or("the least recently connected peer");
+    let insertion_reason = match cause {
         Some(ChangeCause::ItConnected) => ": it connected to this node",
         Some(ChangeCause::WasDialed) => ": this node connected to it",
         Some(ChangeCause::Announced) => ": announced by mDNS",
@@ -13,32 +16,35 @@ pub fn table_change(what: &RoutingChange, who: &str, other: Option<&str>) -> Str
         Some(ChangeCause::Room) => ": was pending until a place became free",
         _ => "",
     };
+
     match (change, cause) {
-        (Change::Inserted, _) => format!("+ {who} added to bucket {cpl}{why}"),
+        (Change::Inserted, _) => format!("+ {peer} added to bucket {cpl}{insertion_reason}"),
         (Change::Pending, Some(ChangeCause::Probe(_))) => {
-            format!("… {who} pending for bucket {cpl}: full; dialing {other}, the least recently connected peer")
+            format!("… {peer} pending for bucket {cpl}: full; dialing {incumbent}, the least recently connected peer")
         }
-        (Change::Pending, _) => format!("… {who} pending for bucket {cpl}: full"),
+        (Change::Pending, _) => format!("… {peer} pending for bucket {cpl}: full"),
         (Change::Full, Some(ChangeCause::Answered(_))) => {
-            format!("~ {who} not added to bucket {cpl}: {other} responded and stays")
+            format!("~ {peer} not added to bucket {cpl}: {incumbent} responded and stays")
         }
         (Change::Full, Some(ChangeCause::AnotherWaits)) => {
-            format!("· {who} not added to bucket {cpl}: full, another is pending")
+            format!("· {peer} not added to bucket {cpl}: full, another is pending")
         }
         (Change::Full, Some(ChangeCause::AllConnected)) => {
-            format!("· {who} not added to bucket {cpl}: full of connected peers")
+            format!("· {peer} not added to bucket {cpl}: full of connected peers")
         }
         (Change::Full, Some(ChangeCause::NotConnected)) => {
-            format!("· {who} not added to bucket {cpl}: full, and only connected peers can be pending")
+            format!("· {peer} not added to bucket {cpl}: full, and only connected peers can be pending")
         }
-        (Change::Full, _) => format!("· {who} not added to bucket {cpl}: full"),
-        (Change::Evicted(_), _) => format!("- {other} evicted from bucket {cpl}: no response; {who} takes its place"),
-        (Change::Removed, Some(ChangeCause::NoServer)) => format!("- {who} removed: no longer speaks this protocol"),
-        (Change::Removed, Some(ChangeCause::Forgotten)) => format!("- {who} removed by `forget`"),
-        (Change::Removed, Some(ChangeCause::Stopped)) => format!("- {who} removed: no longer reachable"),
-        (Change::Removed, _) => format!("- {who} removed"),
-        (Change::Lost, _) => format!("× {who} unreachable, but kept in bucket {cpl}"),
-        (Change::Back, _) => format!("● {who} reachable again in bucket {cpl}"),
-        (Change::Updated, _) => format!("{who} updated in bucket {cpl}"),
+        (Change::Full, _) => format!("· {peer} not added to bucket {cpl}: full"),
+        (Change::Evicted(_), _) => {
+            format!("- {incumbent} evicted from bucket {cpl}: no response; {peer} takes its place")
+        }
+        (Change::Removed, Some(ChangeCause::NoServer)) => format!("- {peer} removed: no longer speaks this protocol"),
+        (Change::Removed, Some(ChangeCause::Forgotten)) => format!("- {peer} removed by `forget`"),
+        (Change::Removed, Some(ChangeCause::Stopped)) => format!("- {peer} removed: no longer reachable"),
+        (Change::Removed, _) => format!("- {peer} removed"),
+        (Change::Lost, _) => format!("× {peer} unreachable, but kept in bucket {cpl}"),
+        (Change::Back, _) => format!("● {peer} reachable again in bucket {cpl}"),
+        (Change::Updated, _) => format!("{peer} updated in bucket {cpl}"),
     }
 }

@@ -1,97 +1,109 @@
-//! Shows bytes: text with harmful characters escaped, everything else as hex digits.
+//! Formatting of untrusted values, counts and error messages for display.
 
 use std::{fmt::Write as _, io};
 
 use super::{Failure, PeerId, cut, hex, in_words, is_hostile, quoted, tail};
 
-/// Characters of a value that a sentence shows.
-const MAX_VALUE: usize = 60;
-/// Characters of a typed word that a message repeats: enough to find it in the line.
-const MAX_TYPED: usize = 40;
+/// The number of characters of a value that a message shows.
+const MAX_VALUE_CHARS: usize = 60;
+/// The number of characters of user input that a message repeats, which is enough to find it in the command line.
+const MAX_INPUT_CHARS: usize = 40;
 
-/// Escapes characters that move, hide or reorder others: line breaks and tabs as `\n` and `\t`, the rest as `\u{…}`.
+/// Escapes characters that could move, hide or reorder other text. Line breaks and tabs become `\n` and `\t`, and all
+/// others become `\u{…}`.
 pub fn visible(text: &str) -> String {
-    let mut shown = String::with_capacity(text.len());
+    let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
-        if is_hostile(c) { shown.extend(c.escape_default()) } else { shown.push(c) }
+        if is_hostile(c) {
+            escaped.extend(c.escape_default());
+        } else {
+            escaped.push(c);
+        }
     }
-    shown
+    escaped
 }
 
-/// Returns a value as escaped text; `None` if it is empty, not UTF-8, or has control characters that text does not
-/// have.
+/// Returns a value as escaped text. Returns `None` if the value is empty, is not UTF-8, or contains control characters
+/// that suggest binary data.
 pub fn as_text(value: &[u8]) -> Option<String> {
-    let text = std::str::from_utf8(value).ok().filter(|text| !text.is_empty())?;
-    let is_text = |c: char| !c.is_control() || matches!(c, '\n' | '\r' | '\t' | '\u{1b}');
-    text.chars().all(is_text).then(|| visible(text))
+    let text = std::str::from_utf8(value).ok()?;
+    let suggests_binary = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t' | '\u{1b}');
+    if text.is_empty() || text.contains(suggests_binary) {
+        return None;
+    }
+    Some(visible(text))
 }
 
-pub fn peers(n: usize) -> String {
-    if n == 1 { "1 peer".to_owned() } else { format!("{n} peers") }
+/// Formats a count followed by a noun with a regular plural, e.g. `1 request` or `2 requests`.
+pub fn times(count: usize, noun: &str) -> String {
+    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
-pub(crate) fn entries(n: usize) -> String {
-    if n == 1 { "1 entry".to_owned() } else { format!("{n} entries") }
+pub fn peers(count: usize) -> String {
+    times(count, "peer")
 }
 
-pub fn times(n: usize, what: &str) -> String {
-    if n == 1 { format!("1 {what}") } else { format!("{n} {what}s") }
+pub(crate) fn entries(count: usize) -> String {
+    if count == 1 { "1 entry".to_owned() } else { format!("{count} entries") }
 }
 
-/// Returns a value as text or else as hex. Long values are cut and followed by their size.
+/// Formats a value as text if possible, and as hex otherwise. A long value is truncated and followed by its size.
 pub fn shown(value: &[u8]) -> String {
-    shown_in(value, MAX_VALUE)
+    shown_in(value, MAX_VALUE_CHARS)
 }
 
-/// Returns the same with at most this many characters of it.
-pub fn shown_in(value: &[u8], most: usize) -> String {
-    let text = match as_text(value) {
-        Some(text) if text.starts_with("0x") => cut(&format!("\"{text}\""), most), // otherwise it looks like bytes
-        Some(text) => cut(&text, most),
-        None => cut(&hex(value.get(..most).unwrap_or(value)), most),
+/// Formats a value as text or hex. A value longer than `max_chars` is truncated and followed by its size.
+pub fn shown_in(value: &[u8], max_chars: usize) -> String {
+    let formatted = match as_text(value) {
+        // Without quotes, this text would be mistaken for hex.
+        Some(text) if text.starts_with("0x") => format!("\"{text}\""),
+        Some(text) => text,
+        None => hex(value.get(..max_chars).unwrap_or(value)),
     };
-    if text.ends_with('…') { format!("{text} ({} bytes)", value.len()) } else { text }
+    let truncated = cut(&formatted, max_chars);
+    if truncated.ends_with('…') { format!("{truncated} ({} bytes)", value.len()) } else { truncated }
 }
 
-/// Lists at most `most` of these peers, and counts the others and `more`.
-pub(crate) fn tails(all: &[PeerId], most: usize, more: usize) -> String {
-    some_names(all.iter().map(tail), most, more)
+/// Lists the short IDs of up to `limit` peers, followed by the number of remaining peers plus `already_omitted`.
+pub(crate) fn tails(peer_ids: &[PeerId], limit: usize, already_omitted: usize) -> String {
+    some_names(peer_ids.iter().map(tail), limit, already_omitted)
 }
 
-/// Lists at most `most` of these names, and counts the others and `more`.
-pub fn some_names(mut all: impl Iterator<Item = String>, most: usize, more: usize) -> String {
-    let mut text = all.by_ref().take(most).collect::<Vec<_>>().join(" ");
-    let more = all.count() + more;
-    if more > 0 {
-        let _ = write!(text, " and {more} more");
+/// Lists up to `limit` names, followed by the number of remaining names plus `already_omitted`.
+pub fn some_names(mut names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
+    let listed: Vec<String> = names.by_ref().take(limit).collect();
+    let omitted = names.count() + already_omitted;
+
+    let mut text = listed.join(" ");
+    if omitted > 0 {
+        let _ = write!(text, " and {omitted} more");
     }
     text
 }
 
-/// Returns a message of another program as a clause: not capitalized, and without a final period.
-pub(crate) fn clause(words: &str) -> String {
-    uncapitalized(quoted(words).trim_end_matches('.'))
+/// Turns a message from another program into a clause, without an initial capital or a final period.
+pub(crate) fn clause(message: &str) -> String {
+    uncapitalized(quoted(message).trim_end_matches('.'))
 }
 
-/// Returns a sentence as it continues after a colon. A first word with more than one capital is a name and stays.
-pub(crate) fn uncapitalized(words: &str) -> String {
-    let mut letters = words.chars();
-    match letters.next() {
-        Some(first) if letters.next().is_some_and(char::is_lowercase) => {
-            first.to_lowercase().chain(words.chars().skip(1)).collect()
-        }
-        _ => words.to_owned(),
+/// Lowercases the first letter of a sentence, so that it can follow a colon. Acronyms are preserved: the sentence is
+/// changed only if its second character is a lowercase letter.
+pub(crate) fn uncapitalized(sentence: &str) -> String {
+    let mut chars = sentence.chars();
+    match chars.next() {
+        Some(first) if chars.as_str().starts_with(char::is_lowercase) => first.to_lowercase().chain(chars).collect(),
+        _ => sentence.to_owned(),
     }
 }
 
-/// Returns a typed word for a message: cut if it is long, and with unprintable characters escaped.
-pub fn printable(word: &str) -> String {
-    if word.is_empty() { "\"\"".to_owned() } else { visible(&cut(word, MAX_TYPED)) }
+/// Prepares user input for use in a message by truncating it and escaping unsafe characters.
+pub fn printable(input: &str) -> String {
+    if input.is_empty() { "\"\"".to_owned() } else { visible(&cut(input, MAX_INPUT_CHARS)) }
 }
 
-/// Returns why a system call failed.
-pub fn system(reason: &io::Error) -> String {
-    Failure::Other(in_words(reason)).to_string()
+/// Describes an I/O error in a form that can be embedded in a message.
+pub fn system(error: &io::Error) -> String {
+    Failure::Other(in_words(error)).to_string()
 }
 
 #[cfg(test)]
@@ -100,14 +112,14 @@ mod tests {
 
     #[test]
     fn text_value_is_shown_as_text() {
-        for (value, shown) in [
+        for (value, expected) in [
             ("two\nlines\tand a tab\r\n", "two\\nlines\\tand a tab\\r\\n"),
             ("\u{1b}[31mred", "\\u{1b}[31mred"),
             ("👩\u{200d}🚀 می\u{200c}خواهم", "👩\u{200d}🚀 می\u{200c}خواهم"),
             ("abc\u{202e}cba", "abc\\u{202e}cba"),
             ("a\u{feff}b\u{200b}c", "a\\u{feff}b\\u{200b}c"),
         ] {
-            assert_eq!(as_text(value.as_bytes()).as_deref(), Some(shown));
+            assert_eq!(as_text(value.as_bytes()).as_deref(), Some(expected));
         }
         for value in [&b"\xff\xfe"[..], b"", b"\x08\x01\x12\x02ab", b"a\0b"] {
             assert_eq!(as_text(value), None, "{value:?}");
@@ -117,6 +129,6 @@ mod tests {
     #[test]
     fn harmful_characters_in_messages_are_escaped() {
         assert_eq!(printable("a\u{202e}b\x1b[2J"), "a\\u{202e}b\\u{1b}[2J");
-        assert_eq!(printable(&"x".repeat(100)).chars().count(), MAX_TYPED + 1);
+        assert_eq!(printable(&"x".repeat(100)).chars().count(), MAX_INPUT_CHARS + 1);
     }
 }

@@ -1,4 +1,4 @@
-//! The result of a query, as a sentence and as a code for programs. `state::verdict` decides it.
+//! The result of a query, as a message for users and a code for programs. `state::verdict` computes it.
 
 use super::Kind;
 
@@ -6,7 +6,7 @@ use super::Kind;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Verdict {
     pub code: Code,
-    /// The sentence, without the command and its target.
+    /// The message, without the leading command and target.
     pub text: String,
 }
 
@@ -15,7 +15,7 @@ impl Verdict {
         self.code == Code::Ok
     }
 
-    /// Returns the whole sentence, which begins with the command and its target.
+    /// Returns the complete message, starting with the command and its target.
     pub fn sentence(&self, kind: Kind, target: &str) -> String {
         match kind {
             Kind::Bootstrap => format!("{}: {}", kind.word(), self.text),
@@ -26,7 +26,7 @@ impl Verdict {
 }
 
 kadscope_tap::enum_with_words! {
-    /// The result of a query or of another command. [`Self::about`] explains the codes.
+    /// The machine-readable outcome of a query or another command. [`Self::about`] describes each code.
     pub enum Code(word, about) as "an outcome" {
         Ok = "ok" => "the command succeeded",
         NotFound = "not_found" => "no value, provider or copy was found",

@@ -1,16 +1,17 @@
-//! Warnings of a node, the demo network or a recording, with their codes and sentences.
+//! Warnings from a node, the demo network or a recording, with their codes and messages.
 
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{DataWarning, Failure, Key, name::spoken, tail};
 
-/// A problem that is not the result of a command. The name of a variant is its code, unless another stands above it.
+/// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
+/// attribute overrides it.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum Warning {
-    /// This node announced itself as a provider, but has no external address. Some programs ignore such an
-    /// announcement.
+    /// This node announced itself as a provider, but has no external address. Some implementations ignore such
+    /// announcements.
     #[error(
         "provide: this node has no external address, so the announcement contains none. Go and JavaScript peers \
          ignore such announcements. Set one with --external ADDR"
@@ -19,7 +20,7 @@ pub enum Warning {
     /// A bootstrap peer cannot be reached.
     #[error("cannot connect to bootstrap peer {address}: {}", not_dialed(.address, .failure))]
     PeerNotReached { address: Multiaddr, failure: Failure },
-    /// The node listens at no address, because no network interface is up.
+    /// The node is not listening on any address, because no network interface is up.
     #[error(
         "no network interface is up, not even loopback, so no peer can be reached. Bring one up, or try `kadscope \
          demo`"
@@ -34,8 +35,8 @@ pub enum Warning {
     )]
     #[strum(serialize = "names_nobody")]
     ReturnsNoPeers(PeerId),
-    /// A peer sees this server at an address where it does not listen. It is behind a router, so peers that add it to
-    /// their routing tables cannot reach it.
+    /// A peer observes this server at an address on which it does not listen. The node is probably behind NAT, so peers
+    /// that add it to their routing tables cannot reach it.
     #[error(
         "this node seems to be behind a router: {} sees it at {at}, where it does not listen. Peers add servers to \
          their routing tables, and lose time on those that they cannot reach. Start with --mode client, or with \
@@ -63,34 +64,39 @@ pub enum Warning {
     )]
     Twin { at: String },
     /// mDNS messages cannot be received.
-    #[error("{}", mdns_deaf(.at.as_deref(), .reason))]
+    #[error("{}", describe_mdns_error(.at.as_deref(), .reason))]
     MdnsDeaf {
-        /// The address of the interface. `None` if it concerns all of them, or any that comes up later.
+        /// The address of the affected interface. It is `None` if all interfaces are affected, or any that come up
+        /// later.
         at: Option<String>,
         reason: String,
     },
-    /// A listener reported an error, in the system's words, but still listens.
+    /// A listener reported this error, but is still listening.
     #[error("a listener reported an error: {0}")]
     ListenerFailed(String),
-    /// A listener closed, in the system's words.
+    /// A listener closed with this error.
     #[error("a listener closed: {0}")]
     ListenerClosed(String),
     /// A demo node stopped unexpectedly.
     #[error("n{number} stopped unexpectedly: {}", .reason.as_deref().unwrap_or("its task ended"))]
     NodeFailed {
         number: usize,
-        /// In its own words; `None` if its task just ended.
+        /// The node's error message, or `None` if its task ended without one.
         reason: Option<String>,
     },
+    /// There is not enough free memory to wake more demo nodes.
     #[error("too little memory is free to start more demo nodes: until others sleep, dials to them may time out")]
     LowMemory,
+    /// The node runs in WSL, whose default networking mode isolates it from the local network.
     #[error(
         "this is WSL: unless its networking mode is mirrored, mDNS does not leave it, and no other machine can connect \
          to this node. `dial` the other node from here, or start with --peer"
     )]
     InWsl,
+    /// A demo network accepted a signed record without validating it. The field describes the record.
     #[error("a demo network takes any record, while a real one refuses a forged, expired or older one. This is {0}")]
     UncheckedRecord(String),
+    /// One of this node's records is not being republished.
     #[error("{} is not republished: {why}", spoken(.key))]
     NotRepublished { key: Key, why: String },
     /// The history of a demo node was discarded.
@@ -100,13 +106,13 @@ pub enum Warning {
         /// The number of nodes whose history is kept.
         kept: usize,
     },
-    /// Events came faster than they could be written.
+    /// Events were dropped because they arrived faster than they could be written.
     #[error("{file} lacks {lines} line{}: events came faster than they could be written", if *.lines == 1 { "" } else { "s" })]
     LinesLost { lines: u64, file: String },
     /// A recording lacks some events.
     #[error("{file} is incomplete: some events are missing")]
     Incomplete { file: String },
-    /// A recording stopped, because no program reads from its file, a pipe.
+    /// A recording to a pipe stopped because the pipe has no reader.
     #[error("recording stopped: {file} has no reader")]
     #[strum(serialize = "nobody_reads")]
     NoReader { file: String },
@@ -116,56 +122,56 @@ pub enum Warning {
     /// A recording stopped, because its file cannot be written.
     #[error("recording stopped: cannot write {file}: {reason}")]
     NotWritten { file: String, reason: String },
-    /// About the folder with this node's own records.
+    /// A problem with the data directory.
     #[error(transparent)]
     Data(DataWarning),
-    /// The disk has no locks that would keep a second kadscope out.
+    /// The file system does not support locks, so a second kadscope process could write to the same file.
     #[error(
         "{file} is on a disk without locks, e.g. a network drive, so nothing keeps a second kadscope from writing \
          there, too. Make sure that only one does"
     )]
     NoLocks { file: String },
-    /// Everybody on this machine can read the file with the private key.
+    /// Other users of this machine can read the private key file.
     #[error(
         "other users of this machine can read the private key in {file}, and could use this node's peer ID. Run \
          `chmod 600` on it, or keep it on a disk that has permissions"
     )]
     KeyReadable { file: String },
-    /// This machine does not have an address at which the node or its metrics are to listen.
+    /// The node or its metrics server should listen on an address that this machine does not have yet.
     #[error(
         "this machine does not have the address of {address} yet. The node listens there as soon as it has. To listen \
          on all addresses, use {any}"
     )]
     AddressMissing {
         address: String,
-        /// The one that always works.
+        /// The corresponding wildcard address, which always works.
         any: String,
     },
-    /// A file to record to ended in half a line or in zeros, as after a power cut.
+    /// An existing recording ended in a partial line or in zero bytes, as happens after a power failure.
     #[error("{file} ended in {bytes} damaged bytes, as after a power cut: they are in {moved_to} now")]
     DamagedEnd {
         file: String,
         bytes: u64,
-        /// The file that has them now.
+        /// The file to which the damaged bytes were moved.
         moved_to: String,
     },
-    /// A window paused the queries of a node, or was gone so long that they continue.
-    #[error("{}", paused_by(*.process, *.is_gone))]
+    /// A viewer paused the node's queries, or has been gone for so long that they were resumed.
+    #[error("{}", describe_viewer_pause(*.process, *.is_gone))]
     PausedByWindow {
-        /// Its process, if known.
+        /// The viewer's process ID, if known.
         process: Option<i32>,
         is_gone: bool,
     },
-    /// A warning that is only a sentence, from a recording or a reader.
+    /// A warning of which only the message is known, because it comes from a recording or its reader.
     #[error("{0}")]
     #[strum(serialize = "other")]
     Recorded(String),
 }
 
-/// Follows the failure of a dial that the peer closed before the handshake was over.
+/// A hint that is appended when a peer closed the connection before the handshake completed.
 pub const CONNECTION_LIMIT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8";
 
-/// Returns why an address could not be dialed.
+/// Explains why dialing an address failed.
 pub fn not_dialed(address: &Multiaddr, failure: &Failure) -> String {
     match (address.iter().next(), failure) {
         (Some(Protocol::Dnsaddr(name)), Failure::NoSuchName) => format!(
@@ -177,33 +183,40 @@ pub fn not_dialed(address: &Multiaddr, failure: &Failure) -> String {
     }
 }
 
-fn mdns_deaf(at: Option<&str>, reason: &str) -> String {
-    match at {
-        Some(at) => format!("cannot receive mDNS on {at}: {reason}"),
+fn describe_mdns_error(interface: Option<&str>, reason: &str) -> String {
+    match interface {
+        Some(interface) => format!("cannot receive mDNS on {interface}: {reason}"),
         None => format!("cannot receive mDNS: {reason}. `dial` a peer, or start with --peer"),
     }
 }
 
-fn paused_by(process: Option<i32>, is_gone: bool) -> String {
-    let window = process.map_or("a window".to_owned(), |process| format!("the window of process {process}"));
-    let then =
+fn describe_viewer_pause(process_id: Option<i32>, is_gone: bool) -> String {
+    let viewer = match process_id {
+        Some(process_id) => format!("the window of process {process_id}"),
+        None => "a window".to_owned(),
+    };
+    let consequence =
         if is_gone { "and is gone: they continue" } else { "for all: `resume` continues them, and so does closing it" };
-    format!("{window} paused the queries {then}")
+    format!("{viewer} paused the queries {consequence}")
 }
 
 impl Warning {
-    /// Returns its code in the line format, which never changes.
+    /// Returns the code that identifies this warning in recordings. Codes are stable across versions.
     pub fn code(&self) -> &'static str {
-        if let Self::Data(warning) = self { warning.into() } else { self.into() }
+        match self {
+            Self::Data(warning) => warning.into(),
+            _ => self.into(),
+        }
     }
 
-    /// Returns one of each, for tests and tables.
+    /// Returns one sample of each warning, for tests and documentation tables.
     ///
     /// # Panics
-    /// Never: the peer ID and the address are constants.
+    /// This function does not panic, because the peer ID and the address that it parses are constants.
     pub fn samples() -> [Self; 33] {
         let peer = || PeerId::from_bytes(&[0, 1, 7]).expect("an identity multihash");
-        let (file, reason) = (|| "FILE".to_owned(), || "the reason".to_owned());
+        let file = || "FILE".to_owned();
+        let reason = || "the reason".to_owned();
         [
             Self::NoAddress,
             Self::PeerNotReached {
@@ -253,21 +266,22 @@ impl Warning {
     }
 }
 
+/// The serialized form of a warning. Only the message is read back.
 #[derive(Serialize, Deserialize)]
-struct WarningFields {
+struct SerializedWarning {
     #[serde(skip_deserializing)]
     code: &'static str,
     text: String,
 }
 
 impl Serialize for Warning {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        WarningFields { code: self.code(), text: self.to_string() }.serialize(to)
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        SerializedWarning { code: self.code(), text: self.to_string() }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Warning {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        WarningFields::deserialize(from).map(|fields| Self::Recorded(fields.text))
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        SerializedWarning::deserialize(deserializer).map(|fields| Self::Recorded(fields.text))
     }
 }
