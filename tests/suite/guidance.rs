@@ -1,4 +1,4 @@
-//! Results and errors that tell the user what happened in situations that are easy to misread.
+//! Tests that results and errors explain situations that are easy to misread.
 
 use kadscope_engine::dht::{Event, PeerId};
 use tokio::{
@@ -25,7 +25,7 @@ async fn dial_during_automatic_dial(peer: PeerId) -> (Watched, TcpStream) {
     (node, connection)
 }
 
-async fn command_result(node: &mut Watched) -> String {
+async fn wait_for_command_result(node: &mut Watched) -> String {
     match node.until(|event| matches!(event, Event::CommandFinished { .. })).await {
         Event::CommandFinished { answer, .. } => answer.text,
         other => unreachable!("{other:?} does not finish a command"),
@@ -36,11 +36,15 @@ async fn command_result(node: &mut Watched) -> String {
 async fn dial_reports_the_success_of_a_dial_in_progress() {
     let server = Watched::lonely(|_| {}).await;
     let (mut node, mut inbound) = dial_during_automatic_dial(server.state.session.peer).await;
+
+    // Let the handshake proceed by forwarding the stalled connection to the real server.
     let listening = server.state.listening[0].to_string();
-    let port: u16 = listening.rsplit('/').next().and_then(|port| port.parse().ok()).expect("it ends in a port");
+    let port: u16 =
+        listening.rsplit('/').next().and_then(|port| port.parse().ok()).expect("the address ends in a port");
     let mut outbound = TcpStream::connect(("127.0.0.1", port)).await.expect("the server listens");
     tokio::spawn(async move { copy_bidirectional(&mut inbound, &mut outbound).await });
-    let result = command_result(&mut node).await;
+
+    let result = wait_for_command_result(&mut node).await;
     assert!(result.starts_with("connected to "), "{result}");
 }
 
@@ -48,7 +52,7 @@ async fn dial_reports_the_success_of_a_dial_in_progress() {
 async fn dial_reports_the_failure_of_a_dial_in_progress() {
     let (mut node, connection) = dial_during_automatic_dial(PeerId::random()).await;
     drop(connection);
-    let result = command_result(&mut node).await;
+    let result = wait_for_command_result(&mut node).await;
     assert!(result.starts_with("could not connect: "), "{result}");
     assert!(!result.contains("being dialed"), "{result}");
 }

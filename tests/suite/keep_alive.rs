@@ -1,4 +1,4 @@
-//! Connections to peers that the user has named stay open while idle, and are dialed again when they close.
+//! Tests that connections to peers named by the user stay open while idle, and are redialed when they close.
 
 use std::time::{Duration, Instant};
 
@@ -10,9 +10,9 @@ use kadscope_engine::{
 
 use crate::common::{Watched, says};
 
-const SHORT_IDLE: Duration = Duration::from_secs(2);
-/// Just long enough that a node takes the close for an idle timeout, and not for a rejection.
-const REMOTE_IDLE: Duration = Duration::from_secs(6);
+const SHORT_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
+/// This timeout is just long enough that a node attributes the close to idleness rather than to a rejection.
+const REMOTE_IDLE_TIMEOUT: Duration = Duration::from_secs(6);
 
 async fn dial(node: &mut Watched, other: &Watched) {
     says(node, &format!("dial {}", other.address()), true, "connected to").await;
@@ -30,18 +30,18 @@ async fn wait_for_idle_close(node: &mut Watched, other: PeerId) {
 }
 
 /// Starts a peer that serves another DHT, so that no lookups create traffic or further connections.
-async fn quiet_peer() -> Watched {
+async fn start_quiet_peer() -> Watched {
     Watched::lonely(|config| "/other/kad/1.0.0".clone_into(&mut config.protocol)).await
 }
 
 #[tokio::test]
 async fn named_peers_outlast_the_idle_timeout_and_other_peers_do_not() {
-    let given = quiet_peer().await;
-    let dialed = quiet_peer().await;
-    let bootstrap = quiet_peer().await;
+    let configured = start_quiet_peer().await;
+    let dialed = start_quiet_peer().await;
+    let bootstrap = start_quiet_peer().await;
     let mut node = Watched::lonely(|config| {
-        config.policy.idle = SHORT_IDLE;
-        config.peers = vec![given.address(), bootstrap.address()];
+        config.policy.idle = SHORT_IDLE_TIMEOUT;
+        config.peers = vec![configured.address(), bootstrap.address()];
         config.network_peers = vec![bootstrap.address()];
     })
     .await;
@@ -49,31 +49,31 @@ async fn named_peers_outlast_the_idle_timeout_and_other_peers_do_not() {
     wait_for_idle_close(&mut node, bootstrap.state.session.peer).await;
 
     // This peer connects last, so the idle timeout has passed for all others when its connection closes.
-    let mut unnamed = quiet_peer().await;
+    let mut unnamed = start_quiet_peer().await;
     dial(&mut unnamed, &node).await;
     wait_for_idle_close(&mut node, unnamed.state.session.peer).await;
-    assert!(is_connected(&node, &given), "the peer named with --peer was disconnected");
+    assert!(is_connected(&node, &configured), "the peer named with --peer was disconnected");
     assert!(is_connected(&node, &dialed), "the peer named with dial was disconnected");
 }
 
 #[tokio::test]
 async fn peers_beyond_the_limit_are_closed_when_idle() {
     let mut node = Watched::lonely(|config| {
-        config.policy.idle = SHORT_IDLE;
+        config.policy.idle = SHORT_IDLE_TIMEOUT;
         config.policy.max_kept_peers = 1;
     })
     .await;
-    let first = quiet_peer().await;
-    let second = quiet_peer().await;
+    let first = start_quiet_peer().await;
+    let second = start_quiet_peer().await;
     dial(&mut node, &first).await;
     dial(&mut node, &second).await;
     wait_for_idle_close(&mut node, second.state.session.peer).await;
-    assert!(is_connected(&node, &first));
+    assert!(is_connected(&node, &first), "the peer within the limit was disconnected");
 }
 
 #[tokio::test]
 async fn forgotten_peer_is_closed_when_idle() {
-    let mut node = Watched::lonely(|config| config.policy.idle = SHORT_IDLE).await;
+    let mut node = Watched::lonely(|config| config.policy.idle = SHORT_IDLE_TIMEOUT).await;
     let server = Watched::lonely(|_| {}).await;
     let peer = server.state.session.peer;
     dial(&mut node, &server).await;
@@ -84,7 +84,7 @@ async fn forgotten_peer_is_closed_when_idle() {
 
 async fn assert_redials_without_backoff(mode: ModeChoice) {
     let remote = Watched::lonely(|config| {
-        config.policy.idle = REMOTE_IDLE;
+        config.policy.idle = REMOTE_IDLE_TIMEOUT;
         config.mode = mode;
     })
     .await;

@@ -1,4 +1,4 @@
-//! Records that reached no peer are sent as soon as a server is reachable.
+//! Tests that records which reached no peer are sent as soon as a server is reachable.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ async fn wait_for_notice(node: &mut Watched, text: &str) {
     node.until_state(|state| state.notices.newest_first().any(|notice| notice.what.said().contains(text))).await;
 }
 
-fn marked_records(state: &State) -> usize {
+fn count_unsent_records(state: &State) -> usize {
     state.records.iter().filter(|(_, record)| state.is_unsent(record)).count()
 }
 
@@ -38,13 +38,13 @@ async fn value_and_announcement_are_sent_to_the_first_server() {
     says(&mut node, "put foo old", false, WILL_BE_SENT).await;
     says(&mut node, "put foo bar", false, WILL_BE_SENT).await;
     says(&mut node, "provide film", false, WILL_BE_SENT).await;
-    assert_eq!(marked_records(&node.state), 2);
+    assert_eq!(count_unsent_records(&node.state), 2);
 
     let mut server = start_node().await;
     connect(&mut server, &node).await;
     wait_for_notice(&mut node, "put foo: acknowledged by 1 of 1 peer. The value had been waiting").await;
     wait_for_notice(&mut node, "The announcement had been waiting").await;
-    assert_eq!(marked_records(&node.state), 0);
+    assert_eq!(count_unsent_records(&node.state), 0);
 
     server.until_state(|state| state.records.counts() == [1, 1]).await;
     let stored = server.state.records.value_of(&key("foo")).expect("the server holds the value");
@@ -87,8 +87,8 @@ async fn value_is_sent_after_the_only_known_server_has_stopped() {
 #[tokio::test]
 async fn more_records_than_parallel_retries_all_arrive() {
     let mut node = start_node().await;
-    for number in 0..25 {
-        says(&mut node, &format!("put key{number} value"), false, WILL_BE_SENT).await;
+    for index in 0..25 {
+        says(&mut node, &format!("put key{index} value"), false, WILL_BE_SENT).await;
     }
     let mut server = start_node().await;
     connect(&mut server, &node).await;
@@ -129,19 +129,19 @@ async fn unsent_record_of_an_earlier_run_is_marked_and_sent() {
     let mut data = Data::open(folder.path(), &User::this("a test", None)).expect("the folder is unused");
     data.put(&key("foo"), b"bar").expect("the folder is writable");
     let mut node = Watched::lonely(|config| config.data = Some(Arc::new(Mutex::new(data)))).await;
-    node.until_state(|state| marked_records(state) == 1).await;
+    node.until_state(|state| count_unsent_records(state) == 1).await;
 
     let mut server = start_node().await;
     connect(&mut server, &node).await;
     wait_for_notice(&mut node, "The value had been waiting").await;
-    assert_eq!(marked_records(&node.state), 0);
+    assert_eq!(count_unsent_records(&node.state), 0);
 }
 
 #[tokio::test]
 async fn demo_node_does_not_send_later() {
     for policy in [Policy::DEMO, Policy::PLAIN] {
-        let node = kadscope_engine::node::Config::new(Keypair::generate_ed25519());
-        let mut config = kadscope_engine::demo::Config::new(1, 7, node);
+        let node_config = kadscope_engine::node::Config::new(Keypair::generate_ed25519());
+        let mut config = kadscope_engine::demo::Config::new(1, 7, node_config);
         config.node.policy = policy;
         let mut demo = Watched::demo_with(config).await;
         let (_, result) = demo.line("put foo bar").await;

@@ -1,7 +1,8 @@
-//! Announces given addresses by mDNS like js-libp2p: TXT records are in the answer section, not in the additional one.
+//! A helper program that announces addresses by mDNS like js-libp2p, which puts TXT records in the answer section
+//! rather than the additional section.
 
 use std::{
-    io::{BufRead as _, Write as _},
+    io::{self, BufRead as _, Write as _},
     net::{Ipv4Addr, UdpSocket},
     thread::sleep,
     time::Duration,
@@ -17,30 +18,31 @@ use hickory_proto::{
 
 /// Reads a service and an address per line until an empty line, then announces them repeatedly.
 pub(super) fn run() {
-    let lines = std::io::stdin().lock().lines().map_while(Result::ok).take_while(|line| !line.is_empty());
-    let answers: Vec<Vec<u8>> = lines
-        .map(|line| {
-            let (service, address) = line.split_once(' ').expect("a service and an address");
-            answer(service, address)
-        })
-        .collect();
-    let socket = UdpSocket::bind((Ipv4Addr::new(10, 99, 0, 2), 0)).expect("a port");
-    let _ = writeln!(std::io::stdout(), "announces");
+    let mut responses = Vec::new();
+    for line in io::stdin().lock().lines().map_while(Result::ok).take_while(|line| !line.is_empty()) {
+        let (service, address) = line.split_once(' ').expect("each line has a service and an address");
+        responses.push(encode_response(service, address));
+    }
+
+    let socket = UdpSocket::bind((Ipv4Addr::new(10, 99, 0, 2), 0)).expect("failed to bind a UDP socket");
+    let _ = writeln!(io::stdout(), "announces");
     loop {
-        for answer in &answers {
-            socket.send_to(answer, (Ipv4Addr::new(224, 0, 0, 251), 5353)).expect("it is sent");
+        for response in &responses {
+            socket.send_to(response, (Ipv4Addr::new(224, 0, 0, 251), 5353)).expect("failed to send the packet");
         }
         sleep(Duration::from_millis(200));
     }
 }
 
-fn answer(service: &str, address: &str) -> Vec<u8> {
-    let name = |name: &str| Name::from_ascii(name).expect("a name");
-    let (service, own) = (name(service), name(&format!("js.{service}")));
+fn encode_response(service: &str, address: &str) -> Vec<u8> {
+    let parse_name = |name: &str| Name::from_ascii(name).expect("the DNS name is valid");
+    let service_name = parse_name(service);
+    let instance_name = parse_name(&format!("js.{service}"));
+
     let mut message = Message::new(0, MessageType::Response, OpCode::Query);
     message.answers = vec![
-        Record::from_rdata(service, 120, RData::PTR(PTR(own.clone()))),
-        Record::from_rdata(own, 120, RData::TXT(TXT::new(vec![format!("dnsaddr={address}")]))),
+        Record::from_rdata(service_name, 120, RData::PTR(PTR(instance_name.clone()))),
+        Record::from_rdata(instance_name, 120, RData::TXT(TXT::new(vec![format!("dnsaddr={address}")]))),
     ];
-    message.to_vec().expect("a message")
+    message.to_vec().expect("failed to encode the DNS message")
 }

@@ -1,13 +1,13 @@
 //! The session of libp2p's classic key-value store example, on two machines that find each other by mDNS.
 
-use super::{kadscope, lan, laptop::Laptop};
+use super::{create_lan, laptop::Laptop, start_tui};
 
-const F5: &str = "\x1b[15~";
-const F7: &str = "\x1b[18~";
+const F5_KEY: &str = "\x1b[15~";
+const F7_KEY: &str = "\x1b[18~";
 
 #[test]
 fn value_put_while_alone_outlives_its_publisher() {
-    let Some(lan) = lan(2) else { return };
+    let Some(lan) = create_lan(2) else { return };
     let mut first = Laptop::start(&lan, 1, &[]);
     first.expect("GET foo", "get foo: not found. No peers to query");
     let result = first.run("PUT foo bar");
@@ -31,13 +31,13 @@ fn value_put_while_alone_outlives_its_publisher() {
 
 #[test]
 fn screen_shows_one_line_for_all_listen_addresses() {
-    let Some(lan) = lan(1) else { return };
+    let Some(lan) = create_lan(1) else { return };
     let listen = ["--listen", "/ip4/0.0.0.0/tcp/4001", "--listen", "/ip4/0.0.0.0/udp/4001/quic-v1"];
-    let mut screen = kadscope(&lan, 1, &listen);
+    let mut screen = start_tui(&lan, 1, &listen);
     screen.wait_for("listening on /ip4/10.99.0.1/tcp/4001 and 3 more");
     assert_eq!(screen.contents().matches("✓ listening on").count(), 1, "{}", screen.contents());
 
-    screen.press(F5);
+    screen.press(F5_KEY);
     for host in ["10.99.0.1", "127.0.0.1"] {
         screen.wait_for(&format!("listening on /ip4/{host}/tcp/4001"));
         screen.wait_for(&format!("listening on /ip4/{host}/udp/4001/quic-v1"));
@@ -46,12 +46,12 @@ fn screen_shows_one_line_for_all_listen_addresses() {
 
 #[test]
 fn records_pane_marks_a_value_until_it_is_sent() {
-    let Some(lan) = lan(2) else { return };
-    let mut screen = kadscope(&lan, 1, &[]);
+    let Some(lan) = create_lan(2) else { return };
+    let mut screen = start_tui(&lan, 1, &[]);
     screen.wait_for("listening on");
     screen.line("PUT foo bar");
     screen.wait_for("kept here only");
-    screen.press(F7);
+    screen.press(F7_KEY);
     screen.wait_for("not sent");
 
     let _second = Laptop::start(&lan, 2, &[]);

@@ -2,17 +2,18 @@
 
 mod slow;
 
-use super::{lan, laptop::Laptop, net::Lan};
+use super::{create_lan, laptop::Laptop, net::Lan};
 use crate::common::skip;
 
-const RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; iif lo accept; \
-    ct state established,related accept; ip protocol icmp accept; ip daddr 224.0.0.251 udp dport 5353 accept; }; }";
+const FIREWALL_RULES: &str = "table inet fw { chain in { type filter hook input priority 0; policy drop; \
+    iif lo accept; ct state established,related accept; ip protocol icmp accept; \
+    ip daddr 224.0.0.251 udp dport 5353 accept; }; }";
 
 /// Returns a network of two hosts with a firewall on the given ones. Returns `None` if the test must be skipped.
 fn lan_with_firewalls(hosts: &[usize]) -> Option<Lan> {
-    let lan = lan(2)?;
+    let lan = create_lan(2)?;
     for &host in hosts {
-        if let Err(reason) = nft(&lan, host, RULES) {
+        if let Err(reason) = run_nft(&lan, host, FIREWALL_RULES) {
             skip(&format!("nftables cannot be used: {reason}"));
             return None;
         }
@@ -20,7 +21,7 @@ fn lan_with_firewalls(hosts: &[usize]) -> Option<Lan> {
     Some(lan)
 }
 
-fn nft(lan: &Lan, host: usize, rules: &str) -> Result<(), String> {
+fn run_nft(lan: &Lan, host: usize, rules: &str) -> Result<(), String> {
     let output = lan.command(host, "nft").arg(rules).output().map_err(|error| error.to_string())?;
     if output.status.success() { Ok(()) } else { Err(String::from_utf8_lossy(&output.stderr).trim().to_owned()) }
 }
@@ -37,7 +38,7 @@ fn two_firewalls_are_diagnosed_and_the_advice_works() {
     first.expect("log", diagnosis);
     first.expect("put foo bar", diagnosis);
 
-    nft(&lan, 1, "add rule inet fw in tcp dport 4001 accept").expect("the table exists");
+    run_nft(&lan, 1, "add rule inet fw in tcp dport 4001 accept").expect("the table exists");
     first.wait_for_line("put foo: acknowledged by 1 of 1 peer");
 }
 

@@ -1,6 +1,11 @@
-//! The classic key-value store example of rust-libp2p: Kademlia and mDNS only, no identify or ping.
+//! A helper program modeled on rust-libp2p's key-value store example. It runs only Kademlia and mDNS, without identify
+//! or ping.
 
-use std::collections::HashSet;
+use std::{
+    collections::HashSet,
+    io::{self, Write as _},
+    thread,
+};
 
 use futures::StreamExt as _;
 use libp2p::{
@@ -17,44 +22,44 @@ struct Behaviour {
 }
 
 pub(super) async fn run() {
-    let mut swarm = swarm();
-    swarm.listen_on("/ip4/0.0.0.0/tcp/0".parse().expect("a multiaddr")).expect("it listens");
-    let mut lines = lines();
-    let mut found = HashSet::new();
+    let mut swarm = build_swarm();
+    swarm.listen_on("/ip4/0.0.0.0/tcp/0".parse().expect("a multiaddr")).expect("failed to listen");
+    let mut lines = spawn_stdin_reader();
+    let mut discovered = HashSet::new();
     loop {
         tokio::select! {
             line = lines.recv() => match line {
-                Some(line) => run_line(&mut swarm, &line),
+                Some(line) => run_command(&mut swarm, &line),
                 None => return,
             },
-            event = swarm.select_next_some() => on_event(&mut swarm, &mut found, event),
+            event = swarm.select_next_some() => on_event(&mut swarm, &mut discovered, event),
         }
     }
 }
 
-fn swarm() -> Swarm<Behaviour> {
+fn build_swarm() -> Swarm<Behaviour> {
     SwarmBuilder::with_new_identity()
         .with_tokio()
         .with_tcp(tcp::Config::default(), noise::Config::new, yamux::Config::default)
         .expect("TCP is set up")
         .with_behaviour(|key| {
-            let me = key.public().to_peer_id();
-            let mut kad = kad::Behaviour::new(me, kad::store::MemoryStore::new(me));
+            let local_peer = key.public().to_peer_id();
+            let mut kad = kad::Behaviour::new(local_peer, kad::store::MemoryStore::new(local_peer));
             kad.set_mode(Some(kad::Mode::Server));
-            let mdns = mdns::tokio::Behaviour::new(mdns::Config::default(), me)?;
+            let mdns = mdns::tokio::Behaviour::new(mdns::Config::default(), local_peer)?;
             Ok(Behaviour { kad, mdns })
         })
         .expect("the behaviour is set up")
         .build()
 }
 
-fn lines() -> mpsc::UnboundedReceiver<String> {
-    let (send, lines) = mpsc::unbounded_channel();
-    std::thread::spawn(move || std::io::stdin().lines().map_while(Result::ok).try_for_each(|line| send.send(line)));
-    lines
+fn spawn_stdin_reader() -> mpsc::UnboundedReceiver<String> {
+    let (sender, receiver) = mpsc::unbounded_channel();
+    thread::spawn(move || io::stdin().lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
+    receiver
 }
 
-fn run_line(swarm: &mut Swarm<Behaviour>, line: &str) {
+fn run_command(swarm: &mut Swarm<Behaviour>, line: &str) {
     let kad = &mut swarm.behaviour_mut().kad;
     match line.split(' ').collect::<Vec<_>>()[..] {
         ["GET", key] => {
@@ -65,25 +70,25 @@ fn run_line(swarm: &mut Swarm<Behaviour>, line: &str) {
             let record = kad::Record { key, value: value.into(), publisher: None, expires: None };
             kad.put_record(record, kad::Quorum::One).expect("the store has room");
         }
-        _ => panic!("GET or PUT, not {line}"),
+        _ => panic!("expected GET or PUT, got {line:?}"),
     }
 }
 
-fn on_event(swarm: &mut Swarm<Behaviour>, found: &mut HashSet<PeerId>, event: SwarmEvent<BehaviourEvent>) {
+fn on_event(swarm: &mut Swarm<Behaviour>, discovered: &mut HashSet<PeerId>, event: SwarmEvent<BehaviourEvent>) {
     match event {
-        SwarmEvent::Behaviour(BehaviourEvent::Mdns(mdns::Event::Discovered(list))) => {
-            for (peer, address) in list {
+        SwarmEvent::Behaviour(BehaviourEvent::Mdns(mdns::Event::Discovered(peers))) => {
+            for (peer, address) in peers {
                 swarm.behaviour_mut().kad.add_address(&peer, address);
-                found.insert(peer);
+                discovered.insert(peer);
             }
-            say(&format!("discovered {}", found.len()));
+            print_line(&format!("discovered {}", discovered.len()));
         }
         SwarmEvent::Behaviour(BehaviourEvent::Kad(kad::Event::OutboundQueryProgressed { result, .. })) => {
             match result {
                 kad::QueryResult::GetRecord(Ok(kad::GetRecordOk::FoundRecord(found))) => {
-                    say(&format!("GOT {}", String::from_utf8_lossy(&found.record.value)));
+                    print_line(&format!("GOT {}", String::from_utf8_lossy(&found.record.value)));
                 }
-                kad::QueryResult::PutRecord(Ok(_)) => say("STORED"),
+                kad::QueryResult::PutRecord(Ok(_)) => print_line("STORED"),
                 _ => {}
             }
         }
@@ -91,7 +96,6 @@ fn on_event(swarm: &mut Swarm<Behaviour>, found: &mut HashSet<PeerId>, event: Sw
     }
 }
 
-fn say(text: &str) {
-    use std::io::Write as _;
-    let _ = writeln!(std::io::stdout(), "{text}");
+fn print_line(text: &str) {
+    let _ = writeln!(io::stdout(), "{text}");
 }

@@ -2,15 +2,15 @@
 
 use serde_json::Value;
 
-use super::net::{Lan, Talker};
+use super::net::{Lan, LineProcess};
 
-pub(super) struct Laptop(Talker);
+pub(super) struct Laptop(LineProcess);
 
 impl Laptop {
     pub(super) fn start(lan: &Lan, host: usize, options: &[&str]) -> Self {
-        let mut command = lan.command(host, env!("CARGO_BIN_EXE_kadscope"));
+        let mut command = lan.kadscope_command(host);
         command.args(["run", "--json", "--ready", "0"]).args(options).arg("-");
-        Self(Talker::start(command))
+        Self(LineProcess::start(command))
     }
 
     /// Waits for the next event with this name, and returns it.
@@ -30,7 +30,7 @@ impl Laptop {
 
     /// Runs a command, and returns the text of its result.
     pub(super) fn run(&mut self, line: &str) -> String {
-        self.0.line(line);
+        self.0.send_line(line);
         let result = self.wait_for("command_finished");
         result["verdict"].as_str().expect("the result has a text").to_owned()
     }

@@ -1,75 +1,82 @@
-//! Nodes reconnect without a command after an address or an interface has changed.
+//! Tests that nodes reconnect automatically after an address or interface changes.
 
-use super::net::{Lan, Talker};
+use super::net::{Lan, LineProcess};
 
 /// Two nodes that found each other by mDNS.
-struct Pair {
+struct NodePair {
     lan: Lan,
-    first: Talker,
-    second: Talker,
+    first: LineProcess,
+    second: LineProcess,
 }
 
-impl Pair {
-    fn meet() -> Option<Self> {
-        let lan = super::lan(2)?;
-        let node = |host| {
-            let mut command = lan.command(host, env!("CARGO_BIN_EXE_kadscope"));
+impl NodePair {
+    fn connect() -> Option<Self> {
+        let lan = super::create_lan(2)?;
+        let start_node = |host| {
+            let mut command = lan.kadscope_command(host);
             command.args(["run", "--json", "-"]);
-            Talker::start(command)
+            LineProcess::start(command)
         };
-        let (mut first, second) = (node(1), node(2));
+        let mut first = start_node(1);
+        let second = start_node(2);
         for node in [&first, &second] {
             node.wait_for(r#""event":"identified""#);
         }
-        first.line("wait 1s"); // earlier, a new connection would count as part of the same dial
+
+        // Without this pause, a new connection would count as part of the original dial.
+        first.send_line("wait 1s");
         first.wait_for(r#""event":"command_finished""#);
         Some(Self { lan, first, second })
     }
 
     /// Waits until the first node has lost the second, applies `change`, and checks that both can put and get again.
-    fn recover(&mut self, change: impl FnOnce(&Lan)) {
+    fn assert_recovers(&mut self, change: impl FnOnce(&Lan)) {
         self.first.wait_for_all(&[r#""event":"interface_down""#, r#""event":"disconnected""#]);
         change(&self.lan);
         self.first.wait_for_all(&[r#""event":"interface_up""#, r#""event":"identified""#]);
+
         for (node, key) in [(&mut self.first, "one"), (&mut self.second, "two")] {
-            node.line(&format!("put {key} value"));
-            let said = node.wait_for(r#""event":"command_finished""#);
-            assert!(said.contains("acknowledged by 1 of 1 peer"), "{said}");
+            node.send_line(&format!("put {key} value"));
+            let result = node.wait_for(r#""event":"command_finished""#);
+            assert!(result.contains("acknowledged by 1 of 1 peer"), "{result}");
         }
+
         for (node, key) in [(&mut self.first, "two"), (&mut self.second, "one")] {
-            node.line(&format!("get {key}"));
-            let said = node.wait_for(r#""event":"command_finished""#);
-            assert!(said.contains("at 1 peer"), "{said}");
+            node.send_line(&format!("get {key}"));
+            let result = node.wait_for(r#""event":"command_finished""#);
+            assert!(result.contains("at 1 peer"), "{result}");
         }
     }
 }
 
 #[test]
 fn nodes_reconnect_after_address_change() {
-    let Some(mut pair) = Pair::meet() else { return };
-    pair.lan.set(1, &["addr", "del", "10.99.0.1/24", "dev", "lan"]);
-    pair.recover(|lan| lan.set(1, &["addr", "add", "10.99.0.77/24", "dev", "lan"]));
+    let Some(mut pair) = NodePair::connect() else { return };
+    pair.lan.run_ip(1, &["addr", "del", "10.99.0.1/24", "dev", "lan"]);
+    pair.assert_recovers(|lan| lan.run_ip(1, &["addr", "add", "10.99.0.77/24", "dev", "lan"]));
 }
 
 #[test]
 fn nodes_reconnect_after_interface_was_down() {
-    let Some(mut pair) = Pair::meet() else { return };
-    pair.lan.set(1, &["link", "set", "lan", "down"]);
-    pair.recover(|lan| lan.set(1, &["link", "set", "lan", "up"]));
+    let Some(mut pair) = NodePair::connect() else { return };
+    pair.lan.run_ip(1, &["link", "set", "lan", "down"]);
+    pair.assert_recovers(|lan| lan.run_ip(1, &["link", "set", "lan", "up"]));
 }
 
 #[test]
 fn nodes_listen_over_ipv6() {
-    let Some(lan) = Lan::of(&["fd99::1/64".to_owned(), "fd99::2/64".to_owned()]) else { return };
+    let Some(lan) = Lan::new(&["fd99::1/64".to_owned(), "fd99::2/64".to_owned()]) else { return };
     let start = |host, arguments: &[&str]| {
-        let mut command = lan.command(host, env!("CARGO_BIN_EXE_kadscope"));
+        let mut command = lan.kadscope_command(host);
         command.args(["run", "--json"]).args(arguments);
-        Talker::start(command)
+        LineProcess::start(command)
     };
     let first = start(1, &["-"]);
     let line = first.wait_for(r#""address":"/ip6/fd99::1/tcp/"#);
-    let line: serde_json::Value = serde_json::from_str(&line).expect("JSON");
-    let second = start(2, &["--no-mdns", "--peer", line["address"].as_str().expect("a text"), "-c", "put a b"]);
-    let said = second.wait_for(r#""event":"command_finished""#);
-    assert!(said.contains("acknowledged by 1 of 1 peer"), "{said}");
+    let listening: serde_json::Value = serde_json::from_str(&line).expect("each line is JSON");
+    let address = listening["address"].as_str().expect("the address is a string");
+
+    let second = start(2, &["--no-mdns", "--peer", address, "-c", "put a b"]);
+    let result = second.wait_for(r#""event":"command_finished""#);
+    assert!(result.contains("acknowledged by 1 of 1 peer"), "{result}");
 }

@@ -1,4 +1,4 @@
-//! Forwards connections from its own address, like a router.
+//! A helper program that forwards TCP connections from its own address, like a NAT router.
 
 use std::{
     io::{self, Write as _},
@@ -7,13 +7,13 @@ use std::{
 };
 
 pub(super) fn run() {
-    let listener = TcpListener::bind("10.99.0.3:4001").expect("a free port");
+    let listener = TcpListener::bind("10.99.0.3:4001").expect("failed to bind the listener");
     let _ = writeln!(io::stdout(), "forwards");
-    for from in listener.incoming().flatten() {
-        let to = TcpStream::connect("10.99.0.2:4001").expect("it listens");
-        let (mut there, mut back) = (to.try_clone().expect("open"), from.try_clone().expect("open"));
-        thread::spawn(move || io::copy(&mut back, &mut there));
-        let (mut from, mut to) = (from, to);
-        thread::spawn(move || io::copy(&mut to, &mut from));
+    for mut client in listener.incoming().flatten() {
+        let mut server = TcpStream::connect("10.99.0.2:4001").expect("failed to connect to the server");
+        let mut server_writer = server.try_clone().expect("failed to clone the server socket");
+        let mut client_reader = client.try_clone().expect("failed to clone the client socket");
+        thread::spawn(move || io::copy(&mut client_reader, &mut server_writer));
+        thread::spawn(move || io::copy(&mut server, &mut client));
     }
 }

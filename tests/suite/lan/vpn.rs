@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{lan, laptop::Laptop, net::Lan};
+use super::{create_lan, laptop::Laptop, net::Lan};
 use crate::common::skip;
 
 const TUNNEL_ADDRESS: &str = "10.8.0.2";
@@ -13,11 +13,11 @@ fn lan_with_vpn() -> Option<Lan> {
         skip("this system has no /dev/net/tun");
         return None;
     }
-    let lan = lan(2)?;
-    lan.set(1, &["tuntap", "add", "tun0", "mode", "tun"]);
-    lan.set(1, &["addr", "add", &format!("{TUNNEL_ADDRESS}/24"), "dev", "tun0"]);
-    lan.set(1, &["link", "set", "tun0", "up"]);
-    lan.set(1, &["route", "add", "default", "dev", "tun0"]);
+    let lan = create_lan(2)?;
+    lan.run_ip(1, &["tuntap", "add", "tun0", "mode", "tun"]);
+    lan.run_ip(1, &["addr", "add", &format!("{TUNNEL_ADDRESS}/24"), "dev", "tun0"]);
+    lan.run_ip(1, &["link", "set", "tun0", "up"]);
+    lan.run_ip(1, &["route", "add", "default", "dev", "tun0"]);
     Some(lan)
 }
 

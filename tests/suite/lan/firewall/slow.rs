@@ -3,7 +3,7 @@
 use std::{thread, time::Duration};
 
 use super::lan_with_firewalls;
-use crate::lan::{kadscope, laptop::Laptop};
+use crate::lan::{laptop::Laptop, start_tui};
 
 fn idle_for_three_minutes(laptop: &mut Laptop) {
     // A single wait would exceed the time limit for one line of output.
@@ -44,7 +44,7 @@ fn firewalled_peer_that_dialed_once_is_usable_after_three_idle_minutes() {
 fn idle_screen_stays_calm_and_reports_a_peer_that_vanishes() {
     let Some(lan) = lan_with_firewalls(&[1]) else { return };
     let firewalled = Laptop::start(&lan, 1, &[]);
-    let screen = kadscope(&lan, 2, &[]);
+    let screen = start_tui(&lan, 2, &[]);
     firewalled.wait_for("identified");
     screen.wait_for("1 connected");
 
