@@ -1,4 +1,5 @@
-//! kadscope: a full-screen terminal explorer for the libp2p Kademlia DHT.
+//! kadscope is a full-screen terminal explorer for the libp2p Kademlia DHT. This library is internal to the `kadscope`
+//! program and has no stable API.
 //!
 //! ```text
 //! keys ─► keymap ─► Action ─► Ui::update ─► Command ─► node or demo network ─► Swarm
@@ -6,38 +7,39 @@
 //! screen ◄─ view::draw ◄── &State, &Ui ◄── State::apply ◄── Event ◄─────────────┘
 //! ```
 //!
-//! Data flows in one direction only. The exception: a drawn frame returns its click targets, so that clicks can be
-//! resolved. Each state has one writer: the loop in [`app`] writes `Ui` through `Ui::update`, and events write `State`.
-//! [`view`] only reads them.
+//! Data flows in one direction, except that drawing a frame returns the click targets needed to resolve mouse clicks.
+//! Each piece of state has a single writer: the loop in [`app`] updates `Ui` through `Ui::update`, and events update
+//! `State`. [`view`] only reads them.
 //!
-//! Here is what the user sees and does. Everything below, from the terms of the DHT to the demo network, is in the
-//! package `kadscope-engine`: `engine/src/lib.rs` lists its modules.
+//! This crate contains the user interface. Everything else, from the DHT types to the demo network, is in the
+//! `kadscope-engine` package, whose modules are listed in `engine/src/lib.rs`.
 //!
-//! The modules in reading order, and which others each may use (`tests/suite/tidy.rs` reads this table):
+//! The table lists the modules in reading order, with the modules that each may import. `tests/suite/tidy.rs` enforces
+//! it.
 //!
 //! | module | names | what is in it |
 //! |---|---|---|
 //! | [`lessons`] | | the lessons of `kadscope learn` |
-//! | [`ui`] | lessons | what the user is doing: focus, selections, pages, command line, scripts on the screen: pure data |
+//! | [`ui`] | lessons | interface state as plain data: focus, selections, pages, the command line and running scripts |
 //! | [`keymap`] | ui | the key bindings |
-//! | [`view`] | ui keymap | state → screen, with its titles, columns and hints |
-//! | [`terminal`] | | enters and leaves the terminal, and reads the keys |
+//! | [`view`] | ui keymap | renders the state, including titles, columns and hints |
+//! | [`terminal`] | | sets up and restores the terminal, and reads input |
 //! | [`stderr`] | | messages on standard error |
-//! | [`history`] | | keeps the typed lines for the next run |
-//! | [`log`] | | the file for libp2p's own log |
+//! | [`history`] | | saves the command history between runs |
+//! | [`log`] | | writes libp2p's log to a file |
 //! | [`identity`] | | the private key that gives a node the same peer ID in every run |
-//! | [`script`] | ui | reads scripts, and checks their commands before any of them runs |
-//! | [`metrics`] | | what the panes show of a node, for Prometheus |
-//! | [`check`] | stderr | tells whether the lookups in recordings follow the rules |
-//! | [`lifecycle`] | terminal stderr identity script metrics check | how sessions start and end, errors and exit statuses |
-//! | [`app`] | ui keymap view terminal stderr history log script metrics lifecycle | the explorer: wait → update → draw |
-//! | [`headless`] | ui stderr script metrics lifecycle | the same without a screen: commands in, results or JSON lines out |
-//! | [`serve`] | stderr log metrics lifecycle | a node without a screen, for months: notices out, windows look in |
-//! | [`compare`] | stderr lifecycle | the same commands in many demo networks, as a table |
-//! | [`cli`] | identity ui view lessons terminal stderr metrics check lifecycle app headless serve compare | command-line arguments → configuration |
-//! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the program |
+//! | [`script`] | ui | reads scripts, and validates all commands before running any |
+//! | [`metrics`] | | exports a node's statistics to Prometheus |
+//! | [`check`] | stderr | checks recorded lookups against the Kademlia rules |
+//! | [`lifecycle`] | terminal stderr identity script metrics check | session startup and shutdown, errors and exit statuses |
+//! | [`app`] | ui keymap view terminal stderr history log script metrics lifecycle | the interactive event loop: wait, update, draw |
+//! | [`headless`] | ui stderr script metrics lifecycle | runs commands without the interface, and prints results as text or JSON Lines |
+//! | [`serve`] | stderr log metrics lifecycle | runs a long-lived node that logs notices and accepts viewers |
+//! | [`compare`] | stderr lifecycle | runs the same commands in several demo networks, and tabulates the results |
+//! | [`cli`] | identity ui view lessons terminal stderr metrics check lifecycle app headless serve compare | turns command-line arguments into a configuration |
+//! | `main` | terminal stderr log check lifecycle app headless serve compare cli | the entry point |
 //!
-//! `docs/architecture.md` says where to change what.
+//! See `docs/architecture.md` for where to make common changes.
 
 pub mod app;
 pub mod check;

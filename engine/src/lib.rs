@@ -1,31 +1,35 @@
-//! kadscope without its screen: nodes, the demo network, their events, and the state that these events build.
+//! The engine behind kadscope: Kademlia nodes, the demo network, their events, and the state built from those events.
+//! This library is internal to kadscope and has no stable API.
 //!
 //! ```text
 //! Command ─► session ─► node or demo network ─► Swarm ─► Event ─► State::apply ─► &State
 //! ```
 //!
-//! Each state has one writer. The hub in [`session`] writes `State` through `State::apply` (in a replay, the player
-//! does), and the demo network writes `DemoNetwork`. `node` and `state` never use each other.
+//! Each piece of state has a single writer. The hub in [`session`] (or the player, during a replay) updates `State`
+//! through `State::apply`, and the demo network updates `DemoNetwork`. The `node` and `state` modules never depend on
+//! each other.
 //!
-//! The package `kadscope-tap` (in `tap`) is below all modules: the tap around kad, and the events of any Kademlia node
-//! with their lines. [`dht`] passes its types on. The package `kadscope` (in `src`) is above: the user's part.
+//! This crate builds on `kadscope-tap` (in `tap`), which instruments libp2p-kad and defines the events common to all
+//! Kademlia nodes, along with their JSON Lines format. [`dht`] re-exports its types. The user interface is in the
+//! `kadscope` package (in `src`).
 //!
-//! The modules in reading order, and which others each may use (`tests/suite/tidy.rs` reads this table):
+//! The table lists the modules in reading order, with the modules that each may import. `tests/suite/tidy.rs` enforces
+//! it.
 //!
 //! | module | names | what is in it |
 //! |---|---|---|
-//! | [`dht`] | | the terms of a Kademlia DHT and their texts; no swarm, no clock |
-//! | [`glossary`] | | what the terms on the screen mean |
-//! | [`files`] | | writes the user's files without losing existing ones, and finds those that are typed |
-//! | [`command`] | dht glossary files | the command language: parses typed lines, with their keys and peers |
-//! | [`time_of_day`] | | what the clock on the wall says |
-//! | [`text`] | dht | reads text files as people and editors save them |
-//! | [`data`] | dht time_of_day text files | keeps what a node publishes in a folder, across restarts |
-//! | [`node`] | dht command time_of_day data | a node: the only place that uses a `Swarm` |
-//! | [`recording`] | dht text files | the line format: writes events to a file, and reads them again |
-//! | [`state`] | dht command | what a node knows, how its queries went and why they ended: pure data |
-//! | [`demo`] | dht command node state | the demo network: many nodes in one process |
-//! | [`session`] | dht command time_of_day text files node recording state demo | starts nodes, keeps a state for each observed one, takes commands |
+//! | [`dht`] | | Kademlia data types and their formatting; uses no swarm or clock |
+//! | [`glossary`] | | definitions of the terms used in the interface |
+//! | [`files`] | | resolves paths, and writes files without overwriting existing data |
+//! | [`command`] | dht glossary files | the command language and its parser, including keys and peer names |
+//! | [`time_of_day`] | | wall-clock time |
+//! | [`text`] | dht | reads text files in the forms that common editors produce |
+//! | [`data`] | dht time_of_day text files | persists the records that a node publishes across restarts |
+//! | [`node`] | dht command time_of_day data | a Kademlia node; the only module that uses a `Swarm` |
+//! | [`recording`] | dht text files | writes and reads event logs in JSON Lines format |
+//! | [`state`] | dht command | a node's knowledge, query history and query results, as plain data |
+//! | [`demo`] | dht command node state | the demo network, which runs many nodes in one process |
+//! | [`session`] | dht command time_of_day text files node recording state demo | starts nodes, maintains the state of each observed node, and dispatches commands |
 
 pub mod command;
 pub mod data;
