@@ -8,35 +8,42 @@ use crate::dht::{Change, RoutingChange, Timestamp};
 pub const NO_CHANGES: &str =
     "No changes yet. A peer is added when this node connects to it, or when it connects to this node.";
 
-/// Changes kept: hours on a quiet node, minutes under churn.
+/// The number of changes to retain. This covers hours on a quiet node, and minutes under churn.
 const MAX_CHANGES: usize = 1_000;
 
-/// The latest changes. Updates of an entry's addresses or connection are left out, because they happen all the time.
+/// A bounded log of routing table changes.
+///
+/// Updates to an entry's addresses or connection status are not logged, because they happen constantly.
 #[derive(Clone, Debug, Default)]
 pub struct Changes {
-    last: VecDeque<(Timestamp, RoutingChange)>,
-    /// Number of older changes that are no longer kept.
+    /// The changes, oldest first.
+    entries: VecDeque<(Timestamp, RoutingChange)>,
+    /// The number of older changes that have been evicted.
     pub dropped: u64,
 }
 
 impl Changes {
     pub(super) fn note(&mut self, change: &RoutingChange, now: Timestamp) {
-        if change.change != Change::Updated && push_latest(&mut self.last, (now, *change), MAX_CHANGES).is_some() {
+        if change.change == Change::Updated {
+            return;
+        }
+        let evicted = push_latest(&mut self.entries, (now, *change), MAX_CHANGES);
+        if evicted.is_some() {
             self.dropped += 1;
         }
     }
 
-    /// Returns the changes, newest first; with `within`, only those of the last such period.
+    /// Returns the changes, newest first, skipping those that are older than `max_age`.
     pub fn newest_first(
         &self,
         now: Timestamp,
-        within: Option<Duration>,
+        max_age: Option<Duration>,
     ) -> impl Iterator<Item = &(Timestamp, RoutingChange)> {
-        self.last.iter().rev().take_while(move |(at, _)| within.is_none_or(|within| now.since(*at) <= within))
+        self.entries.iter().rev().take_while(move |(at, _)| max_age.is_none_or(|max_age| now.since(*at) <= max_age))
     }
 
     pub fn is_empty(&self) -> bool {
-        self.last.is_empty()
+        self.entries.is_empty()
     }
 }
 
@@ -53,14 +60,14 @@ mod tests {
             let change = if seconds % 101 == 0 { Change::Updated } else { Change::Inserted };
             changes.note(&RoutingChange { peer: PeerId::random(), cpl: 0, change, cause: None }, at(seconds));
         }
-        assert_eq!((changes.newest_first(at(1_009), None).count(), changes.dropped), (1_000, 0));
-        assert_eq!(
-            changes.newest_first(at(1_009), Some(Duration::from_secs(100))).count(),
-            100,
-            "an update without a change is not counted"
-        );
-        let full = RoutingChange { peer: PeerId::random(), cpl: 0, change: Change::Full, cause: None };
-        changes.note(&full, at(2_000));
-        assert_eq!((changes.newest_first(at(2_000), None).count(), changes.dropped), (1_000, 1));
+        assert_eq!(changes.newest_first(at(1_009), None).count(), 1_000);
+        assert_eq!(changes.dropped, 0);
+        let recent = changes.newest_first(at(1_009), Some(Duration::from_secs(100)));
+        assert_eq!(recent.count(), 100, "updates are not logged");
+
+        let bucket_full = RoutingChange { peer: PeerId::random(), cpl: 0, change: Change::Full, cause: None };
+        changes.note(&bucket_full, at(2_000));
+        assert_eq!(changes.newest_first(at(2_000), None).count(), 1_000);
+        assert_eq!(changes.dropped, 1);
     }
 }

@@ -1,92 +1,122 @@
-//! A time series of the last minutes, with one column per five seconds.
+//! A time series that covers the last few minutes in five-second intervals.
 
-use std::{collections::VecDeque, time::Duration};
+use std::{collections::VecDeque, ops::Range, time::Duration};
 
 use super::push_latest;
 use crate::dht::Timestamp;
 
-/// Duration of a column; an idle screen changes no more often.
+/// The length of one interval. An idle screen changes at most this often.
 pub const COLUMN: Duration = Duration::from_secs(5);
-/// Columns kept: five minutes.
-pub const MAX_COLUMNS: usize = 60;
+/// The number of samples to retain, which covers at least five minutes.
+const MAX_SAMPLES: usize = 60;
 
-/// A time series; columns without entries are left out.
+/// A sparse time series with at most one sample per interval.
 #[derive(Clone, Debug, Default)]
 pub struct Columns<T> {
-    /// Column number since the session's start, and content; oldest first.
-    columns: VecDeque<(u64, T)>,
+    /// The samples, oldest first.
+    samples: VecDeque<Sample<T>>,
+}
+
+#[derive(Clone, Debug)]
+struct Sample<T> {
+    /// The number of intervals since the session started.
+    interval: u64,
+    value: T,
 }
 
 impl<T: Default> Columns<T> {
-    /// Returns the current column, adding it if necessary.
+    /// Returns the sample for the current interval, inserting it if necessary.
     pub(super) fn now(&mut self, now: Timestamp) -> &mut T {
-        let number = number(now);
-        if self.columns.back().is_none_or(|(last, _)| *last < number) {
-            push_latest(&mut self.columns, (number, T::default()), MAX_COLUMNS);
+        let interval = interval_at(now);
+        if self.samples.back().is_none_or(|newest| newest.interval < interval) {
+            push_latest(&mut self.samples, Sample { interval, value: T::default() }, MAX_SAMPLES);
         }
-        let last = self.columns.len() - 1;
-        &mut self.columns[last].1
+        let newest = self.samples.len() - 1;
+        &mut self.samples[newest].value
     }
 
-    /// Returns the column of an earlier moment for late reports, or `None` if it is no longer kept.
-    pub(super) fn at(&mut self, at: Timestamp) -> Option<&mut T> {
-        let number = number(at);
-        let place = self.columns.partition_point(|(other, _)| *other < number);
-        if self.columns.get(place).is_none_or(|(other, _)| *other != number) {
-            if self.columns.len() == MAX_COLUMNS {
+    /// Returns the sample for an earlier time, so that a late report can update it.
+    ///
+    /// A missing sample is inserted, unless the series is full.
+    pub(super) fn at(&mut self, time: Timestamp) -> Option<&mut T> {
+        let interval = interval_at(time);
+        let index = self.samples.partition_point(|sample| sample.interval < interval);
+        if self.samples.get(index).is_none_or(|sample| sample.interval != interval) {
+            if self.samples.len() == MAX_SAMPLES {
                 return None;
             }
-            self.columns.insert(place, (number, T::default()));
+            self.samples.insert(index, Sample { interval, value: T::default() });
         }
-        self.columns.get_mut(place).map(|(_, column)| column)
+        self.samples.get_mut(index).map(|sample| &mut sample.value)
     }
 
     pub fn is_empty(&self) -> bool {
-        self.columns.is_empty()
+        self.samples.is_empty()
     }
 
-    /// Returns the latest `columns` columns, ending with the current one; `None` for those without entries.
-    pub fn last(&self, now: Timestamp, columns: usize) -> impl Iterator<Item = Option<&T>> {
-        let end = number(now) + 1;
-        let first = end.saturating_sub(u64::try_from(columns).unwrap_or(u64::MAX));
-        let at = self.columns.partition_point(|(number, _)| *number < first);
-        let mut known = self.columns.range(at..).peekable();
-        (first..end).map(move |wanted| known.next_if(|(number, _)| *number == wanted).map(|(_, of)| of))
+    /// Returns the values of the last `len` intervals, ending with the current one. Empty intervals yield `None`.
+    pub fn last(&self, now: Timestamp, len: usize) -> impl Iterator<Item = Option<&T>> {
+        let intervals = window(now, len);
+        let first_index = self.samples.partition_point(|sample| sample.interval < intervals.start);
+        let mut samples = self.samples.range(first_index..).peekable();
+        intervals.map(move |interval| samples.next_if(|sample| sample.interval == interval).map(|sample| &sample.value))
     }
 
-    /// Returns the newest entry before the latest `columns` columns.
-    pub fn before(&self, now: Timestamp, columns: usize) -> Option<&T> {
-        let first = (number(now) + 1).saturating_sub(u64::try_from(columns).unwrap_or(u64::MAX));
-        self.columns.iter().rev().find(|(number, _)| *number < first).map(|(_, of)| of)
+    /// Returns the newest value that precedes the last `len` intervals.
+    pub fn before(&self, now: Timestamp, len: usize) -> Option<&T> {
+        let start = window(now, len).start;
+        self.samples.iter().rfind(|sample| sample.interval < start).map(|sample| &sample.value)
     }
 }
 
-fn number(at: Timestamp) -> u64 {
-    u64::try_from(at.since(Timestamp::default()).as_micros() / COLUMN.as_micros()).unwrap_or(u64::MAX)
+fn interval_at(time: Timestamp) -> u64 {
+    let elapsed = time.since(Timestamp::default());
+    u64::try_from(elapsed.as_micros() / COLUMN.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// Returns the last `len` intervals up to `now`, or fewer if the session is younger than that.
+fn window(now: Timestamp, len: usize) -> Range<u64> {
+    let end = interval_at(now) + 1;
+    let start = end.saturating_sub(u64::try_from(len).unwrap_or(u64::MAX));
+    start..end
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn at(seconds: u64) -> Timestamp {
+        Timestamp::from(Duration::from_secs(seconds))
+    }
+
+    fn values(series: &Columns<u64>, seconds: u64, len: usize) -> Vec<Option<u64>> {
+        series.last(at(seconds), len).map(Option::<&u64>::copied).collect()
+    }
+
     #[test]
-    fn entries_are_grouped_by_five_seconds() {
-        let mut columns = Columns::default();
-        let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
-        let last =
-            |columns: &Columns<u64>, now, n| columns.last(at(now), n).map(Option::<&u64>::copied).collect::<Vec<_>>();
-        assert_eq!(last(&columns, 3, 2), [None]);
-        for (seconds, n) in [(1, 10), (4, 30), (4, 20), (16, 5)] {
-            *columns.now(at(seconds)) += n;
+    fn values_are_grouped_into_five_second_intervals() {
+        let mut series = Columns::default();
+        assert_eq!(values(&series, 3, 2), [None]);
+
+        for (seconds, amount) in [(1, 10), (4, 30), (4, 20), (16, 5)] {
+            *series.now(at(seconds)) += amount;
         }
-        assert_eq!(last(&columns, 17, 4), [Some(60), None, None, Some(5)]);
-        assert_eq!(last(&columns, 21, 2), [Some(5), None]);
-        assert_eq!((columns.before(at(21), 2), columns.before(at(21), 1)), (Some(&60), Some(&5)));
-        *columns.at(at(7)).expect("there is room") += 3; // reported late
-        assert_eq!(last(&columns, 17, 4), [Some(60), Some(3), None, Some(5)]);
-        *columns.now(at(2)) += 1; // a clock that runs backwards changes the newest column
-        assert_eq!(last(&columns, 17, 1), [Some(6)]);
-        (0..1_000).for_each(|seconds| *columns.now(at(seconds)) += 1);
-        assert_eq!(columns.columns.len(), MAX_COLUMNS);
+        assert_eq!(values(&series, 17, 4), [Some(60), None, None, Some(5)]);
+        assert_eq!(values(&series, 21, 2), [Some(5), None]);
+        assert_eq!(series.before(at(21), 2), Some(&60));
+        assert_eq!(series.before(at(21), 1), Some(&5));
+
+        // A late report fills a gap.
+        *series.at(at(7)).expect("the series is not full") += 3;
+        assert_eq!(values(&series, 17, 4), [Some(60), Some(3), None, Some(5)]);
+
+        // If the clock runs backward, the newest sample is updated.
+        *series.now(at(2)) += 1;
+        assert_eq!(values(&series, 17, 1), [Some(6)]);
+
+        for seconds in 0..1_000 {
+            *series.now(at(seconds)) += 1;
+        }
+        assert_eq!(series.samples.len(), MAX_SAMPLES);
     }
 }

@@ -1,98 +1,105 @@
-//! Which peers held a key, round by round.
+//! The history of the `copies` command: which peers held a key in each round.
 
 use std::{collections::VecDeque, time::SystemTime};
 
 use super::push_latest;
 use crate::dht::{Copies, CopyKind, CopyMark, Key, PeerId, QueryId, Timestamp};
 
-/// Keys whose rounds are kept; the one requested longest ago is dropped first.
+/// The number of keys to retain. The key that was checked longest ago is evicted first.
 const MAX_KEYS: usize = 16;
-/// Rounds kept per key: half an hour at one round per 30 seconds.
+/// The number of rounds to retain per key. This covers half an hour at one round every 30 seconds.
 const MAX_ROUNDS: usize = 60;
 
+/// The rounds of the most recently checked keys.
 #[derive(Clone, Debug, Default)]
 pub struct CopyHistory {
-    keys: VecDeque<CopyRounds>,
+    /// The least recently checked key comes first.
+    entries: VecDeque<CopyRounds>,
 }
 
+/// The rounds for one key and kind of record.
 #[derive(Clone, Debug)]
 pub struct CopyRounds {
     pub key: Key,
     pub what: CopyKind,
-    /// The latest round in full.
+    /// The full result of the latest round.
     pub last: Round,
-    /// Summaries of all rounds, oldest first, including the latest.
+    /// The summaries of all rounds including the latest, oldest first.
     pub marks: VecDeque<RoundMarks>,
 }
 
+/// The full result of checking the closest peers once.
 #[derive(Clone, Debug)]
 pub struct Round {
     /// The query that found the closest peers.
     pub query: QueryId,
-    /// When all results were in.
+    /// When the last result arrived.
     pub at: Timestamp,
     pub copies: Copies,
 }
 
-/// Summary of a round, without values and providers.
+/// The summary of a round, which omits the values and providers.
 #[derive(Clone, Debug)]
 pub struct RoundMarks {
     pub at: Timestamp,
     /// How many of the closest peers held the key.
     pub held: usize,
-    /// How many of them responded.
+    /// How many of the closest peers responded.
     pub answering: usize,
     marks: Vec<(PeerId, CopyMark)>,
 }
 
 impl RoundMarks {
-    fn of(key: &Key, copies: &Copies, at: Timestamp, clock: Option<SystemTime>) -> Self {
-        let best = copies.best_value(key, clock);
-        let marks = copies.closest.iter().map(|copy| (copy.peer, CopyMark::of(copy, best))).collect();
+    fn new(key: &Key, copies: &Copies, at: Timestamp, wall_clock: Option<SystemTime>) -> Self {
+        let best_value = copies.best_value(key, wall_clock);
+        let marks = copies.closest.iter().map(|copy| (copy.peer, CopyMark::of(copy, best_value))).collect();
         Self { at, held: copies.held(), answering: copies.answering(), marks }
     }
 
-    /// Returns what a peer held, if it was queried.
+    /// Returns what a peer held, or `None` if it was not queried in this round.
     pub fn get(&self, peer: &PeerId) -> Option<CopyMark> {
-        self.marks.iter().find(|(asked, _)| asked == peer).map(|(_, mark)| *mark)
+        self.marks.iter().find(|(queried, _)| queried == peer).map(|(_, mark)| *mark)
     }
 
-    /// Returns the closest peers, closest first, and what each held.
+    /// Returns the queried peers and what each of them held, closest first.
     pub fn iter(&self) -> impl Iterator<Item = &(PeerId, CopyMark)> {
         self.marks.iter()
     }
 }
 
 impl CopyHistory {
-    pub fn of(&self, key: &Key, what: CopyKind) -> Option<&CopyRounds> {
-        self.keys.iter().find(|rounds| rounds.key == *key && rounds.what == what)
+    pub fn of(&self, key: &Key, kind: CopyKind) -> Option<&CopyRounds> {
+        self.entries.iter().find(|rounds| rounds.key == *key && rounds.what == kind)
     }
 
-    /// Returns the rounds of all keys, the most recently requested key first.
+    /// Returns the rounds of all keys, starting with the most recently checked key.
     pub fn iter(&self) -> impl Iterator<Item = &CopyRounds> {
-        self.keys.iter().rev()
+        self.entries.iter().rev()
     }
 
-    /// Adds a round, which ended at `clock` by the wall clock. Returns whether the number of holders has changed since the
-    /// previous one.
+    /// Adds a round. Returns whether the number of holders differs from the previous round.
+    ///
+    /// `wall_clock` is the time of day that corresponds to `at`, if it is known.
     pub(super) fn note(
         &mut self,
         query: QueryId,
         key: &Key,
         copies: &Copies,
         at: Timestamp,
-        clock: Option<SystemTime>,
+        wall_clock: Option<SystemTime>,
     ) -> bool {
-        let known = self.keys.iter().position(|rounds| rounds.key == *key && rounds.what == copies.what);
-        let last = Round { query, at, copies: copies.clone() };
-        let mut rounds = match known.and_then(|place| self.keys.remove(place)) {
-            Some(rounds) => CopyRounds { last, ..rounds },
-            None => CopyRounds { key: key.clone(), what: copies.what, last, marks: VecDeque::new() },
-        };
-        let (before, marks) = (rounds.marks.back().map(|before| before.held), RoundMarks::of(key, copies, at, clock));
-        let has_changed = before.is_some_and(|before| before != marks.held);
-        push_latest(&mut rounds.marks, marks, MAX_ROUNDS);
-        push_latest(&mut self.keys, rounds, MAX_KEYS);
+        // An existing entry is removed and appended again, which makes it the most recent one.
+        let index = self.entries.iter().position(|rounds| rounds.key == *key && rounds.what == copies.what);
+        let existing = index.and_then(|index| self.entries.remove(index));
+        let mut summaries = existing.map(|rounds| rounds.marks).unwrap_or_default();
+
+        let summary = RoundMarks::new(key, copies, at, wall_clock);
+        let has_changed = summaries.back().is_some_and(|previous| previous.held != summary.held);
+        push_latest(&mut summaries, summary, MAX_ROUNDS);
+
+        let round = Round { query, at, copies: copies.clone() };
+        let rounds = CopyRounds { key: key.clone(), what: copies.what, last: round, marks: summaries };
+        push_latest(&mut self.entries, rounds, MAX_KEYS);
         has_changed
     }
 }

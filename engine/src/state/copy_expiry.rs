@@ -1,5 +1,7 @@
-//! When the copies of a value at other peers expire. No peer reports that. It is computed from the TTL with which this
-//! node sent them, and from what `copies` found.
+//! Estimates when the copies of a value at other peers expire.
+//!
+//! Peers do not announce an expiry. It is derived from the TTL with which the local node sent the value, and from the
+//! results of the `copies` command.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -7,26 +9,26 @@ use super::{Query, State};
 use crate::dht::{Copies, Key, Kind, PeerId, Timestamp, long};
 
 /// TTLs are sent in whole seconds, so a copy can expire this much earlier than computed.
-const ROUNDED: Duration = Duration::from_secs(1);
+const TTL_RESOLUTION: Duration = Duration::from_secs(1);
 
-/// The copies of a value at other peers, as far as this node knows them.
+/// The copies of a value that the local node knows other peers to hold.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KnownCopies {
-    /// When each copy expires; `None` if that is not known.
-    expires: BTreeMap<PeerId, Option<Timestamp>>,
+    /// The expiry time of each peer's copy, or `None` if it is unknown.
+    expiries: BTreeMap<PeerId, Option<Timestamp>>,
 }
 
 impl KnownCopies {
-    /// Returns how many copies have expired, and how long ago the last of them did; `None` if none has.
+    /// Describes how many copies have expired and when the last of them did. Returns `None` if none has expired.
     pub fn expired(&self, now: Timestamp) -> Option<String> {
-        let last = self.expires.values().flatten().filter(|at| **at <= now).max()?;
-        let copies = match (self.expires.len(), self.unexpired(now)) {
+        let last_expiry = self.expiries.values().flatten().copied().filter(|&expiry| expiry <= now).max()?;
+        let copies = match (self.expiries.len(), self.unexpired(now)) {
             (1, _) => "1 copy".to_owned(),
             (2, 0) => "both copies".to_owned(),
-            (all, 0) => format!("all {all} copies"),
-            (all, left) => format!("{} of {all} copies", all - left),
+            (total, 0) => format!("all {total} copies"),
+            (total, unexpired) => format!("{} of {total} copies", total - unexpired),
         };
-        let ago = match now.since(*last).as_secs() {
+        let ago = match now.since(last_expiry).as_secs() {
             0 => "just now".to_owned(),
             seconds @ 1..60 => format!("{seconds} s ago"),
             seconds => format!("{} ago", long(seconds)),
@@ -34,52 +36,61 @@ impl KnownCopies {
         Some(format!("{copies} expired {ago}"))
     }
 
-    /// Returns the number of copies that have not expired, as far as known.
+    /// Returns the number of copies that are not known to have expired.
     pub fn unexpired(&self, now: Timestamp) -> usize {
-        self.expires.values().filter(|at| at.is_none_or(|at| at > now)).count()
+        self.expiries.values().filter(|expiry| expiry.is_none_or(|expiry| expiry > now)).count()
     }
 
-    /// Returns whether there were copies, and all have expired.
+    /// Returns whether at least one copy existed and all copies have expired.
     pub fn are_all_expired(&self, now: Timestamp) -> bool {
-        !self.expires.is_empty() && self.unexpired(now) == 0
+        !self.expiries.is_empty() && self.unexpired(now) == 0
     }
 
-    /// Takes in what the closest peers held when they were queried. A copy that was missing before its time was lost,
-    /// and has not expired.
-    fn found(&mut self, copies: &Copies, asked: Timestamp) {
+    /// Applies the result of a `copies` command.
+    fn update(&mut self, copies: &Copies, queried_at: Timestamp) {
         for copy in copies.closest.iter().filter(|copy| copy.failure.is_none()) {
             if copy.has {
-                self.expires.insert(copy.peer, copy.expires_in.map(|left| asked.after(left + ROUNDED)));
-            } else if self.expires.get(&copy.peer).is_some_and(|at| at.is_none_or(|at| at > asked.after(ROUNDED))) {
-                self.expires.remove(&copy.peer);
+                let expiry = copy.expires_in.map(|ttl| queried_at.after(ttl + TTL_RESOLUTION));
+                self.expiries.insert(copy.peer, expiry);
+            } else if let Some(expiry) = self.expiries.get(&copy.peer)
+                && expiry.is_none_or(|expiry| expiry > queried_at.after(TTL_RESOLUTION))
+            {
+                // A copy that is missing before its expiry was lost, and must not be reported as expired.
+                self.expiries.remove(&copy.peer);
             }
         }
     }
 }
 
 impl State {
-    /// Returns the copies of a value that this node sent to other peers or found there.
+    /// Returns the copies of a value that the local node has sent to other peers or found there.
     pub fn known_copies(&self, key: &Key) -> KnownCopies {
         let mut known = KnownCopies::default();
         for query in self.queries.iter().rev().filter(|query| query.key == *key && !self.is_outdated(query)) {
             match (query.kind, &query.copies) {
                 (Kind::Put | Kind::Republish, _) => {
-                    let at = query.started.after(self.session.record_ttl);
-                    let expires = |peer| (!self.peers.program_traits(peer).ignores_ttl).then_some(at);
-                    known.expires.extend(query.stored.iter().map(|peer| (*peer, expires(peer))));
+                    let expiry = query.started.after(self.session.record_ttl);
+                    for peer in &query.stored {
+                        let honors_ttl = !self.peers.program_traits(peer).ignores_ttl;
+                        known.expiries.insert(*peer, honors_ttl.then_some(expiry));
+                    }
                 }
-                (Kind::Copies, Some(copies)) => known.found(copies, query.finished.unwrap_or(query.started)),
+                (Kind::Copies, Some(copies)) => known.update(copies, query.finished.unwrap_or(query.started)),
                 _ => {}
             }
         }
         known
     }
 
-    /// Returns whether this query's copies may be out of date: it ended while another node was selected, or this node
-    /// may have republished the value meanwhile.
+    /// Returns whether a query's information about copies may be stale.
+    ///
+    /// That is the case if the query finished, or the value may have been republished, while another node was selected.
     fn is_outdated(&self, query: &Query) -> bool {
-        let renewed = || self.records.stores.next_republish(&self.session, query.started);
-        query.outcome.unseen || query.started < self.looked_at && renewed() <= self.looked_at
+        if query.outcome.unseen {
+            return true;
+        }
+        query.started < self.looked_at
+            && self.records.stores.next_republish(&self.session, query.started) <= self.looked_at
     }
 }
 

@@ -1,5 +1,6 @@
-//! State of the demo network: its nodes, what they hold, guests and network conditions. The demo network writes it; in
-//! a replay, the player does.
+//! The state of the demo network: its nodes and their records, guests, and network conditions.
+//!
+//! A live demo network updates this state directly. During a replay, the player does.
 
 mod by_position;
 mod nodes;
@@ -9,6 +10,7 @@ pub use nodes::Nodes;
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
+    mem,
     ops::{Range, RangeInclusive},
     sync::Arc,
     time::Duration,
@@ -20,117 +22,84 @@ use crate::{
     dht::{Caption, Key, Kind, NodeRoles, PeerId, Position},
 };
 
-/// Keys of a recording whose holders are kept.
-const MAX_REPORTED: usize = 1_000;
-/// Leading bits of a position by which running nodes are counted.
-const COUNTED_BITS: u16 = 10;
+/// The limit on keys whose holders are retained from a recording.
+const MAX_REPORTED_KEYS: usize = 1_000;
+/// The length in bits of the position prefixes for which running nodes are counted.
+const COUNTER_PREFIX_BITS: u16 = 10;
 
-/// The demo network; empty if there is none.
+/// The state of the demo network. The default value means that there is no demo network.
 #[derive(Clone, Debug, Default)]
 pub struct DemoNetwork {
-    /// Number of nodes to start with.
+    /// The number of nodes that the network starts with.
     pub wanted: usize,
-    /// Nodes by number, including stopped ones.
+    /// All nodes, including stopped ones.
     pub nodes: Nodes,
-    /// Number of the initial nodes started so far.
+    /// How many of the initial nodes have been started so far.
     pub started: usize,
-    /// Whether the nodes' keys come from a seed that the user gave: anyone who knows the seed can derive them.
+    /// Whether the node keys derive from a seed that the user chose. Anyone who knows the seed can compute them.
     pub seeded: bool,
     pub conditions: Conditions,
     pub guests: Guests,
-    /// The caption that a recorded script shows.
+    /// The caption that a recorded script is showing.
     pub caption: Caption,
-    roles: Arc<NodeRoles>,
-    /// What the node whose page is open knows, as last reported.
+    /// The last reported state of the node that is being inspected.
     pub inside: Option<Arc<State>>,
-    by_position: ByPosition,
-    /// The number of nodes in each state.
-    lives: [usize; 4],
-    /// The number of running nodes for each value of the first bits of their positions.
-    running: Vec<u32>,
-    held: HashMap<(Holding, Key), Holders>,
-    /// The nodes that know each provider of a key.
-    providers: HashMap<(Key, PeerId), BTreeSet<usize>>,
-    /// The nodes that publish a value for a key, the first one first.
+    roles: Arc<NodeRoles>,
+    position_index: ByPosition,
+    /// The number of nodes in each [`Life`] state.
+    state_counts: [usize; Life::ALL.len()],
+    /// The number of running nodes per position prefix of [`COUNTER_PREFIX_BITS`] bits.
+    running_by_prefix: Vec<u32>,
+    holders: HashMap<(Holding, Key), Holders>,
+    /// For each key and provider, the nodes that store the provider record.
+    provider_holders: HashMap<(Key, PeerId), BTreeSet<usize>>,
+    /// For each key, the nodes that publish a value, in the order in which they began.
     publishers: HashMap<Key, Vec<usize>>,
-    /// The last node whose own value another publisher replaced.
-    replaced: HashMap<Key, usize>,
-    /// What all its holders took along when they stopped.
-    lost: HashSet<(Holding, Key)>,
-    /// Counts state changes, to tell which came first.
-    happened: u64,
-    /// The keys whose holders a recording reported.
-    reported: HashSet<(Holding, Key)>,
+    /// For each key, the last node whose own value was overwritten by another publisher.
+    displaced_publishers: HashMap<Key, usize>,
+    /// The records that disappeared because all their holders stopped.
+    lost_records: HashSet<(Holding, Key)>,
+    /// The records whose holders a recording has reported.
+    reported_records: HashSet<(Holding, Key)>,
+    /// A counter that orders node starts relative to the creation of records.
+    logical_clock: u64,
 }
 
-/// The nodes that hold a value or a provider record of one key.
-#[derive(Clone, Debug, Default)]
+/// The nodes that hold a value or a provider record for one key.
+#[derive(Clone, Debug)]
 struct Holders {
-    by: BTreeSet<usize>,
-    /// `DemoNetwork::happened` when the first of them got it.
-    since: u64,
+    nodes: BTreeSet<usize>,
+    /// The logical time at which the first of the nodes received the record.
+    first_stored_at: u64,
 }
 
+/// One node of the demo network.
 #[derive(Clone, Debug)]
 pub struct DemoNode {
     pub peer: PeerId,
     pub position: Position,
     pub life: Life,
     pub role: Role,
-    /// Whether it only sends requests: no table should have it.
+    /// Whether the node only sends requests. Clients should not appear in any routing table.
     pub is_client: bool,
-    /// Its side of a partition: nodes reach only others on the same side. 0 without a partition.
+    /// The node's side of a network partition, or 0 if there is none. Only nodes on the same side can communicate.
     pub side: u32,
-    /// Number of connected peers.
+    /// The number of connected peers.
     pub connections: usize,
-    /// Number of routing table entries.
+    /// The number of routing table entries.
     pub table: usize,
-    /// Number of keys in its store, for values and provider records together.
+    /// The number of keys in the store, counting both values and provider records.
     pub holds: usize,
-    /// Number of requests received.
+    /// The number of requests received.
     pub served: u64,
-    /// `DemoNetwork::happened` when it last started.
-    began: u64,
-    /// Its ID in base58.
-    text: String,
-}
-
-impl Extend<DemoNode> for DemoNetwork {
-    /// Adds nodes with the next numbers.
-    fn extend<T: IntoIterator<Item = DemoNode>>(&mut self, nodes: T) {
-        let first = self.nodes.len();
-        for node in nodes {
-            self.lives[node.life as usize] += 1;
-            self.nodes.push(node);
-        }
-        let new = first..self.nodes.len();
-        self.by_position.extend(new.map(|number| (self.nodes[number].position, number)));
-    }
+    /// The logical time at which the node last started.
+    started_at: u64,
+    /// The peer ID in base58.
+    base58_id: String,
 }
 
 impl DemoNode {
-    /// Returns whether lookups should find it, and what it stores.
-    pub fn is_honest_server(&self) -> bool {
-        self.role == Role::Honest && !self.is_client
-    }
-
-    /// Returns the word for a node that is no honest server. It says more than that the node runs.
-    pub fn oddity(&self) -> Option<&'static str> {
-        match self.role {
-            Role::Sybil if self.life == Life::Alive => Some("sybil"),
-            Role::Liar if self.life == Life::Alive => Some("liar"),
-            role => (role == Role::Unreachable || self.is_client).then_some("client"),
-        }
-    }
-
-    /// Returns whether the filter occurs in its name, ID or status.
-    pub fn matches(&self, number: usize, filter: &str) -> bool {
-        let texts =
-            [&self.text, &format!("n{number}"), self.life.text(), self.life.word(), self.oddity().unwrap_or_default()];
-        texts.into_iter().any(|text| occurs(filter, text))
-    }
-
-    /// Returns a node that waits to be started.
+    /// Creates a node that is waiting to be started.
     pub fn of(peer: PeerId) -> Self {
         Self {
             peer,
@@ -143,45 +112,68 @@ impl DemoNode {
             table: 0,
             holds: 0,
             served: 0,
-            began: 0,
-            text: peer.to_base58(),
+            started_at: 0,
+            base58_id: peer.to_base58(),
         }
+    }
+
+    /// Returns whether lookups are expected to find this node and its records.
+    pub fn is_honest_server(&self) -> bool {
+        self.role == Role::Honest && !self.is_client
+    }
+
+    /// Returns a label for a node that is not an honest server. Lists show it in place of the less informative state.
+    pub fn oddity(&self) -> Option<&'static str> {
+        match self.role {
+            Role::Sybil if self.life == Life::Alive => Some("sybil"),
+            Role::Liar if self.life == Life::Alive => Some("liar"),
+            Role::Unreachable => Some("client"),
+            _ if self.is_client => Some("client"),
+            _ => None,
+        }
+    }
+
+    /// Returns whether `filter` matches the node's name, peer ID, state or role.
+    pub fn matches(&self, node_index: usize, filter: &str) -> bool {
+        let name = format!("n{node_index}");
+        let role = self.oddity().unwrap_or_default();
+        [&self.base58_id, &name, self.life.text(), self.life.word(), role].into_iter().any(|text| occurs(filter, text))
     }
 }
 
 kadscope_tap::enum_with_words! {
+    /// The lifecycle state of a demo node.
     pub enum Life(word, text) {
         Alive = "alive" => "running",
-        /// Killed silently: its connections stay open, but carry no data.
+        /// The node was killed silently. Its connections stay open but carry no data.
         Silent = "silent" => "silent",
         Dead = "dead" => "stopped",
-        /// To be started, for the first time or again.
+        /// The node is waiting to be started or restarted.
         Waiting = "waiting" => "waiting",
     }
 }
 
-/// How a node behaves towards others.
+/// How a node behaves toward its peers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Role {
     Honest,
-    /// It keeps nothing, returns nothing, and names only other liars and sybils.
+    /// The node stores and returns no records, and refers only to other liars and sybils.
     Liar,
-    /// The same, but it was started to hide a key.
+    /// The node behaves like a liar, and was started in order to hide a key.
     Sybil,
-    /// It cannot be dialed, and no table has it.
+    /// The node cannot be dialed, and is in no routing table.
     Unreachable,
 }
 
-/// What a node can hold for a key.
+/// The kind of record that a node can hold for a key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Holding {
     Value,
-    /// A provider record.
     Provider,
 }
 
 impl Holding {
-    /// Returns what other nodes can hold for the key of such a query.
+    /// Returns the kind of record that a query of this kind concerns.
     pub fn of(kind: Kind) -> Self {
         match kind {
             Kind::Provide | Kind::Providers | Kind::ProviderCopies | Kind::Reprovide => Self::Provider,
@@ -196,332 +188,426 @@ impl Holding {
     }
 }
 
-/// Network conditions between the nodes.
+/// The simulated network conditions between the nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Conditions {
-    /// One-way delay.
+    /// The one-way delay.
     pub latency: Duration,
-    /// Percentage of writes that are lost and sent again.
+    /// The percentage of writes that are lost and retransmitted.
     pub loss: u8,
-    /// Nodes that leave per minute; as many join.
+    /// The number of nodes that leave per minute. The same number of nodes join.
     pub churn: u32,
-    /// Number of sides of a partition; 0 without one.
+    /// The number of sides of a network partition, or 0 if there is none.
     pub sides: u32,
 }
 
+impl Extend<DemoNode> for DemoNetwork {
+    /// Appends nodes, assigning them the next free indices.
+    fn extend<T: IntoIterator<Item = DemoNode>>(&mut self, nodes: T) {
+        let first_new = self.nodes.len();
+        for node in nodes {
+            self.state_counts[node.life as usize] += 1;
+            self.nodes.push(node);
+        }
+        let new_indices = first_new..self.nodes.len();
+        self.position_index.extend(new_indices.map(|index| (self.nodes[index].position, index)));
+    }
+}
+
 impl DemoNetwork {
-    /// Returns a demo network of `wanted` nodes, none of them started yet.
-    pub fn of(wanted: usize) -> Self {
-        Self { wanted, ..Self::default() }
+    /// Creates a network that will start with `initial_size` nodes. No nodes are added yet.
+    pub fn of(initial_size: usize) -> Self {
+        Self { wanted: initial_size, ..Self::default() }
     }
 
-    /// Sets which nodes lie; all others are honest.
+    /// Replaces the role assignments. Nodes that `roles` does not list are honest.
     pub fn set_roles(&mut self, roles: &Arc<NodeRoles>) {
-        let former = std::mem::replace(&mut self.roles, Arc::clone(roles));
-        let mut set = |numbers: &[usize], role| {
-            for number in numbers {
-                if let Some(node) = self.nodes.get_mut(*number) {
-                    node.is_client &= node.role != Role::Unreachable; // if it sleeps, it cannot report that
-                    node.role = role;
-                }
+        let previous = mem::replace(&mut self.roles, Arc::clone(roles));
+        self.assign_role(&previous.liars, Role::Honest);
+        self.assign_role(&previous.sybils, Role::Honest);
+        self.assign_role(&previous.unreachable, Role::Honest);
+
+        self.assign_role(&roles.liars, Role::Liar);
+        self.assign_role(&roles.sybils, Role::Sybil);
+        self.assign_role(&roles.unreachable, Role::Unreachable);
+    }
+
+    fn assign_role(&mut self, node_indices: &[usize], role: Role) {
+        for &index in node_indices {
+            let Some(node) = self.nodes.get_mut(index) else { continue };
+            if node.role == Role::Unreachable {
+                // A sleeping node cannot report that it is no longer a client.
+                node.is_client = false;
             }
-        };
-        set(&former.liars, Role::Honest);
-        set(&former.sybils, Role::Honest);
-        set(&former.unreachable, Role::Honest);
-        set(&roles.liars, Role::Liar);
-        set(&roles.sybils, Role::Sybil);
-        set(&roles.unreachable, Role::Unreachable);
+            node.role = role;
+        }
     }
 
-    /// Returns the numbers of the running sybils.
+    /// Returns the indices of the sybils that are running or waiting to start.
     pub fn sybils(&self) -> impl Iterator<Item = usize> {
-        self.roles.sybils.iter().copied().filter(|number| {
-            self.nodes.get(*number).is_some_and(|node| matches!(node.life, Life::Alive | Life::Waiting))
-        })
+        self.roles
+            .sybils
+            .iter()
+            .copied()
+            .filter(|&index| self.nodes.get(index).is_some_and(|node| matches!(node.life, Life::Alive | Life::Waiting)))
     }
 
-    /// Returns which nodes lie.
     pub fn roles(&self) -> &Arc<NodeRoles> {
         &self.roles
     }
 
-    /// Adds the node with the next number, not started yet.
+    /// Appends a node that is waiting to be started.
     pub fn push(&mut self, peer: PeerId) {
         self.extend([DemoNode::of(peer)]);
     }
 
-    /// Sets the ID of a node that was added before its ID was known, or that belongs to the next session of a recording.
-    pub fn rename(&mut self, number: usize, peer: PeerId) {
-        if self.nodes.get(number).is_none_or(|node| node.peer == peer) {
+    /// Replaces a node with a new one that has the given peer ID.
+    ///
+    /// This is needed when a node was added before its ID was known, and when a recording starts another session.
+    pub fn rename(&mut self, node_index: usize, peer: PeerId) {
+        if self.nodes.get(node_index).is_none_or(|node| node.peer == peer) {
             return;
         }
-        self.set_life(number, Life::Dead); // the former node holds nothing any more
-        let former = std::mem::replace(&mut self.nodes[number], DemoNode::of(peer));
-        self.lives[former.life as usize] -= 1;
-        self.lives[Life::Waiting as usize] += 1;
-        self.by_position.remove(&former.position);
-        self.by_position.extend([(Position::of_peer(&peer), number)]);
+        // Stopping the previous node discards its records.
+        self.set_life(node_index, Life::Dead);
+
+        let previous = mem::replace(&mut self.nodes[node_index], DemoNode::of(peer));
+        self.state_counts[previous.life as usize] -= 1;
+        self.state_counts[Life::Waiting as usize] += 1;
+        self.position_index.remove(&previous.position);
+        self.position_index.extend([(Position::of_peer(&peer), node_index)]);
     }
 
-    /// Records whether a node runs. If it does not, it has no connections, routing table or store.
-    pub fn set_life(&mut self, number: usize, life: Life) {
-        let Some(node) = self.nodes.get_mut(number) else { return };
-        self.happened += u64::from(life != node.life);
-        self.lives[node.life as usize] -= 1;
-        self.lives[life as usize] += 1;
-        self.running.resize(1 << COUNTED_BITS, 0);
-        let near = &mut self.running[usize::from(node.position.leading(COUNTED_BITS))];
-        *near = *near + u32::from(life == Life::Alive) - u32::from(node.life == Life::Alive);
-        node.life = life;
-        if life == Life::Alive {
-            node.began = self.happened;
-            return; // keep what it has reported meanwhile: it starts with a full table
+    /// Sets a node's lifecycle state. A node that is not running loses its connections, routing table and records.
+    pub fn set_life(&mut self, node_index: usize, state: Life) {
+        let Some(node) = self.nodes.get_mut(node_index) else { return };
+        let previous_state = mem::replace(&mut node.life, state);
+        if state != previous_state {
+            self.logical_clock += 1;
         }
-        (node.connections, node.table, node.is_client) = (0, 0, false);
-        self.guests.parted_from_all(number);
-        if std::mem::take(&mut node.holds) > 0 {
-            self.held.retain(|what, holders| {
-                if holders.by.remove(&number) && holders.by.is_empty() {
-                    self.lost.insert(what.clone());
-                }
-                !holders.by.is_empty()
-            });
-            self.providers.retain(|_, by| {
-                by.remove(&number);
-                !by.is_empty()
-            });
-            self.publishers.retain(|_, by| {
-                by.retain(|publisher| *publisher != number);
-                !by.is_empty()
-            });
-        }
-    }
+        self.state_counts[previous_state as usize] -= 1;
+        self.state_counts[state as usize] += 1;
 
-    /// Records that a node waiting to be started never will be.
-    pub fn cancel_start(&mut self, number: usize) {
-        if self.nodes.get(number).is_some_and(|node| node.life == Life::Waiting) {
-            self.set_life(number, Life::Dead);
+        self.running_by_prefix.resize(1 << COUNTER_PREFIX_BITS, 0);
+        let prefix = usize::from(node.position.leading(COUNTER_PREFIX_BITS));
+        if state == Life::Alive {
+            self.running_by_prefix[prefix] += 1;
+        }
+        if previous_state == Life::Alive {
+            self.running_by_prefix[prefix] -= 1;
+        }
+
+        if state == Life::Alive {
+            // The node starts with a full routing table and may have reported it already, so its counters are kept.
+            node.started_at = self.logical_clock;
+            return;
+        }
+
+        node.connections = 0;
+        node.table = 0;
+        node.is_client = false;
+        self.guests.parted_from_all(node_index);
+        if node.holds > 0 {
+            node.holds = 0;
+            self.discard_records(node_index);
         }
     }
 
-    /// Counts the sides of a partition, from the nodes that run.
+    /// Removes a stopped node from all sets of holders and publishers.
+    fn discard_records(&mut self, node_index: usize) {
+        self.holders.retain(|record, holders| {
+            let was_holder = holders.nodes.remove(&node_index);
+            if was_holder && holders.nodes.is_empty() {
+                self.lost_records.insert(record.clone());
+            }
+            !holders.nodes.is_empty()
+        });
+        self.provider_holders.retain(|_, holders| {
+            holders.remove(&node_index);
+            !holders.is_empty()
+        });
+        self.publishers.retain(|_, publishers| {
+            publishers.retain(|&publisher| publisher != node_index);
+            !publishers.is_empty()
+        });
+    }
+
+    /// Marks a node as stopped if it is still waiting to be started.
+    pub fn cancel_start(&mut self, node_index: usize) {
+        if self.nodes.get(node_index).is_some_and(|node| node.life == Life::Waiting) {
+            self.set_life(node_index, Life::Dead);
+        }
+    }
+
+    /// Recounts the sides of the partition that have running nodes.
     pub fn count_sides(&mut self) {
         let sides: BTreeSet<u32> = self.living().map(|(_, node)| node.side).collect();
         self.conditions.sides = u32::try_from(sides.len()).unwrap_or(u32::MAX);
     }
 
-    /// Records whether a node holds something for a key. Ignores nodes that do not run: they may still report while
-    /// they stop.
-    pub fn holds(&mut self, number: usize, what: Holding, key: &Key, yes: bool) {
-        let Some(node) = self.nodes.get_mut(number).filter(|node| node.life == Life::Alive) else { return };
-        if yes {
-            self.lost.remove(&(what, key.clone()));
-            let first = || {
-                self.happened += 1;
-                Holders { since: self.happened, ..Holders::default() }
-            };
-            let holders = self.held.entry((what, key.clone())).or_insert_with(first);
-            node.holds += usize::from(holders.by.insert(number));
-        } else if let Some(holders) = self.held.get_mut(&(what, key.clone())) {
-            node.holds -= usize::from(holders.by.remove(&number));
-            if holders.by.is_empty() {
-                self.held.remove(&(what, key.clone()));
-            }
-        }
-    }
-
-    /// Records whether a node knows a provider of a key.
-    pub fn knows_provider(&mut self, number: usize, key: &Key, provider: PeerId, yes: bool) {
-        if !self.is_running(number) {
+    /// Sets whether a node holds a record.
+    ///
+    /// Nodes that are not running are ignored, because their reports can still arrive while they shut down.
+    pub fn holds(&mut self, node_index: usize, kind: Holding, key: &Key, is_held: bool) {
+        let Some(node) = self.nodes.get_mut(node_index) else { return };
+        if node.life != Life::Alive {
             return;
         }
-        let known = self.providers.entry((key.clone(), provider)).or_default();
-        _ = if yes { known.insert(number) } else { known.remove(&number) };
-        if known.is_empty() {
-            self.providers.remove(&(key.clone(), provider));
-        }
-        let is_any = yes || self.providers.iter().any(|((of, _), by)| of == key && by.contains(&number));
-        self.holds(number, Holding::Provider, key, is_any);
-    }
 
-    /// Returns the numbers of the running nodes that know this provider of a key.
-    pub fn knowing(&self, key: &Key, provider: &PeerId) -> impl Iterator<Item = usize> {
-        self.providers.get(&(key.clone(), *provider)).into_iter().flatten().copied()
-    }
-
-    /// Records whether a node publishes a value for a key.
-    pub fn publishes(&mut self, number: usize, key: &Key, yes: bool) {
-        let is_running = self.is_running(number);
-        match self.publishers.get_mut(key) {
-            Some(by) if !yes => {
-                by.retain(|publisher| *publisher != number);
-                if by.is_empty() {
-                    self.publishers.remove(key);
-                }
+        let record = (kind, key.clone());
+        if is_held {
+            self.lost_records.remove(&record);
+            let holders = self.holders.entry(record).or_insert_with(|| {
+                self.logical_clock += 1;
+                Holders { nodes: BTreeSet::new(), first_stored_at: self.logical_clock }
+            });
+            if holders.nodes.insert(node_index) {
+                node.holds += 1;
             }
-            Some(by) if !by.contains(&number) && is_running => by.push(number),
-            None if yes && is_running => _ = self.publishers.insert(key.clone(), vec![number]),
-            _ => {}
+        } else if let Some(holders) = self.holders.get_mut(&record) {
+            if holders.nodes.remove(&node_index) {
+                node.holds -= 1;
+            }
+            if holders.nodes.is_empty() {
+                self.holders.remove(&record);
+            }
         }
     }
 
-    /// Returns the numbers of the running nodes that publish a value for a key, the first one first.
+    /// Sets whether a node holds the record of one particular provider of a key.
+    pub fn knows_provider(&mut self, node_index: usize, key: &Key, provider: PeerId, is_held: bool) {
+        if !self.is_running(node_index) {
+            return;
+        }
+
+        let holders = self.provider_holders.entry((key.clone(), provider)).or_default();
+        if is_held {
+            holders.insert(node_index);
+        } else {
+            holders.remove(&node_index);
+        }
+        if holders.is_empty() {
+            self.provider_holders.remove(&(key.clone(), provider));
+        }
+
+        let holds_any = is_held || self.holds_any_provider(node_index, key);
+        self.holds(node_index, Holding::Provider, key, holds_any);
+    }
+
+    fn holds_any_provider(&self, node_index: usize, key: &Key) -> bool {
+        self.provider_holders
+            .iter()
+            .any(|((record_key, _), holders)| record_key == key && holders.contains(&node_index))
+    }
+
+    /// Returns the indices of the running nodes that hold the record of this provider.
+    pub fn knowing(&self, key: &Key, provider: &PeerId) -> impl Iterator<Item = usize> {
+        self.provider_holders.get(&(key.clone(), *provider)).into_iter().flatten().copied()
+    }
+
+    /// Sets whether a node publishes a value for a key.
+    pub fn publishes(&mut self, node_index: usize, key: &Key, is_publisher: bool) {
+        if is_publisher {
+            if self.is_running(node_index) && !self.publishers(key).contains(&node_index) {
+                self.publishers.entry(key.clone()).or_default().push(node_index);
+            }
+        } else if let Some(publishers) = self.publishers.get_mut(key) {
+            publishers.retain(|&publisher| publisher != node_index);
+            if publishers.is_empty() {
+                self.publishers.remove(key);
+            }
+        }
+    }
+
+    /// Returns the indices of the running nodes that publish a value for a key, earliest publisher first.
     pub fn publishers(&self, key: &Key) -> &[usize] {
         self.publishers.get(key).map_or(&[], Vec::as_slice)
     }
 
-    /// Records that another publisher's value replaces that of a node.
-    pub fn gives_way(&mut self, number: usize, key: &Key) {
-        self.replaced.insert(key.clone(), number);
+    /// Records that another publisher has overwritten a node's own value.
+    pub fn gives_way(&mut self, node_index: usize, key: &Key) {
+        self.displaced_publishers.insert(key.clone(), node_index);
     }
 
-    /// Returns the only publisher of a value, and the running node whose own value it has replaced.
+    /// Returns the sole publisher of a key and the running node whose value it overwrote, if both exist.
     pub fn replaced(&self, key: &Key) -> Option<(usize, usize)> {
-        let (&[publisher], &former) = (self.publishers(key), self.replaced.get(key)?) else { return None };
-        (self.is_running(former) && publisher != former).then_some((publisher, former))
+        let &[publisher] = self.publishers(key) else { return None };
+        let displaced = *self.displaced_publishers.get(key)?;
+        (self.is_running(displaced) && publisher != displaced).then_some((publisher, displaced))
     }
 
-    /// Returns the providers of a key that are known but have stopped.
+    /// Returns the providers of a key that have stopped, but whose records other nodes still hold.
     pub fn stopped_providers(&self, key: &Key) -> impl Iterator<Item = PeerId> {
-        let providers = self.providers.keys().filter(move |(of, _)| of == key).map(|(_, provider)| *provider);
-        providers.filter(|provider| self.number(provider).is_some_and(|number| self.nodes[number].life != Life::Alive))
+        self.provider_holders
+            .keys()
+            .filter(move |(record_key, _)| record_key == key)
+            .map(|(_, provider)| *provider)
+            .filter(|provider| self.number(provider).is_some_and(|index| !self.is_running(index)))
     }
 
-    /// Returns whether nodes held something for a key, and all of them have stopped.
-    pub fn is_lost(&self, what: Holding, key: &Key) -> bool {
-        self.lost.contains(&(what, key.clone()))
+    /// Returns whether a record disappeared because all its holders stopped.
+    pub fn is_lost(&self, kind: Holding, key: &Key) -> bool {
+        self.lost_records.contains(&(kind, key.clone()))
     }
 
-    /// Replaces the holders of a key by those that the demo network reported.
-    pub fn record_holders(&mut self, what: Holding, key: &Key, holders: &[PeerId]) {
-        if self.reported.len() >= MAX_REPORTED {
-            (self.reported, self.held) = Default::default(); // these belong to lookups of long ago
-            self.nodes.iter_mut().for_each(|node| node.holds = 0);
-        }
-        for number in self.held.get(&(what, key.clone())).map(|holders| holders.by.clone()).unwrap_or_default() {
-            self.holds(number, what, key, false);
-        }
-        let numbers: Vec<usize> = holders.iter().filter_map(|peer| self.number(peer)).collect();
-        for number in numbers {
-            self.holds(number, what, key, true);
-        }
-        self.reported.insert((what, key.clone()));
-    }
-
-    /// Returns whether a recording reported the holders of a key.
-    pub fn knows_holders(&self, what: Holding, key: &Key) -> bool {
-        self.reported.contains(&(what, key.clone()))
-    }
-
-    /// Returns the numbers of the running nodes that hold something for a key, without those that lie.
-    pub fn holders(&self, what: Holding, key: &Key) -> impl Iterator<Item = usize> {
-        let all = self.held.get(&(what, key.clone())).into_iter().flat_map(|holders| &holders.by).copied();
-        all.filter(|number| matches!(self.nodes[*number].role, Role::Honest | Role::Unreachable))
-    }
-
-    /// Returns whether a node started after the first of the current holders got the key.
-    pub fn began_later(&self, number: usize, what: Holding, key: &Key) -> bool {
-        let held = self.held.get(&(what, key.clone()));
-        held.is_some_and(|holders| self.nodes.get(number).is_some_and(|node| node.began > holders.since))
-    }
-
-    /// Returns the numbers of the running honest servers closest to a position, closest first: at most `most`, and not
-    /// `without`.
-    pub fn closest(&self, to: &Position, most: usize, without: Option<&PeerId>) -> Vec<usize> {
-        let is_one = |number: &usize| {
-            let node = &self.nodes[*number];
-            node.life == Life::Alive && node.is_honest_server() && Some(&node.peer) != without
-        };
-        self.by_distance(*to, true, None).filter(is_one).take(most).collect()
-    }
-
-    /// Returns the numbers of all nodes by their distance to a position: the closest first, or the farthest. With `after`,
-    /// begins after that node.
-    pub fn by_distance(&self, to: Position, is_away: bool, after: Option<usize>) -> impl Iterator<Item = usize> {
-        self.by_position.by_distance(to, is_away, after.map(|number| self.nodes[number].position))
-    }
-
-    /// Returns the number of nodes in a state.
-    pub fn count(&self, life: Life) -> usize {
-        self.lives[life as usize]
-    }
-
-    /// Returns how many running nodes share exactly `cpl` bits with a position.
-    pub fn count_beside(&self, position: &Position, cpl: u16) -> usize {
-        let there = self.by_position.beside(position, cpl);
-        let bits = |place| self.nodes[self.by_position.number(place)].position.leading(COUNTED_BITS).into();
-        match there.clone().next().map(bits).zip(there.clone().next_back().map(bits)) {
-            // the nodes there are all that begin with these bits
-            Some((first, last)) if cpl < COUNTED_BITS => {
-                self.running[first..=last].iter().map(|count| *count as usize).sum()
+    /// Replaces the holders of a record with those that a recording reports.
+    pub fn record_holders(&mut self, kind: Holding, key: &Key, holders: &[PeerId]) {
+        if self.reported_records.len() >= MAX_REPORTED_KEYS {
+            // The earlier reports belong to lookups that ended long ago.
+            self.reported_records = HashSet::new();
+            self.holders = HashMap::new();
+            for node in self.nodes.iter_mut() {
+                node.holds = 0;
             }
-            _ => there.filter(|place| self.is_running(self.by_position.number(*place))).count(),
         }
+
+        let record = (kind, key.clone());
+        let previous_holders = self.holders.get(&record).map(|holders| holders.nodes.clone()).unwrap_or_default();
+        for index in previous_holders {
+            self.holds(index, kind, key, false);
+        }
+        for peer in holders {
+            if let Some(index) = self.number(peer) {
+                self.holds(index, kind, key, true);
+            }
+        }
+        self.reported_records.insert(record);
     }
 
-    /// Returns how many running nodes share each number of bits with a position, if any node with it has been started.
+    /// Returns whether a recording has reported the holders of a record.
+    pub fn knows_holders(&self, kind: Holding, key: &Key) -> bool {
+        self.reported_records.contains(&(kind, key.clone()))
+    }
+
+    /// Returns the indices of the running nodes that hold a record, excluding liars and sybils.
+    pub fn holders(&self, kind: Holding, key: &Key) -> impl Iterator<Item = usize> {
+        self.holders
+            .get(&(kind, key.clone()))
+            .into_iter()
+            .flat_map(|holders| &holders.nodes)
+            .copied()
+            .filter(|&index| matches!(self.nodes[index].role, Role::Honest | Role::Unreachable))
+    }
+
+    /// Returns whether a node started after the record was first stored.
+    pub fn began_later(&self, node_index: usize, kind: Holding, key: &Key) -> bool {
+        let Some(holders) = self.holders.get(&(kind, key.clone())) else { return false };
+        self.nodes.get(node_index).is_some_and(|node| node.started_at > holders.first_stored_at)
+    }
+
+    /// Returns the indices of up to `limit` running honest servers, closest to `target` first.
+    pub fn closest(&self, target: &Position, limit: usize, exclude: Option<&PeerId>) -> Vec<usize> {
+        let is_candidate = |&index: &usize| {
+            let node = &self.nodes[index];
+            node.life == Life::Alive && node.is_honest_server() && Some(&node.peer) != exclude
+        };
+        self.by_distance(*target, true, None).filter(is_candidate).take(limit).collect()
+    }
+
+    /// Returns the indices of all nodes, ordered by their distance to `target`.
+    ///
+    /// If `after` is given, the iteration resumes after that node.
+    pub fn by_distance(
+        &self,
+        target: Position,
+        closest_first: bool,
+        after: Option<usize>,
+    ) -> impl Iterator<Item = usize> {
+        let after = after.map(|index| self.nodes[index].position);
+        self.position_index.by_distance(target, closest_first, after)
+    }
+
+    /// Returns the number of nodes in a lifecycle state.
+    pub fn count(&self, state: Life) -> usize {
+        self.state_counts[state as usize]
+    }
+
+    /// Returns the number of running nodes whose common prefix length with `position` is exactly `cpl`.
+    pub fn count_beside(&self, position: &Position, cpl: u16) -> usize {
+        let slots = self.position_index.with_cpl(position, cpl);
+        if slots.is_empty() || cpl >= COUNTER_PREFIX_BITS {
+            return slots.filter(|&slot| self.is_running(self.position_index.number(slot))).count();
+        }
+
+        // The subtree consists of whole counter prefixes, so its nodes need not be visited.
+        let prefix_at = |slot| usize::from(self.node_in_slot(slot).position.leading(COUNTER_PREFIX_BITS));
+        let prefixes = prefix_at(slots.start)..=prefix_at(slots.end - 1);
+        self.running_by_prefix[prefixes].iter().map(|&count| count as usize).sum()
+    }
+
+    /// Returns each common prefix length with `position`, together with its number of running nodes.
+    ///
+    /// Lengths for which no node has been started are skipped.
     pub fn counts_from(&self, position: &Position) -> impl Iterator<Item = (u16, usize)> {
-        let has_started = |place: usize| self.nodes[self.by_position.number(place)].life != Life::Waiting;
-        let depth = self.by_distance(*position, true, None).next();
-        let depth = depth.map_or(0, |closest| self.nodes[closest].position.common_prefix(position) + 1);
-        let shared = (0..depth).filter(move |cpl| self.by_position.beside(position, *cpl).any(has_started));
-        shared.map(|cpl| (cpl, self.count_beside(position, cpl)))
+        let has_started = |slot: usize| self.node_in_slot(slot).life != Life::Waiting;
+        let closest = self.by_distance(*position, true, None).next();
+        let depth = closest.map_or(0, |index| self.nodes[index].position.common_prefix(position) + 1);
+        (0..depth)
+            .filter(move |&cpl| self.position_index.with_cpl(position, cpl).any(has_started))
+            .map(|cpl| (cpl, self.count_beside(position, cpl)))
     }
 
-    /// Returns the nodes whose common prefix length with `center` is in a range, including those that are not running.
+    /// Returns the indices of all nodes, running or not, whose common prefix length with `center` is in `cpls`.
     pub fn nodes_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> impl Iterator<Item = usize> {
-        self.by_position.in_subtrees(center, cpls).into_iter().flatten().map(|place| self.by_position.number(place))
+        self.position_index.in_subtrees(center, cpls).into_iter().flatten().map(|slot| self.position_index.number(slot))
     }
 
-    /// Returns the number of [`Self::nodes_in_subtrees`] without visiting them.
+    /// Counts [`Self::nodes_in_subtrees`] without visiting them.
     pub fn count_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> usize {
-        self.by_position.in_subtrees(center, cpls).iter().map(Range::len).sum()
+        self.position_index.in_subtrees(center, cpls).iter().map(Range::len).sum()
     }
 
     /// Returns how many of [`Self::nodes_in_subtrees`] are running.
     pub fn count_running_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> usize {
-        // The outer subtrees are large, and have counters. The nodes of the inner ones are few enough to be visited.
+        // The outer subtrees are large, but have counters. The inner ones are small enough to visit every node.
         let (first, last) = cpls.clone().into_inner();
-        let outer: usize = (first..=last.min(COUNTED_BITS - 1)).map(|cpl| self.count_beside(center, cpl)).sum();
-        let inner = first.max(COUNTED_BITS)..=last;
-        outer + self.nodes_in_subtrees(center, &inner).filter(|index| self.is_running(*index)).count()
+        let outer_cpls = first..=last.min(COUNTER_PREFIX_BITS - 1);
+        let inner_cpls = first.max(COUNTER_PREFIX_BITS)..=last;
+
+        let outer_count: usize = outer_cpls.map(|cpl| self.count_beside(center, cpl)).sum();
+        let inner_count = self.nodes_in_subtrees(center, &inner_cpls).filter(|&index| self.is_running(index)).count();
+        outer_count + inner_count
     }
 
-    fn is_running(&self, number: usize) -> bool {
-        self.nodes.get(number).is_some_and(|node| node.life == Life::Alive)
+    fn node_in_slot(&self, slot: usize) -> &DemoNode {
+        &self.nodes[self.position_index.number(slot)]
     }
 
-    /// Returns the running nodes with their numbers.
+    fn is_running(&self, node_index: usize) -> bool {
+        self.nodes.get(node_index).is_some_and(|node| node.life == Life::Alive)
+    }
+
+    /// Returns the running nodes with their indices.
     pub fn living(&self) -> impl DoubleEndedIterator<Item = (usize, &DemoNode)> {
         self.nodes.iter().enumerate().filter(|(_, node)| node.life == Life::Alive)
     }
 
-    /// Returns a peer's node number, if it is a demo node.
+    /// Returns a peer's node index, if the peer is a demo node.
     pub fn number(&self, peer: &PeerId) -> Option<usize> {
+        // Avoid hashing the ID if there is no demo network, because a filter calls this for every peer of a crawl.
         if self.nodes.is_empty() {
-            return None; // without the hash: a filter asks for every peer of a crawl
+            return None;
         }
-        let number = self.by_position.number_at(&Position::of_peer(peer))?;
-        (self.nodes[number].peer == *peer).then_some(number)
+        let index = self.position_index.node_at(&Position::of_peer(peer))?;
+        (self.nodes[index].peer == *peer).then_some(index)
     }
 
-    /// Returns a peer's node name, such as `n17`, if it is a demo node.
+    /// Returns a peer's node name, such as `n17`, if the peer is a demo node.
     pub fn name(&self, peer: &PeerId) -> Option<String> {
-        self.number(peer).map(|number| format!("n{number}"))
+        self.number(peer).map(|index| format!("n{index}"))
     }
 
-    /// Returns the node with this name; leading zeros are accepted (`n007`).
+    /// Returns the peer ID of the node with this name. Leading zeros are accepted, as in `n007`.
     pub fn node(&self, name: &str) -> Option<PeerId> {
         self.nodes.get(node_number(name)?).map(|node| node.peer)
     }
 
-    /// Returns the nodes whose IDs end with `tail`.
-    pub fn ending(&self, tail: &str) -> impl Iterator<Item = PeerId> {
-        self.nodes.iter().filter(move |node| node.text.ends_with(tail)).map(|node| node.peer)
+    /// Returns the peer IDs that end with `suffix`.
+    pub fn ending(&self, suffix: &str) -> impl Iterator<Item = PeerId> {
+        self.nodes.iter().filter(move |node| node.base58_id.ends_with(suffix)).map(|node| node.peer)
     }
 
-    /// Returns whether there is a demo network.
+    /// Returns whether the session has a demo network.
     pub fn exists(&self) -> bool {
         self.wanted > 0
     }
@@ -538,84 +624,93 @@ mod tests {
 
     use super::*;
 
-    fn peer(number: u8) -> PeerId {
-        Keypair::ed25519_from_bytes([number; 32]).expect("32 bytes are a key").public().to_peer_id()
+    fn peer(seed: u8) -> PeerId {
+        Keypair::ed25519_from_bytes([seed; 32]).expect("any 32 bytes are a valid key").public().to_peer_id()
     }
 
-    fn demo(nodes: u8) -> DemoNetwork {
-        let mut demo = DemoNetwork::of(nodes.into());
-        for number in 0..nodes {
-            demo.push(peer(number));
-            demo.set_life(number.into(), Life::Alive);
+    fn running_network(size: u8) -> DemoNetwork {
+        let mut demo = DemoNetwork::of(size.into());
+        for index in 0..size {
+            demo.push(peer(index));
+            demo.set_life(index.into(), Life::Alive);
         }
         demo
     }
 
     #[test]
-    fn closest_nodes_are_running_and_exclude_asker() {
-        let mut demo = demo(60);
+    fn closest_skips_stopped_and_excluded_nodes() {
+        let mut demo = running_network(60);
         let key = Position::of(b"key");
         let all = demo.closest(&key, 60, None);
         assert_eq!(all.len(), 60);
-        assert!(
-            all.windows(2)
-                .all(|two| { demo.nodes[two[0]].position.distance(&key) < demo.nodes[two[1]].position.distance(&key) })
-        );
-        let asker = demo.nodes[all[1]].peer;
+        let distances: Vec<_> = all.iter().map(|&index| demo.nodes[index].position.distance(&key)).collect();
+        assert!(distances.is_sorted_by(|a, b| a < b), "not sorted by distance: {all:?}");
+
+        let requester = demo.nodes[all[1]].peer;
         demo.set_life(all[0], Life::Dead);
         demo.set_life(all[3], Life::Silent);
-        assert_eq!(demo.closest(&key, 3, Some(&asker)), [all[2], all[4], all[5]]);
-        assert_eq!(demo.closest(&key, 0, Some(&asker)), Vec::<usize>::new());
+        assert_eq!(demo.closest(&key, 3, Some(&requester)), [all[2], all[4], all[5]]);
+        assert_eq!(demo.closest(&key, 0, Some(&requester)), Vec::<usize>::new());
     }
 
     #[test]
     fn stopped_node_holds_nothing() {
-        let (mut demo, key) = (demo(3), Key::new("a"));
-        for number in 0..3 {
-            demo.holds(number, Holding::Value, &key, true);
-            demo.holds(number, Holding::Value, &key, true);
-            assert_eq!(demo.nodes[number].holds, 1, "a copy that replaces another is one");
+        let mut demo = running_network(3);
+        let key = Key::new("a");
+        for index in 0..3 {
+            demo.holds(index, Holding::Value, &key, true);
+            demo.holds(index, Holding::Value, &key, true);
+            assert_eq!(demo.nodes[index].holds, 1, "storing a key twice counts once");
         }
+
         demo.set_life(1, Life::Dead);
         assert_eq!(demo.holders(Holding::Value, &key).collect::<Vec<_>>(), [0, 2]);
+
         demo.holds(0, Holding::Value, &key, false);
         demo.holds(0, Holding::Value, &key, false);
         demo.set_life(2, Life::Silent);
         demo.holds(2, Holding::Value, &key, true);
         assert_eq!(demo.holders(Holding::Value, &key).count(), 0);
         assert_eq!(demo.nodes[0].holds + demo.nodes[1].holds + demo.nodes[2].holds, 0);
-        assert!(demo.held.is_empty(), "keys without holders are dropped");
+        assert!(demo.holders.is_empty(), "keys without holders are dropped");
     }
 
     #[test]
-    fn nodes_know_providers_and_publishers() {
-        let (mut demo, key) = (demo(3), Key::new("a"));
-        for number in 0..3 {
-            demo.set_life(number, Life::Alive);
+    fn tracks_providers_and_publishers() {
+        let mut demo = running_network(3);
+        let key = Key::new("a");
+        for index in 0..3 {
+            demo.set_life(index, Life::Alive);
         }
         for provider in [peer(7), peer(8)] {
             demo.knows_provider(1, &key, provider, true);
         }
         demo.knows_provider(1, &key, peer(7), false);
         assert_eq!(demo.holders(Holding::Provider, &key).collect::<Vec<_>>(), [1]);
-        assert_eq!([7, 8].map(|number| demo.knowing(&key, &peer(number)).count()), [0, 1]);
+        assert_eq!(demo.knowing(&key, &peer(7)).count(), 0);
+        assert_eq!(demo.knowing(&key, &peer(8)).count(), 1);
+
         demo.knows_provider(1, &key, peer(8), false);
         assert_eq!(demo.holders(Holding::Provider, &key).count(), 0);
 
-        for number in [2, 0] {
-            demo.holds(number, Holding::Value, &key, true);
-            demo.publishes(number, &key, true);
+        for index in [2, 0] {
+            demo.holds(index, Holding::Value, &key, true);
+            demo.publishes(index, &key, true);
         }
         assert_eq!(demo.publishers(&key), [2, 0]);
         demo.set_life(2, Life::Dead);
-        assert!(demo.publishers(&key) == [0] && !demo.is_lost(Holding::Value, &key));
+        assert_eq!(demo.publishers(&key), [0]);
+        assert!(!demo.is_lost(Holding::Value, &key));
+
         demo.set_life(0, Life::Dead);
-        assert!(demo.publishers(&key).is_empty() && demo.is_lost(Holding::Value, &key));
+        assert!(demo.publishers(&key).is_empty());
+        assert!(demo.is_lost(Holding::Value, &key));
     }
 
     #[test]
-    fn renamed_node_holds_nothing() {
-        let (mut demo, key) = (demo(2), Key::new("a"));
+    fn replaced_node_holds_nothing() {
+        let mut demo = running_network(2);
+        let key = Key::new("a");
         demo.record_holders(Holding::Value, &key, &[demo.nodes[0].peer, demo.nodes[1].peer]);
         demo.rename(0, peer(9));
         demo.set_life(0, Life::Alive);

@@ -2,19 +2,28 @@
 
 use crate::dht::alike;
 
-/// Returns whether the filter, or what looks the same, occurs in `text`.
+/// Returns whether `text` contains `filter`, or a string that looks the same.
 pub fn occurs(filter: &str, text: &str) -> bool {
     if filter.chars().any(char::is_uppercase) {
-        return text.contains(filter) || alike::find_alike(filter, text).is_some();
+        contains_lookalike(text, filter)
+    } else if text.is_ascii() && filter.is_ascii() {
+        contains_ignore_ascii_case(text.as_bytes(), filter.as_bytes())
+    } else {
+        contains_lookalike(&text.to_lowercase(), filter)
     }
-    if text.is_ascii() && filter.is_ascii() {
-        let (text, filter) = (text.as_bytes(), filter.as_bytes());
-        // the first byte rules out most places, and is quicker to compare
-        let is_there = |part: &[u8]| part[0].to_ascii_lowercase() == filter[0] && part.eq_ignore_ascii_case(filter);
-        return filter.is_empty() || text.windows(filter.len()).any(is_there);
-    }
-    let text = text.to_lowercase();
-    text.contains(filter) || alike::find_alike(filter, &text).is_some()
+}
+
+fn contains_lookalike(haystack: &str, needle: &str) -> bool {
+    haystack.contains(needle) || alike::find_alike(needle, haystack).is_some()
+}
+
+/// Searches without allocating. `needle` must be lowercase.
+fn contains_ignore_ascii_case(haystack: &[u8], needle: &[u8]) -> bool {
+    let Some(&first_byte) = needle.first() else { return true };
+    // Comparing the first byte is cheap and rules out most windows.
+    haystack
+        .windows(needle.len())
+        .any(|window| window[0].to_ascii_lowercase() == first_byte && window.eq_ignore_ascii_case(needle))
 }
 
 #[cfg(test)]
@@ -23,7 +32,7 @@ mod tests {
 
     #[test]
     fn lowercase_filter_ignores_case() {
-        for (filter, text, is_in) in [
+        for (filter, text, expected) in [
             ("kubo", "Kubo/0.30", true),
             ("Kubo", "kubo/0.30", false),
             ("Kubo", "Kubo/0.30", true),
@@ -35,7 +44,7 @@ mod tests {
             ("", "", true),
             ("longer", "long", false),
         ] {
-            assert_eq!(occurs(filter, text), is_in, "{filter} in {text}");
+            assert_eq!(occurs(filter, text), expected, "{filter} in {text}");
         }
     }
 }

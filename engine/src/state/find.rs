@@ -1,4 +1,4 @@
-//! Finds the peer with a given name.
+//! Resolves a name that the user typed to a peer.
 
 use std::collections::BTreeSet;
 
@@ -9,25 +9,26 @@ use crate::{
     state::State,
 };
 
-/// Finds a peer by its node name, its ID or the end of its ID (at least four characters), among known peers, demo nodes
-/// and this node.
-pub fn find(state: &State, demo: &DemoNetwork, word: &str) -> NameMatch {
-    if let Some(peer) = demo.node(word) {
+/// Resolves a demo node name, a peer ID, or a suffix of a peer ID with at least [`MIN_TAIL`] characters.
+///
+/// The candidates are the known peers, the demo nodes and the local node.
+pub fn find(state: &State, demo: &DemoNetwork, name: &str) -> NameMatch {
+    if let Some(peer) = demo.node(name) {
         return NameMatch::One(peer);
     }
-    if word.len() < MIN_TAIL {
+    if name.len() < MIN_TAIL {
         return NameMatch::None;
     }
-    let me = state.session.peer;
-    let found: BTreeSet<PeerId> = state
-        .peers
-        .ending(word)
-        .chain(demo.ending(word))
-        .chain(Some(me).filter(|me| me.to_base58().ends_with(word)))
-        .collect();
-    match (found.first(), found.len()) {
+
+    let mut matches: BTreeSet<PeerId> = state.peers.ending(name).chain(demo.ending(name)).collect();
+    let local_peer = state.session.peer;
+    if local_peer.to_base58().ends_with(name) {
+        matches.insert(local_peer);
+    }
+
+    match (matches.first(), matches.len()) {
         (Some(peer), 1) => NameMatch::One(*peer),
-        (Some(_), many) => NameMatch::Many(many),
+        (Some(_), count) => NameMatch::Many(count),
         (None, _) => NameMatch::None,
     }
 }

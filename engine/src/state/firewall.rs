@@ -12,14 +12,14 @@ use crate::dht::{AddressScope, Failure, Multiaddr, PeerId, tail, times};
 /// stays valid for several more minutes.
 const MAX_ANNOUNCEMENT_AGE: Duration = Duration::from_secs(40);
 
-/// The peers that seem to be behind a firewall. It displays as an explanation with a remedy.
+/// The peers that seem to be behind a firewall. The `Display` implementation explains the problem and its remedy.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FirewallDiagnosis {
-    /// The one of these peers that announced itself last.
+    /// The affected peer with the most recent announcement.
     pub peer: PeerId,
     /// The address from which that peer announces itself.
     pub host: IpAddr,
-    /// The number of further peers with the same symptoms.
+    /// The number of other peers with the same symptoms.
     pub other_peers: usize,
     remote_port: Option<Port>,
     local_port: Option<Port>,
@@ -38,14 +38,14 @@ impl State {
             .mdns
             .peers
             .iter()
-            .filter(|(_, heard)| self.mdns.reported_at.since(heard.at) <= MAX_ANNOUNCEMENT_AGE)
-            .filter_map(|(id, heard)| Some((self.peers.get(id)?, heard)))
-            .filter(|(peer, heard)| is_blocked(peer, heard))
+            .filter(|(_, announcement)| self.mdns.reported_at.since(announcement.at) <= MAX_ANNOUNCEMENT_AGE)
+            .filter_map(|(id, announcement)| Some((self.peers.get(id)?, announcement)))
+            .filter(|(peer, announcement)| is_blocked(peer, announcement))
             .collect();
-        let (peer, heard) = blocked.iter().max_by_key(|(_, heard)| heard.at)?;
+        let (peer, announcement) = blocked.iter().max_by_key(|(_, announcement)| announcement.at)?;
         Some(FirewallDiagnosis {
             peer: peer.id,
-            host: heard.from,
+            host: announcement.from,
             other_peers: blocked.len() - 1,
             remote_port: port_to_open(&peer.addresses),
             local_port: port_to_open(&self.listening),
@@ -53,11 +53,11 @@ impl State {
     }
 }
 
-fn is_blocked(peer: &Peer, heard: &Heard) -> bool {
+fn is_blocked(peer: &Peer, announcement: &Heard) -> bool {
     let times_out = peer.status == Status::Gone && peer.failure == Some(Failure::TimedOut);
     // Connections to a laptop that has just gone to sleep time out, too. A peer that was connected before therefore
     // counts only if it has announced itself since it was lost.
-    let is_running = peer.connected.is_none() || peer.lost.is_some_and(|lost| heard.at > lost);
+    let is_running = peer.connected.is_none() || peer.lost.is_some_and(|lost| announcement.at > lost);
     times_out && is_running && !peer.lapsed
 }
 

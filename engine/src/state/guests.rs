@@ -1,104 +1,128 @@
-//! Guests: peers that join the demo network from outside, over TCP. Only what they report about themselves is known,
-//! not what they store.
+//! Guests are external peers that join the demo network over TCP.
+//!
+//! Only what a guest reports about itself is known. Its stored records are not.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::push_latest;
 use crate::dht::{Multiaddr, PeerId};
 
-/// Guests kept: a class of students, and the nodes that some of them restarted.
+/// The limit on guests. It allows for a class of students, some of whom restart their nodes.
 const MAX_GUESTS: usize = 100;
 
-/// IDs kept of the clients for direct queries: each is in use for a minute at most, some at the same time.
-const MAX_ASKERS: usize = 256;
+/// The number of probe client IDs to remember. Each is in use for at most a minute, but several can be at once.
+const MAX_PROBE_CLIENTS: usize = 256;
 
+/// The current and former guests of the demo network.
 #[derive(Clone, Debug, Default)]
 pub struct Guests {
     by_id: BTreeMap<PeerId, Guest>,
-    /// Number of guests so far.
-    came: u64,
-    /// IDs of the clients that demo nodes use for direct queries, newest last: these are not guests.
-    askers: VecDeque<PeerId>,
+    /// The number of guests that have ever joined.
+    total_joined: u64,
+    /// The IDs of the clients that demo nodes use to probe peers, oldest first. These clients are not guests.
+    probe_clients: VecDeque<PeerId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Guest {
-    /// Its listen address, or else the address at which it was met.
+    /// The guest's listen address, or else the address of its first connection.
     pub address: Multiaddr,
-    /// Its program; `None` until identified.
+    /// The agent version, or `None` until the guest is identified.
     pub agent: Option<String>,
-    /// Whether it serves this DHT; `None` until identified. Routing tables contain only servers.
+    /// Whether the guest serves this DHT, or `None` until it is identified. Routing tables contain only servers.
     pub is_server: Option<bool>,
-    /// Numbers of the demo nodes that it is connected to.
+    /// The indices of the demo nodes to which the guest is connected.
     pub nodes: BTreeSet<usize>,
-    /// Whether the last attempt to reach it failed.
+    /// Whether the last attempt to dial the guest failed.
     pub is_gone: bool,
-    /// Its place in the order of arrival.
+    /// The guest's rank in the order of arrival, starting at 1.
     pub number: u64,
 }
 
 impl Guests {
-    /// Records a client ID that is not a guest.
-    pub fn leave_out(&mut self, asker: PeerId) {
-        push_latest(&mut self.askers, asker, MAX_ASKERS);
+    /// Registers the ID of a probe client, so that it is not mistaken for a guest.
+    pub fn leave_out(&mut self, client: PeerId) {
+        push_latest(&mut self.probe_clients, client, MAX_PROBE_CLIENTS);
     }
 
-    /// Records a connection to a demo node. Returns whether a guest has joined or returned.
-    pub fn met(&mut self, node: usize, peer: PeerId, address: Multiaddr) -> bool {
-        let is_new = !self.by_id.contains_key(&peer);
-        if self.askers.contains(&peer) || (is_new && self.by_id.len() >= MAX_GUESTS && !self.make_room()) {
+    /// Records a connection between a demo node and an external peer. Returns whether a guest has joined or returned.
+    pub fn met(&mut self, node_index: usize, peer: PeerId, address: Multiaddr) -> bool {
+        if self.probe_clients.contains(&peer) {
             return false;
         }
-        self.came += u64::from(is_new);
-        let number = self.came;
-        let new = Guest { address, agent: None, is_server: None, nodes: BTreeSet::new(), is_gone: false, number };
-        let guest = self.by_id.entry(peer).or_insert(new);
-        guest.nodes.insert(node);
-        is_new || std::mem::take(&mut guest.is_gone)
+        if let Some(guest) = self.by_id.get_mut(&peer) {
+            let has_returned = guest.is_gone;
+            guest.is_gone = false;
+            guest.nodes.insert(node_index);
+            return has_returned;
+        }
+        if self.by_id.len() >= MAX_GUESTS && !self.evict_idle_guest() {
+            return false;
+        }
+
+        self.total_joined += 1;
+        let guest = Guest {
+            address,
+            agent: None,
+            is_server: None,
+            nodes: BTreeSet::from([node_index]),
+            is_gone: false,
+            number: self.total_joined,
+        };
+        self.by_id.insert(peer, guest);
+        true
     }
 
-    /// Drops an unreachable guest, or else one without connections, the earliest first. Returns whether there was one.
-    fn make_room(&mut self) -> bool {
+    /// Evicts the oldest guest without connections, preferring unreachable ones. Returns whether one was evicted.
+    fn evict_idle_guest(&mut self) -> bool {
         let idle = self.by_id.iter().filter(|(_, guest)| guest.nodes.is_empty());
-        let first = idle.min_by_key(|(_, guest)| (!guest.is_gone, guest.number)).map(|(peer, _)| *peer);
-        first.is_some_and(|peer| self.by_id.remove(&peer).is_some())
+        let Some((&peer, _)) = idle.min_by_key(|(_, guest)| (!guest.is_gone, guest.number)) else { return false };
+        self.by_id.remove(&peer);
+        true
     }
 
-    pub fn identified(&mut self, peer: &PeerId, agent: String, address: Option<Multiaddr>, is_server: bool) {
-        if let Some(guest) = self.by_id.get_mut(peer) {
-            guest.is_server = Some(is_server);
-            guest.agent = Some(agent);
-            guest.address = address.unwrap_or_else(|| guest.address.clone());
+    pub fn identified(&mut self, peer: &PeerId, agent: String, listen_address: Option<Multiaddr>, is_server: bool) {
+        let Some(guest) = self.by_id.get_mut(peer) else { return };
+        guest.is_server = Some(is_server);
+        guest.agent = Some(agent);
+        if let Some(address) = listen_address {
+            guest.address = address;
         }
     }
 
-    /// Records that a demo node is no longer connected to the guest.
-    pub fn parted(&mut self, node: usize, peer: &PeerId) {
+    /// Records that a demo node is no longer connected to a guest.
+    pub fn parted(&mut self, node_index: usize, peer: &PeerId) {
         if let Some(guest) = self.by_id.get_mut(peer) {
-            guest.nodes.remove(&node);
+            guest.nodes.remove(&node_index);
         }
     }
 
-    /// Records that a demo node has no connections left.
-    pub fn parted_from_all(&mut self, node: usize) {
-        self.by_id.values_mut().for_each(|guest| _ = guest.nodes.remove(&node));
+    /// Records that a demo node has lost all its connections.
+    pub fn parted_from_all(&mut self, node_index: usize) {
+        for guest in self.by_id.values_mut() {
+            guest.nodes.remove(&node_index);
+        }
     }
 
-    /// Records that a guest could not be reached. Returns whether it has left just now.
+    /// Records a failed dial. Returns whether the peer is a guest that has only now turned out to have left.
     pub fn unreached(&mut self, peer: &PeerId) -> bool {
-        let lost = self.by_id.get_mut(peer).filter(|guest| guest.nodes.is_empty() && !guest.is_gone);
-        lost.map(|guest| guest.is_gone = true).is_some()
+        match self.by_id.get_mut(peer) {
+            Some(guest) if guest.nodes.is_empty() && !guest.is_gone => {
+                guest.is_gone = true;
+                true
+            }
+            _ => false,
+        }
     }
 
-    /// Returns the guests that are reachable, as far as is known.
+    /// Returns the guests that are not known to have left.
     pub fn present(&self) -> impl Iterator<Item = &PeerId> {
         self.by_id.iter().filter(|(_, guest)| !guest.is_gone).map(|(peer, _)| peer)
     }
 
-    /// Returns those of them that may be in routing tables.
+    /// Returns the present guests that may be in routing tables, which includes those not yet identified.
     pub fn servers(&self) -> impl Iterator<Item = &PeerId> {
-        let serves = |guest: &Guest| !guest.is_gone && guest.is_server != Some(false);
-        self.by_id.iter().filter(move |(_, guest)| serves(guest)).map(|(peer, _)| peer)
+        self.by_id.iter().filter(|(_, guest)| !guest.is_gone && guest.is_server != Some(false)).map(|(peer, _)| peer)
     }
 
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&PeerId, &Guest)> {
@@ -116,32 +140,41 @@ mod tests {
 
     #[test]
     fn guest_joins_once_and_leaves_when_unreachable() {
-        let (mut guests, peer, here) = (Guests::default(), PeerId::random(), Multiaddr::empty());
-        assert!(guests.met(0, peer, here.clone()) && !guests.met(7, peer, here.clone()));
+        let mut guests = Guests::default();
+        let peer = PeerId::random();
+        assert!(guests.met(0, peer, Multiaddr::empty()));
+        assert!(!guests.met(7, peer, Multiaddr::empty()), "the guest has already joined");
         assert!(!guests.unreached(&peer), "n0 and n7 are still connected to the guest");
+
         guests.parted(0, &peer);
         guests.parted_from_all(7);
         assert_eq!(guests.present().count(), 1, "a guest remains after its connections close");
-        assert!(guests.unreached(&peer) && !guests.unreached(&peer));
-        assert_eq!((guests.present().count(), guests.iter().len()), (0, 1));
-        assert!(guests.met(0, peer, here), "the guest has returned");
+
+        assert!(guests.unreached(&peer));
+        assert!(!guests.unreached(&peer), "the guest has already left");
+        assert_eq!(guests.present().count(), 0);
+        assert_eq!(guests.iter().len(), 1);
+
+        assert!(guests.met(0, peer, Multiaddr::empty()), "the guest has returned");
         assert!(!guests.unreached(&PeerId::random()), "an unknown peer is not a guest");
     }
 
     #[test]
     fn absent_guests_are_dropped_first() {
-        let (mut guests, here) = (Guests::default(), Multiaddr::empty());
-        let first: Vec<PeerId> = (0..MAX_GUESTS).map(|_| PeerId::random()).collect();
-        assert!(first.iter().all(|peer| guests.met(0, *peer, here.clone())));
-        assert!(!guests.met(0, PeerId::random(), here.clone()), "all are connected");
-        for at in [7, 9] {
-            guests.parted(0, &first[at]);
+        let mut guests = Guests::default();
+        let peers: Vec<PeerId> = (0..MAX_GUESTS).map(|_| PeerId::random()).collect();
+        for peer in &peers {
+            assert!(guests.met(0, *peer, Multiaddr::empty()));
         }
-        assert!(guests.unreached(&first[9]));
-        for gone in [9, 7] {
-            assert!(guests.met(0, PeerId::random(), here.clone()));
+        assert!(!guests.met(0, PeerId::random(), Multiaddr::empty()), "connected guests are never evicted");
+
+        guests.parted(0, &peers[7]);
+        guests.parted(0, &peers[9]);
+        assert!(guests.unreached(&peers[9]));
+        for evicted in [9, 7] {
+            assert!(guests.met(0, PeerId::random(), Multiaddr::empty()));
             assert!(
-                !guests.contains(&first[gone]),
+                !guests.contains(&peers[evicted]),
                 "guests that left are dropped first, then those without a connection"
             );
         }

@@ -1,4 +1,4 @@
-//! Keys that were typed, stored or queried: Tab offers them.
+//! The keys that were recently typed, stored or queried, for use in tab completion.
 
 use std::{
     collections::{BTreeSet, VecDeque, btree_set},
@@ -9,15 +9,16 @@ use std::{
 use super::push_latest;
 use crate::dht::Key;
 
-/// Keys kept: more than a lecture uses. The oldest is dropped first.
+/// The number of keys to retain, which is more than a lecture uses.
 const MAX_KEYS: usize = 500;
 
 pub type Iter<'a> = iter::Map<btree_set::Iter<'a, Arc<Key>>, fn(&Arc<Key>) -> &Key>;
 
+/// A sorted set of keys that evicts its oldest key when it is full.
 #[derive(Clone, Debug, Default)]
 pub struct Keys {
     sorted: BTreeSet<Arc<Key>>,
-    oldest_first: VecDeque<Arc<Key>>,
+    insertion_order: VecDeque<Arc<Key>>,
 }
 
 impl Keys {
@@ -29,7 +30,7 @@ impl Keys {
         self.sorted.is_empty()
     }
 
-    /// Returns the keys in the order of their bytes.
+    /// Returns the keys in lexicographic byte order.
     pub fn iter(&self) -> Iter<'_> {
         self.sorted.iter().map(AsRef::as_ref)
     }
@@ -38,13 +39,13 @@ impl Keys {
         self.sorted.contains(key)
     }
 
-    /// Adds a key, if it is new.
+    /// Inserts a key. Inserting an existing key does not postpone its eviction.
     pub(super) fn remember(&mut self, key: &Key) {
         if self.sorted.contains(key) {
             return;
         }
         let key = Arc::new(key.clone());
-        if let Some(oldest) = push_latest(&mut self.oldest_first, Arc::clone(&key), MAX_KEYS) {
+        if let Some(oldest) = push_latest(&mut self.insertion_order, Arc::clone(&key), MAX_KEYS) {
             self.sorted.remove(&oldest);
         }
         self.sorted.insert(key);

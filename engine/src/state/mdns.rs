@@ -1,4 +1,4 @@
-//! Results of mDNS: interfaces, announced peers and ignored messages.
+//! The state of mDNS discovery: interfaces, announced peers and ignored messages.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -11,22 +11,22 @@ pub const OFF: &str = "mDNS is off: start without --no-mdns, or run a demo netwo
 pub const INACTIVE: &str = "mDNS is not active on any interface so far. It starts within seconds, unless this \
     machine has no IPv4 address except loopback. The notices report problems.";
 
-/// Ignored messages kept: the latest per sender and reason.
+/// The number of ignored messages to retain. Only the latest one is kept for each sender and reason.
 const MAX_IGNORED: usize = 20;
 
 #[derive(Clone, Debug, Default)]
 pub struct Mdns {
-    /// The interfaces on which it listens.
+    /// The interfaces on which mDNS is listening.
     pub interfaces: Vec<Interface>,
-    /// Announced peers, including those that have expired recently.
+    /// The latest announcement of each peer, including announcements that expired recently.
     pub peers: BTreeMap<PeerId, Heard>,
-    /// Ignored messages and when they last arrived, latest first.
+    /// The ignored messages and when each last arrived, newest first.
     pub ignored: VecDeque<(Ignored, Timestamp)>,
-    /// When the latest report arrived. This node's own queries cause one every 15 seconds.
+    /// When the latest report arrived. The node's own mDNS queries cause a report every 15 seconds.
     pub reported_at: Timestamp,
 }
 
-/// A peer's latest announcement.
+/// An announcement that was received from a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Heard {
     /// The sender's address.
@@ -34,7 +34,7 @@ pub struct Heard {
     pub at: Timestamp,
     /// When the announcement expires.
     pub lapses: Timestamp,
-    /// Why none of its addresses can be dialed, if so.
+    /// Why none of the announced addresses can be dialed, or `None` if one can.
     pub unusable: Option<Unusable>,
 }
 
@@ -42,31 +42,37 @@ impl Mdns {
     pub(super) fn reported(&mut self, report: &MdnsReport, now: Timestamp) {
         self.reported_at = now;
         self.interfaces.clone_from(&report.interfaces);
-        for announced in &report.announcements {
-            let (from, unusable) = (announced.from, announced.unusable);
-            let heard = Heard { from, at: now.before(announced.ago), lapses: now.after(announced.lapses_in), unusable };
-            self.peers.insert(announced.peer, heard);
+
+        for announcement in &report.announcements {
+            let received = Heard {
+                from: announcement.from,
+                at: now.before(announcement.ago),
+                lapses: now.after(announcement.lapses_in),
+                unusable: announcement.unusable,
+            };
+            self.peers.insert(announcement.peer, received);
         }
-        for ignored in &report.ignored {
-            self.ignored.retain(|(known, _)| known != ignored);
-            self.ignored.push_front((ignored.clone(), now));
+
+        for message in &report.ignored {
+            self.ignored.retain(|(earlier, _)| earlier != message);
+            self.ignored.push_front((message.clone(), now));
             self.ignored.truncate(MAX_IGNORED);
         }
     }
 
-    /// Returns a report with everything known now.
+    /// Returns a report from which the current state can be restored.
     pub fn report(&self, now: Timestamp) -> MdnsReport {
-        let announcement = |(peer, heard): (&PeerId, &Heard)| Announcement {
+        let announcements = self.peers.iter().map(|(peer, received)| Announcement {
             peer: *peer,
-            from: heard.from,
-            ago: now.since(heard.at),
-            lapses_in: heard.lapses.since(now),
-            unusable: heard.unusable,
-        };
+            from: received.from,
+            ago: now.since(received.at),
+            lapses_in: received.lapses.since(now),
+            unusable: received.unusable,
+        });
         MdnsReport {
             interfaces: self.interfaces.clone(),
-            announcements: self.peers.iter().map(announcement).collect(),
-            ignored: self.ignored.iter().rev().map(|(ignored, _)| ignored.clone()).collect(),
+            announcements: announcements.collect(),
+            ignored: self.ignored.iter().rev().map(|(message, _)| message.clone()).collect(),
         }
     }
 }
@@ -81,12 +87,18 @@ mod tests {
         state::State,
     };
 
-    /// Returns a node that knows a peer announced for a minute, and that peer.
-    fn heard() -> (State, PeerId) {
-        let (mut state, peer) = (State::new(SessionInfo::of(PeerId::random())), PeerId::random());
+    /// Returns a node that has received an announcement with a lifetime of one minute, and the announced peer.
+    fn node_with_announced_peer() -> (State, PeerId) {
+        let mut state = State::new(SessionInfo::of(PeerId::random()));
+        let peer = PeerId::random();
         let from = IpAddr::from([10, 0, 0, 9]);
-        let (ago, lapses_in) = (Duration::from_secs(1), Duration::from_secs(60));
-        let announcements = vec![Announcement { peer, from, ago, lapses_in, unusable: None }];
+        let announcements = vec![Announcement {
+            peer,
+            from,
+            ago: Duration::from_secs(1),
+            lapses_in: Duration::from_secs(60),
+            unusable: None,
+        }];
         let ignored = vec![Ignored { from, peer: None, reason: Unusable::NoTxt }];
         state.apply(
             &Event::Node(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() }),
@@ -98,32 +110,40 @@ mod tests {
     }
 
     #[test]
-    fn report_restores_what_is_known() {
-        let (state, peer) = heard();
+    fn report_restores_state() {
+        let (state, peer) = node_with_announced_peer();
         let now = Timestamp(36_000_000);
         let report = state.mdns.report(now);
-        let announced = &report.announcements[0];
-        assert_eq!((announced.peer, announced.ago.as_secs(), announced.lapses_in.as_secs()), (peer, 31, 30));
-        let mut again = Mdns::default();
-        again.reported(&report, now);
-        assert_eq!((again.peers, again.ignored.len()), (state.mdns.peers, 1));
+        let announcement = &report.announcements[0];
+        assert_eq!(announcement.peer, peer);
+        assert_eq!(announcement.ago.as_secs(), 31);
+        assert_eq!(announcement.lapses_in.as_secs(), 30);
+
+        let mut restored = Mdns::default();
+        restored.reported(&report, now);
+        assert_eq!(restored.peers, state.mdns.peers);
+        assert_eq!(restored.ignored.len(), 1);
     }
 
     #[test]
     fn expired_peer_is_marked_and_forgotten_one_removed() {
-        let (mut state, peer) = heard();
+        let (mut state, peer) = node_with_announced_peer();
         state.apply(&Event::PeerExpired { peer }, Timestamp(66_000_000));
-        assert!(state.peers.get(&peer).is_some_and(|peer| peer.lapsed) && state.mdns.peers.contains_key(&peer));
+        assert_eq!(state.peers.get(&peer).map(|peer| peer.lapsed), Some(true));
+        assert!(state.mdns.peers.contains_key(&peer));
+
         state.apply(&Event::PeerForgotten { peer }, Timestamp(126_000_000));
-        assert!(state.peers.get(&peer).is_none() && state.mdns.peers.is_empty());
+        assert!(state.peers.get(&peer).is_none());
+        assert!(state.mdns.peers.is_empty());
     }
 
     #[test]
     fn announcements_are_cleared_when_node_is_selected() {
-        let (mut state, peer) = heard();
+        let (mut state, peer) = node_with_announced_peer();
         let looking = Event::Looking { name: "n0".to_owned(), peer: state.session.peer };
         state.apply(&looking, Timestamp(9_000_000));
-        assert_eq!((state.mdns.peers.len(), state.peers.announced_count()), (0, 0));
+        assert_eq!(state.mdns.peers.len(), 0);
+        assert_eq!(state.peers.announced_count(), 0);
         assert!(state.peers.get(&peer).is_some(), "the peer is still known");
     }
 }

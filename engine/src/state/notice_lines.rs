@@ -15,17 +15,19 @@ pub fn notice_lines<'a>(notices: impl Iterator<Item = &'a Notice>) -> impl Itera
         let What::Listening(address) = notice else {
             return Some((notice.said(), notice.tells()));
         };
-        let mut best = address;
-        let mut others = 0;
+
+        let mut best_address = address;
+        let mut other_count = 0;
         while let Some(What::Listening(earlier)) = notices.next_if(|next| matches!(next, What::Listening(_))) {
-            others += 1;
-            if address_order(earlier) <= address_order(best) {
-                best = earlier;
+            other_count += 1;
+            if address_order(earlier) <= address_order(best_address) {
+                best_address = earlier;
             }
         }
-        let text = match others {
+
+        let text = match other_count {
             0 => notice.said(),
-            _ => format!("listening on {best} and {others} more (F5 lists all)"),
+            _ => format!("listening on {best_address} and {other_count} more (F5 lists all)"),
         };
         Some((text, notice.tells()))
     })

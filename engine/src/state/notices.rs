@@ -1,4 +1,4 @@
-//! Notices about recent events: the latest is on the screen, the others can be read back.
+//! Notices about recent events. The status line shows the latest one, and the user can scroll back through the rest.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -8,72 +8,78 @@ use crate::{
     dht::{Answer, Detail, Failure, Kind, Multiaddr, PeerId, QueryId, Timestamp, Verdict, Warning, cut, tail, times},
 };
 
-/// Peers listed in a notice; others are only counted.
-const LISTED: usize = 5;
-
-/// Notices kept: enough for a lecture, in a few kilobytes.
+/// The number of notices to retain. This is enough for a lecture and takes only a few kilobytes.
 const MAX_NOTICES: usize = 500;
-/// Characters of a typed line that a notice shows: a key alone may have 64 KiB.
-const MAX_LINE: usize = 200;
-/// Commands that run at the same time, of those whose results are no news: each ends at once, except in a damaged
-/// recording.
-const MAX_ASIDES: usize = 20;
-/// The last notices, among which one is renewed.
-const MAX_RENEWED: usize = 20;
-/// Characters of a sentence: more than kadscope's own have, since they may quote other programs.
-const MAX_SENTENCE: usize = 1_000;
-/// Peers that are lost within this time of each other share one notice.
-const TOGETHER: Duration = Duration::from_secs(10);
-/// Peers in such a notice.
-const MAX_TOGETHER: usize = 1_000;
+/// The number of peers that a notice lists by name. Further peers are only counted.
+const MAX_NAMED_PEERS: usize = 5;
+/// Command lines are truncated to this length, because a key alone can be 64 KiB long.
+const MAX_COMMAND_CHARS: usize = 200;
+/// Messages are truncated to this length. kadscope's own messages are shorter, but they may quote other programs.
+const MAX_MESSAGE_CHARS: usize = 1_000;
+/// The limit on presenter commands that await a result. They finish immediately, except in a damaged recording.
+const MAX_PRESENTER_COMMANDS: usize = 20;
+/// How many of the latest notices are searched when a verdict is updated.
+const VERDICT_SEARCH_DEPTH: usize = 20;
+/// Peers that are lost or regained within this time of each other share a notice.
+const MERGE_WINDOW: Duration = Duration::from_secs(10);
+/// The limit on peers in a merged notice.
+const MAX_MERGED_PEERS: usize = 1_000;
+
+/// A peer and its address, if one is known.
+type PeerWithAddress = (PeerId, Option<Multiaddr>);
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Notice {
-    /// Sequence number, starting at 0.
+    /// The sequence number, starting at 0.
     pub number: u64,
     pub what: What,
     pub at: Timestamp,
 }
 
+/// The content of a [`Notice`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum What {
-    /// A typed line.
+    /// The user entered a command line.
     Typed(String),
-    /// The result of a command.
+    /// A command returned a result.
     Answered(Answer),
-    /// The result of a query.
+    /// A query finished.
     Ended {
         query: QueryId,
         kind: Kind,
-        /// What sentences call its target.
+        /// The name of the query's target, as it appears in messages.
         called: String,
         verdict: Arc<Verdict>,
     },
-    /// Paused queries advanced by one step.
+    /// The paused queries advanced by one step.
     Stepped {
         step: u64,
-        /// Number of peers queried.
+        /// The number of requests that the step sent.
         asked: usize,
     },
-    /// This node was selected.
+    /// The user switched to the node with this name.
     Be(String),
     /// Peers became unreachable, all for the same reason.
-    Lost { peers: Vec<(PeerId, Option<Multiaddr>)>, failure: Failure },
-    /// Peers that were lost are connected again.
-    Back { peers: Vec<(PeerId, Option<Multiaddr>)> },
-    /// This node listens on a new address.
+    Lost {
+        peers: Vec<PeerWithAddress>,
+        failure: Failure,
+    },
+    /// Peers that were unreachable have reconnected.
+    Back {
+        peers: Vec<PeerWithAddress>,
+    },
+    /// The local node is listening on a new address.
     Listening(Multiaddr),
-    /// Good news that is only a sentence.
+    /// A free-form message about a success.
     Good(String),
-    /// Bad news that is only a sentence.
+    /// A free-form message about a problem.
     Bad(String),
-    /// Another program did not poll its swarm for this time.
+    /// The observed program did not poll its swarm for this long.
     NotPolled(Duration),
-    /// Something went wrong.
     Warned(Warning),
 }
 
-/// Whether a notice is good or bad news.
+/// Whether a notice echoes user input, reports a success, or reports a problem.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Tone {
     Typed,
@@ -82,7 +88,7 @@ pub enum Tone {
 }
 
 impl Tone {
-    /// Returns the mark before such a notice.
+    /// Returns the symbol that precedes a notice of this tone.
     pub fn mark(self) -> &'static str {
         match self {
             Self::Typed => ">",
@@ -93,34 +99,36 @@ impl Tone {
 }
 
 impl What {
-    /// Returns the notice as a sentence, or the typed line.
+    /// Returns the text to display for this notice.
     pub fn said(&self) -> String {
-        let said = match self {
+        let message = match self {
             Self::Typed(line) => return line.clone(),
-            Self::Answered(answer) => return answer.text.clone(), // already cut by `shortened`
+            // The text was truncated when the notice was added.
+            Self::Answered(answer) => return answer.text.clone(),
             Self::Ended { kind, called, verdict, .. } => return verdict.sentence(*kind, called),
-            Self::Stepped { step, asked } => stepped(*step, *asked),
+            Self::Stepped { step, asked } => format_step(*step, *asked),
             Self::Be(name) => format!("switched to {name}"),
-            Self::Lost { peers, failure } => peers_lost(peers, failure),
-            Self::Back { peers } => peers_back(peers),
+            Self::Lost { peers, failure } => format_lost_peers(peers, failure),
+            Self::Back { peers } => format_reconnected_peers(peers),
             Self::Listening(address) => format!("listening on {address}"),
             Self::Good(text) | Self::Bad(text) => text.clone(),
-            Self::NotPolled(silence) => format!("the program did not poll its swarm for {} s", silence.as_secs()),
+            Self::NotPolled(duration) => format!("the program did not poll its swarm for {} s", duration.as_secs()),
             Self::Warned(warning) => warning.to_string(),
         };
-        cut(&said, MAX_SENTENCE)
+        cut(&message, MAX_MESSAGE_CHARS)
     }
 
-    /// Cuts keys and other programs' texts to the length that sentences show.
-    fn shortened(self) -> Self {
+    /// Truncates texts of unbounded length, such as keys and messages from other programs.
+    fn truncated(self) -> Self {
         match self {
-            Self::Answered(answer) => Self::Answered(Answer { text: cut(&answer.text, MAX_SENTENCE), ..answer }),
-            Self::Warned(Warning::Recorded(text)) => Self::Warned(Warning::Recorded(cut(&text, MAX_SENTENCE))),
-            short => short,
+            Self::Answered(answer) => Self::Answered(Answer { text: cut(&answer.text, MAX_MESSAGE_CHARS), ..answer }),
+            Self::Warned(Warning::Recorded(text)) => Self::Warned(Warning::Recorded(cut(&text, MAX_MESSAGE_CHARS))),
+            other => other,
         }
     }
 
-    /// Returns whether it is a result for an audience: of a query, or of a command that is about the network.
+    /// Returns whether a lecture audience should see this notice as a result. Successful presenter commands and
+    /// background events are not results.
     pub fn is_result(&self) -> bool {
         match self {
             Self::Answered(answer) => answer.detail != Some(Detail::Aside),
@@ -140,46 +148,60 @@ impl What {
         if is_good { Tone::Good } else { Tone::Bad }
     }
 
-    /// Merges peers that were lost, or came back, into a notice of the same kind. Returns whether it did.
-    fn merge(&mut self, other: &Self) -> bool {
-        let (peers, more) = match (self, other) {
-            (Self::Lost { peers, failure }, Self::Lost { peers: more, failure: same }) if failure == same => {
-                (peers, more)
+    /// Merges the peers of `other` into this notice if both report the same loss or reconnection.
+    ///
+    /// Returns whether the notices were merged.
+    fn try_merge(&mut self, other: &Self) -> bool {
+        let (peers, other_peers) = match (self, other) {
+            (Self::Lost { peers, failure }, Self::Lost { peers: other_peers, failure: other_failure })
+                if failure == other_failure =>
+            {
+                (peers, other_peers)
             }
-            (Self::Back { peers }, Self::Back { peers: more }) => (peers, more),
+            (Self::Back { peers }, Self::Back { peers: other_peers }) => (peers, other_peers),
             _ => return false,
         };
-        let has_room = peers.len() + more.len() <= MAX_TOGETHER;
-        if has_room {
-            let is_new = |(peer, _): &&(PeerId, _)| !peers.iter().any(|(known, _)| known == peer);
-            let new: Vec<_> = more.iter().filter(is_new).cloned().collect();
-            peers.extend(new);
+        if peers.len() + other_peers.len() > MAX_MERGED_PEERS {
+            return false;
         }
-        has_room
+
+        let is_listed = |peer: &PeerId| peers.iter().any(|(listed, _)| listed == peer);
+        let new_peers: Vec<_> = other_peers.iter().filter(|(peer, _)| !is_listed(peer)).cloned().collect();
+        peers.extend(new_peers);
+        true
+    }
+
+    /// Returns the verdict if this notice reports the end of the given query.
+    fn verdict_mut(&mut self, query_id: QueryId) -> Option<&mut Arc<Verdict>> {
+        match self {
+            Self::Ended { query, verdict, .. } if *query == query_id => Some(verdict),
+            _ => None,
+        }
     }
 }
 
-/// The last notices, oldest first.
+/// A bounded log of the latest notices.
 #[derive(Clone, Debug, Default)]
 pub struct Notices {
-    all: VecDeque<Notice>,
-    /// The last commands whose results are no news for an audience, by number.
-    asides: VecDeque<u64>,
+    /// The notices, oldest first.
+    entries: VecDeque<Notice>,
+    /// The IDs of presenter commands that have not returned a result yet.
+    presenter_commands: VecDeque<u64>,
 }
 
 impl Notices {
-    /// Adds the line of a command.
-    pub(super) fn begin(&mut self, n: u64, line: &str, at: Timestamp) -> bool {
-        if is_aside(line) {
-            push_latest(&mut self.asides, n, MAX_ASIDES);
+    /// Adds a notice that echoes a command line.
+    pub(super) fn begin(&mut self, command_id: u64, line: &str, at: Timestamp) -> bool {
+        if is_presenter_command(line) {
+            push_latest(&mut self.presenter_commands, command_id, MAX_PRESENTER_COMMANDS);
         }
-        self.add(What::Typed(cut(line, MAX_LINE)), at)
+        self.add(What::Typed(cut(line, MAX_COMMAND_CHARS)), at)
     }
 
-    /// Adds the result of a command. Failures are always news.
-    pub(super) fn end(&mut self, n: u64, mut answer: Answer, at: Timestamp) -> bool {
-        if let Some(place) = self.asides.iter().position(|aside| *aside == n) {
-            self.asides.remove(place);
+    /// Adds the result of a command. The result of a presenter command is hidden from the audience unless it failed.
+    pub(super) fn end(&mut self, command_id: u64, mut answer: Answer, at: Timestamp) -> bool {
+        if let Some(index) = self.presenter_commands.iter().position(|id| *id == command_id) {
+            self.presenter_commands.remove(index);
             if answer.is_ok() {
                 answer.detail = Some(Detail::Aside);
             }
@@ -187,55 +209,63 @@ impl Notices {
         self.add(What::Answered(answer), at)
     }
 
-    /// Adds a notice. A repeated notice only updates the time, and peers that are lost together share one.
-    pub fn add(&mut self, what: What, at: Timestamp) -> bool {
-        let what = what.shortened();
-        if let Some(last) = self.all.back_mut()
-            && (last.what == what || at.since(last.at) < TOGETHER && last.what.merge(&what))
-        {
-            last.at = at;
-            return true;
+    /// Adds a notice. Always returns `true`, because the screen needs to be redrawn.
+    ///
+    /// A repeat of the latest notice only updates its time, and peers that are lost or regained together share a
+    /// notice.
+    pub fn add(&mut self, kind: What, at: Timestamp) -> bool {
+        let kind = kind.truncated();
+        if let Some(latest) = self.entries.back_mut() {
+            let is_repeat = latest.what == kind;
+            let is_recent = at.since(latest.at) < MERGE_WINDOW;
+            if is_repeat || (is_recent && latest.what.try_merge(&kind)) {
+                latest.at = at;
+                return true;
+            }
         }
-        let number = self.all.back().map_or(0, |last| last.number + 1);
-        push_latest(&mut self.all, Notice { number, what, at }, MAX_NOTICES);
+
+        let number = self.entries.back().map_or(0, |latest| latest.number + 1);
+        push_latest(&mut self.entries, Notice { number, what: kind, at }, MAX_NOTICES);
         true
     }
 
-    /// Replaces the verdict in the latest notice about a query, if it is among the last ones.
+    /// Replaces the verdict in the latest notice about a query, provided that the notice is recent.
     pub(super) fn renew(&mut self, query: QueryId, verdict: &Arc<Verdict>) {
-        let is_it = |notice: &&mut Notice| matches!(notice.what, What::Ended { query: of, .. } if of == query);
-        if let Some(Notice { what: What::Ended { verdict: old, .. }, .. }) =
-            self.all.iter_mut().rev().take(MAX_RENEWED).find(is_it)
-        {
-            *old = Arc::clone(verdict);
+        let mut recent = self.entries.iter_mut().rev().take(VERDICT_SEARCH_DEPTH);
+        if let Some(old_verdict) = recent.find_map(|notice| notice.what.verdict_mut(query)) {
+            *old_verdict = Arc::clone(verdict);
         }
     }
 
-    /// Replaces the early verdict on a query in the last notice. Returns whether the last notice was about it.
+    /// Replaces a query's preliminary verdict with the final one, if the latest notice is about that query.
+    ///
+    /// Returns whether the verdict was replaced.
     pub(super) fn conclude(&mut self, query: QueryId, verdict: &Arc<Verdict>, at: Timestamp) -> bool {
-        let last = self.all.back_mut().filter(|last| matches!(last.what, What::Ended { query: of, .. } if of == query));
-        let Some(Notice { what: What::Ended { verdict: early, .. }, at: then, .. }) = last else { return false };
-        (*early, *then) = (Arc::clone(verdict), at);
+        let Some(latest) = self.entries.back_mut() else { return false };
+        let Some(preliminary) = latest.what.verdict_mut(query) else { return false };
+        *preliminary = Arc::clone(verdict);
+        latest.at = at;
         true
     }
 
     pub fn last(&self) -> Option<&Notice> {
-        self.all.back()
+        self.entries.back()
     }
 
-    /// Returns the notice with this number, if it is kept.
+    /// Returns the notice with this sequence number, unless it has been evicted.
     pub fn get(&self, number: u64) -> Option<&Notice> {
-        let first = self.all.front()?.number;
-        self.all.get(usize::try_from(number.checked_sub(first)?).ok()?)
+        let oldest_number = self.entries.front()?.number;
+        let index = number.checked_sub(oldest_number)?;
+        self.entries.get(usize::try_from(index).ok()?)
     }
 
     pub fn newest_first(&self) -> impl Iterator<Item = &Notice> {
-        self.all.iter().rev()
+        self.entries.iter().rev()
     }
 }
 
-/// Returns whether a command only serves whoever gives a lecture, such as `pause` and `screen`.
-fn is_aside(line: &str) -> bool {
+/// Returns whether a command only controls the presentation, as `pause` and `screen` do.
+fn is_presenter_command(line: &str) -> bool {
     use SessionCommand::{Export, Record, Screen};
     matches!(
         parse(line, &|_| NameMatch::None),
@@ -244,37 +274,38 @@ fn is_aside(line: &str) -> bool {
     )
 }
 
-fn stepped(step: u64, asked: usize) -> String {
-    match asked {
+fn format_step(step: u64, request_count: usize) -> String {
+    match request_count {
         0 => format!("step {step}: no request sent"),
-        n => format!("step {step}: {} sent", times(n, "request")),
+        _ => format!("step {step}: {} sent", times(request_count, "request")),
     }
 }
 
-fn peers_lost(peers: &[(PeerId, Option<Multiaddr>)], why: &Failure) -> String {
+fn format_lost_peers(peers: &[PeerWithAddress], failure: &Failure) -> String {
     match peers {
-        [one] => format!("lost {}: {why}", located(one)),
-        many => format!("lost {} peers: {}: {why}", many.len(), first_of(many)),
+        [peer] => format!("lost {}: {failure}", format_peer(peer)),
+        _ => format!("lost {} peers: {}: {failure}", peers.len(), format_peer_list(peers)),
     }
 }
 
-fn peers_back(peers: &[(PeerId, Option<Multiaddr>)]) -> String {
+fn format_reconnected_peers(peers: &[PeerWithAddress]) -> String {
     match peers {
-        [one] => format!("{} is back", located(one)),
-        many => format!("{} peers are back: {}", many.len(), first_of(many)),
+        [peer] => format!("{} is back", format_peer(peer)),
+        _ => format!("{} peers are back: {}", peers.len(), format_peer_list(peers)),
     }
 }
 
-fn first_of(peers: &[(PeerId, Option<Multiaddr>)]) -> String {
-    let first: Vec<String> = peers.iter().take(LISTED).map(located).collect();
-    let more = match peers.len().saturating_sub(LISTED) {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
-    first.join(", ") + &more
+/// Lists the first few peers by name and counts the rest.
+fn format_peer_list(peers: &[PeerWithAddress]) -> String {
+    let names: Vec<String> = peers.iter().take(MAX_NAMED_PEERS).map(format_peer).collect();
+    let list = names.join(", ");
+    match peers.len().saturating_sub(MAX_NAMED_PEERS) {
+        0 => list,
+        omitted => format!("{list} and {omitted} more"),
+    }
 }
 
-fn located((peer, address): &(PeerId, Option<Multiaddr>)) -> String {
+fn format_peer((peer, address): &PeerWithAddress) -> String {
     match address {
         Some(address) => format!("{} at {address}", tail(peer)),
         None => tail(peer),
@@ -287,6 +318,7 @@ mod tests {
 
     #[test]
     fn audience_sees_results_about_network_and_all_failures() {
+        // Each case is a command line, whether it succeeds, and whether the audience sees its result.
         let commands = [
             ("pause", true, false),
             ("step 2", true, false),
@@ -297,12 +329,14 @@ mod tests {
             ("ping n5", true, true),
         ];
         let mut notices = Notices::default();
-        for (n, (line, ..)) in (1..).zip(commands) {
-            notices.begin(n, line, Timestamp(0));
+        for (command_id, (line, ..)) in (1..).zip(commands) {
+            notices.begin(command_id, line, Timestamp(0));
         }
-        for (n, (line, is_ok, is_shown)) in (1..).zip(commands) {
-            notices.end(n, if is_ok { Answer::ok(line) } else { Answer::failed(line) }, Timestamp(0));
-            assert_eq!(notices.last().map(|last| last.what.is_result()), Some(is_shown), "{line}");
+
+        for (command_id, (line, is_ok, is_shown)) in (1..).zip(commands) {
+            let answer = if is_ok { Answer::ok(line) } else { Answer::failed(line) };
+            notices.end(command_id, answer, Timestamp(0));
+            assert_eq!(notices.last().map(|notice| notice.what.is_result()), Some(is_shown), "{line}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! All known peers, in the order of the list.
+//! The peers that the node knows, indexed by ID and sorted for display.
 
 mod peer;
 
@@ -7,6 +7,7 @@ pub use peer::{Peer, Status, via_word};
 use std::{
     cmp::Reverse,
     collections::{BTreeSet, hash_map::Entry},
+    mem,
     ops::Bound,
     time::Duration,
 };
@@ -16,72 +17,106 @@ use crate::{
     command::MIN_TAIL,
     dht::{Direction, Failure, Multiaddr, PeerId, Position, ProgramTraits, Timestamp, Via},
 };
-use peer::{Role, is_kademlia, unmet};
+use peer::{Role, is_kademlia};
 
-/// Peers kept: more than the public network has, about 60 MB. Beyond that, the last in the list is dropped.
+/// The limit on stored peers, which exceeds the size of the public network and takes about 60 MB. Beyond it, the last
+/// peer in display order is evicted.
 pub const MAX_PEERS: usize = 120_000;
-/// Peers that a filter checks on each side of the selection, so that a frame stays within a millisecond.
+/// The number of peers that a filter checks on each side of the selection, so that a frame takes under a millisecond.
 pub const MAX_SEARCHED: usize = 4_000;
-/// Protocols kept per peer. An identify message can carry more, but the list would be too long to read.
+/// The limit on protocols per peer. An identify message can carry more, but the list would be too long to read.
 const MAX_PROTOCOLS: usize = 64;
-/// Characters kept of a text that a peer sent.
-const MAX_WORDS: usize = 120;
+/// Agent and protocol names from other peers are truncated to this length.
+const MAX_NAME_CHARS: usize = 120;
 
-/// The last characters of an ID: the fewest that are accepted as a peer's name.
-type Tail = [u8; MIN_TAIL];
+/// The shortest suffix of a peer ID that is accepted as the peer's name.
+type IdSuffix = [u8; MIN_TAIL];
 
-fn last_of(text: &str) -> Option<Tail> {
-    text.as_bytes().last_chunk().copied()
+fn id_suffix(id: &str) -> Option<IdSuffix> {
+    id.as_bytes().last_chunk().copied()
 }
 
-/// The order of the list: connected first, then announced by mDNS, then closest.
-type Rank = (Status, bool, Reverse<u16>, PeerId);
+/// Defines the display order: connected peers first, then those announced by mDNS, then the closest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct SortKey {
+    status: Status,
+    is_announced: Reverse<bool>,
+    cpl: Reverse<u16>,
+    id: PeerId,
+}
 
-#[derive(Clone, Debug)]
-pub struct Peers {
-    me: PeerId,
-    position: Position,
-    by_id: HashMap<PeerId, Peer>,
-    order: BTreeSet<Rank>,
-    by_tail: HashMap<Tail, Vec<PeerId>>,
+/// The properties of a peer on which the display order and the counts depend.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Classification {
+    sort_key: SortKey,
+    role: Role,
+}
+
+/// Running totals, so that drawing a frame does not have to visit every peer.
+#[derive(Clone, Debug, Default)]
+struct PeerCounts {
     connected: usize,
     announced: usize,
-    /// The number of peers in each role.
-    roles: [usize; 4],
+    /// The number of peers in each [`Role`].
+    by_role: [usize; 4],
+}
+
+impl PeerCounts {
+    fn add(&mut self, Classification { sort_key, role }: Classification) {
+        self.connected += usize::from(sort_key.status == Status::Connected);
+        self.announced += usize::from(sort_key.is_announced.0);
+        self.by_role[role as usize] += 1;
+    }
+
+    fn subtract(&mut self, Classification { sort_key, role }: Classification) {
+        self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == Status::Connected));
+        self.announced = self.announced.wrapping_sub(usize::from(sort_key.is_announced.0));
+        self.by_role[role as usize] = self.by_role[role as usize].wrapping_sub(1);
+    }
+}
+
+/// All known peers.
+///
+/// The event handlers that return a `bool` report whether they updated a peer.
+#[derive(Clone, Debug)]
+pub struct Peers {
+    local_peer: PeerId,
+    local_position: Position,
+    by_id: HashMap<PeerId, Peer>,
+    by_suffix: HashMap<IdSuffix, Vec<PeerId>>,
+    order: BTreeSet<SortKey>,
+    counts: PeerCounts,
 }
 
 impl Peers {
-    /// Returns an empty list for this node.
-    pub fn new(me: PeerId) -> Self {
+    pub fn new(local_peer: PeerId) -> Self {
         Self {
-            me,
-            position: Position::of_peer(&me),
+            local_peer,
+            local_position: Position::of_peer(&local_peer),
             by_id: HashMap::default(),
+            by_suffix: HashMap::default(),
             order: BTreeSet::new(),
-            by_tail: HashMap::default(),
-            connected: 0,
-            announced: 0,
-            roles: [0; 4],
+            counts: PeerCounts::default(),
         }
     }
 
-    /// Returns this node's ID, which is never in the list.
+    /// Returns the ID of the local node, which is never in the list.
     pub fn me(&self) -> PeerId {
-        self.me
+        self.local_peer
     }
 
-    /// Returns a peer's position; the peer need not be known.
-    pub fn position(&self, peer: &PeerId) -> Position {
-        self.get(peer).map_or_else(|| Position::of_peer(peer), |known| known.position)
+    /// Returns a peer's position, computing it if the peer is unknown.
+    pub fn position(&self, id: &PeerId) -> Position {
+        self.get(id).map_or_else(|| Position::of_peer(id), |peer| peer.position)
     }
 
-    pub fn get(&self, peer: &PeerId) -> Option<&Peer> {
-        self.by_id.get(peer)
+    pub fn get(&self, id: &PeerId) -> Option<&Peer> {
+        self.by_id.get(id)
     }
 
-    /// Returns how a peer's program behaves; the default if it is not identified.
-    pub fn program_traits(&self, peer: &PeerId) -> ProgramTraits {
-        self.get(peer).and_then(|peer| peer.agent.as_deref()).map(ProgramTraits::of).unwrap_or_default()
+    /// Returns the known behavior of a peer's implementation, or the default if the peer has not been identified.
+    pub fn program_traits(&self, id: &PeerId) -> ProgramTraits {
+        self.get(id).and_then(|peer| peer.agent.as_deref()).map(ProgramTraits::of).unwrap_or_default()
     }
 
     pub fn len(&self) -> usize {
@@ -92,285 +127,312 @@ impl Peers {
         self.by_id.is_empty()
     }
 
-    /// Returns the number of connected peers.
     pub fn connected_count(&self) -> usize {
-        self.connected
+        self.counts.connected
     }
 
-    /// Returns the number of peers currently announced by mDNS.
+    /// Returns the number of peers with a valid mDNS announcement.
     pub fn announced_count(&self) -> usize {
-        self.announced
+        self.counts.announced
     }
 
     /// Returns the number of peers that serve this DHT.
     pub fn servers(&self) -> usize {
-        self.roles[Role::Server as usize]
+        self.counts.by_role[Role::Server as usize]
     }
 
-    /// Returns the number of peers that serve no DHT: clients, and programs without Kademlia.
+    /// Returns the number of peers that serve no DHT, which includes programs without Kademlia.
     pub fn clients(&self) -> usize {
-        self.roles[Role::Client as usize]
+        self.counts.by_role[Role::Client as usize]
     }
 
     /// Returns the number of peers that serve only another DHT.
     pub fn strangers(&self) -> usize {
-        self.roles[Role::Stranger as usize]
+        self.counts.by_role[Role::ForeignServer as usize]
     }
 
-    /// Returns the peers whose IDs end with `tail`; none if `tail` is too short to tell peers apart.
-    pub fn ending(&self, tail: &str) -> impl Iterator<Item = PeerId> {
-        let near = last_of(tail).and_then(|last| self.by_tail.get(&last)).into_iter().flatten();
-        near.filter_map(|id| self.by_id.get(id)).filter(move |peer| peer.text.ends_with(tail)).map(|peer| peer.id)
+    /// Returns the peer IDs that end with `suffix`. A suffix shorter than [`MIN_TAIL`] matches nothing.
+    pub fn ending(&self, suffix: &str) -> impl Iterator<Item = PeerId> {
+        let candidates = id_suffix(suffix).and_then(|key| self.by_suffix.get(&key));
+        candidates
+            .into_iter()
+            .flatten()
+            .filter_map(|id| self.by_id.get(id))
+            .filter(move |peer| peer.text.ends_with(suffix))
+            .map(|peer| peer.id)
     }
 
-    /// Returns the peers at the top of the list, as many as a filter checks.
+    /// Returns the first [`MAX_SEARCHED`] peers in display order.
     pub fn top(&self) -> impl Iterator<Item = &Peer> {
         self.iter().take(MAX_SEARCHED)
     }
 
-    /// Returns the peers in the order of the list.
+    /// Returns all peers in display order.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Peer> {
-        self.order.iter().filter_map(|(.., id)| self.by_id.get(id))
+        self.order.iter().filter_map(|key| self.by_id.get(&key.id))
     }
 
-    /// Returns the peers after one in the list; all if it is not known. The cost of a step does not depend on the
-    /// list's length.
-    pub fn after(&self, peer: &PeerId) -> impl Iterator<Item = &Peer> {
-        self.range(peer, |rank| (Bound::Excluded(rank), Bound::Unbounded))
+    /// Returns the peers that follow `id` in display order, or all peers if `id` is unknown.
+    ///
+    /// The cost per item does not depend on the number of peers.
+    pub fn after(&self, id: &PeerId) -> impl Iterator<Item = &Peer> {
+        self.range(self.bound_excluding(id), Bound::Unbounded)
     }
 
-    /// Returns the peers before one in the list, in reverse order; all if it is not known.
-    pub fn before(&self, peer: &PeerId) -> impl Iterator<Item = &Peer> {
-        self.range(peer, |rank| (Bound::Unbounded, Bound::Excluded(rank))).rev()
+    /// Returns the peers that precede `id`, or all peers if `id` is unknown, in reverse display order.
+    pub fn before(&self, id: &PeerId) -> impl Iterator<Item = &Peer> {
+        self.range(Bound::Unbounded, self.bound_excluding(id)).rev()
     }
 
-    fn range(
-        &self,
-        peer: &PeerId,
-        bounds: impl FnOnce(Rank) -> (Bound<Rank>, Bound<Rank>),
-    ) -> impl DoubleEndedIterator<Item = &Peer> {
-        let bounds = self.get(peer).map_or((Bound::Unbounded, Bound::Unbounded), |peer| bounds(peer.rank()));
-        self.order.range(bounds).filter_map(|(.., id)| self.by_id.get(id))
+    fn bound_excluding(&self, id: &PeerId) -> Bound<SortKey> {
+        self.get(id).map_or(Bound::Unbounded, |peer| Bound::Excluded(peer.sort_key()))
     }
 
-    pub(super) fn discovered(&mut self, peer: PeerId, via: Via, addresses: Vec<Multiaddr>, now: Timestamp) -> bool {
-        self.change(peer, now, |known| {
-            known.via.insert(via);
-            known.add(addresses);
+    fn range(&self, start: Bound<SortKey>, end: Bound<SortKey>) -> impl DoubleEndedIterator<Item = &Peer> {
+        self.order.range((start, end)).filter_map(|key| self.by_id.get(&key.id))
+    }
+
+    pub(super) fn discovered(&mut self, id: PeerId, via: Via, addresses: Vec<Multiaddr>, now: Timestamp) -> bool {
+        self.upsert(id, now, |peer| {
+            peer.via.insert(via);
+            peer.add_addresses(addresses);
             if via == Via::Mdns {
-                known.lapsed = false;
-                known.seen = Some(now);
+                peer.lapsed = false;
+                peer.seen = Some(now);
             }
-            if known.status == Status::Gone && via != Via::Kad {
-                known.status = Status::Known;
+            if peer.status == Status::Gone && via != Via::Kad {
+                peer.status = Status::Known;
             }
         })
     }
 
     /// Marks a peer's mDNS announcement as expired.
-    pub(super) fn lapsed(&mut self, peer: PeerId) -> bool {
-        self.change_known(peer, |known| known.lapsed = true)
+    pub(super) fn lapsed(&mut self, id: PeerId) -> bool {
+        self.update(id, |peer| peer.lapsed = true)
     }
 
     /// Records when a peer announced itself by mDNS.
-    pub(super) fn announced(&mut self, peer: PeerId, at: Timestamp) {
-        if let Some(known) = self.by_id.get_mut(&peer) {
-            known.seen = known.seen.max(Some(at));
+    pub(super) fn announced(&mut self, id: PeerId, at: Timestamp) {
+        if let Some(peer) = self.by_id.get_mut(&id) {
+            peer.seen = peer.seen.max(Some(at));
         }
     }
 
-    /// Drops a peer's mDNS announcement, and the peer itself if it is not known in any other way.
-    pub(super) fn forgotten(&mut self, peer: PeerId, is_in_table: bool) -> bool {
-        let is_known = self.change_known(peer, |known| {
-            known.via.remove(&Via::Mdns);
-            known.lapsed = false;
-            if is_in_table {
-                known.found_by(Via::Kad);
+    /// Forgets a peer's mDNS announcement, and removes the peer if it is not known in any other way.
+    pub(super) fn forgotten(&mut self, id: PeerId, is_in_routing_table: bool) -> bool {
+        let was_known = self.update(id, |peer| {
+            peer.via.remove(&Via::Mdns);
+            peer.lapsed = false;
+            if is_in_routing_table {
+                peer.set_source_if_unknown(Via::Kad);
             }
         });
-        if self.get(&peer).is_some_and(|known| known.via.is_empty() && known.status != Status::Connected) {
-            self.remove(peer);
+        if self.get(&id).is_some_and(|peer| peer.via.is_empty() && peer.status != Status::Connected) {
+            self.remove(id);
         }
-        is_known
+        was_known
     }
 
-    pub(super) fn connected(&mut self, peer: PeerId, direction: Direction, at: Multiaddr, now: Timestamp) -> bool {
-        self.change(peer, now, |known| {
-            known.connected = known.connected.filter(|_| known.status == Status::Connected).or(Some(now));
-            known.status = Status::Connected;
-            known.direction = Some(direction);
-            known.came_from = (direction == Direction::In).then(|| at.clone());
-            known.seen = Some(now);
-            (known.failure, known.lost) = (None, None);
-            if direction == Direction::Out {
-                known.move_to(at);
+    pub(super) fn connected(&mut self, id: PeerId, direction: Direction, address: Multiaddr, now: Timestamp) -> bool {
+        self.upsert(id, now, |peer| {
+            // An additional connection does not reset the time.
+            if peer.status != Status::Connected || peer.connected.is_none() {
+                peer.connected = Some(now);
+            }
+            peer.status = Status::Connected;
+            peer.direction = Some(direction);
+            peer.seen = Some(now);
+            peer.failure = None;
+            peer.lost = None;
+
+            match direction {
+                Direction::In => peer.came_from = Some(address),
+                Direction::Out => {
+                    peer.came_from = None;
+                    peer.prefer_address(address);
+                }
             }
         })
     }
 
-    pub(super) fn disconnected(&mut self, peer: PeerId, failure: Failure, now: Timestamp) -> bool {
-        self.change(peer, now, |known| {
-            known.status = Status::Known;
-            known.failure = Some(failure);
-            known.seen = Some(now);
+    pub(super) fn disconnected(&mut self, id: PeerId, failure: Failure, now: Timestamp) -> bool {
+        self.upsert(id, now, |peer| {
+            peer.status = Status::Known;
+            peer.failure = Some(failure);
+            peer.seen = Some(now);
         })
     }
 
-    /// Marks all peers as not connected, because their connections have not been followed for a while.
+    /// Marks all peers as disconnected. Their status is stale after a period in which the node was not observed.
     pub(super) fn all_away(&mut self) {
         let connected: Vec<PeerId> =
             self.iter().filter(|peer| peer.status == Status::Connected).map(|peer| peer.id).collect();
-        for peer in connected {
-            self.change_known(peer, |known| known.status = Status::Known);
+        for id in connected {
+            self.update(id, |peer| peer.status = Status::Known);
         }
     }
 
-    /// Records a failed dial; `lost` is set if the peer is lost with it.
-    pub(super) fn dial_failed(&mut self, peer: PeerId, failure: Failure, lost: Option<Timestamp>) -> bool {
-        self.change_known(peer, |known| {
-            if known.status != Status::Connected {
-                known.status = Status::Gone;
+    /// Records a failed dial. `lost_at` is set if this failure makes the peer count as lost.
+    pub(super) fn dial_failed(&mut self, id: PeerId, failure: Failure, lost_at: Option<Timestamp>) -> bool {
+        self.update(id, |peer| {
+            if peer.status != Status::Connected {
+                peer.status = Status::Gone;
             }
-            known.lost = lost.or(known.lost);
-            known.failure = Some(failure);
+            peer.lost = lost_at.or(peer.lost);
+            peer.failure = Some(failure);
         })
     }
 
+    /// Applies an identify message. `dht_protocol` is the Kademlia protocol of the local node.
     pub(super) fn identified(
         &mut self,
-        peer: PeerId,
+        id: PeerId,
         agent: String,
         protocols: Vec<String>,
         addresses: Vec<Multiaddr>,
-        kademlia: &str,
+        dht_protocol: &str,
         now: Timestamp,
     ) -> bool {
-        self.change(peer, now, |known| {
-            known.via.insert(Via::Identify);
-            known.agent = Some(cut(agent));
-            known.server = Some(protocols.iter().any(|protocol| protocol == kademlia));
-            known.stranger = known.server == Some(false) && protocols.iter().any(|protocol| is_kademlia(protocol));
-            known.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(cut).collect();
-            let is_incoming = known.direction == Some(Direction::In); // then it may have moved
-            let earlier = if is_incoming { std::mem::take(&mut known.addresses) } else { Vec::new() };
-            known.add(addresses);
-            known.add(earlier);
-            known.identified = Some(now);
-            known.seen = Some(now);
-        })
-    }
+        self.upsert(id, now, |peer| {
+            peer.via.insert(Via::Identify);
+            peer.agent = Some(truncate_name(agent));
+            peer.identified = Some(now);
+            peer.seen = Some(now);
 
-    /// Records that a peer serves this DHT, as its connection shows.
-    pub(super) fn serves(&mut self, peer: PeerId, now: Timestamp) -> bool {
-        self.change(peer, now, |known| {
-            known.server = Some(true);
-            known.found_by(Via::Kad);
-        })
-    }
+            let is_server = protocols.iter().any(|protocol| protocol == dht_protocol);
+            peer.server = Some(is_server);
+            peer.stranger = !is_server && protocols.iter().any(|protocol| is_kademlia(protocol));
+            peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();
 
-    pub(super) fn pinged(&mut self, peer: PeerId, rtt: Option<Duration>, now: Timestamp) -> bool {
-        self.change_known(peer, |known| match rtt {
-            None => known.unanswered = Some(now),
-            Some(rtt) => {
-                known.rtt = Some(rtt);
-                let longest = known.times.now(now);
-                *longest = (*longest).max(rtt);
-                known.seen = Some(now);
+            if peer.direction == Some(Direction::In) {
+                // A peer that dialed this node may have moved, so the addresses that it reports take precedence.
+                let previous = mem::take(&mut peer.addresses);
+                peer.add_addresses(addresses);
+                peer.add_addresses(previous);
+            } else {
+                peer.add_addresses(addresses);
             }
         })
     }
 
-    /// Adds a peer that kad knows from the routing table or from a response.
-    pub(super) fn named(&mut self, peer: PeerId, now: Timestamp) -> bool {
-        !self.by_id.contains_key(&peer) && self.discovered(peer, Via::Kad, Vec::new(), now)
-    }
-
-    /// Records that a peer has sent something.
-    pub(super) fn heard_from(&mut self, peer: PeerId, now: Timestamp) -> bool {
-        let Some(known) = self.by_id.get_mut(&peer) else { return self.met(peer, Via::Kad, now) };
-        known.seen = Some(now); // neither field affects the order of the list
-        known.found_by(Via::Kad);
-        true
-    }
-
-    /// Records that a peer was reached, and how it was found if that is not known.
-    pub(super) fn met(&mut self, peer: PeerId, via: Via, now: Timestamp) -> bool {
-        self.change(peer, now, |known| {
-            known.seen = Some(now);
-            known.found_by(via);
+    /// Records that a connection has shown the peer to be a server of this DHT.
+    pub(super) fn serves(&mut self, id: PeerId, now: Timestamp) -> bool {
+        self.upsert(id, now, |peer| {
+            peer.server = Some(true);
+            peer.set_source_if_unknown(Via::Kad);
         })
     }
 
-    /// Changes a peer if it is known. Returns whether it is.
-    fn change_known(&mut self, peer: PeerId, change: impl FnOnce(&mut Peer)) -> bool {
-        self.by_id.contains_key(&peer) && self.change(peer, Timestamp::default(), change)
+    /// Records the result of a ping. `rtt` is `None` if the peer did not respond.
+    pub(super) fn pinged(&mut self, id: PeerId, rtt: Option<Duration>, now: Timestamp) -> bool {
+        self.update(id, |peer| match rtt {
+            None => peer.unanswered = Some(now),
+            Some(rtt) => {
+                peer.rtt = Some(rtt);
+                peer.seen = Some(now);
+                let max_rtt = peer.times.now(now);
+                *max_rtt = rtt.max(*max_rtt);
+            }
+        })
     }
 
-    /// Changes a peer, adding it if it is new, and moves it to its new place in the list.
-    fn change(&mut self, peer: PeerId, now: Timestamp, change: impl FnOnce(&mut Peer)) -> bool {
-        if peer == self.me {
+    /// Adds a peer from the routing table or from a response, unless it is already known.
+    pub(super) fn named(&mut self, id: PeerId, now: Timestamp) -> bool {
+        if self.by_id.contains_key(&id) {
             return false;
         }
-        let (before, after) = match self.by_id.entry(peer) {
-            Entry::Occupied(mut known) => {
-                let known = known.get_mut();
-                let before = (known.rank(), known.role());
-                change(known);
-                (Some(before), (known.rank(), known.role()))
+        self.discovered(id, Via::Kad, Vec::new(), now)
+    }
+
+    /// Records that a peer has sent a Kademlia message.
+    pub(super) fn heard_from(&mut self, id: PeerId, now: Timestamp) -> bool {
+        let Some(peer) = self.by_id.get_mut(&id) else { return self.met(id, Via::Kad, now) };
+        // Neither change affects the display order, so the peer need not be reindexed.
+        peer.seen = Some(now);
+        peer.set_source_if_unknown(Via::Kad);
+        true
+    }
+
+    /// Records contact with a peer. `via` is used only if it is not yet known how the peer was discovered.
+    pub(super) fn met(&mut self, id: PeerId, via: Via, now: Timestamp) -> bool {
+        self.upsert(id, now, |peer| {
+            peer.seen = Some(now);
+            peer.set_source_if_unknown(via);
+        })
+    }
+
+    /// Modifies a peer if it is known. Returns whether it is.
+    fn update(&mut self, id: PeerId, modify: impl FnOnce(&mut Peer)) -> bool {
+        if !self.by_id.contains_key(&id) {
+            return false;
+        }
+        self.upsert(id, Timestamp::default(), modify)
+    }
+
+    /// Modifies a peer, inserting it first if it is new. Returns `false` for the local node, which is never inserted.
+    fn upsert(&mut self, id: PeerId, now: Timestamp, modify: impl FnOnce(&mut Peer)) -> bool {
+        if id == self.local_peer {
+            return false;
+        }
+
+        let mut old_class = None;
+        let peer = match self.by_id.entry(id) {
+            Entry::Occupied(entry) => {
+                old_class = Some(entry.get().classify());
+                entry.into_mut()
             }
-            Entry::Vacant(place) => {
-                let new = place.insert(unmet(peer, &self.position, now));
-                if let Some(last) = last_of(&new.text) {
-                    self.by_tail.entry(last).or_default().push(peer);
+            Entry::Vacant(entry) => {
+                let peer = entry.insert(Peer::new(id, &self.local_position, now));
+                if let Some(suffix) = id_suffix(&peer.text) {
+                    self.by_suffix.entry(suffix).or_default().push(id);
                 }
-                change(new);
-                (None, (new.rank(), new.role()))
+                peer
             }
         };
-        if before != Some(after) {
-            self.place(before, after);
+        modify(peer);
+
+        let new_class = peer.classify();
+        if old_class != Some(new_class) {
+            self.reindex(old_class, new_class);
         }
         true
     }
 
-    /// Moves a peer in the list, or adds it, and updates the counts.
-    fn place(&mut self, before: Option<(Rank, Role)>, after: (Rank, Role)) {
-        if let Some((rank, role)) = before {
-            self.count(&rank, role, usize::wrapping_sub);
-            self.order.remove(&rank);
+    /// Updates the display order and the counts for one peer, and evicts the last peer if there are too many.
+    fn reindex(&mut self, old: Option<Classification>, new: Classification) {
+        if let Some(old) = old {
+            self.counts.subtract(old);
+            self.order.remove(&old.sort_key);
         }
-        let (rank, role) = after;
-        self.count(&rank, role, usize::wrapping_add);
-        self.order.insert(rank);
+        self.counts.add(new);
+        self.order.insert(new.sort_key);
+
         if self.by_id.len() > MAX_PEERS
-            && let Some((.., last)) = self.order.last()
+            && let Some(last) = self.order.last()
         {
-            self.remove(*last);
+            self.remove(last.id);
         }
     }
 
-    fn remove(&mut self, peer: PeerId) {
-        let Some(known) = self.by_id.remove(&peer) else { return };
-        self.order.remove(&known.rank());
-        self.count(&known.rank(), known.role(), usize::wrapping_sub);
-        if let Some(Entry::Occupied(mut near)) = last_of(&known.text).map(|last| self.by_tail.entry(last)) {
-            near.get_mut().retain(|other| *other != peer);
-            if near.get().is_empty() {
-                near.remove();
+    fn remove(&mut self, id: PeerId) {
+        let Some(peer) = self.by_id.remove(&id) else { return };
+        self.order.remove(&peer.sort_key());
+        self.counts.subtract(peer.classify());
+
+        if let Some(suffix) = id_suffix(&peer.text)
+            && let Some(ids) = self.by_suffix.get_mut(&suffix)
+        {
+            ids.retain(|other| *other != id);
+            if ids.is_empty() {
+                self.by_suffix.remove(&suffix);
             }
         }
-    }
-
-    fn count(&mut self, (status, not_announced, ..): &Rank, role: Role, step: fn(usize, usize) -> usize) {
-        self.connected = step(self.connected, usize::from(*status == Status::Connected));
-        self.announced = step(self.announced, usize::from(!*not_announced));
-        self.roles[role as usize] = step(self.roles[role as usize], 1);
     }
 }
 
-fn cut(words: String) -> String {
-    match words.char_indices().nth(MAX_WORDS) {
-        Some((end, _)) => words[..end].to_owned(),
-        None => words,
+fn truncate_name(name: String) -> String {
+    match name.char_indices().nth(MAX_NAME_CHARS) {
+        Some((end, _)) => name[..end].to_owned(),
+        None => name,
     }
 }

@@ -1,9 +1,9 @@
-//! The node's store: values and provider records with their origin and expiry, and those that were removed or refused
-//! lately.
+//! A mirror of the node's record store: values and provider records with their origin and expiry, plus the records that
+//! were recently removed or refused.
 //!
-//! Expiry is judged by this node's clock. kad drops an expired value only when it next reads it, to replicate it or for
-//! a GET, and an expired provider record of another peer only when a peer asks for the key. Until then it is listed as
-//! *expired, not yet dropped*.
+//! Expiry is judged by the local clock. kad drops an expired value only when it next reads it, either to replicate it
+//! or to answer a GET. It drops another peer's expired provider record only when a peer requests the key. Until then,
+//! the record is listed as *expired, not yet dropped*.
 
 mod again;
 
@@ -11,6 +11,8 @@ pub use again::{Again, Stores};
 
 use std::{
     collections::{BTreeMap, VecDeque},
+    mem,
+    ops::Bound,
     sync::Arc,
     time::Duration,
 };
@@ -20,70 +22,76 @@ use crate::dht::{
     Failure, Key, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, Timestamp, times,
 };
 
-/// Records listed; a store has 1,024 values by default. Others are only counted.
+/// The limit on listed records. Further records are only counted. By default, a store holds up to 1,024 values.
 pub const MAX_RECORDS: usize = 100_000;
-/// Maximum number of removed records kept, and of refused ones.
-const MAX_PAST: usize = 32;
-/// Arrivals kept per record.
-const MAX_HISTORY: usize = 8;
-/// Expiry times that differ by no more than this are the same: reports arrive a little late.
-const SAME: Duration = Duration::from_millis(500);
-/// How long a renewed record is highlighted.
-pub const LIT: Duration = Duration::from_secs(2);
-/// How long a removed or refused record stays listed.
-pub const FADES: Duration = Duration::from_secs(60);
+/// The length of the histories of removed and of refused records.
+const MAX_HISTORY_LEN: usize = 32;
+/// The number of arrivals to retain per record.
+const MAX_ARRIVALS: usize = 8;
+/// Expiry times that differ by at most this much count as equal, because reports arrive with a small delay.
+const EXPIRY_TOLERANCE: Duration = Duration::from_millis(500);
+/// How long a record is highlighted after it arrives.
+const HIGHLIGHT_DURATION: Duration = Duration::from_secs(2);
+/// How long a removed or refused record stays in the list.
+const LINGER_DURATION: Duration = Duration::from_secs(60);
 
-/// The sequence number of a record, in the order of arrival.
+/// Identifies a listed record. IDs increase in the order of arrival.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
 pub struct RecordId(pub u64);
 
-/// What a record is about: a key, and its provider if it is a provider record.
+/// The identity of a record within a store: its key and, for a provider record, its provider.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
 pub struct Item {
     pub key: Key,
-    /// Boxed because most records are values, and there may be very many.
+    /// The provider is boxed to save memory, because there may be very many records and most of them are values.
     provider: Option<Box<PeerId>>,
 }
 
 impl Item {
-    /// Returns the item of a value, or of the provider record of a peer.
+    /// Identifies the record of `provider`, or the value if `provider` is `None`.
     pub fn new(key: Key, provider: Option<PeerId>) -> Self {
         Self { key, provider: provider.map(Box::new) }
     }
 
-    /// Returns the provider; `None` for a value.
+    /// Returns the provider, or `None` for a value.
     pub fn provider(&self) -> Option<PeerId> {
         self.provider.as_deref().copied()
     }
+
+    fn is_value(&self) -> bool {
+        self.provider.is_none()
+    }
 }
 
+/// A value or provider record in the store, with the history of its arrivals.
 #[derive(Clone, PartialEq, Debug)]
 pub struct KeptRecord {
     pub item: Arc<Item>,
-    /// Size of the value in bytes; 0 for a provider record.
+    /// The size of the value in bytes, or 0 for a provider record.
     pub size: usize,
-    /// The value, if it is short.
+    /// The value, if it is short enough to display.
     pub value: Option<Arc<[u8]>>,
-    /// The first publisher, according to the record.
+    /// The original publisher, according to the record.
     pub publisher: Option<PeerId>,
-    /// When it first arrived, if that was observed.
+    /// When the record first arrived, if that was observed.
     pub since: Option<Timestamp>,
-    /// When it expires; `None` if it never does.
+    /// When the record expires, or `None` if it never does.
     pub expires: Option<Timestamp>,
-    /// How many arrivals were observed.
+    /// The number of observed arrivals.
     pub times: u32,
-    /// The latest arrivals, oldest first; at least one.
+    /// The latest arrivals, oldest first. There is always at least one.
     pub comings: Vec<RecordArrival>,
 }
 
+/// One occasion on which a record was written to the store.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RecordArrival {
     pub at: Timestamp,
-    /// `Held` if the origin is not known.
+    /// The origin, which is [`RecordOrigin::Held`] if it is unknown.
     pub how: RecordOrigin,
-    /// The sender; `None` if it was typed here.
+    /// The sender, or `None` if the user entered the record on this node.
     pub from: Option<PeerId>,
-    /// Whether the arrival was observed. If not, the record was already there.
+    /// Whether the arrival was observed, as opposed to the record being found in the store.
     pub was_seen: bool,
 }
 
@@ -93,7 +101,7 @@ pub struct PastRecord {
     pub id: RecordId,
     pub record: KeptRecord,
     pub at: Timestamp,
-    /// The reason; `None` in older recordings.
+    /// The reason for the removal. Older recordings do not contain it.
     pub why: Option<RemovalReason>,
 }
 
@@ -106,206 +114,30 @@ pub struct RefusedRecord {
     pub at: Timestamp,
 }
 
+/// The contents and recent history of the node's store.
 #[derive(Clone, Debug, Default)]
 pub struct Records {
-    kept: BTreeMap<RecordId, KeptRecord>,
+    by_id: BTreeMap<RecordId, KeptRecord>,
     ids: HashMap<Arc<Item>, RecordId>,
-    /// The records known before the node was selected again, until its snapshot is complete.
-    before: HashMap<Arc<Item>, KeptRecord>,
-    /// Whether the node was followed without a gap: then whatever a snapshot changes has just happened.
+    /// The previously known records that the snapshot in progress has not listed yet.
+    unconfirmed: HashMap<Arc<Item>, KeptRecord>,
+    /// Whether the node has been observed without a gap. If so, any change in a snapshot has only just happened.
     is_followed: bool,
-    next: u64,
-    /// Number of values in `kept`.
-    values: usize,
-    /// Removed records, oldest first.
+    next_id: u64,
+    /// The number of values in `by_id`.
+    value_count: usize,
+    /// The latest removed records, oldest first.
     pub gone: VecDeque<PastRecord>,
-    /// Refused records, oldest first.
+    /// The latest refused records, oldest first.
     pub refused: VecDeque<RefusedRecord>,
-    /// Number of records in the store that are not listed.
+    /// The number of stored records beyond [`MAX_RECORDS`].
     pub unlisted: usize,
-    /// When records were last sent again.
     pub stores: Stores,
 }
 
 impl KeptRecord {
-    /// Returns whether it has expired by this node's clock.
-    pub fn is_expired(&self, now: Timestamp) -> bool {
-        self.expires.is_some_and(|at| at <= now)
-    }
-
-    /// Returns the origin of its latest arrival.
-    pub fn how(&self) -> RecordOrigin {
-        self.comings.last().map_or(RecordOrigin::Typed, |coming| coming.how)
-    }
-
-    /// Returns its latest sender; `None` if it was typed here.
-    pub fn from(&self) -> Option<PeerId> {
-        self.comings.last().and_then(|coming| coming.from)
-    }
-
-    /// Returns when it was last observed to arrive.
-    pub fn came(&self) -> Option<Timestamp> {
-        self.comings.iter().rev().find(|coming| coming.was_seen).map(|coming| coming.at)
-    }
-
-    /// Returns whether it has just arrived.
-    pub fn is_lit(&self, now: Timestamp) -> bool {
-        self.came().is_some_and(|at| now.since(at) < LIT)
-    }
-
-    /// Returns whether this node published it.
-    pub fn is_own(&self, me: &PeerId) -> bool {
-        self.item.provider().or(self.publisher).as_ref() == Some(me)
-    }
-
-    /// Sets how soon it expires. Returns whether that is later than known before.
-    fn renew(&mut self, left: Option<Duration>, now: Timestamp) -> bool {
-        let before = std::mem::replace(&mut self.expires, left.map(|left| now.after(left)));
-        matches!((before, self.expires), (Some(before), Some(after)) if after > before.after(SAME))
-    }
-
-    /// Records an arrival, or that the record is there. If the store is followed, a later expiry means that it has
-    /// arrived again.
-    fn comes(&mut self, how: Option<RecordOrigin>, from: Option<PeerId>, is_renewed: bool, now: Timestamp) {
-        let publisher = self.item.provider().or(self.publisher);
-        let (how, was_seen) = match how {
-            Some(RecordOrigin::Held) => (RecordOrigin::of(from.as_ref(), publisher.as_ref()), is_renewed),
-            Some(how) => (how, true),
-            None => (RecordOrigin::Held, true), // older recordings do not contain it
-        };
-        if !was_seen && self.comings.last().is_some_and(|last| (last.how, last.from) == (how, from)) {
-            return; // this arrival is known
-        }
-        if was_seen && self.comings.is_empty() {
-            self.since = Some(now);
-        }
-        self.times += u32::from(was_seen);
-        if self.comings.len() == MAX_HISTORY {
-            self.comings.remove(0);
-        }
-        self.comings.reserve_exact(1); // most records have one
-        self.comings.push(RecordArrival { at: now, how, from, was_seen });
-    }
-}
-
-impl Records {
-    /// Returns the stored value or provider record for an item.
-    pub fn find(&self, item: &Item) -> Option<&KeptRecord> {
-        self.kept.get(self.ids.get(item)?)
-    }
-
-    pub fn len(&self) -> usize {
-        self.kept.len()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.kept.is_empty()
-    }
-
-    pub fn get(&self, id: RecordId) -> Option<&KeptRecord> {
-        self.kept.get(&id)
-    }
-
-    /// Returns when the value of a key expires or expired, also if it is gone for that reason.
-    pub(super) fn expiry_of(&self, key: &Key) -> Option<Timestamp> {
-        let item = Item::new(key.clone(), None);
-        let gone =
-            || self.gone.iter().rfind(|past| *past.record.item == item).filter(|past| past.record.is_expired(past.at));
-        self.value_of(key).or_else(|| Some(&gone()?.record))?.expires
-    }
-
-    pub fn value_of(&self, key: &Key) -> Option<&KeptRecord> {
-        self.ids.get(&Item::new(key.clone(), None)).and_then(|id| self.kept.get(id))
-    }
-
-    pub fn past(&self, id: RecordId) -> Option<&PastRecord> {
-        self.gone.iter().rev().find(|past| past.id == id)
-    }
-
-    /// Returns all records, the latest first.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (RecordId, &KeptRecord)> {
-        self.kept.iter().rev().map(|(id, record)| (*id, record))
-    }
-
-    /// Returns the records listed above one, starting next to it.
-    pub fn above(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &KeptRecord)> {
-        self.kept.range((std::ops::Bound::Excluded(id), std::ops::Bound::Unbounded)).map(|(id, record)| (*id, record))
-    }
-
-    /// Returns the records listed below one, starting next to it.
-    pub fn below(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &KeptRecord)> {
-        self.kept.range(..id).rev().map(|(id, record)| (*id, record))
-    }
-
-    /// Returns the number of values and the number of provider records.
-    pub fn counts(&self) -> [usize; 2] {
-        [self.values, self.kept.len() - self.values]
-    }
-
-    /// Prepares for the snapshot of a node that is selected, perhaps again.
-    pub(super) fn looked_at(&mut self) {
-        self.ids.clear();
-        self.before =
-            std::mem::take(&mut self.kept).into_values().map(|record| (record.item.clone(), record)).collect();
-        (self.unlisted, self.values) = (0, 0);
-    }
-
-    /// Marks the node as no longer followed: changes are not reported while another node is selected.
-    pub(super) fn left(&mut self) {
-        self.is_followed = false;
-    }
-
-    /// Removes the records that a complete snapshot did not contain. If the node was followed, they have just been
-    /// removed from its store.
-    pub(super) fn snapshot_ends(&mut self, now: Timestamp) {
-        for (_, record) in std::mem::take(&mut self.before) {
-            if self.is_followed {
-                let why = record.is_expired(now).then_some(RemovalReason::Expired);
-                self.goes(record, why, now);
-            }
-        }
-        self.is_followed = true;
-    }
-
-    fn goes(&mut self, record: KeptRecord, why: Option<RemovalReason>, now: Timestamp) {
-        let id = RecordId(self.next);
-        self.next += 1;
-        push_latest(&mut self.gone, PastRecord { id, record, at: now, why }, MAX_PAST);
-    }
-
-    pub(super) fn stored(&mut self, record: &StoredRecord, now: Timestamp) {
-        let is_followed = self.is_followed;
-        let item = Item::new(record.key.clone(), None);
-        let Some(kept) = self.place(item) else { return };
-        kept.size = record.size;
-        kept.value = record.value.as_deref().filter(|value| value.len() <= MAX_SHOWN).map(Arc::from);
-        kept.publisher = record.publisher;
-        let is_renewed = kept.renew(record.expires_in, now) && is_followed;
-        kept.comes(record.how, record.from, is_renewed, now);
-    }
-
-    pub(super) fn provider_added(&mut self, record: &StoredProvider, now: Timestamp) {
-        let is_followed = self.is_followed;
-        let item = Item::new(record.key.clone(), Some(record.peer));
-        let Some(kept) = self.place(item) else { return };
-        let is_renewed = kept.renew(record.expires_in, now) && is_followed;
-        kept.comes(record.how, record.from, is_renewed, now);
-    }
-
-    /// Returns the entry of a record. A new entry continues the one known before the snapshot. `None` if too many are
-    /// listed.
-    fn place(&mut self, item: Item) -> Option<&mut KeptRecord> {
-        if let Some(id) = self.ids.get(&item) {
-            return self.kept.get_mut(id);
-        }
-        if self.kept.len() >= MAX_RECORDS {
-            self.unlisted += 1;
-            return None;
-        }
-        let id = RecordId(self.next);
-        self.next += 1;
-        let known = self.before.remove(&item);
-        let new = || KeptRecord {
+    fn new(item: Item) -> Self {
+        Self {
             item: Arc::new(item),
             size: 0,
             value: None,
@@ -314,68 +146,293 @@ impl Records {
             expires: None,
             times: 0,
             comings: Vec::new(),
-        };
-        let record = known.unwrap_or_else(new);
-        self.values += usize::from(record.item.provider().is_none());
-        self.ids.insert(record.item.clone(), id);
-        Some(self.kept.entry(id).or_insert(record))
+        }
     }
 
-    pub(super) fn expired(&mut self, key: &Key, provider: Option<PeerId>, why: Option<RemovalReason>, now: Timestamp) {
+    /// Returns whether the record has expired according to the local clock.
+    pub fn is_expired(&self, now: Timestamp) -> bool {
+        self.expires.is_some_and(|expiry| expiry <= now)
+    }
+
+    /// Returns the origin of the latest arrival.
+    pub fn how(&self) -> RecordOrigin {
+        self.comings.last().map_or(RecordOrigin::Typed, |arrival| arrival.how)
+    }
+
+    /// Returns the latest sender, or `None` if the user entered the record on this node.
+    pub fn from(&self) -> Option<PeerId> {
+        self.comings.last().and_then(|arrival| arrival.from)
+    }
+
+    /// Returns the time of the latest observed arrival.
+    pub fn came(&self) -> Option<Timestamp> {
+        self.comings.iter().rfind(|arrival| arrival.was_seen).map(|arrival| arrival.at)
+    }
+
+    /// Returns whether the record arrived recently enough to be highlighted.
+    pub fn is_lit(&self, now: Timestamp) -> bool {
+        self.came().is_some_and(|at| now.since(at) < HIGHLIGHT_DURATION)
+    }
+
+    /// Returns whether the local node published the record.
+    pub fn is_own(&self, local_peer: &PeerId) -> bool {
+        self.author() == Some(*local_peer)
+    }
+
+    /// Returns the provider of a provider record, or the publisher of a value.
+    fn author(&self) -> Option<PeerId> {
+        self.item.provider().or(self.publisher)
+    }
+
+    /// Sets the remaining lifetime. Returns whether the record now expires later than before.
+    fn update_expiry(&mut self, ttl: Option<Duration>, now: Timestamp) -> bool {
+        let previous = self.expires;
+        self.expires = ttl.map(|ttl| now.after(ttl));
+        previous.zip(self.expires).is_some_and(|(old, new)| new > old.after(EXPIRY_TOLERANCE))
+    }
+
+    /// Records that the record has arrived, or that a snapshot lists it.
+    ///
+    /// A snapshot entry counts as an observed arrival if `is_renewed` is set, which means that its expiry moved later
+    /// while the node was being followed.
+    fn add_arrival(&mut self, origin: Option<RecordOrigin>, sender: Option<PeerId>, is_renewed: bool, now: Timestamp) {
+        let is_observed = origin != Some(RecordOrigin::Held) || is_renewed;
+        let origin = match origin {
+            Some(RecordOrigin::Held) => RecordOrigin::of(sender.as_ref(), self.author().as_ref()),
+            Some(origin) => origin,
+            // Older recordings do not contain the origin.
+            None => RecordOrigin::Held,
+        };
+
+        if is_observed {
+            if self.comings.is_empty() {
+                self.since = Some(now);
+            }
+            self.times += 1;
+        } else if self.comings.last().is_some_and(|last| last.how == origin && last.from == sender) {
+            // The snapshot only repeats an arrival that is already known.
+            return;
+        }
+
+        if self.comings.len() == MAX_ARRIVALS {
+            self.comings.remove(0);
+        }
+        // Most records arrive only once, so spare capacity would be wasted.
+        self.comings.reserve_exact(1);
+        self.comings.push(RecordArrival { at: now, how: origin, from: sender, was_seen: is_observed });
+    }
+}
+
+impl Records {
+    /// Looks up a record by its key and provider.
+    pub fn find(&self, item: &Item) -> Option<&KeptRecord> {
+        self.by_id.get(self.ids.get(item)?)
+    }
+
+    pub fn len(&self) -> usize {
+        self.by_id.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.by_id.is_empty()
+    }
+
+    pub fn get(&self, id: RecordId) -> Option<&KeptRecord> {
+        self.by_id.get(&id)
+    }
+
+    /// Returns the expiry time of a key's value, even if the value has since expired and been removed.
+    pub(super) fn expiry_of(&self, key: &Key) -> Option<Timestamp> {
+        let item = Item::new(key.clone(), None);
+        if let Some(record) = self.find(&item) {
+            return record.expires;
+        }
+        let removed = self.gone.iter().rfind(|removed| *removed.record.item == item)?;
+        if removed.record.is_expired(removed.at) { removed.record.expires } else { None }
+    }
+
+    /// Returns the value record of a key.
+    pub fn value_of(&self, key: &Key) -> Option<&KeptRecord> {
+        self.find(&Item::new(key.clone(), None))
+    }
+
+    /// Returns the removed record with this ID.
+    pub fn past(&self, id: RecordId) -> Option<&PastRecord> {
+        self.gone.iter().rfind(|removed| removed.id == id)
+    }
+
+    /// Returns all records, newest first.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (RecordId, &KeptRecord)> {
+        self.by_id.iter().rev().map(|(id, record)| (*id, record))
+    }
+
+    /// Returns the records that are newer than `id`, oldest first.
+    pub fn above(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &KeptRecord)> {
+        self.by_id.range((Bound::Excluded(id), Bound::Unbounded)).map(|(id, record)| (*id, record))
+    }
+
+    /// Returns the records that are older than `id`, newest first.
+    pub fn below(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &KeptRecord)> {
+        self.by_id.range(..id).rev().map(|(id, record)| (*id, record))
+    }
+
+    /// Returns the number of values and the number of provider records.
+    pub fn counts(&self) -> [usize; 2] {
+        [self.value_count, self.by_id.len() - self.value_count]
+    }
+
+    /// Prepares for the snapshot that a node sends whenever it is selected.
+    pub(super) fn looked_at(&mut self) {
+        let records = mem::take(&mut self.by_id);
+        self.unconfirmed = records.into_values().map(|record| (Arc::clone(&record.item), record)).collect();
+        self.ids.clear();
+        self.unlisted = 0;
+        self.value_count = 0;
+    }
+
+    /// Marks the node as no longer followed. A node does not report changes while another node is selected.
+    pub(super) fn left(&mut self) {
+        self.is_followed = false;
+    }
+
+    /// Drops the records that the completed snapshot did not list.
+    ///
+    /// If the node was being followed, these records have only just left its store, so they are listed as removed.
+    pub(super) fn snapshot_ends(&mut self, now: Timestamp) {
+        let missing = mem::take(&mut self.unconfirmed);
+        if self.is_followed {
+            for record in missing.into_values() {
+                let reason = record.is_expired(now).then_some(RemovalReason::Expired);
+                self.log_removal(record, reason, now);
+            }
+        }
+        self.is_followed = true;
+    }
+
+    fn allocate_id(&mut self) -> RecordId {
+        let id = RecordId(self.next_id);
+        self.next_id += 1;
+        id
+    }
+
+    /// Adds a record to the removal history under a new ID.
+    fn log_removal(&mut self, record: KeptRecord, reason: Option<RemovalReason>, now: Timestamp) {
+        let id = self.allocate_id();
+        push_latest(&mut self.gone, PastRecord { id, record, at: now, why: reason }, MAX_HISTORY_LEN);
+    }
+
+    pub(super) fn stored(&mut self, report: &StoredRecord, now: Timestamp) {
+        let is_followed = self.is_followed;
+        let Some(record) = self.get_or_insert(Item::new(report.key.clone(), None)) else { return };
+        record.size = report.size;
+        record.value = report.value.as_deref().filter(|value| value.len() <= MAX_SHOWN).map(Arc::from);
+        record.publisher = report.publisher;
+
+        let is_extended = record.update_expiry(report.expires_in, now);
+        record.add_arrival(report.how, report.from, is_extended && is_followed, now);
+    }
+
+    pub(super) fn provider_added(&mut self, report: &StoredProvider, now: Timestamp) {
+        let is_followed = self.is_followed;
+        let Some(record) = self.get_or_insert(Item::new(report.key.clone(), Some(report.peer))) else { return };
+
+        let is_extended = record.update_expiry(report.expires_in, now);
+        record.add_arrival(report.how, report.from, is_extended && is_followed, now);
+    }
+
+    /// Returns the entry for a record, or `None` if the record is new and the list is full.
+    ///
+    /// A record that was known before the current snapshot keeps its history.
+    fn get_or_insert(&mut self, item: Item) -> Option<&mut KeptRecord> {
+        if let Some(id) = self.ids.get(&item) {
+            return self.by_id.get_mut(id);
+        }
+        if self.by_id.len() >= MAX_RECORDS {
+            self.unlisted += 1;
+            return None;
+        }
+
+        let id = self.allocate_id();
+        let record = self.unconfirmed.remove(&item).unwrap_or_else(|| KeptRecord::new(item));
+        if record.item.is_value() {
+            self.value_count += 1;
+        }
+        self.ids.insert(Arc::clone(&record.item), id);
+        Some(self.by_id.entry(id).or_insert(record))
+    }
+
+    /// Handles the removal of a record from the store, for whatever reason.
+    pub(super) fn expired(
+        &mut self,
+        key: &Key,
+        provider: Option<PeerId>,
+        reason: Option<RemovalReason>,
+        now: Timestamp,
+    ) {
         let item = Item::new(key.clone(), provider);
-        let Some(id) = self.ids.get(&item).copied() else {
+        let Some(&id) = self.ids.get(&item) else {
             self.unlisted = self.unlisted.saturating_sub(1);
             return;
         };
-        if why == Some(RemovalReason::Replaced) {
-            if let Some(record) = self.kept.get(&id).cloned() {
-                self.goes(record, why, now); // its row stays, since another value follows at once
+
+        if reason == Some(RemovalReason::Replaced) {
+            // The entry stays in place, because the new value follows immediately.
+            if let Some(record) = self.by_id.get(&id).cloned() {
+                self.log_removal(record, reason, now);
             }
             return;
         }
+
         self.ids.remove(&item);
-        if let Some(record) = self.kept.remove(&id) {
-            self.values -= usize::from(record.item.provider().is_none());
-            push_latest(&mut self.gone, PastRecord { id, record, at: now, why }, MAX_PAST);
+        if let Some(record) = self.by_id.remove(&id) {
+            if record.item.is_value() {
+                self.value_count -= 1;
+            }
+            push_latest(&mut self.gone, PastRecord { id, record, at: now, why: reason }, MAX_HISTORY_LEN);
         }
     }
 
-    pub(super) fn refused(&mut self, key: &Key, is_value: bool, from: PeerId, failure: &Failure, now: Timestamp) {
-        let item = Item::new(key.clone(), (!is_value).then_some(from));
-        push_latest(&mut self.refused, RefusedRecord { item, from, failure: failure.clone(), at: now }, MAX_PAST);
+    /// Records that the store refused a value or a provider record.
+    pub(super) fn refused(&mut self, key: &Key, is_value: bool, sender: PeerId, failure: &Failure, now: Timestamp) {
+        let provider = if is_value { None } else { Some(sender) };
+        let item = Item::new(key.clone(), provider);
+        let record = RefusedRecord { item, from: sender, failure: failure.clone(), at: now };
+        push_latest(&mut self.refused, record, MAX_HISTORY_LEN);
     }
 
     /// Returns the arrival that replaced a removed record, if it is still known.
-    pub fn after(&self, past: &PastRecord) -> Option<&RecordArrival> {
-        let kept = self.ids.get(&past.record.item).and_then(|id| self.kept.get(id))?;
-        kept.comings.iter().find(|coming| coming.at >= past.at)
+    pub fn after(&self, removed: &PastRecord) -> Option<&RecordArrival> {
+        let current = self.find(&removed.record.item)?;
+        current.comings.iter().find(|arrival| arrival.at >= removed.at)
     }
 
-    /// Returns the records removed within the last minute, the latest first.
+    /// Returns the records that were removed within the last minute, newest first.
     pub fn just_gone(&self, now: Timestamp) -> impl Iterator<Item = &PastRecord> {
-        self.gone.iter().rev().take_while(move |past| now.since(past.at) < FADES)
+        self.gone.iter().rev().take_while(move |removed| now.since(removed.at) < LINGER_DURATION)
     }
 
-    /// Returns the records refused within the last minute, the latest first.
+    /// Returns the records that were refused within the last minute, newest first.
     pub fn just_refused(&self, now: Timestamp) -> impl Iterator<Item = &RefusedRecord> {
-        self.refused.iter().rev().take_while(move |refused| now.since(refused.at) < FADES)
+        self.refused.iter().rev().take_while(move |refused| now.since(refused.at) < LINGER_DURATION)
     }
 }
 
-pub fn records_counts(values: usize, providers: usize) -> String {
-    format!("{} · {}", times(values, "value"), times(providers, "provider record"))
+pub fn records_counts(value_count: usize, provider_count: usize) -> String {
+    format!("{} · {}", times(value_count, "value"), times(provider_count, "provider record"))
 }
 
-pub fn record_came(how: RecordOrigin, from: Option<&str>) -> String {
-    let from = from.map(|from| format!(" by {from}")).unwrap_or_default();
-    match how {
+/// Describes how a record reached the store, as in `replicated by n3`.
+pub fn record_came(origin: RecordOrigin, sender: Option<&str>) -> String {
+    let by_sender = sender.map(|sender| format!(" by {sender}")).unwrap_or_default();
+    match origin {
         RecordOrigin::Typed => "typed here".to_owned(),
-        RecordOrigin::Put => format!("sent{from}"),
-        RecordOrigin::Replicated => format!("replicated{from}"),
+        RecordOrigin::Put => format!("sent{by_sender}"),
+        RecordOrigin::Replicated => format!("replicated{by_sender}"),
         RecordOrigin::Held => "already here".to_owned(),
     }
 }
 
+/// Formats a record's key, followed by its provider if it has one.
 pub fn record_called(key: &str, provider: Option<&str>) -> String {
     match provider {
         Some(provider) => format!("{key} (provider {provider})"),

@@ -1,39 +1,42 @@
-//! Results of direct queries to single peers: how quickly they respond, and what they know about keys.
+//! Results of probing individual peers: their ping times, and what they know about a key.
 
 use std::collections::VecDeque;
 
 use super::push_latest;
 use crate::dht::{KeyReport, PeerId, Pinged, Timestamp};
 
-/// Results kept of each kind, for all peers together.
-const MAX_ANSWERS: usize = 64;
+/// The number of results to retain per kind of probe, across all peers.
+const MAX_RESULTS: usize = 64;
 
+/// The latest probe results, oldest first.
 #[derive(Clone, Debug, Default)]
 pub struct PeerReports {
     pings: VecDeque<(Timestamp, Pinged)>,
-    keys: VecDeque<(Timestamp, KeyReport)>,
+    key_reports: VecDeque<(Timestamp, KeyReport)>,
 }
 
 impl PeerReports {
-    pub(super) fn pinged(&mut self, pinged: &Pinged, now: Timestamp) {
-        self.pings.retain(|(_, other)| other.peer.is_none() || other.peer != pinged.peer);
-        push_latest(&mut self.pings, (now, pinged.clone()), MAX_ANSWERS);
+    /// Records a ping result, replacing any earlier result for the same peer.
+    pub(super) fn pinged(&mut self, ping: &Pinged, now: Timestamp) {
+        self.pings.retain(|(_, earlier)| earlier.peer.is_none() || earlier.peer != ping.peer);
+        push_latest(&mut self.pings, (now, ping.clone()), MAX_RESULTS);
     }
 
-    /// Adds a peer's report about a key. Returns `true`, since it is visible.
+    /// Records a peer's report about a key, replacing any earlier one. Always returns `true`, because the screen needs
+    /// to be redrawn.
     pub(super) fn add_report(&mut self, report: &KeyReport, now: Timestamp) -> bool {
-        self.keys.retain(|(_, other)| other.peer != report.peer || other.key != report.key);
-        push_latest(&mut self.keys, (now, report.clone()), MAX_ANSWERS);
+        self.key_reports.retain(|(_, earlier)| earlier.peer != report.peer || earlier.key != report.key);
+        push_latest(&mut self.key_reports, (now, report.clone()), MAX_RESULTS);
         true
     }
 
-    /// Returns the latest ping of a peer.
+    /// Returns the latest ping result for a peer.
     pub fn ping_of(&self, peer: &PeerId) -> Option<&(Timestamp, Pinged)> {
-        self.pings.iter().rev().find(|(_, pinged)| pinged.peer == Some(*peer))
+        self.pings.iter().rfind(|(_, ping)| ping.peer == Some(*peer))
     }
 
-    /// Returns a peer's reports about keys, the latest first.
+    /// Returns a peer's reports about keys, newest first.
     pub fn keys_of(&self, peer: &PeerId) -> impl Iterator<Item = &(Timestamp, KeyReport)> {
-        self.keys.iter().rev().filter(move |(_, report)| report.peer == *peer)
+        self.key_reports.iter().rev().filter(move |(_, report)| report.peer == *peer)
     }
 }

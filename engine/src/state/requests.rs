@@ -1,4 +1,4 @@
-//! Requests sent and received: totals, the latest received ones, and how long those sent took.
+//! Statistics about requests: totals in both directions, the latest inbound requests, and outbound response times.
 
 mod histogram;
 
@@ -12,277 +12,331 @@ use crate::dht::{Direction, Key, MAX_LAST, PeerId, Phase, QueryId, Reply, Reques
 
 pub use histogram::Histogram;
 
-/// Received requests listed; others are only counted.
+/// The number of inbound requests to list. Older ones are only counted.
 const MAX_LISTED: usize = 1_000;
-/// Requests per kind whose durations are kept.
-pub const MAX_TIMED: usize = 1_000;
-/// Pending requests followed: more than all running queries have.
-const MAX_OPEN: usize = 20_000;
+/// The number of timing samples to retain per kind of request.
+const MAX_SAMPLES: usize = 1_000;
+/// The limit on tracked pending requests. It exceeds what all running queries can have in flight.
+const MAX_PENDING: usize = 20_000;
 
-/// Identifies a pending request.
-type About = (Option<QueryId>, PeerId, RpcKind);
+/// One value for each [`RpcKind`].
+type PerKind<T> = [T; RpcKind::ALL.len()];
+
+/// Identifies a pending outbound request.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct PendingKey {
+    query: Option<QueryId>,
+    peer: PeerId,
+    kind: RpcKind,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum PendingRequest {
+    /// The request is waiting for a connection.
+    Dialing { dialed_at: Timestamp },
+    /// The request is waiting for its response. `dialed_at` is set if a connection had to be opened first.
+    Sent { dialed_at: Option<Timestamp>, sent_at: Timestamp },
+}
+
+impl PendingRequest {
+    fn dialed_at(self) -> Option<Timestamp> {
+        match self {
+            Self::Dialing { dialed_at } => Some(dialed_at),
+            Self::Sent { dialed_at, .. } => dialed_at,
+        }
+    }
+}
 
 /// A request from another peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ServedRequest {
-    /// Sequence number since the node's start, from 1 on.
+    /// The sequence number since the node started. The first request has number 1.
     pub number: u64,
     pub at: Timestamp,
     pub peer: PeerId,
     pub kind: RpcKind,
-    /// The requested key; `None` in some recordings.
+    /// The requested key. Some recordings do not contain it.
     pub key: Option<Key>,
-    /// The response; `None` in some recordings.
+    /// The response. Some recordings do not contain it.
     pub reply: Option<Reply>,
 }
 
-/// How long a request of this node took.
+/// How long an outbound request took.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Took {
-    /// Time to connect, if a connection was opened for it: transport and handshake, which libp2p does not separate.
+pub struct RequestTiming {
+    /// The time to connect, if the request needed a new connection. It covers both the transport and the handshake,
+    /// which libp2p does not report separately.
     pub connect: Option<Duration>,
-    /// Time from sending it to its response.
+    /// The time from sending the request to receiving the response.
     pub request: Duration,
 }
 
-/// Activity within five seconds.
+/// The node's activity during one five-second interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Pulse {
-    /// Requests received, by kind.
-    pub served: [u32; RpcKind::ALL.len()],
-    /// Requests sent, by kind.
-    pub asked: [u32; RpcKind::ALL.len()],
-    /// Requests sent that failed.
+    /// The number of requests received, indexed by [`RpcKind`].
+    pub served: PerKind<u32>,
+    /// The number of requests sent, indexed by [`RpcKind`].
+    pub asked: PerKind<u32>,
+    /// The number of outbound requests that failed.
     pub failed: u32,
-    /// Peers that became unreachable.
+    /// The number of peers that became unreachable.
     pub lost: u32,
     /// The longest round-trip time of a ping.
     pub rtt: Option<Duration>,
-    /// Entries of the routing table, at the end.
+    /// The size of the routing table at the end of the interval.
     pub table: Option<u32>,
-    /// Records in the store, at the end.
+    /// The number of stored records at the end of the interval.
     pub records: Option<u32>,
 }
 
+/// Counters, timings and a bounded history of the node's requests.
 #[derive(Clone, Debug, Default)]
 pub struct RequestLog {
-    totals: [[u64; RpcKind::ALL.len()]; 2],
-    /// The latest requests received, oldest first.
-    last: VecDeque<ServedRequest>,
-    /// Pending requests: when dialing started, and when they were sent.
-    open: HashMap<About, (Option<Timestamp>, Option<Timestamp>)>,
-    took: [VecDeque<Took>; RpcKind::ALL.len()],
-    /// The time to a response, for all requests.
-    round_trips: [Histogram; RpcKind::ALL.len()],
-    /// Time from connecting to a peer until it identified itself, for the latest peers.
-    identify: VecDeque<Duration>,
-    /// Requests that were never sent, because their peer could not be dialed.
-    undialed: [u64; RpcKind::ALL.len()],
-    /// Number of requests sent that failed, by the code of the failure.
+    received_totals: PerKind<u64>,
+    sent_totals: PerKind<u64>,
+    /// The latest inbound requests, oldest first.
+    inbound: VecDeque<ServedRequest>,
+    pending: HashMap<PendingKey, PendingRequest>,
+    /// The timings of the latest outbound requests that got a response.
+    timing_samples: PerKind<VecDeque<RequestTiming>>,
+    /// The response times of all outbound requests.
+    round_trips: PerKind<Histogram>,
+    /// The time from connecting until the identify message arrived, for the latest peers.
+    identify_samples: VecDeque<Duration>,
+    /// The number of requests that were never sent because the dial failed.
+    dial_failures: PerKind<u64>,
+    /// The number of failed outbound requests per failure code.
     failures: BTreeMap<&'static str, u64>,
-    /// Activity of the last minutes.
+    /// The activity during the last few minutes.
     pub pulse: Columns<Pulse>,
 }
 
 impl RequestLog {
-    /// Records a message. Returns whether it is a request that was sent or received.
+    /// Records an RPC event. Returns whether the event was the sending or the receipt of a request.
     pub(super) fn note(&mut self, rpc: &Rpc, now: Timestamp) -> bool {
-        match (rpc.direction, &rpc.phase) {
-            (Direction::In, Phase::Asked { .. }) => self.serve(rpc, now),
-            (Direction::In, _) => return false,
-            (Direction::Out, phase) => return self.asked(rpc, phase, now),
+        let is_request = matches!(rpc.phase, Phase::Asked { .. });
+        match rpc.direction {
+            Direction::In if is_request => self.on_inbound_request(rpc, now),
+            Direction::In => {}
+            Direction::Out => self.on_outbound_event(rpc, now),
         }
-        true
+        is_request
     }
 
-    fn serve(&mut self, rpc: &Rpc, now: Timestamp) {
-        let Rpc { kind, peer, key, reply, .. } = rpc;
-        add_one(&mut self.totals[0][*kind as usize]);
-        self.pulse.now(now).served[*kind as usize] += 1;
-        let number = self.served();
-        let served = ServedRequest { number, at: now, peer: *peer, kind: *kind, key: key.clone(), reply: *reply };
-        push_latest(&mut self.last, served, MAX_LISTED);
+    fn on_inbound_request(&mut self, rpc: &Rpc, now: Timestamp) {
+        increment(&mut self.received_totals[rpc.kind as usize]);
+        self.pulse.now(now).served[rpc.kind as usize] += 1;
+
+        let request = ServedRequest {
+            number: self.served(),
+            at: now,
+            peer: rpc.peer,
+            kind: rpc.kind,
+            key: rpc.key.clone(),
+            reply: rpc.reply,
+        };
+        push_latest(&mut self.inbound, request, MAX_LISTED);
     }
 
-    fn asked(&mut self, rpc: &Rpc, phase: &Phase, now: Timestamp) -> bool {
-        let about = (rpc.query, rpc.peer, rpc.kind);
-        match phase {
-            Phase::Dialing => self.open(about, (Some(now), None)),
+    fn on_outbound_event(&mut self, rpc: &Rpc, now: Timestamp) {
+        let key = PendingKey { query: rpc.query, peer: rpc.peer, kind: rpc.kind };
+        let kind_index = rpc.kind as usize;
+        match &rpc.phase {
+            Phase::Dialing => self.track_pending(key, PendingRequest::Dialing { dialed_at: now }),
             Phase::Asked { .. } => {
-                add_one(&mut self.totals[1][rpc.kind as usize]);
-                self.pulse.now(now).asked[rpc.kind as usize] += 1;
-                let dialed = self.open.remove(&about).and_then(|(dialed, _)| dialed);
+                increment(&mut self.sent_totals[kind_index]);
+                self.pulse.now(now).asked[kind_index] += 1;
+                let dialed_at = self.pending.remove(&key).and_then(PendingRequest::dialed_at);
+                // `ADD_PROVIDER` is the only request that has no response.
                 if rpc.kind != RpcKind::AddProvider {
-                    self.open(about, (dialed, Some(now))); // all others have a response
+                    self.track_pending(key, PendingRequest::Sent { dialed_at, sent_at: now });
                 }
-                return true;
             }
             Phase::Answered { .. } => {
-                if let Some((dialed, Some(left))) = self.open.remove(&about) {
-                    let took = Took { connect: dialed.map(|at| left.since(at)), request: now.since(left) };
-                    push_latest(&mut self.took[rpc.kind as usize], took, MAX_TIMED);
-                    self.round_trips[rpc.kind as usize].note(took.request);
+                if let Some(PendingRequest::Sent { dialed_at, sent_at }) = self.pending.remove(&key) {
+                    let connect = dialed_at.map(|dialed_at| sent_at.since(dialed_at));
+                    let timing = RequestTiming { connect, request: now.since(sent_at) };
+                    push_latest(&mut self.timing_samples[kind_index], timing, MAX_SAMPLES);
+                    self.round_trips[kind_index].record(timing.request);
                 }
             }
             Phase::Failed { failure } => {
-                if let Some((Some(_), None)) = self.open.remove(&about) {
-                    add_one(&mut self.undialed[rpc.kind as usize]);
+                if let Some(PendingRequest::Dialing { .. }) = self.pending.remove(&key) {
+                    increment(&mut self.dial_failures[kind_index]);
                 }
-                add_one(self.failures.entry(failure.code()).or_default());
+                increment(self.failures.entry(failure.code()).or_default());
                 self.pulse.now(now).failed += 1;
             }
-            Phase::NotSent => _ = self.open.remove(&about),
+            Phase::NotSent => {
+                self.pending.remove(&key);
+            }
         }
-        false
     }
 
-    fn open(&mut self, about: About, since: (Option<Timestamp>, Option<Timestamp>)) {
-        if self.open.len() >= MAX_OPEN {
-            self.open.clear(); // most will never be answered
+    fn track_pending(&mut self, key: PendingKey, request: PendingRequest) {
+        if self.pending.len() >= MAX_PENDING {
+            // With this many pending requests, most of them will never get a response.
+            self.pending.clear();
         }
-        self.open.insert(about, since);
+        self.pending.insert(key, request);
     }
 
     /// Records how long a peer took to identify itself after connecting.
-    pub(super) fn identified(&mut self, after: Duration) {
-        push_latest(&mut self.identify, after, MAX_TIMED);
+    pub(super) fn identified(&mut self, delay: Duration) {
+        push_latest(&mut self.identify_samples, delay, MAX_SAMPLES);
     }
 
-    /// Merges the node's totals and its latest requests, some of which may be known.
-    pub(super) fn merge_snapshot(&mut self, requests: &Requests<Duration>, now: Timestamp) {
-        let mut known = self.served();
-        if requests.served() < known {
-            self.last.clear(); // from another run, or invalid
-            known = 0;
+    /// Adopts the totals from a snapshot, and appends those of its requests that are not listed yet.
+    pub(super) fn merge_snapshot(&mut self, snapshot: &Requests<Duration>, now: Timestamp) {
+        let mut last_known_number = self.served();
+        if snapshot.served() < last_known_number {
+            // Totals never decrease, so the snapshot is from another run or is invalid.
+            self.inbound.clear();
+            last_known_number = 0;
         }
-        for (row, way) in [Direction::In, Direction::Out].into_iter().enumerate() {
-            self.totals[row] = RpcKind::ALL.map(|kind| requests.total(way, kind));
-        }
-        let first = self.served().saturating_sub(requests.last().count() as u64) + 1;
-        for (request, number) in requests.last().zip(first..).filter(|(_, number)| *number > known) {
-            let (at, peer, kind) = (now.before(request.at), request.peer, request.kind);
-            if let Some(column) = self.pulse.at(at) {
-                column.served[kind as usize] += 1;
+        self.received_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::In, kind));
+        self.sent_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::Out, kind));
+
+        let first_number = self.served().saturating_sub(snapshot.last().count() as u64) + 1;
+        for (request, number) in snapshot.last().zip(first_number..) {
+            if number <= last_known_number {
+                continue;
             }
-            let served = ServedRequest { number, at, peer, kind, key: request.key.clone(), reply: request.reply };
-            push_latest(&mut self.last, served, MAX_LISTED);
+            let at = now.before(request.at);
+            if let Some(activity) = self.pulse.at(at) {
+                activity.served[request.kind as usize] += 1;
+            }
+            let request = ServedRequest {
+                number,
+                at,
+                peer: request.peer,
+                kind: request.kind,
+                key: request.key.clone(),
+                reply: request.reply,
+            };
+            push_latest(&mut self.inbound, request, MAX_LISTED);
         }
     }
 
-    /// Returns the totals and the latest requests in the form in which the node reports them.
+    /// Returns the totals and the latest inbound requests in the format of a snapshot.
     pub fn summary(&self, now: Timestamp) -> Requests<Duration> {
-        let skipped = self.last.len().saturating_sub(MAX_LAST);
-        let last = self.last.iter().skip(skipped).map(|request| Request {
+        let skipped = self.inbound.len().saturating_sub(MAX_LAST);
+        let latest = self.inbound.iter().skip(skipped).map(|request| Request {
             at: now.since(request.at),
             peer: request.peer,
             kind: request.kind,
             key: request.key.clone(),
             reply: request.reply,
         });
-        Requests::of(|way, kind| self.total(way, kind), last)
+        Requests::of(|direction, kind| self.total(direction, kind), latest)
     }
 
-    /// Returns the number of requests of a kind in one direction.
+    /// Returns the number of requests of one kind in one direction.
     pub fn total(&self, direction: Direction, kind: RpcKind) -> u64 {
-        self.totals[usize::from(direction == Direction::Out)][kind as usize]
+        match direction {
+            Direction::In => self.received_totals[kind as usize],
+            Direction::Out => self.sent_totals[kind as usize],
+        }
     }
 
-    /// Returns the number of requests of a kind that were sent, or would have been if their peer could have been dialed.
+    /// Returns the number of outbound requests of one kind, including those whose dial failed.
     pub fn attempts(&self, kind: RpcKind) -> u64 {
-        self.total(Direction::Out, kind).saturating_add(self.undialed[kind as usize])
+        self.total(Direction::Out, kind).saturating_add(self.dial_failures[kind as usize])
     }
 
     /// Returns the number of requests received.
     pub fn served(&self) -> u64 {
-        sum(&self.totals[0])
+        saturating_sum(&self.received_totals)
     }
 
     /// Returns the number of requests sent.
     pub fn sent(&self) -> u64 {
-        sum(&self.totals[1])
+        saturating_sum(&self.sent_totals)
     }
 
-    /// Returns the number of requests sent that failed.
+    /// Returns the number of outbound requests that failed.
     pub fn failed(&self) -> u64 {
-        self.failures.values().fold(0, |sum, count| sum.saturating_add(*count))
+        saturating_sum(self.failures.values())
     }
 
-    /// Returns the codes of the failures so far, and how many requests failed with each.
+    /// Returns each failure code that has occurred, with its number of failed requests.
     pub fn failures(&self) -> impl Iterator<Item = (&'static str, u64)> {
         self.failures.iter().map(|(code, count)| (*code, *count))
     }
 
-    /// Returns how long all answered requests of a kind took.
+    /// Returns the distribution of all response times for one kind of request.
     pub fn round_trips(&self, kind: RpcKind) -> &Histogram {
         &self.round_trips[kind as usize]
     }
 
-    /// Returns the listed requests, newest first.
+    /// Returns the listed inbound requests, newest first.
     pub fn newest_first(&self) -> impl DoubleEndedIterator<Item = &ServedRequest> + ExactSizeIterator {
-        self.last.iter().rev()
+        self.inbound.iter().rev()
     }
 
-    /// Returns the request with this number, if it is listed.
+    /// Returns the inbound request with this sequence number, if it is listed.
     pub fn get(&self, number: u64) -> Option<&ServedRequest> {
-        let at = self.last.partition_point(|request| request.number < number);
-        self.last.get(at).filter(|request| request.number == number)
+        let index = self.inbound.partition_point(|request| request.number < number);
+        self.inbound.get(index).filter(|request| request.number == number)
     }
 
-    /// Returns the peers that sent most of the listed requests, and how many each.
-    pub fn top_askers(&self, most: usize) -> Vec<(PeerId, usize)> {
-        most_frequent(self.last.iter().map(|request| (request.peer, 1))).into_iter().take(most).collect()
+    /// Returns the peers that sent the most of the listed requests, with their request counts.
+    pub fn top_askers(&self, limit: usize) -> Vec<(PeerId, usize)> {
+        let senders = self.inbound.iter().map(|request| (request.peer, 1));
+        most_frequent(senders).into_iter().take(limit).collect()
     }
 
-    /// Returns the keys that occur most often in the listed requests, and how often.
-    pub fn top_keys(&self, most: usize) -> Vec<(Key, usize)> {
-        let keys = most_frequent(self.last.iter().filter_map(|request| Some((request.key.as_ref()?, 1))));
-        keys.into_iter().take(most).map(|(key, times)| (key.clone(), times)).collect()
+    /// Returns the most frequent keys in the listed requests, with their request counts.
+    pub fn top_keys(&self, limit: usize) -> Vec<(Key, usize)> {
+        let keys = self.inbound.iter().filter_map(|request| request.key.as_ref()).map(|key| (key, 1));
+        most_frequent(keys).into_iter().take(limit).map(|(key, count)| (key.clone(), count)).collect()
     }
 
-    /// Returns how long the latest answered requests of a kind took, oldest first: at most a thousand.
-    pub fn took(&self, kind: RpcKind) -> impl ExactSizeIterator<Item = Took> {
-        self.took[kind as usize].iter().copied()
+    /// Returns the timings of up to 1,000 recent requests of one kind, oldest first.
+    pub fn took(&self, kind: RpcKind) -> impl ExactSizeIterator<Item = RequestTiming> {
+        self.timing_samples[kind as usize].iter().copied()
     }
 
-    /// Returns the 50th, 90th and 99th percentile of the time to a response, for the latest requests of a kind.
+    /// Returns the 50th, 90th and 99th percentiles of the recent response times for one kind of request.
     pub fn quantiles(&self, kind: RpcKind) -> [Option<Duration>; 3] {
-        quantiles(self.took(kind).map(|took| took.request))
+        quantiles(self.took(kind).map(|timing| timing.request))
     }
 
-    /// Returns how long the latest peers took to identify themselves: at most a thousand.
+    /// Returns how long each of up to 1,000 recent peers took to identify itself.
     pub fn identify(&self) -> impl ExactSizeIterator<Item = Duration> {
-        self.identify.iter().copied()
+        self.identify_samples.iter().copied()
     }
 }
 
-/// Adds one without overflow: a recording may contain any number.
-fn add_one(count: &mut u64) {
-    *count = count.saturating_add(1);
+/// Increments a counter without overflowing, because a recording can set it to any value.
+fn increment(counter: &mut u64) {
+    *counter = counter.saturating_add(1);
 }
 
-fn sum(counts: &[u64]) -> u64 {
-    counts.iter().fold(0, |sum, count| sum.saturating_add(*count))
+fn saturating_sum<'a>(counters: impl IntoIterator<Item = &'a u64>) -> u64 {
+    counters.into_iter().copied().fold(0, u64::saturating_add)
 }
 
-/// Returns the 50th, 90th and 99th percentile.
-pub fn quantiles(of: impl Iterator<Item = Duration>) -> [Option<Duration>; 3] {
-    let mut sorted: Vec<Duration> = of.collect();
+/// Returns the 50th, 90th and 99th percentiles.
+pub fn quantiles(samples: impl Iterator<Item = Duration>) -> [Option<Duration>; 3] {
+    let mut sorted: Vec<Duration> = samples.collect();
     sorted.sort_unstable();
     [50, 90, 99].map(|percent| percentile(&sorted, percent))
 }
 
-/// Returns a percentile by the nearest-rank method: the smallest value that at least `percent` % of them do not
-/// exceed.
-/// `None` if there are no values.
+/// Returns a percentile by the nearest-rank method, or `None` if there are no samples.
+///
+/// The result is the smallest sample that is greater than or equal to at least `percent` percent of the samples.
 fn percentile(sorted: &[Duration], percent: usize) -> Option<Duration> {
     let rank = (sorted.len() * percent).div_ceil(100).max(1);
     sorted.get(rank - 1).copied()
 }
 
-/// Returns the mean; `None` if there are no values.
-pub fn mean(of: impl ExactSizeIterator<Item = Duration>) -> Option<Duration> {
-    let many = u32::try_from(of.len()).ok().filter(|many| *many > 0)?;
-    Some(of.sum::<Duration>() / many)
+/// Returns the arithmetic mean, or `None` if there are no samples.
+pub fn mean(samples: impl ExactSizeIterator<Item = Duration>) -> Option<Duration> {
+    let count = u32::try_from(samples.len()).ok()?;
+    samples.sum::<Duration>().checked_div(count)
 }
 
 #[cfg(test)]

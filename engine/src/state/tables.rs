@@ -7,90 +7,105 @@ use std::{
 
 use crate::dht::{Failure, PeerId, RemoteTable, Timestamp};
 
-/// Tables kept; the one read longest ago is dropped first.
+/// The number of tables to retain. The table that was read longest ago is evicted first.
 const MAX_TABLES: usize = 16;
 
+/// The latest attempts to read the routing tables of other peers.
 #[derive(Clone, Debug, Default)]
 pub struct Tables {
-    read: Vec<ReadTable>,
-    /// True entries of the tables being read, if a demo network knows them.
-    truths: BTreeMap<PeerId, BTreeSet<PeerId>>,
-    /// Peers that did not respond when last asked: when that was, and why.
-    unread: BTreeMap<PeerId, (Timestamp, Failure)>,
+    /// The tables, oldest first.
+    snapshots: Vec<ReadTable>,
+    /// The true entries of the tables that are being read. Only a demo network knows them.
+    true_entries: BTreeMap<PeerId, BTreeSet<PeerId>>,
+    /// The time and cause of the failure, for each peer that did not respond to the latest attempt.
+    failed_reads: BTreeMap<PeerId, (Timestamp, Failure)>,
 }
 
-/// A table as its owner last reported it.
+/// A routing table as its owner last reported it.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ReadTable {
-    /// When reading ended, at the end of the table or before.
+    /// When the read ended, whether or not it was complete.
     pub at: Timestamp,
     pub table: Arc<RemoteTable>,
-    /// The report before that, and its time.
+    /// The time and the result of the previous read.
     pub before: Option<(Timestamp, Arc<RemoteTable>)>,
-    /// The true entries just before it was read, if a demo network knows them.
+    /// The true entries just before the table was read. Only a demo network knows them.
     pub truth: Option<BTreeSet<PeerId>>,
 }
 
 impl Tables {
     /// Returns the table that a peer reported last.
     pub fn of(&self, peer: &PeerId) -> Option<&ReadTable> {
-        self.read.iter().find(|read| read.table.peer == *peer)
+        self.snapshots.iter().find(|snapshot| snapshot.table.peer == *peer)
     }
 
-    /// Returns when and why a peer did not respond, if it did not when last asked.
+    /// Returns when and why the latest attempt to read a peer's table failed, if it did.
     pub fn unread(&self, peer: &PeerId) -> Option<&(Timestamp, Failure)> {
-        self.unread.get(peer)
+        self.failed_reads.get(peer)
     }
 
-    /// Returns all peers that did not respond when last asked.
+    /// Returns all peers that did not respond to the latest attempt.
     pub fn all_unread(&self) -> impl Iterator<Item = (&PeerId, &(Timestamp, Failure))> {
-        self.unread.iter()
+        self.failed_reads.iter()
     }
 
+    /// Stores the true entries of a table that is about to be read, for comparison with the result.
     pub(super) fn knows(&mut self, peer: PeerId, entries: &[PeerId]) {
-        if self.truths.len() >= MAX_TABLES {
-            self.truths.clear(); // left over from tables that could not be read
+        if self.true_entries.len() >= MAX_TABLES {
+            // These entries are left over from tables that could not be read.
+            self.true_entries.clear();
         }
-        self.truths.insert(peer, entries.iter().copied().collect());
+        self.true_entries.insert(peer, entries.iter().copied().collect());
     }
 
-    /// Returns all tables, the one read longest ago first.
+    /// Returns all tables, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &ReadTable> {
-        self.read.iter()
+        self.snapshots.iter()
     }
 
-    /// Adds a table, or the failure to read it. Returns `true`, since either is visible.
+    /// Records a table, or the failure to read it. Always returns `true`, because the screen needs to be redrawn.
     pub(super) fn add_table(&mut self, table: &Arc<RemoteTable>, at: Timestamp) -> bool {
-        let truth = self.truths.remove(&table.peer);
-        self.unread.remove(&table.peer);
-        if let Some(why) = table.failure.as_ref().filter(|_| table.requests == 0) {
-            if self.unread.len() >= MAX_TABLES {
-                self.unread.pop_first();
+        let true_entries = self.true_entries.remove(&table.peer);
+        self.failed_reads.remove(&table.peer);
+
+        if table.requests == 0
+            && let Some(failure) = &table.failure
+        {
+            // Nothing was read, so any table that the peer reported earlier is kept.
+            if self.failed_reads.len() >= MAX_TABLES {
+                self.failed_reads.pop_first();
             }
-            self.unread.insert(table.peer, (at, why.clone()));
-            return true; // keep the table that it reported before
+            self.failed_reads.insert(table.peer, (at, failure.clone()));
+            return true;
         }
-        let known = self.read.iter().position(|read| read.table.peer == table.peer);
-        let before = known.map(|place| self.read.remove(place)).map(|read| (read.at, read.table));
-        if self.read.len() == MAX_TABLES {
-            self.read.remove(0);
+
+        let previous = self.remove(&table.peer).map(|snapshot| (snapshot.at, snapshot.table));
+        if self.snapshots.len() == MAX_TABLES {
+            self.snapshots.remove(0);
         }
-        self.read.push(ReadTable { at, table: table.clone(), before, truth });
+        self.snapshots.push(ReadTable { at, table: Arc::clone(table), before: previous, truth: true_entries });
         true
+    }
+
+    fn remove(&mut self, peer: &PeerId) -> Option<ReadTable> {
+        let index = self.snapshots.iter().position(|snapshot| snapshot.table.peer == *peer)?;
+        Some(self.snapshots.remove(index))
     }
 }
 
 impl ReadTable {
-    /// Returns the peers added and removed since the report before; empty without one.
+    /// Returns the peers that were added and removed since the previous read. Both lists are empty for the first read.
     pub fn changes(&self) -> (Vec<PeerId>, Vec<PeerId>) {
-        let Some((_, before)) = &self.before else { return (Vec::new(), Vec::new()) };
-        differences(&before.entries().map(|entry| entry.peer).collect(), &self.peers())
+        let Some((_, previous)) = &self.before else { return (Vec::new(), Vec::new()) };
+        let previous_peers = previous.entries().map(|entry| entry.peer).collect();
+        added_and_removed(&previous_peers, &self.peers())
     }
 
-    /// Returns the true entries that were not reported, and the reported peers that are not in the table; `None` if the
-    /// truth is not known.
+    /// Returns the true entries that the peer omitted, and the reported entries that are not in its table.
+    ///
+    /// Returns `None` if the true entries are unknown.
     pub fn against_truth(&self) -> Option<(Vec<PeerId>, Vec<PeerId>)> {
-        self.truth.as_ref().map(|truth| differences(&self.peers(), truth))
+        self.truth.as_ref().map(|true_entries| added_and_removed(&self.peers(), true_entries))
     }
 
     pub fn peers(&self) -> BTreeSet<PeerId> {
@@ -98,7 +113,9 @@ impl ReadTable {
     }
 }
 
-/// Returns the peers that are only in the second set, and those only in the first.
-pub fn differences(first: &BTreeSet<PeerId>, second: &BTreeSet<PeerId>) -> (Vec<PeerId>, Vec<PeerId>) {
-    (second.difference(first).copied().collect(), first.difference(second).copied().collect())
+/// Returns the peers that are only in `new`, and those that are only in `old`.
+fn added_and_removed(old: &BTreeSet<PeerId>, new: &BTreeSet<PeerId>) -> (Vec<PeerId>, Vec<PeerId>) {
+    let added = new.difference(old).copied().collect();
+    let removed = old.difference(new).copied().collect();
+    (added, removed)
 }

@@ -1,4 +1,4 @@
-//! This node's records that have reached no peer yet, and will be sent when a server is reachable.
+//! Tracks the node's own records that have not reached any peer yet. They are sent once a server is reachable.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use crate::dht::{CopyKind, Key, Kind, OwnRecord, QueryId, Verdict};
 #[derive(Clone, Debug, Default)]
 pub struct UnsentRecords(BTreeSet<OwnRecord>);
 
-/// The part that a query plays for a record that could not be sent at once.
+/// How a query relates to a record that could not be sent immediately.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Deferral {
     /// The query reached no peer, so its record will be sent later.
@@ -37,7 +37,7 @@ impl UnsentRecords {
         self.0.clear();
     }
 
-    /// Drops a record. Returns whether it was waiting.
+    /// Removes a record. Returns whether it was present.
     pub(super) fn remove(&mut self, kind: CopyKind, key: &Key) -> bool {
         self.0.remove(&OwnRecord { kind, key: key.clone() })
     }

@@ -1,4 +1,4 @@
-//! Statistics of a crawl: programs, protocols, failures, density and the estimated size of the network.
+//! Statistics of a crawl: implementations, protocols, failures, keyspace density and the estimated network size.
 
 use std::collections::BTreeMap;
 
@@ -13,123 +13,155 @@ pub const NO_CRAWL: &str = "No crawl yet. `crawl` visits every peer it can reach
  table.";
 pub const PARTIAL: &str = "Incomplete crawl: everything here covers only a part of the network.";
 
-/// Maximum number of shared bits for which the density is measured.
-const MAX_BITS: u16 = 24;
-/// Number of closest peers from which the network's size is estimated: in two of three cases, the error is below 25 %.
-const NEAREST: usize = 20;
+/// The longest prefix for which the density is measured.
+const MAX_PREFIX_LEN: u16 = 24;
+/// The number of closest peers from which the network size is estimated. The error is below 25% two times out of three.
+const SAMPLE_SIZE: usize = 20;
 
+/// Aggregate statistics about the peers that a crawl found.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Census {
     pub reached: usize,
     pub unreached: usize,
     pub waiting: usize,
-    /// Programs without their versions, most frequent first.
+    /// The number of peers per implementation, most frequent first.
     pub agents: Vec<(String, usize)>,
-    /// Programs with their versions, most frequent first.
+    /// The number of peers per implementation and version, most frequent first.
     pub versions: Vec<(String, usize)>,
-    /// Protocols, most frequent first.
+    /// The number of peers per protocol, most frequent first.
     pub protocols: Vec<(String, usize)>,
-    /// Why peers were not reached or did not respond, most frequent first.
+    /// The reasons why peers were unreachable or did not respond, most frequent first.
     pub failures: Vec<(Failure, usize)>,
-    /// Per number of leading bits: how many peers share them with the position, and how many would if peers were spread
-    /// evenly. Empty unless the crawl ran to completion.
+    /// Each item is a prefix length, the number of peers that share such a prefix with the center, and the number
+    /// expected from a uniform distribution. The list is empty unless the crawl ran to completion.
     pub density: Vec<(u16, usize, f64)>,
-    /// Estimated number of peers, from the distances of the closest ones; `None` if there are too few.
+    /// The network size, estimated from the distances of the closest peers, or `None` if there are too few peers.
     pub estimate: Option<f64>,
-    /// Entries of the routing tables read, and how many of them are for unreachable peers.
+    /// The total number of entries in the routing tables that were read, and how many of them are unreachable.
     pub entries: [usize; 2],
-    /// Number of routing tables read.
+    /// The number of routing tables that were read.
     pub tables: usize,
 }
 
 impl Census {
-    /// Computes the statistics, with the density around a position.
-    pub fn of(crawl: &Crawl, around: &Position) -> Self {
+    /// Computes the statistics of a crawl. The density is measured around `center`.
+    pub fn of(crawl: &Crawl, center: &Position) -> Self {
         let mut census = Self { waiting: crawl.waiting(), ..Self::default() };
-        let (mut agents, mut protocols) = (BTreeMap::<Option<u32>, usize>::new(), BTreeMap::<u32, usize>::new());
-        let mut failures = BTreeMap::<&Failure, usize>::new();
-        for found in crawl.peers.iter().filter(|found| found.peer != crawl.me) {
-            match found.reach {
+        let mut agent_counts = BTreeMap::<Option<u32>, usize>::new();
+        let mut protocol_set_counts = BTreeMap::<u32, usize>::new();
+        let mut failure_counts = BTreeMap::<&Failure, usize>::new();
+        let mut total_entries = 0;
+        let mut dead_entries = 0;
+
+        for entry in crawl.peers.iter().filter(|entry| entry.peer != crawl.me) {
+            match entry.reach {
                 PeerReach::Answered | PeerReach::Reached => {
                     census.reached += 1;
-                    *agents.entry(found.agent).or_default() += 1;
-                    if let Some(set) = found.protocols {
-                        *protocols.entry(set).or_default() += 1;
+                    *agent_counts.entry(entry.agent).or_default() += 1;
+                    if let Some(set) = entry.protocols {
+                        *protocol_set_counts.entry(set).or_default() += 1;
                     }
                 }
                 PeerReach::Unreached => {
                     census.unreached += 1;
-                    census.entries[1] += found.named_by as usize;
+                    dead_entries += entry.named_by as usize;
                 }
-                PeerReach::Waiting => {} // the crawl's own count may include more peers than these
+                // The crawl's own count is used for these, because it includes peers that are not listed.
+                PeerReach::Waiting => {}
             }
-            if let Some(failure) = &found.failure {
-                *failures.entry(failure).or_default() += 1;
+            if let Some(failure) = &entry.failure {
+                *failure_counts.entry(failure).or_default() += 1;
             }
-            if let Some(table) = &found.table {
+            if let Some(table) = &entry.table {
                 census.tables += 1;
-                census.entries[0] += table.len();
+                total_entries += table.len();
             }
         }
-        let name = |agent: Option<u32>| agent.map_or("(not reported)", |agent| crawl.agents.get(agent));
-        census.versions = most_frequent(agents.iter().map(|(agent, count)| (name(*agent).to_owned(), *count)));
-        census.agents = most_frequent(agents.iter().map(|(agent, count)| (program(name(*agent)), *count)));
-        let each = protocols.into_iter().flat_map(|(set, count)| {
+        census.entries = [total_entries, dead_entries];
+
+        let agents = agent_counts
+            .iter()
+            .map(|(agent, &count)| (agent.map_or("(not reported)", |index| crawl.agents.get(index)), count));
+        census.versions = most_frequent(agents.clone().map(|(agent, count)| (agent.to_owned(), count)));
+        census.agents = most_frequent(agents.map(|(agent, count)| (strip_version(agent), count)));
+
+        let protocols = protocol_set_counts.into_iter().flat_map(|(set, count)| {
             crawl.protocols.get(set).split('\n').map(move |protocol| (protocol.to_owned(), count))
         });
-        census.protocols = most_frequent(each);
-        census.failures = most_frequent(failures.into_iter().map(|(failure, count)| (failure.clone(), count)));
+        census.protocols = most_frequent(protocols);
+        census.failures = most_frequent(failure_counts.into_iter().map(|(failure, count)| (failure.clone(), count)));
+
+        // A partial crawl is biased by the route that it took, so it says nothing about density or size.
         if crawl.is_whole() {
-            census.measure(crawl, around); // a partial crawl is biased by its route
+            let reached = crawl.peers.iter().filter(|entry| entry.reach.is_reached());
+            let distances: Vec<Distance> = reached.map(|entry| entry.position.distance(center)).collect();
+            census.density = measure_density(&distances);
+            census.estimate = estimate_network_size(distances.iter().map(Distance::share).collect());
         }
         census
     }
-
-    /// Measures the density around a position, and estimates the network's size.
-    fn measure(&mut self, crawl: &Crawl, around: &Position) {
-        let reached = crawl.peers.iter().filter(|found| found.reach.is_reached());
-        let distances: Vec<_> = reached.map(|found| found.position.distance(around)).collect();
-        let mut by_bits = vec![0_usize; usize::from(MAX_BITS) + 1];
-        for distance in &distances {
-            by_bits[usize::from(distance.leading_zeros().min(MAX_BITS))] += 1;
-        }
-        let all = approximately(distances.len());
-        let sharing = |bits: u16| by_bits[usize::from(bits)..].iter().sum();
-        let density = (0..=MAX_BITS).map(|bits| (bits, sharing(bits), all * (-f64::from(bits)).exp2()));
-        self.density = density.filter(|(_, count, _)| *count > 0).collect();
-        self.estimate = estimate(distances.iter().map(Distance::share).collect());
-    }
 }
 
-/// Estimates the number of peers from the distances of the closest ones, as fractions of the keyspace: the slope of the
-/// least-squares line through the origin and the points (fraction, rank).
-fn estimate(mut parts: Vec<f64>) -> Option<f64> {
-    if parts.len() <= NEAREST {
+/// Computes [`Census::density`] from the distances of all peers to the center.
+fn measure_density(distances: &[Distance]) -> Vec<(u16, usize, f64)> {
+    let mut counts_by_cpl = [0_usize; MAX_PREFIX_LEN as usize + 1];
+    for distance in distances {
+        let cpl = distance.leading_zeros().min(MAX_PREFIX_LEN);
+        counts_by_cpl[usize::from(cpl)] += 1;
+    }
+
+    let total = approximately(distances.len());
+    (0..=MAX_PREFIX_LEN)
+        .filter_map(|prefix_len| {
+            let observed: usize = counts_by_cpl[usize::from(prefix_len)..].iter().sum();
+            let expected = total * (-f64::from(prefix_len)).exp2();
+            (observed > 0).then_some((prefix_len, observed, expected))
+        })
+        .collect()
+}
+
+/// Estimates the network size from peer distances, given as fractions of the keyspace.
+///
+/// The estimate is the slope of the least-squares line through the origin and the points (distance, rank) of the
+/// closest peers.
+fn estimate_network_size(mut distances: Vec<f64>) -> Option<f64> {
+    if distances.len() <= SAMPLE_SIZE {
         return None;
     }
-    parts.sort_by(f64::total_cmp);
-    parts.truncate(NEAREST);
-    let ranks = parts.iter().zip(1_u32..);
-    let product: f64 = ranks.map(|(part, rank)| part * f64::from(rank)).sum();
-    let square: f64 = parts.iter().map(|part| part * part).sum();
-    (square > 0.0).then(|| product / square)
+    distances.sort_by(f64::total_cmp);
+    distances.truncate(SAMPLE_SIZE);
+
+    let sum_of_products: f64 = distances.iter().zip(1_u32..).map(|(distance, rank)| distance * f64::from(rank)).sum();
+    let sum_of_squares: f64 = distances.iter().map(|distance| distance * distance).sum();
+    (sum_of_squares > 0.0).then(|| sum_of_products / sum_of_squares)
 }
 
-/// Returns an agent's name without its version.
-fn program(agent: &str) -> String {
-    let is_version = |part: &str| part.trim_start_matches('v').starts_with(|c: char| c.is_ascii_digit());
-    let parts: Vec<&str> = agent.split('/').collect();
-    let named = parts.iter().position(|part| is_version(part)).unwrap_or(parts.len());
-    let name = parts[..named.max(1)].join("/");
-    name.split('@').next().filter(|name| !name.is_empty()).map_or_else(|| name.clone(), str::to_owned)
+/// Returns an agent name without its version, such as `kubo` for `kubo/0.34.1/desktop`.
+fn strip_version(agent: &str) -> String {
+    let is_version = |segment: &str| segment.trim_start_matches('v').starts_with(|c: char| c.is_ascii_digit());
+    let segments: Vec<&str> = agent.split('/').collect();
+    let version_index = segments.iter().position(|segment| is_version(segment)).unwrap_or(segments.len());
+    let name = segments[..version_index.max(1)].join("/");
+
+    // Go modules append their version after an `@`.
+    match name.split_once('@') {
+        Some((module, _)) if !module.is_empty() => module.to_owned(),
+        _ => name,
+    }
 }
 
-pub fn estimated_size(n: f64) -> String {
-    format!("about {n:.0} peers, ± 25 %, estimated from the distance of the {NEAREST} closest peers to this node")
+pub fn estimated_size(size: f64) -> String {
+    format!(
+        "about {size:.0} peers, ± 25 %, estimated from the distance of the {SAMPLE_SIZE} closest peers to this node"
+    )
 }
 
-pub fn census_tables(tables: usize, all: usize, dead: usize) -> String {
-    format!("{} read: {}, {dead} of them for peers that were not reached", times(tables, "table"), entries(all))
+pub fn census_tables(table_count: usize, total_entries: usize, dead_entries: usize) -> String {
+    format!(
+        "{} read: {}, {dead_entries} of them for peers that were not reached",
+        times(table_count, "table"),
+        entries(total_entries)
+    )
 }
 
 #[cfg(test)]
@@ -138,7 +170,7 @@ mod tests {
     use crate::dht::PeerId;
 
     #[test]
-    fn program_name_has_no_version() {
+    fn version_is_stripped_from_agent() {
         for (agent, name) in [
             ("kubo/0.34.1/desktop", "kubo"),
             ("js-libp2p/3.0.0 browser", "js-libp2p"),
@@ -148,24 +180,24 @@ mod tests {
             ("/x", "/x"),
             ("", ""),
         ] {
-            assert_eq!(program(agent), name, "{agent}");
+            assert_eq!(strip_version(agent), name, "{agent}");
         }
     }
 
     #[test]
     fn network_size_is_estimated_from_closest_peers() {
         for size in [100, 1_000, 10_000] {
-            let around = Position::of(b"here");
+            let center = Position::of(b"here");
             let estimates: Vec<f64> = (0..20)
                 .map(|_| {
-                    let parts = (0..size).map(|_| Position::of_peer(&PeerId::random()).distance(&around).share());
-                    estimate(parts.collect()).expect("enough are near")
+                    let distances = (0..size).map(|_| Position::of_peer(&PeerId::random()).distance(&center).share());
+                    estimate_network_size(distances.collect()).expect("the network is larger than the sample")
                 })
                 .collect();
             let mean = estimates.iter().sum::<f64>() / 20.0;
-            let wanted = f64::from(size);
-            assert!((0.6 * wanted..1.6 * wanted).contains(&mean), "{size}: {mean}");
+            let expected = f64::from(size);
+            assert!((0.6 * expected..1.6 * expected).contains(&mean), "estimated {mean} for {size} peers");
         }
-        assert_eq!(estimate(vec![0.5; NEAREST]), None);
+        assert_eq!(estimate_network_size(vec![0.5; SAMPLE_SIZE]), None);
     }
 }

@@ -1,41 +1,75 @@
-//! How good the routing tables of a crawled network are.
+//! Measures the quality of the routing tables in a crawled network.
 
 use super::{Crawl, PeerReach};
 use crate::dht::Position;
 
+/// A peer that responded to the crawl.
+#[derive(Clone, Copy)]
+struct Responder {
+    position: Position,
+    /// The index in [`Crawl::peers`].
+    index: u32,
+}
+
 impl Crawl {
-    /// Returns how many nodes know their `k` closest, and how many entries lead nowhere; `None` unless all tables were read.
+    /// Describes how many nodes know their `k` closest peers, and how many routing table entries are unreachable.
+    ///
+    /// Returns `None` unless the crawl ran to completion and read routing tables.
     pub fn health(&self, k: usize) -> Option<String> {
-        let peers =
-            || (0_u32..).zip(&self.peers).filter(|(_, peer)| peer.reach == PeerReach::Answered && peer.peer != self.me);
-        let mut all: Vec<(Position, u32)> = peers().map(|(number, peer)| (peer.position, number)).collect();
-        all.sort_unstable_by_key(|(position, _)| *position.bytes());
-        let (k, mut tables, mut knowing, mut entries, mut dead) = (k.min(all.len().checked_sub(1)?), 0, 0, 0, 0);
-        for (at, (_, number)) in all.iter().enumerate() {
-            let Some(table) = &self.peers[*number as usize].table else { continue };
-            tables += 1;
-            knowing += usize::from(closest(&all, at, k).all(|other| table.contains(&other)));
-            entries += table.len();
-            dead += table.iter().filter(|entry| self.peers[**entry as usize].reach == PeerReach::Unreached).count();
+        let mut responders: Vec<Responder> = (0..)
+            .zip(&self.peers)
+            .filter(|(_, entry)| entry.reach == PeerReach::Answered && entry.peer != self.me)
+            .map(|(index, entry)| Responder { position: entry.position, index })
+            .collect();
+        responders.sort_unstable_by_key(|responder| *responder.position.bytes());
+        let k = k.min(responders.len().checked_sub(1)?);
+
+        let mut table_count = 0;
+        let mut complete_tables = 0;
+        let mut total_entries = 0;
+        let mut dead_entries = 0;
+        for (slot, responder) in responders.iter().enumerate() {
+            let Some(table) = &self.peers[responder.index as usize].table else { continue };
+            table_count += 1;
+            if closest_neighbors(&responders, slot, k).all(|neighbor| table.contains(&neighbor)) {
+                complete_tables += 1;
+            }
+            total_entries += table.len();
+            dead_entries +=
+                table.iter().filter(|&&index| self.peers[index as usize].reach == PeerReach::Unreached).count();
         }
-        (self.is_whole() && entries > 0 && k > 0).then(|| {
-            let (knowing, dead) = (100 * knowing / tables, (100 * dead).div_ceil(entries));
-            format!("{knowing} % of the nodes know their {k} closest. {dead} % of all entries are unreachable")
-        })
+        if !self.is_whole() || total_entries == 0 || k == 0 {
+            return None;
+        }
+
+        let complete_percent: usize = 100 * complete_tables / table_count;
+        let dead_percent = (100 * dead_entries).div_ceil(total_entries);
+        Some(format!(
+            "{complete_percent} % of the nodes know their {k} closest. {dead_percent} % of all entries are unreachable"
+        ))
     }
 }
 
-/// Returns the `k` closest to one of these sorted positions. Those with at least some equal bits stand together around it.
-fn closest(all: &[(Position, u32)], at: usize, k: usize) -> impl Iterator<Item = u32> {
-    let me = all[at].0;
-    let mut bits: Vec<u16> =
-        all[at.saturating_sub(k)..all.len().min(at + k + 1)].iter().map(|other| other.0.common_prefix(&me)).collect();
-    bits.sort_unstable();
-    let is_near = |other: &&(Position, u32)| other.0.common_prefix(&me) >= bits[bits.len() - 1 - k];
-    let near = all[..at].iter().rev().take_while(is_near).chain(all[at + 1..].iter().take_while(is_near));
-    let mut near: Vec<_> = near.map(|(position, number)| (position.distance(&me), *number)).collect();
-    near.sort_unstable();
-    near.into_iter().take(k).map(|(_, number)| number)
+/// Returns the indices of the `k` peers closest to `sorted[slot]`, closest first.
+///
+/// `sorted` must be ordered by position. Peers with a common prefix are then adjacent, so only the surroundings of
+/// `slot` need to be searched.
+fn closest_neighbors(sorted: &[Responder], slot: usize, k: usize) -> impl Iterator<Item = u32> {
+    let center = sorted[slot].position;
+
+    // The k longest common prefixes occur within k slots on either side. The window also contains the center itself.
+    let window = &sorted[slot.saturating_sub(k)..sorted.len().min(slot + k + 1)];
+    let mut cpls: Vec<u16> = window.iter().map(|other| other.position.common_prefix(&center)).collect();
+    cpls.sort_unstable();
+    let min_cpl = cpls[cpls.len() - 1 - k];
+
+    let is_candidate = |other: &&Responder| other.position.common_prefix(&center) >= min_cpl;
+    let left = sorted[..slot].iter().rev().take_while(is_candidate);
+    let right = sorted[slot + 1..].iter().take_while(is_candidate);
+    let mut candidates: Vec<_> =
+        left.chain(right).map(|other| (other.position.distance(&center), other.index)).collect();
+    candidates.sort_unstable();
+    candidates.into_iter().take(k).map(|(_, index)| index)
 }
 
 #[cfg(test)]
@@ -43,13 +77,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn closest_are_those_of_a_full_search() {
-        let mut all: Vec<_> = (0..90_u32).map(|number| (Position::of(&number.to_be_bytes()), number)).collect();
-        all.sort_unstable_by_key(|(position, _)| *position.bytes());
-        for (at, k) in (0..all.len()).flat_map(|at| [0, 1, 4, 20, 89].map(|k| (at, k))) {
-            let mut sorted = all.clone();
-            sorted.sort_by_key(|(position, _)| position.distance(&all[at].0));
-            assert!(closest(&all, at, k).eq(sorted[1..=k].iter().map(|(_, number)| *number)), "{at}, {k}");
+    fn closest_neighbors_agree_with_exhaustive_search() {
+        let mut responders: Vec<_> =
+            (0..90_u32).map(|index| Responder { position: Position::of(&index.to_be_bytes()), index }).collect();
+        responders.sort_unstable_by_key(|responder| *responder.position.bytes());
+
+        for (slot, center) in responders.iter().enumerate() {
+            let mut by_distance = responders.clone();
+            by_distance.sort_by_key(|other| other.position.distance(&center.position));
+            for k in [0, 1, 4, 20, 89] {
+                let expected: Vec<u32> = by_distance[1..=k].iter().map(|other| other.index).collect();
+                let actual: Vec<u32> = closest_neighbors(&responders, slot, k).collect();
+                assert_eq!(actual, expected, "slot {slot}, k = {k}");
+            }
         }
     }
 }

@@ -1,33 +1,38 @@
-//! Agent names and protocol lists: many peers share them, so each is stored once.
+//! Deduplicates agent names and protocol lists, which many peers have in common.
 
 use crate::{dht::cut, state::HashMap};
 
-/// Different texts kept: honest networks have a few hundred.
-const MAX_NAMES: usize = 2_000;
-/// Characters kept of each text.
-const MAX_LENGTH: usize = 2_000;
+/// The limit on distinct strings. Honest networks have a few hundred.
+const MAX_STRINGS: usize = 2_000;
+/// Strings are truncated to this length.
+const MAX_STRING_CHARS: usize = 2_000;
 
+/// A bounded set of strings, each of which is stored once and referred to by index.
 #[derive(Clone, Debug, Default)]
-pub struct Names {
-    texts: Vec<String>,
-    numbers: HashMap<String, u32>,
+pub struct Interner {
+    strings: Vec<String>,
+    indices: HashMap<String, u32>,
 }
 
-impl Names {
-    /// Returns the text with this number.
-    pub fn get(&self, number: u32) -> &str {
-        self.texts.get(number as usize).map_or("", String::as_str)
+impl Interner {
+    /// Returns the string at `index`, or an empty string if there is none.
+    pub fn get(&self, index: u32) -> &str {
+        self.strings.get(index as usize).map_or("", String::as_str)
     }
 
-    /// Returns the number of a text, or `None` if it is new and too many are kept.
-    pub(super) fn number(&mut self, text: &str) -> Option<u32> {
-        let text = cut(text, MAX_LENGTH);
-        if let Some(number) = self.numbers.get(&text) {
-            return Some(*number);
+    /// Returns the index of a string, inserting it if necessary. Returns `None` if it is new and the set is full.
+    pub(super) fn intern(&mut self, text: &str) -> Option<u32> {
+        let text = cut(text, MAX_STRING_CHARS);
+        if let Some(&index) = self.indices.get(&text) {
+            return Some(index);
         }
-        let number = u32::try_from(self.texts.len()).ok().filter(|_| self.texts.len() < MAX_NAMES)?;
-        self.texts.push(text.clone());
-        self.numbers.insert(text, number);
-        Some(number)
+        if self.strings.len() >= MAX_STRINGS {
+            return None;
+        }
+
+        let index = u32::try_from(self.strings.len()).ok()?;
+        self.strings.push(text.clone());
+        self.indices.insert(text, index);
+        Some(index)
     }
 }

@@ -1,5 +1,7 @@
-//! The nodes in the order of their positions. Those that share leading bits are adjacent, so nodes close to a position are
-//! found without a look at the others.
+//! An index of the demo nodes, sorted by their position in the keyspace.
+//!
+//! Nodes with a common prefix are adjacent, so every subtree is a contiguous range of *slots* in the index. The nodes
+//! closest to a target can therefore be found without visiting the others.
 //!
 //! ```text
 //!   0001  0010 │ 0110  0111 ║ 1000  1011  1101      seen from 0110: first 0111, then 0010, 0001, 1101, …
@@ -13,89 +15,111 @@ use std::{
 
 use crate::dht::{KEY_BITS, Position};
 
-/// The numbers of nodes, sorted by position. Copies are shared until nodes are added.
+/// Node indices sorted by position. Clones share their data until one of them is modified.
 #[derive(Clone, Debug, Default)]
-pub struct ByPosition(Arc<Vec<(Position, u32)>>);
+pub struct ByPosition {
+    entries: Arc<Vec<IndexEntry>>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct IndexEntry {
+    position: Position,
+    node_index: u32,
+}
+
+/// The slots of the nodes that have the same first `depth` bits.
+struct Subtree {
+    slots: Range<usize>,
+    depth: u16,
+}
 
 impl ByPosition {
-    /// Adds nodes.
+    /// Adds nodes, given as pairs of position and node index.
     pub fn extend(&mut self, nodes: impl IntoIterator<Item = (Position, usize)>) {
-        let sorted = Arc::make_mut(&mut self.0);
-        let before = sorted.len();
-        sorted
-            .extend(nodes.into_iter().map(|(position, number)| (position, u32::try_from(number).unwrap_or(u32::MAX))));
-        match sorted[before..] {
+        let entries = Arc::make_mut(&mut self.entries);
+        let old_len = entries.len();
+        entries.extend(nodes.into_iter().map(|(position, node_index)| IndexEntry {
+            position,
+            node_index: u32::try_from(node_index).unwrap_or(u32::MAX),
+        }));
+
+        match entries[old_len..] {
             [] => {}
-            [one] => {
-                let at = sorted[..before].partition_point(|other| *other < one);
-                sorted[at..].rotate_right(1);
+            [added] => {
+                let slot = entries[..old_len].partition_point(|entry| *entry < added);
+                entries[slot..].rotate_right(1);
             }
-            _ => sorted.sort(), // which is quick if the first part is in order
+            // The stable sort is fast here, because the old entries are already in order.
+            _ => entries.sort(),
         }
     }
 
     pub fn remove(&mut self, position: &Position) {
-        if let Ok(at) = self.find(position) {
-            Arc::make_mut(&mut self.0).remove(at);
+        if let Some(slot) = self.find_slot(position) {
+            Arc::make_mut(&mut self.entries).remove(slot);
         }
     }
 
-    fn find(&self, position: &Position) -> Result<usize, usize> {
-        self.0.binary_search_by(|(other, _)| other.cmp(position))
+    fn find_slot(&self, position: &Position) -> Option<usize> {
+        self.entries.binary_search_by(|entry| entry.position.cmp(position)).ok()
     }
 
-    /// Returns the number of the node at this position.
-    pub fn number_at(&self, position: &Position) -> Option<usize> {
-        self.find(position).ok().map(|at| self.number(at))
+    /// Returns the index of the node at exactly this position.
+    pub fn node_at(&self, position: &Position) -> Option<usize> {
+        self.find_slot(position).map(|slot| self.number(slot))
     }
 
-    /// Returns the places of all nodes.
+    /// Returns the slots of all nodes.
     pub fn all(&self) -> Range<usize> {
-        0..self.0.len()
+        0..self.entries.len()
     }
 
-    /// Returns the number of the node at a place.
-    pub fn number(&self, place: usize) -> usize {
-        self.0[place].1 as usize
+    /// Returns the index of the node in a slot.
+    pub fn number(&self, slot: usize) -> usize {
+        self.entries[slot].node_index as usize
     }
 
-    /// Returns the first place in a range at which `is_after` holds. It must hold for all later ones, too.
-    fn first_after(&self, range: &Range<usize>, is_after: impl Fn(&Position) -> bool) -> usize {
-        range.start + self.0[range.clone()].partition_point(|(position, _)| !is_after(position))
+    /// Splits a subtree into the nodes in which `bit` is 0 and those in which it is 1.
+    ///
+    /// All nodes in `slots` must agree on the bits before `bit`.
+    pub fn halves(&self, slots: Range<usize>, bit: u16) -> [Range<usize>; 2] {
+        let zero_count = self.entries[slots.clone()].partition_point(|entry| !is_bit_set(&entry.position, bit));
+        let middle = slots.start + zero_count;
+        [slots.start..middle, middle..slots.end]
     }
 
-    /// Divides places whose nodes share all bits before this one: into those without the bit, and those with it.
-    pub fn halves(&self, range: Range<usize>, bit: u16) -> [Range<usize>; 2] {
-        let ones = self.first_after(&range, |position| has_bit(position, bit));
-        [range.start..ones, ones..range.end]
+    /// Splits a subtree at `bit`, and returns the half that is closer to `target` first.
+    pub fn nearer_half(&self, slots: Range<usize>, bit: u16, target: &Position) -> [Range<usize>; 2] {
+        let [zeros, ones] = self.halves(slots, bit);
+        if is_bit_set(target, bit) { [ones, zeros] } else { [zeros, ones] }
     }
 
-    /// Does the same, with those first that share the bit with a position.
-    pub fn nearer_half(&self, range: Range<usize>, bit: u16, to: &Position) -> [Range<usize>; 2] {
-        let [zeros, ones] = self.halves(range, bit);
-        if has_bit(to, bit) { [ones, zeros] } else { [zeros, ones] }
+    /// Returns the slots of the nodes whose common prefix length with `position` is exactly `cpl`.
+    pub fn with_cpl(&self, position: &Position, cpl: u16) -> Range<usize> {
+        let slots = self.with_prefix(position, cpl);
+        if cpl >= KEY_BITS {
+            return slots;
+        }
+        let [_, farther] = self.nearer_half(slots, cpl, position);
+        farther
     }
 
-    /// Returns the places of the nodes that share exactly this many bits with a position.
-    pub fn beside(&self, position: &Position, cpl: u16) -> Range<usize> {
-        let near = self.with_prefix(position, cpl);
-        if cpl < KEY_BITS { self.nearer_half(near, cpl, position)[1].clone() } else { near }
-    }
-
-    /// Returns the places of the nodes that share at least `bits` bits with a position.
-    fn with_prefix(&self, position: &Position, bits: u16) -> Range<usize> {
-        let mut near = self.all();
-        for bit in 0..bits {
-            if near.is_empty() {
+    /// Returns the slots of the nodes that share at least `prefix_len` leading bits with `position`.
+    fn with_prefix(&self, position: &Position, prefix_len: u16) -> Range<usize> {
+        let mut slots = self.all();
+        for bit in 0..prefix_len {
+            if slots.is_empty() {
                 break;
             }
-            [near, _] = self.nearer_half(near, bit, position);
+            let [nearer, _] = self.nearer_half(slots, bit, position);
+            slots = nearer;
         }
-        near
+        slots
     }
 
-    /// Returns the places of the nodes whose common prefix length with `center` is in a range. They lie on both sides of
-    /// the nodes that share more bits.
+    /// Returns the slots of the nodes whose common prefix length with `center` is in `cpls`.
+    ///
+    /// The result has two ranges, one on each side of the nodes with a longer common prefix.
     pub(super) fn in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> [Range<usize>; 2] {
         if cpls.is_empty() {
             return [0..0, 0..0];
@@ -108,45 +132,60 @@ impl ByPosition {
         [outer.start..inner.start, inner.end..outer.end]
     }
 
-    /// Returns the numbers of all nodes by their distance to a position: the closest first, or the farthest. With `after`,
-    /// begins after the node there.
-    pub fn by_distance(&self, to: Position, is_away: bool, after: Option<Position>) -> impl Iterator<Item = usize> {
-        let mut open = Vec::new(); // the places still to visit, the next ones last
-        let mut near = self.all();
-        if let Some(after) = after {
-            for bit in 0..KEY_BITS {
-                let [nearer, farther] = self.nearer_half(near, bit, &to);
-                let is_nearer = has_bit(&after, bit) == has_bit(&to, bit);
-                let (mine, other) = if is_nearer { (nearer, farther) } else { (farther, nearer) };
-                if is_nearer == is_away {
-                    open.push((other, bit + 1));
-                }
-                near = mine;
-                if near.len() <= 1 {
-                    break;
-                }
-            }
-        } else {
-            open.push((near, 0));
-        }
+    /// Returns the indices of all nodes, ordered by their distance to `target`.
+    ///
+    /// If `after` is given, the iteration resumes after the node at that position.
+    pub fn by_distance(
+        &self,
+        target: Position,
+        closest_first: bool,
+        after: Option<Position>,
+    ) -> impl Iterator<Item = usize> {
+        // This is a depth-first traversal. The subtree to visit next is on top of the stack.
+        let mut stack = match after {
+            Some(start) => self.subtrees_after(&start, &target, closest_first),
+            None => vec![Subtree { slots: self.all(), depth: 0 }],
+        };
         iter::from_fn(move || {
             loop {
-                let (near, bit) = open.pop()?;
-                if near.len() > 1 && bit < KEY_BITS {
-                    let [nearer, farther] = self.nearer_half(near, bit, &to);
-                    let (next, later) = if is_away { (nearer, farther) } else { (farther, nearer) };
-                    open.extend([(later, bit + 1), (next, bit + 1)]);
-                } else if !near.is_empty() {
-                    return Some(self.number(near.start));
+                let Subtree { slots, depth } = stack.pop()?;
+                if slots.len() > 1 && depth < KEY_BITS {
+                    let mut halves = self.nearer_half(slots, depth, &target);
+                    if closest_first {
+                        halves.reverse();
+                    }
+                    stack.extend(halves.map(|slots| Subtree { slots, depth: depth + 1 }));
+                } else if !slots.is_empty() {
+                    return Some(self.number(slots.start));
                 }
             }
         })
     }
+
+    /// Returns the subtrees that a traversal still has to visit once it has reached `start`, with the next one last.
+    fn subtrees_after(&self, start: &Position, target: &Position, closest_first: bool) -> Vec<Subtree> {
+        let mut remaining = Vec::new();
+        let mut slots = self.all();
+        for bit in 0..KEY_BITS {
+            let [own_half, sibling] = self.nearer_half(slots, bit, start);
+            let is_sibling_farther = is_bit_set(start, bit) == is_bit_set(target, bit);
+            if is_sibling_farther == closest_first {
+                remaining.push(Subtree { slots: sibling, depth: bit + 1 });
+            }
+            slots = own_half;
+            if slots.len() <= 1 {
+                break;
+            }
+        }
+        remaining
+    }
 }
 
-fn has_bit(position: &Position, bit: u16) -> bool {
-    let (byte, bit) = (usize::from(bit / 8), bit % 8);
-    position.bytes()[byte] & (0x80 >> bit) != 0
+/// Returns whether a bit of a position is 1. Bit 0 is the most significant one.
+fn is_bit_set(position: &Position, bit: u16) -> bool {
+    let byte = position.bytes()[usize::from(bit / 8)];
+    let mask = 0x80 >> (bit % 8);
+    byte & mask != 0
 }
 
 #[cfg(test)]
@@ -154,29 +193,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_are_found_by_distance_from_any_place() {
-        let positions: Vec<Position> = (0..300_u32).map(|number| Position::of(&number.to_be_bytes())).collect();
-        let mut sorted = ByPosition::default();
-        sorted.extend(positions[..200].iter().copied().zip(0..));
-        for (number, position) in positions.iter().enumerate().skip(200) {
-            sorted.extend([(*position, number)]);
+    fn index_agrees_with_exhaustive_search() {
+        let positions: Vec<Position> = (0..300_u32).map(|seed| Position::of(&seed.to_be_bytes())).collect();
+        let mut index = ByPosition::default();
+        index.extend(positions[..200].iter().copied().zip(0..));
+        for (node, position) in positions.iter().enumerate().skip(200) {
+            index.extend([(*position, node)]);
         }
-        let to = Position::of(b"key");
-        let mut whole: Vec<usize> = (0..300).collect();
-        whole.sort_by_key(|number| positions[*number].distance(&to));
-        assert!(sorted.by_distance(to, true, None).eq(whole.iter().copied()));
-        assert!(sorted.by_distance(to, false, None).eq(whole.iter().rev().copied()));
-        for (at, number) in whole.iter().enumerate() {
-            let around = |is_away| sorted.by_distance(to, is_away, Some(positions[*number]));
-            assert!(around(true).eq(whole[at + 1..].iter().copied()), "{at}");
-            assert!(around(false).eq(whole[..at].iter().rev().copied()), "{at}");
+
+        let target = Position::of(b"key");
+        let traverse = |closest_first, after| index.by_distance(target, closest_first, after).collect::<Vec<_>>();
+        let reversed = |nodes: &[usize]| nodes.iter().rev().copied().collect::<Vec<_>>();
+        let mut expected: Vec<usize> = (0..300).collect();
+        expected.sort_by_key(|&node| positions[node].distance(&target));
+        assert_eq!(traverse(true, None), expected);
+        assert_eq!(traverse(false, None), reversed(&expected));
+        for (rank, &node) in expected.iter().enumerate() {
+            let after = Some(positions[node]);
+            assert_eq!(traverse(true, after), expected[rank + 1..], "outward from rank {rank}");
+            assert_eq!(traverse(false, after), reversed(&expected[..rank]), "inward from rank {rank}");
         }
-        assert_eq!(sorted.beside(&positions[3], KEY_BITS).map(|place| sorted.number(place)).collect::<Vec<_>>(), [3]);
+
+        let exact_matches: Vec<_> = index.with_cpl(&positions[3], KEY_BITS).map(|slot| index.number(slot)).collect();
+        assert_eq!(exact_matches, [3]);
         for cpl in 0..12 {
-            let there = positions.iter().filter(|position| position.common_prefix(&to) == cpl).count();
-            assert_eq!(sorted.beside(&to, cpl).len(), there);
+            let count = positions.iter().filter(|position| position.common_prefix(&target) == cpl).count();
+            assert_eq!(index.with_cpl(&target, cpl).len(), count, "CPL {cpl}");
         }
-        sorted.remove(&positions[7]);
-        assert_eq!([6, 7].map(|number| sorted.number_at(&positions[number])), [Some(6), None]);
+
+        index.remove(&positions[7]);
+        assert_eq!(index.node_at(&positions[6]), Some(6));
+        assert_eq!(index.node_at(&positions[7]), None);
     }
 }

@@ -1,5 +1,7 @@
-//! The nodes by number. Copies of the list share what does not differ: a replay keeps 64 copies of the network, and a frozen
-//! screen one.
+//! A copy-on-write list of the demo nodes.
+//!
+//! Clones share the chunks that have not changed. This matters because a replay keeps 64 snapshots of the network, and
+//! a frozen screen keeps one.
 
 use std::{
     ops::{Index, IndexMut},
@@ -8,59 +10,60 @@ use std::{
 
 use super::DemoNode;
 
-/// Nodes that are copied together when one of them changes.
-const PART: usize = 256;
+/// The index of nodes that are cloned together when one of them changes.
+const CHUNK_LEN: usize = 256;
 
+/// The demo nodes, addressed by node index.
 #[derive(Clone, Debug, Default)]
 pub struct Nodes {
-    /// All are full, except the last.
-    parts: Vec<Arc<Vec<DemoNode>>>,
+    /// Every chunk except the last one is full.
+    chunks: Vec<Arc<Vec<DemoNode>>>,
 }
 
 impl Nodes {
     pub(super) fn push(&mut self, node: DemoNode) {
-        if self.parts.last().is_none_or(|part| part.len() == PART) {
-            self.parts.push(Arc::new(Vec::with_capacity(PART)));
+        if self.chunks.last().is_none_or(|chunk| chunk.len() == CHUNK_LEN) {
+            self.chunks.push(Arc::new(Vec::with_capacity(CHUNK_LEN)));
         }
-        let last = self.parts.last_mut().expect("there is room in it");
+        let last = self.chunks.last_mut().expect("a chunk was added if there was none");
         Arc::make_mut(last).push(node);
     }
 
     pub fn len(&self) -> usize {
-        self.parts.last().map_or(0, |last| (self.parts.len() - 1) * PART + last.len())
+        self.chunks.last().map_or(0, |last| (self.chunks.len() - 1) * CHUNK_LEN + last.len())
     }
 
     pub fn is_empty(&self) -> bool {
-        self.parts.is_empty()
+        self.chunks.is_empty()
     }
 
-    pub fn get(&self, number: usize) -> Option<&DemoNode> {
-        self.parts.get(number / PART)?.get(number % PART)
+    pub fn get(&self, index: usize) -> Option<&DemoNode> {
+        self.chunks.get(index / CHUNK_LEN)?.get(index % CHUNK_LEN)
     }
 
-    pub fn get_mut(&mut self, number: usize) -> Option<&mut DemoNode> {
-        self.parts.get_mut(number / PART).and_then(|part| Arc::make_mut(part).get_mut(number % PART))
+    pub fn get_mut(&mut self, index: usize) -> Option<&mut DemoNode> {
+        self.chunks.get_mut(index / CHUNK_LEN).and_then(|chunk| Arc::make_mut(chunk).get_mut(index % CHUNK_LEN))
     }
 
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &DemoNode> + ExactSizeIterator {
-        (0..self.len()).map(|number| &self[number])
+        (0..self.len()).map(|index| &self[index])
     }
 
     pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut DemoNode> {
-        self.parts.iter_mut().flat_map(|part| Arc::make_mut(part).iter_mut())
+        self.chunks.iter_mut().flat_map(|chunk| Arc::make_mut(chunk).iter_mut())
     }
 }
 
 impl Index<usize> for Nodes {
     type Output = DemoNode;
 
-    fn index(&self, number: usize) -> &DemoNode {
-        &self.parts[number / PART][number % PART]
+    fn index(&self, index: usize) -> &DemoNode {
+        &self.chunks[index / CHUNK_LEN][index % CHUNK_LEN]
     }
 }
 
 impl IndexMut<usize> for Nodes {
-    fn index_mut(&mut self, number: usize) -> &mut DemoNode {
-        &mut Arc::make_mut(&mut self.parts[number / PART])[number % PART]
+    fn index_mut(&mut self, index: usize) -> &mut DemoNode {
+        &mut Arc::make_mut(&mut self.chunks[index / CHUNK_LEN])[index % CHUNK_LEN]
     }
 }

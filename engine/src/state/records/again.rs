@@ -1,91 +1,107 @@
-//! Predicts when a record is sent again. kad's timers cannot be read, so the time is computed from the node's start,
-//! and from when it was last seen to send records again.
+//! Predicts when kad will next resend a record.
 //!
-//! At each *replicate* interval, kad sends other peers' values to the k closest peers, except values received since the
-//! last time. It sends this node's own values only if the *republish* interval is over too. It sends this node's
-//! provider records at each *reprovide* interval, and never those of other peers (libp2p-kad `jobs.rs`).
+//! kad's timers cannot be read, so the prediction is based on the node's start time and on the last observed run of
+//! each periodic job (see `jobs.rs` in libp2p-kad):
+//!
+//! - After each *replicate* interval, kad sends other peers' values to the k closest peers, except for the values that
+//!   it has received since the previous run.
+//! - The same job sends the node's own values, but only if the *republish* interval has elapsed too.
+//! - After each *reprovide* interval, kad sends the node's own provider records. It never sends those of other peers.
 
 use std::time::Duration;
 
 use super::KeptRecord;
 use crate::dht::{Kind, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, RecordOrigin, SessionInfo, Timestamp};
 
+/// When the local node will next resend a record.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Again {
-    /// At about this time.
+    /// The record will be resent at about this time.
     At(Timestamp),
-    /// Never by this node.
     Never,
 }
 
-/// When the node started, and when it last sent records again.
+/// The node's start time, and when each of kad's periodic jobs last ran.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Stores {
     pub start: Timestamp,
-    published: Option<Timestamp>,
-    replicated: Option<Timestamp>,
-    provided: Option<Timestamp>,
+    last_republish: Option<Timestamp>,
+    last_replication: Option<Timestamp>,
+    last_reprovide: Option<Timestamp>,
 }
 
 impl Stores {
-    /// Returns the state of a node that started at `start`.
+    /// Creates the schedule of a node that started at `start`.
     pub fn since(start: Timestamp) -> Self {
         Self { start, ..Self::default() }
     }
 
-    /// Records the start of an automatic query.
+    /// Records the start of a query. Only the queries of periodic jobs affect the schedule.
     pub(in crate::state) fn began(&mut self, kind: Kind, now: Timestamp) {
         match kind {
-            Kind::Republish => (self.published, self.replicated) = (Some(now), Some(now)), // in the same round
-            Kind::Replicate => self.replicated = Some(now),
-            Kind::Reprovide => self.provided = Some(now),
+            Kind::Republish => {
+                // Republishing happens as part of a replication run.
+                self.last_republish = Some(now);
+                self.last_replication = Some(now);
+            }
+            Kind::Replicate => self.last_replication = Some(now),
+            Kind::Reprovide => self.last_reprovide = Some(now),
             _ => {}
         }
     }
 
-    /// Returns when a record is sent again; never if it expires before, because kad then drops it.
+    /// Returns when a record will be resent. If the record expires first, kad drops it instead.
     pub fn again(&self, record: &KeptRecord, session: &SessionInfo, now: Timestamp) -> Again {
-        match self.next_round(record, session, now) {
-            Some(at) if record.expires.is_none_or(|expires| expires > at) => Again::At(at),
+        match self.next_run_for(record, session, now) {
+            Some(run) if record.expires.is_none_or(|expiry| expiry > run) => Again::At(run),
             _ => Again::Never,
         }
     }
 
-    /// Returns when kad next sends records of this kind, if it does.
-    fn next_round(&self, record: &KeptRecord, session: &SessionInfo, now: Timestamp) -> Option<Timestamp> {
-        let (republish, replicate) = (session.republish, session.republish.min(REPLICATION_INTERVAL));
-        let replicated = self.replicated.unwrap_or(self.start);
+    /// Returns the time of the next job run that would send a record, ignoring its expiry.
+    fn next_run_for(&self, record: &KeptRecord, session: &SessionInfo, now: Timestamp) -> Option<Timestamp> {
         match (record.item.provider(), record.is_own(&session.peer)) {
-            (Some(_), true) => Some(self.next(self.provided, republish.min(REPROVIDE_INTERVAL), now)),
+            (Some(_), true) => Some(self.next_run(self.last_reprovide, session.republish.min(REPROVIDE_INTERVAL), now)),
             (Some(_), false) => None,
             (None, true) => Some(self.next_republish(session, now)),
-            (None, false) => {
-                let next = self.next(self.replicated, replicate, now);
-                let is_skipped =
-                    record.how() != RecordOrigin::Typed && record.came().is_some_and(|came| came > replicated);
-                Some(if is_skipped { next.after(replicate) } else { next }) // its sender replicates it next time
-            }
+            (None, false) => Some(self.next_replication(record, session, now)),
         }
     }
 
-    /// Returns when kad next sends this node's own values.
-    pub(in crate::state) fn next_republish(&self, session: &SessionInfo, now: Timestamp) -> Timestamp {
-        let due = self.next(self.published, session.republish, now);
-        rounded(due, self.replicated.unwrap_or(self.start), session.republish.min(REPLICATION_INTERVAL))
+    /// Returns when kad will next send a value that another peer published.
+    fn next_replication(&self, record: &KeptRecord, session: &SessionInfo, now: Timestamp) -> Timestamp {
+        let interval = replication_interval(session);
+        let last_run = self.last_replication.unwrap_or(self.start);
+        let next_run = self.next_run(self.last_replication, interval, now);
+
+        // kad skips a freshly received value once, because its sender is expected to replicate it.
+        let is_skipped = record.how() != RecordOrigin::Typed && record.came().is_some_and(|arrival| arrival > last_run);
+        if is_skipped { next_run.after(interval) } else { next_run }
     }
 
-    /// Returns the first round after `now`, counted from the last one or else from the start.
-    fn next(&self, last: Option<Timestamp>, interval: Duration, now: Timestamp) -> Timestamp {
-        let from = last.unwrap_or(self.start);
+    /// Returns when kad will next send the node's own values.
+    pub(in crate::state) fn next_republish(&self, session: &SessionInfo, now: Timestamp) -> Timestamp {
+        let due = self.next_run(self.last_republish, session.republish, now);
+        let last_replication = self.last_replication.unwrap_or(self.start);
+        first_run_not_before(due, last_replication, replication_interval(session))
+    }
+
+    /// Returns a job's first run after `now`, counting from its last run or else from the node's start.
+    fn next_run(&self, last_run: Option<Timestamp>, interval: Duration, now: Timestamp) -> Timestamp {
+        let origin = last_run.unwrap_or(self.start);
         let interval = interval.max(Duration::from_micros(1));
-        let rounds = now.since(from).as_micros() / interval.as_micros() + 1;
-        from.after(interval.saturating_mul(u32::try_from(rounds).unwrap_or(u32::MAX)))
+        let runs = now.since(origin).as_micros() / interval.as_micros() + 1;
+        origin.after(interval.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)))
     }
 }
 
-/// Returns the first round at or after `at`.
-fn rounded(at: Timestamp, from: Timestamp, interval: Duration) -> Timestamp {
+fn replication_interval(session: &SessionInfo) -> Duration {
+    session.republish.min(REPLICATION_INTERVAL)
+}
+
+/// Returns the first run at or after `earliest` of a job that runs every `interval`, starting at `origin`.
+fn first_run_not_before(earliest: Timestamp, origin: Timestamp, interval: Duration) -> Timestamp {
     let interval = interval.max(Duration::from_micros(1));
-    let rounds = at.since(from).as_micros().div_ceil(interval.as_micros());
-    from.after(interval.saturating_mul(u32::try_from(rounds).unwrap_or(u32::MAX)))
+    let runs = earliest.since(origin).as_micros().div_ceil(interval.as_micros());
+    origin.after(interval.saturating_mul(u32::try_from(runs).unwrap_or(u32::MAX)))
 }
