@@ -9,30 +9,40 @@ use super::{
     Deferral, Lookup, ProgramReport, Query, RequestLog, State,
     lookup::{BrokenRule, RuleSet},
     notices::What,
+    query::RequestTotals,
     records::Stores,
     replace, verdict,
 };
 use crate::dht::{
-    Bucket, Cause, Direction, Event, Key, Kind, MAX_K, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId, Phase,
-    Pinged, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, cut, name, tail,
+    Bucket, Cause, Copies, Direction, Event, Key, Kind, MAX_K, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId,
+    Phase, Pinged, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, cut, name, tail,
 };
 
-/// Start times further apart belong to different runs of a node: its reports arrive a little late.
-const SAME_LIFE: Duration = Duration::from_secs(10);
-/// Characters of an interface name: systems allow fewer, but recordings may contain more.
-const MAX_NAME: usize = 40;
+/// How far two computed start times may differ and still belong to the same run of a node. They are not exact, because
+/// the node's reports arrive with a small delay.
+const START_TIME_TOLERANCE: Duration = Duration::from_secs(10);
+/// Limit on the displayed length of an interface name. Operating systems allow fewer characters, but a recording can
+/// contain any name.
+const MAX_INTERFACE_NAME_CHARS: usize = 40;
+/// The implementations whose lookup rules differ from libp2p-kad's, under the names that the manual gives them.
+const IMPLEMENTATIONS_WITH_UNKNOWN_RULES: [&str; 2] = ["js-libp2p", "go-libp2p"];
 
 impl State {
     /// Applies an event. Returns whether anything visible has changed.
     pub fn apply(&mut self, event: &Event, now: Timestamp) -> bool {
         match event {
-            Event::Node(event) => self.note_polled(event, now) | self.apply_node(event, now),
+            Event::Node(event) => {
+                let has_resumed = self.detect_resumed_polling(event, now);
+                let has_changed = self.apply_node_event(event, now);
+                has_resumed || has_changed
+            }
             Event::InterfaceUp { name, address } => {
-                let text = format!("{} is up: this machine has the address {address}", cut(name, MAX_NAME));
+                let name = cut(name, MAX_INTERFACE_NAME_CHARS);
+                let text = format!("{name} is up: this machine has the address {address}");
                 self.notices.add(What::Good(text), now)
             }
             Event::InterfaceDown { name, address } => {
-                let name = cut(name, MAX_NAME);
+                let name = cut(name, MAX_INTERFACE_NAME_CHARS);
                 let text = format!(
                     "{name} is down or has another address: this machine can no longer be reached at {address}"
                 );
@@ -41,52 +51,45 @@ impl State {
             Event::Clock { time } => replace(&mut self.clock, Some((now, *time))),
             Event::QuorumChanged { quorum } => replace(&mut self.quorum, *quorum),
             Event::PeerExpired { peer } => self.peers.lapsed(*peer),
-            Event::PeerForgotten { peer } => self.forgotten(peer),
-            Event::Mdns(report) => self.heard(report, now),
-            Event::Command { n, line } => self.notices.begin(*n, line, now),
-            Event::CommandFinished { n, answer } => self.notices.end(*n, answer.clone(), now),
+            Event::PeerForgotten { peer } => self.on_peer_forgotten(peer),
+            Event::Mdns(report) => self.on_mdns_report(report, now),
+            Event::Command { n: command_id, line } => self.notices.begin(*command_id, line, now),
+            Event::CommandFinished { n: command_id, answer } => self.notices.end(*command_id, answer.clone(), now),
             Event::ReadBack { query, holders } => {
-                self.complete_query(*query, |query| query.read_back = Some(*holders), now)
+                self.add_follow_up_result(*query, |query| query.read_back = Some(*holders), now)
             }
             Event::RegionStored { query, region } => {
-                self.complete_query(*query, |query| query.region = Some(*region), now)
+                self.add_follow_up_result(*query, |query| query.region = Some(*region), now)
             }
             Event::StoreChecked { query, held } => {
-                self.complete_query(*query, |query| query.held = Some(held.iter().copied().collect()), now)
+                self.add_follow_up_result(*query, |query| query.held = Some(held.iter().copied().collect()), now)
             }
             Event::RecordUnsent { key, what, query } => self.on_record_unsent(*what, key, *query),
             Event::RecordSent { key, what, query } => self.on_record_sent(*what, key, *query),
             Event::SendCanceled { key, what } => self.unsent.remove(*what, key),
-            Event::Copies { query, key, copies } => {
-                let clock = self.time_of_day(now);
-                let has_changed = self.copies.note(*query, key, copies, now, clock);
-                let is_kept = self.complete_query(*query, |query| query.copies = Some(copies.clone()), now);
-                if has_changed {
-                    self.report_round(*query, now);
-                }
-                is_kept
-            }
+            Event::Copies { query, key, copies } => self.on_copies(*query, key, copies, now),
             Event::CrawlStarted(_) | Event::Crawling(_) | Event::Crawled(_) | Event::CrawlFinished(_) => {
                 self.crawls.apply(event, self.session.peer, now);
                 true
             }
-            Event::Pinged(pinged) => self.on_pinged(pinged, now),
+            Event::Pinged(pinged) => self.on_ping_result(pinged, now),
             Event::TrueTable { peer, entries } => {
                 self.tables.knows(*peer, entries);
                 false
             }
             Event::RemoteTable(table) => self.tables.add_table(table, now),
-            Event::Paused => self.paused.is_none() && replace(&mut self.paused, Some(0)),
-            Event::Stepped { step, asks } => self.stepped(*step, asks, now),
+            Event::Paused => self.on_paused(),
+            Event::Stepped { step, asks } => self.on_stepped(*step, asks, now),
             Event::Resumed => replace(&mut self.paused, None),
-            Event::Looking { name, .. } => self.looked_at(name.clone(), now),
+            Event::Looking { name, .. } => self.on_selected(name.clone(), now),
             Event::Truth { query, truth } => self.queries.change(*query, |query| query.truth = Some(truth.clone())),
             Event::KeyReport(report) => self.reports.add_report(report, now),
+            // These events are handled by `DemoNetwork`.
             Event::Caption { .. }
             | Event::NetworkStarted(_)
             | Event::NodeRoles(_)
             | Event::NodeStarted { .. }
-            | Event::NodeStopped { .. } => false, // `DemoNetwork` has these
+            | Event::NodeStopped { .. } => false,
             Event::GuestJoined { peer, .. } => {
                 self.notices.add(What::Good(format!("a guest joined: {} (see F6)", tail(peer))), now)
             }
@@ -97,85 +100,75 @@ impl State {
         }
     }
 
-    fn apply_node(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
+    fn apply_node_event(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
         match event {
-            NodeEvent::Session(session) => self.started(session, now),
-            NodeEvent::Listening { address } => self.listens(address, now),
-            NodeEvent::NotListening { address } => self.stopped_listening(address, now),
-            NodeEvent::ModeChanged { mode } => self.mode_changed(*mode, now),
+            NodeEvent::Session(session) => self.on_session(session, now),
+            NodeEvent::Listening { address } => self.on_listening(address, now),
+            NodeEvent::NotListening { address } => self.on_not_listening(address, now),
+            NodeEvent::ModeChanged { mode } => self.on_mode_changed(*mode, now),
             NodeEvent::PeerDiscovered { peer, via, addresses } => {
                 self.peers.discovered(*peer, *via, addresses.clone(), now)
             }
             NodeEvent::Connected { peer, direction, address } => {
-                self.connected(*peer, *direction, address.clone(), now)
+                self.on_connected(*peer, *direction, address.clone(), now)
             }
             NodeEvent::Disconnected { peer, failure } => self.peers.disconnected(*peer, failure.clone(), now),
-            NodeEvent::DialFailed { peer, failure } => self.dial_failed(*peer, failure, now),
+            NodeEvent::DialFailed { peer, failure } => self.on_dial_failed(*peer, failure, now),
             NodeEvent::Identified { peer, agent, protocols, addresses } => {
-                self.note_identified(peer, now);
-                let (agent, protocols, addresses) = (agent.clone(), protocols.clone(), addresses.clone());
-                self.peers.identified(*peer, agent, protocols, addresses, &self.session.protocol, now)
+                self.record_identify_latency(peer, now);
+                self.peers.identified(
+                    *peer,
+                    agent.clone(),
+                    protocols.clone(),
+                    addresses.clone(),
+                    &self.session.protocol,
+                    now,
+                )
             }
-            NodeEvent::Rtt { peer, rtt } => self.pinged(*peer, *rtt, now),
+            NodeEvent::Rtt { peer, rtt } => self.on_rtt(*peer, *rtt, now),
             NodeEvent::PingFailed { peer } => self.peers.pinged(*peer, None, now),
-            NodeEvent::RoutingTable { buckets } => {
-                self.program.has_table = true;
-                self.table_changed(buckets, now)
-            }
+            NodeEvent::RoutingTable { buckets } => self.on_routing_table(buckets, now),
             NodeEvent::RoutingChanged(change) => {
                 self.changes.note(change, now);
                 self.peers.named(change.peer, now);
                 true
             }
             NodeEvent::QueryStarted { query, kind, key, cause, known } => {
-                if *kind != Kind::Bootstrap {
-                    self.keys.remember(key); // a bootstrap looks for this node's ID, which users never type
-                }
-                let lookup = self.lookup(*kind, key, known, now);
-                let new = Query::new(*query, *kind, key.clone(), *cause, lookup, self.needed(), now);
-                let is_new = self.queries.started(Query {
-                    peer: self.peer_sought(*kind, key),
-                    has_gaps: self.snapshot_at == Some(now),
-                    started_at: self.time_of_day(now),
-                    ..new
-                });
-                if is_new && *cause == Cause::Automatic {
-                    self.records.stores.began(*kind, now);
-                }
+                self.on_query_started(*query, *kind, key, *cause, known, now)
+            }
+            NodeEvent::Rpc(rpc) => self.on_rpc(rpc, now),
+            NodeEvent::RecordFound { query, peer, value } => {
+                let is_new = self.queries.get_mut(*query).is_some_and(|query| query.add_value(*peer, value));
+                self.update_early_verdict(*query, now);
                 is_new
             }
-            NodeEvent::Rpc(rpc) => self.message(rpc, now),
-            NodeEvent::RecordFound { query, peer, value } => {
-                let new = self.queries.get_mut(*query).is_some_and(|query| query.record_found(*peer, value));
-                self.judge(Some(*query), now);
-                new
-            }
             NodeEvent::ProviderFound { query, peer } => {
-                self.queries.get_mut(*query).is_some_and(|query| query.provider_found(*peer))
+                self.queries.get_mut(*query).is_some_and(|query| query.add_provider(*peer))
             }
             NodeEvent::QueryFinished { query, asked, answered, failed, outcome } => {
-                self.query_finished(*query, [*asked, *answered, *failed], outcome.clone(), now)
+                let totals = RequestTotals { requests: *asked, responses: *answered, failures: *failed };
+                self.on_query_finished(*query, totals, outcome.clone(), now)
             }
             NodeEvent::RecordStored(_)
             | NodeEvent::RecordExpired { .. }
             | NodeEvent::RecordRefused { .. }
             | NodeEvent::ProviderAdded(_)
             | NodeEvent::ProviderExpired { .. }
-            | NodeEvent::ProviderRefused { .. } => self.store_changed(event, now),
+            | NodeEvent::ProviderRefused { .. } => self.on_store_event(event, now),
             NodeEvent::Requests(requests) => {
                 self.requests.merge_snapshot(requests, now);
                 self.records.snapshot_ends(now);
                 self.has_arrived = true;
-                self.count_records(now);
+                self.sample_record_count(now);
                 true
             }
             NodeEvent::ExternalAddresses { addresses } => replace(&mut self.program.external, Some(addresses.clone())),
             NodeEvent::Serving { peer, obstacle } => {
-                self.program.serves(*peer, *obstacle);
+                self.program.add_server(*peer, *obstacle);
                 self.peers.serves(*peer, now)
             }
-            NodeEvent::QueryCalled(call) => self.queries.called(call, now),
-            NodeEvent::QueryReturned(returned) => self.queries.returned(returned),
+            NodeEvent::QueryCalled(call) => self.queries.on_called(call, now),
+            NodeEvent::QueryReturned(returned) => self.queries.on_returned(returned),
             NodeEvent::EarlierChanges { changes } => {
                 if self.changes.is_empty() {
                     for earlier in changes {
@@ -188,40 +181,79 @@ impl State {
                 self.records.unlisted += more;
                 replace(&mut self.program.is_store_closed, *closed) || *more > 0
             }
-            NodeEvent::CopyExpired { key, ago } => self.program.copy_expired(key, (now, *ago)),
-            NodeEvent::NotPolled { silence } => self.program.not_polled(*silence, now),
+            NodeEvent::CopyExpired { key, ago } => self.program.on_copy_expired(key, *ago, now),
+            NodeEvent::NotPolled { silence } => self.program.on_not_polled(*silence, now),
         }
     }
 
-    /// Returns the lookup that a query starts with. A bootstrap looks for 20 peers regardless of k (libp2p-kad).
-    fn lookup(&self, kind: Kind, key: &Key, known: &[PeerId], now: Timestamp) -> Lookup {
-        let SessionInfo { k, alpha, .. } = self.session;
-        let wanted = if kind == Kind::Bootstrap { MAX_K } else { k };
-        Lookup::new(key.clone(), &self.peers, known, wanted.max(1), alpha.max(1), now).with_rules(self.rules())
+    fn on_query_started(
+        &mut self,
+        query_id: QueryId,
+        kind: Kind,
+        key: &Key,
+        cause: Cause,
+        initial_peers: &[PeerId],
+        now: Timestamp,
+    ) -> bool {
+        // The key of a bootstrap is this node's ID, which users never type.
+        if kind != Kind::Bootstrap {
+            self.keys.remember(key);
+        }
+
+        let lookup = self.initial_lookup(kind, key, initial_peers, now);
+        let query = Query {
+            peer: self.target_peer(kind, key),
+            has_gaps: self.snapshot_at == Some(now),
+            started_at: self.time_of_day(now),
+            ..Query::new(query_id, kind, key.clone(), cause, lookup, self.needed(), now)
+        };
+
+        let is_new = self.queries.on_started(query);
+        if is_new && cause == Cause::Automatic {
+            self.records.stores.began(kind, now);
+        }
+        is_new
     }
 
-    /// Returns the rules that a query of another program has broken. The tap does not know the program's k and α: there,
-    /// only `kadscope check` judges, to which the user can give them.
+    /// Creates the lookup that a query starts with.
+    fn initial_lookup(&self, kind: Kind, key: &Key, initial_peers: &[PeerId], now: Timestamp) -> Lookup {
+        let SessionInfo { k, alpha, .. } = self.session;
+        // In libp2p-kad, a bootstrap looks for 20 peers regardless of k.
+        let num_results = if kind == Kind::Bootstrap { MAX_K } else { k };
+        Lookup::new(key.clone(), &self.peers, initial_peers, num_results.max(1), alpha.max(1), now)
+            .with_rules(self.rules())
+    }
+
+    /// Returns the rule violations to show for a query. Only the queries of external programs have any.
+    ///
+    /// The tap does not know a program's k and α, so violations of a tapped program are left to `kadscope check`, where
+    /// the user can supply both.
     pub fn broken_by<'a>(&self, query: &'a Query) -> &'a [BrokenRule] {
         let is_tapped = self.snapshot_at.is_some();
-        let is_other = self.session.program.is_some() || own_name(&self.session.peer).is_some();
-        if is_other && !is_tapped { &query.broken } else { &[] }
+        let is_external = self.session.program.is_some() || own_name(&self.session.peer).is_some();
+        if is_external && !is_tapped { &query.broken } else { &[] }
     }
 
-    /// Returns the rules that this node's lookups have to follow.
+    /// Returns the rules that this node's lookups are checked against.
     pub fn rules(&self) -> RuleSet {
-        /// Programs with other rules than libp2p-kad, by the names that the manual gives them.
-        const OTHERS: [&str; 2] = ["js-libp2p", "go-libp2p"];
-        self.rule_set.unwrap_or_else(|| match &self.session {
-            SessionInfo { program: Some(program), .. } if OTHERS.contains(&&**program) => RuleSet::Unknown,
-            SessionInfo { peer, .. } if own_name(peer).is_some() => RuleSet::Simple,
-            SessionInfo { disjoint_paths: true, .. } => RuleSet::DisjointPaths,
-            _ => RuleSet::Libp2p,
-        })
+        if let Some(rule_set) = self.rule_set {
+            return rule_set;
+        }
+
+        let program = self.session.program.as_deref();
+        if program.is_some_and(|name| IMPLEMENTATIONS_WITH_UNKNOWN_RULES.contains(&name)) {
+            RuleSet::Unknown
+        } else if own_name(&self.session.peer).is_some() {
+            RuleSet::Simple
+        } else if self.session.disjoint_paths {
+            RuleSet::DisjointPaths
+        } else {
+            RuleSet::Libp2p
+        }
     }
 
     /// Returns the peer that a query looks for. A sha2-256 multihash counts as a peer ID only if that peer is known.
-    fn peer_sought(&self, kind: Kind, key: &Key) -> Option<PeerId> {
+    fn target_peer(&self, kind: Kind, key: &Key) -> Option<PeerId> {
         let is_known = |peer: &PeerId| *peer == self.session.peer || self.peers.get(peer).is_some();
         match kind {
             Kind::Bootstrap => name::possible_peer(key),
@@ -230,83 +262,129 @@ impl State {
         }
     }
 
-    fn stepped(&mut self, step: u64, asks: &[PeerId], now: Timestamp) -> bool {
-        self.paused = self.paused.map(|_| step); // the report of a step can come after that of `resume`
-        if asks.is_empty() && self.queries.in_flight() == 0 {
-            return true; // the last query has ended, and its result says so
+    fn on_paused(&mut self) -> bool {
+        if self.paused.is_some() {
+            return false;
         }
-        let asked = self.asked_in(step, asks).len();
-        self.notices.add(What::Stepped { step, asked }, now)
+        self.paused = Some(0);
+        true
     }
 
-    /// Returns which of these peers the typed queries asked in a step; all if no typed query runs. Kademlia's own queries
-    /// make their steps at the same time.
-    pub(crate) fn asked_in(&self, step: u64, asks: &[PeerId]) -> Vec<PeerId> {
-        let typed: Vec<&Lookup> =
+    fn on_stepped(&mut self, step: u64, recipients: &[PeerId], now: Timestamp) -> bool {
+        // A step can be reported after `resume`, and must not pause the node again.
+        if self.paused.is_some() {
+            self.paused = Some(step);
+        }
+
+        // If the last query has just finished, its result is notice enough.
+        if recipients.is_empty() && self.queries.in_flight() == 0 {
+            return true;
+        }
+
+        let request_count = self.asked_in(step, recipients).len();
+        self.notices.add(What::Stepped { step, asked: request_count }, now)
+    }
+
+    /// Returns those `recipients` of a step that a user's query sent a request to, or all of them if no such query is
+    /// running. This leaves out the requests of automatic queries, which advance in the same steps.
+    pub(crate) fn asked_in(&self, step: u64, recipients: &[PeerId]) -> Vec<PeerId> {
+        let user_lookups: Vec<&Lookup> =
             self.queries.running().filter(|query| query.is_commanded()).filter_map(Query::lookup).collect();
-        let is_typed = |peer: &&PeerId| typed.is_empty() || typed.iter().any(|lookup| lookup.has_asked_in(step, peer));
-        asks.iter().filter(is_typed).copied().collect()
+        if user_lookups.is_empty() {
+            return recipients.to_vec();
+        }
+
+        recipients
+            .iter()
+            .filter(|peer| user_lookups.iter().any(|lookup| lookup.has_queried_in_step(step, peer)))
+            .copied()
+            .collect()
     }
 
-    fn started(&mut self, session: &SessionInfo, now: Timestamp) -> bool {
-        if std::mem::replace(&mut self.has_begun, true) {
-            if session.started == self.session.started { self.interrupted(now) } else { self.restarted() }
+    fn on_session(&mut self, session: &SessionInfo, now: Timestamp) -> bool {
+        // A second session report means that the event stream was interrupted, or that the node was restarted.
+        if self.has_begun {
+            if session.started == self.session.started {
+                self.reset_after_gap(now);
+            } else {
+                self.reset_after_restart();
+            }
         }
-        if let SessionInfo { started: Some(started), up: Some(up), program: Some(_), .. } = *session {
-            self.clock = started.checked_add(up).map(|time| (now, time)); // after a restart, `now` includes earlier runs
+        self.has_begun = true;
+
+        // After a restart, `now` includes the earlier runs, so the wall clock needs a new anchor.
+        if let SessionInfo { started: Some(started), up: Some(uptime), program: Some(_), .. } = *session {
+            self.clock = started.checked_add(uptime).map(|time| (now, time));
         }
+
+        let had_records = !self.records.is_empty();
         self.program = ProgramReport::default();
-        let forgets = !self.records.is_empty();
         self.records.looked_at();
         self.unsent.clear();
-        self.snapshot_at = session.up.map(|_| now);
-        if let Some(start) = session.up.map(|up| now.before(up)) {
-            if start > self.records.stores.start.after(SAME_LIFE) {
-                (self.requests, self.records.stores) = (RequestLog::default(), Stores::default()); // it was restarted
+        self.snapshot_at = session.up.is_some().then_some(now);
+
+        if let Some(uptime) = session.up {
+            let start = now.before(uptime);
+            let was_restarted = start > self.records.stores.start.after(START_TIME_TOLERANCE);
+            if was_restarted {
+                self.requests = RequestLog::default();
+                self.records.stores = Stores::default();
             }
             self.records.stores.start = start;
         }
-        let session = SessionInfo { up: None, ..session.clone() };
+
         self.position = Position::of_peer(&session.peer);
-        replace(&mut self.session, session) || forgets
+        let has_changed = replace(&mut self.session, SessionInfo { up: None, ..session.clone() });
+        has_changed || had_records
     }
 
-    /// The node runs in another process now, which starts without peers and queries. Only the log continues.
-    fn restarted(&mut self) {
-        let (notices, keys) = (std::mem::take(&mut self.notices), std::mem::take(&mut self.keys));
-        let rule_set = self.rule_set;
-        *self = Self { notices, keys, rule_set, has_begun: true, ..Self::new(self.session.clone()) };
+    /// Resets the state for a node that now runs in a new process, and so has no peers or queries. The notices, the
+    /// known keys and the rule set are kept.
+    fn reset_after_restart(&mut self) {
+        *self = Self {
+            notices: std::mem::take(&mut self.notices),
+            keys: std::mem::take(&mut self.keys),
+            rule_set: self.rule_set,
+            has_begun: true,
+            ..Self::new(self.session.clone())
+        };
     }
 
-    /// Events are missing. A new snapshot follows: what it does not contain has ended meanwhile.
-    fn interrupted(&mut self, now: Timestamp) {
+    /// Ends everything that was in progress when events were missed. The snapshot that follows restores whatever is
+    /// still going on.
+    fn reset_after_gap(&mut self, now: Timestamp) {
         self.reset_connections();
-        let running: Vec<_> =
-            self.queries.running().map(|query| (query.id, [query.asked, query.answered, query.failed])).collect();
-        for (query, counts) in running {
-            let unseen = Outcome { unseen: true, ..Outcome::default() };
-            self.queries.finished(query, counts, unseen, &self.session.peer, now);
-            self.set_verdict(query); // without a notice: according to the snapshot, it may still run
+
+        let running: Vec<_> = self.queries.running().map(|query| (query.id, query.totals())).collect();
+        for (query_id, totals) in running {
+            let outcome = Outcome { unseen: true, ..Outcome::default() };
+            self.queries.on_finished(query_id, totals, outcome, &self.session.peer, now);
+            // No notice is added, because the snapshot may show that the query is still running.
+            self.set_verdict(query_id);
         }
+
         if let Some(summary) = self.crawls.running().map(|crawl| crawl.stopped(now)) {
             self.crawls.finished(&summary, now);
         }
+
         self.listening.clear();
         self.quorum = Quorum::One;
         self.paused = None;
         self.has_arrived = false;
     }
 
-    /// Resets what the snapshot of a newly selected node replaces.
-    fn looked_at(&mut self, name: String, now: Timestamp) -> bool {
+    /// Resets the parts of the state that the snapshot of a newly selected node will replace.
+    fn on_selected(&mut self, name: String, now: Timestamp) -> bool {
         self.reset_connections();
-        self.queries.missed();
-        (self.looked_at, self.has_begun, self.has_arrived) = (now, false, false);
+        self.queries.mark_gaps();
+        self.looked_at = now;
+        self.has_begun = false;
+        self.has_arrived = false;
         self.records.left();
         self.notices.add(What::Be(name), now)
     }
 
-    /// Forgets connections and mDNS announcements, which a snapshot contains.
+    /// Forgets all connections and mDNS announcements. The next snapshot lists the current ones.
     fn reset_connections(&mut self) {
         self.peers.all_away();
         for peer in std::mem::take(&mut self.mdns).peers.into_keys() {
@@ -314,14 +392,13 @@ impl State {
         }
     }
 
-    /// Drops a peer's mDNS announcement.
-    fn forgotten(&mut self, peer: &PeerId) -> bool {
+    fn on_peer_forgotten(&mut self, peer: &PeerId) -> bool {
         self.mdns.peers.remove(peer);
         let is_in_table = self.buckets.bucket_of(peer).is_some();
         self.peers.forgotten(*peer, is_in_table)
     }
 
-    fn heard(&mut self, report: &MdnsReport, now: Timestamp) -> bool {
+    fn on_mdns_report(&mut self, report: &MdnsReport, now: Timestamp) -> bool {
         self.mdns.reported(report, now);
         for announcement in &report.announcements {
             self.peers.announced(announcement.peer, now.before(announcement.ago));
@@ -329,7 +406,7 @@ impl State {
         true
     }
 
-    fn listens(&mut self, address: &Multiaddr, now: Timestamp) -> bool {
+    fn on_listening(&mut self, address: &Multiaddr, now: Timestamp) -> bool {
         if self.listening.contains(address) {
             return false;
         }
@@ -339,45 +416,62 @@ impl State {
         true
     }
 
-    fn stopped_listening(&mut self, address: &Multiaddr, now: Timestamp) -> bool {
-        let before = self.listening.len();
-        self.listening.retain(|known| known != address);
-        self.listening.len() != before && self.notices.add(What::Bad(format!("no longer listening on {address}")), now)
+    fn on_not_listening(&mut self, address: &Multiaddr, now: Timestamp) -> bool {
+        if !self.listening.contains(address) {
+            return false;
+        }
+        self.listening.retain(|other| other != address);
+        self.notices.add(What::Bad(format!("no longer listening on {address}")), now)
     }
 
-    fn mode_changed(&mut self, mode: Mode, now: Timestamp) -> bool {
+    fn on_mode_changed(&mut self, mode: Mode, now: Timestamp) -> bool {
+        if self.session.mode == mode {
+            return false;
+        }
+        self.session.mode = mode;
+
         let text = match mode {
             Mode::Server => "now a server: this node responds to other peers",
             Mode::Client => "now a client: this node sends requests, but does not respond to any",
         };
-        replace(&mut self.session.mode, mode) && self.notices.add(What::Good(text.to_owned()), now)
+        self.notices.add(What::Good(text.to_owned()), now)
     }
 
-    fn on_pinged(&mut self, pinged: &Pinged, now: Timestamp) -> bool {
-        self.reports.pinged(pinged, now);
-        if let Some(peer) = pinged.peer.filter(|_| pinged.connect.is_some() || !pinged.round_trips.is_empty()) {
+    fn on_ping_result(&mut self, result: &Pinged, now: Timestamp) -> bool {
+        self.reports.pinged(result, now);
+
+        let Some(peer) = result.peer else { return false };
+        let was_reached = result.connect.is_some() || !result.round_trips.is_empty();
+        if was_reached {
             self.peers.met(peer, Via::Dial, now);
         }
-        pinged.peer.is_some()
+        true
     }
 
-    fn table_changed(&mut self, buckets: &[Bucket], now: Timestamp) -> bool {
-        let differs = self.buckets.replace(buckets.to_vec());
-        let entries = u32::try_from(self.buckets.entries()).ok();
-        replace(&mut self.requests.pulse.now(now).table, entries) || differs
+    fn on_routing_table(&mut self, buckets: &[Bucket], now: Timestamp) -> bool {
+        self.program.has_table = true;
+        let table_changed = self.buckets.replace(buckets.to_vec());
+        let entry_count = u32::try_from(self.buckets.entries()).ok();
+        let sample_changed = replace(&mut self.requests.pulse.now(now).table, entry_count);
+        table_changed || sample_changed
     }
 
-    fn pinged(&mut self, peer: PeerId, rtt: Duration, now: Timestamp) -> bool {
-        let longest = &mut self.requests.pulse.now(now).rtt;
-        let is_longest = replace(longest, (*longest).max(Some(rtt)));
-        self.peers.pinged(peer, Some(rtt), now) || is_longest
+    fn on_rtt(&mut self, peer: PeerId, rtt: Duration, now: Timestamp) -> bool {
+        let max_rtt = &mut self.requests.pulse.now(now).rtt;
+        let is_new_max = max_rtt.is_none_or(|max| rtt > max);
+        if is_new_max {
+            *max_rtt = Some(rtt);
+        }
+
+        let peer_changed = self.peers.pinged(peer, Some(rtt), now);
+        peer_changed || is_new_max
     }
 
-    fn store_changed(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
+    fn on_store_event(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
         match event {
             NodeEvent::RecordStored(record) => {
                 self.keys.remember(&record.key);
-                self.program.expired.remove(&record.key);
+                self.program.expired_copies.remove(&record.key);
                 self.records.stored(record, now);
             }
             NodeEvent::ProviderAdded(record) => {
@@ -388,129 +482,173 @@ impl State {
             NodeEvent::ProviderExpired { key, peer, why } => self.records.expired(key, Some(*peer), *why, now),
             NodeEvent::RecordRefused { key, from, failure } => self.records.refused(key, true, *from, failure, now),
             NodeEvent::ProviderRefused { key, from, failure } => self.records.refused(key, false, *from, failure, now),
-            _ => return false, // no other event concerns the store
+            // No other event concerns the store.
+            _ => return false,
         }
-        self.count_records(now);
+        self.sample_record_count(now);
         true
     }
 
-    fn count_records(&mut self, now: Timestamp) {
+    fn sample_record_count(&mut self, now: Timestamp) {
         self.requests.pulse.now(now).records = u32::try_from(self.records.len()).ok();
     }
 
-    /// Records how long a peer took to identify itself, once per connection that this node opened.
-    fn note_identified(&mut self, peer: &PeerId, now: Timestamp) {
-        let Some(peer) = self.peers.get(peer).filter(|peer| peer.direction == Some(Direction::Out)) else { return };
-        if let Some(connected) = peer.connected.filter(|at| peer.identified.is_none_or(|before| before < *at)) {
-            self.requests.identified(now.since(connected));
+    /// Records how long a peer took to identify itself. This is measured once per outbound connection.
+    fn record_identify_latency(&mut self, peer_id: &PeerId, now: Timestamp) {
+        if let Some(peer) = self.peers.get(peer_id)
+            && peer.direction == Some(Direction::Out)
+            && let Some(connected_at) = peer.connected
+            && peer.identified.is_none_or(|identified_at| identified_at < connected_at)
+        {
+            self.requests.identified(now.since(connected_at));
         }
     }
 
-    fn message(&mut self, rpc: &Rpc, now: Timestamp) -> bool {
+    fn on_rpc(&mut self, rpc: &Rpc, now: Timestamp) -> bool {
+        // A direct request belongs to no query, and is not logged.
         if rpc.is_asked() {
-            return matches!(rpc.phase, Phase::Answered { .. }) && self.peers.met(rpc.peer, Via::Dial, now);
+            let is_response = matches!(rpc.phase, Phase::Answered { .. });
+            return is_response && self.peers.met(rpc.peer, Via::Dial, now);
         }
-        let asks = self.requests.note(rpc, now);
+
+        let log_changed = self.requests.note(rpc, now);
         if rpc.direction == Direction::In {
-            self.note_check(rpc);
-            return self.peers.heard_from(rpc.peer, now) || asks;
+            self.detect_newcomer_check(rpc);
+            let peer_changed = self.peers.heard_from(rpc.peer, now);
+            return peer_changed || log_changed;
         }
+
         if let Phase::Answered { closer, .. } = &rpc.phase {
             self.peers.heard_from(rpc.peer, now);
             for peer in closer {
                 self.peers.named(*peer, now);
             }
         }
-        let step = self.paused.map(|made| made + 1); // a step is reported after its requests
-        if self.queries.message(rpc, &self.peers, step, now) {
-            self.judge(rpc.query, now);
+
+        // A step is reported after its requests, so this request belongs to the next one.
+        let node_step = self.paused.map(|completed_steps| completed_steps + 1);
+        let has_query = self.queries.on_rpc(rpc, &self.peers, node_step, now);
+        if has_query && let Some(query_id) = rpc.query {
+            self.update_early_verdict(query_id, now);
         }
         true
     }
 
-    /// Records a peer that asks for the peers closest to this node while the routing table contains no other peer.
-    fn note_check(&mut self, rpc: &Rpc) {
+    /// Remembers a peer that requests the peers closest to this node while the routing table contains no other peer.
+    fn detect_newcomer_check(&mut self, rpc: &Rpc) {
         if rpc.is_about(&self.session.peer) {
-            self.checked_by = Some(rpc.peer).filter(|peer| self.contains_only(peer));
+            self.checked_by = self.table_contains_only(&rpc.peer).then_some(rpc.peer);
         }
     }
 
-    /// Sets the verdict of a running command as soon as its outcome is certain, and keeps it and its notice up to date.
-    fn judge(&mut self, query: Option<QueryId>, now: Timestamp) {
-        let Some(query) = query.and_then(|id| self.queries.get(id)) else { return };
-        if query.finished.is_none()
-            && query.is_commanded()
-            && let Some(verdict) = verdict::early(query)
-            && query.verdict.as_deref() != Some(&verdict)
-        {
-            let verdict = Arc::new(verdict);
-            match query.verdict {
-                None => _ = self.notices.add(query.ended_with(&verdict), now),
-                Some(_) => self.notices.renew(query.id, &verdict),
-            }
-            self.queries.change(query.id, |query| query.verdict = Some(verdict));
+    /// Gives a user's running query a verdict as soon as its outcome is certain, and then keeps the verdict and its
+    /// notice up to date.
+    fn update_early_verdict(&mut self, query_id: QueryId, now: Timestamp) {
+        let Some(query) = self.queries.get(query_id) else { return };
+        if query.finished.is_some() || !query.is_commanded() {
+            return;
         }
+        let Some(verdict) = verdict::early_verdict(query) else { return };
+        if query.verdict.as_deref() == Some(&verdict) {
+            return;
+        }
+
+        let verdict = Arc::new(verdict);
+        if query.verdict.is_some() {
+            self.notices.renew(query_id, &verdict);
+        } else {
+            self.notices.add(query.notice_with_verdict(&verdict), now);
+        }
+        self.queries.change(query_id, |query| query.verdict = Some(verdict));
     }
 
-    fn query_finished(&mut self, query: QueryId, counts: [u32; 3], outcome: Outcome, now: Timestamp) -> bool {
-        if !self.queries.finished(query, counts, outcome, &self.session.peer, now) {
+    fn on_query_finished(
+        &mut self,
+        query_id: QueryId,
+        totals: RequestTotals,
+        outcome: Outcome,
+        now: Timestamp,
+    ) -> bool {
+        let was_running = self.queries.on_finished(query_id, totals, outcome, &self.session.peer, now);
+        if !was_running {
             return false;
         }
-        self.has_bootstrapped |=
-            self.queries.get(query).is_some_and(|query| query.kind == Kind::Bootstrap && query.answered > 0);
-        self.compare_with_crawl(query);
-        self.conclude(query, now)
-    }
 
-    /// Adds the closest peers known from a crawl to a finished query, unless the demo network knows the truth.
-    fn compare_with_crawl(&mut self, query: QueryId) {
-        let Some(finished) = self.queries.get(query).filter(|query| query.truth.is_none()) else { return };
-        let Some(target) = finished.lookup().map(|lookup| lookup.target) else { return };
-        if let Some(known) = self.crawls.closest(&target, self.session.k) {
-            self.queries.change(query, |query| query.known_closest = Some(known));
+        if self.queries.get(query_id).is_some_and(|query| query.kind == Kind::Bootstrap && query.answered > 0) {
+            self.has_bootstrapped = true;
         }
+        self.attach_closest_from_crawl(query_id);
+        self.report_verdict(query_id, now)
     }
 
-    /// Reports a repeated round of `copies`; the first is reported like any command.
-    fn report_round(&mut self, query: QueryId, now: Timestamp) {
-        let round = self.queries.get(query).filter(|round| !round.is_commanded());
-        if let Some((round, verdict)) = round.and_then(|round| Some((round, round.verdict.as_ref()?))) {
-            self.notices.add(round.ended_with(verdict), now);
-        }
-    }
-
-    /// Adds a late result to a query, and updates its verdict. Returns whether the query is kept.
-    fn complete_query(&mut self, query: QueryId, add: impl FnOnce(&mut Query), now: Timestamp) -> bool {
-        self.queries.change(query, add) && self.conclude(query, now)
-    }
-
-    /// Sets or updates the verdict of a finished query.
-    fn conclude(&mut self, query: QueryId, now: Timestamp) -> bool {
-        let Some(verdict) = self.set_verdict(query) else { return false };
-        if let Some(finished) = self.queries.get(query)
-            && (finished.is_commanded() || finished.deferral == Some(Deferral::Sent))
-            && !finished.is_being_checked()
-            && !finished.is_past()
-            && !self.notices.conclude(query, &verdict, now)
+    /// Attaches the closest peers known from a crawl to a finished query, unless the ground truth is known.
+    fn attach_closest_from_crawl(&mut self, query_id: QueryId) {
+        if let Some(query) = self.queries.get(query_id)
+            && query.truth.is_none()
+            && let Some(lookup) = query.lookup()
+            && let Some(closest) = self.crawls.closest(&lookup.target, self.session.k)
         {
-            self.notices.add(finished.ended_with(&verdict), now);
+            self.queries.change(query_id, |query| query.known_closest = Some(closest));
+        }
+    }
+
+    fn on_copies(&mut self, query_id: QueryId, key: &Key, copies: &Copies, now: Timestamp) -> bool {
+        let wall_time = self.time_of_day(now);
+        let holders_changed = self.copies.note(query_id, key, copies, now, wall_time);
+        let has_query = self.add_follow_up_result(query_id, |query| query.copies = Some(Box::new(copies.clone())), now);
+        if holders_changed {
+            self.report_repeated_copies_round(query_id, now);
+        }
+        has_query
+    }
+
+    /// Adds a notice for a repeated round of `copies`. The first round is reported like any other command.
+    fn report_repeated_copies_round(&mut self, query_id: QueryId, now: Timestamp) {
+        if let Some(query) = self.queries.get(query_id)
+            && !query.is_commanded()
+            && let Some(verdict) = &query.verdict
+        {
+            self.notices.add(query.notice_with_verdict(verdict), now);
+        }
+    }
+
+    /// Adds the result of follow-up requests to a query, and updates its verdict. Returns whether the query was found.
+    fn add_follow_up_result(&mut self, query_id: QueryId, update: impl FnOnce(&mut Query), now: Timestamp) -> bool {
+        self.queries.change(query_id, update) && self.report_verdict(query_id, now)
+    }
+
+    /// Sets the verdict of a finished query, and adds or updates its notice. Returns whether the query was found.
+    fn report_verdict(&mut self, query_id: QueryId, now: Timestamp) -> bool {
+        let Some(verdict) = self.set_verdict(query_id) else { return false };
+
+        if let Some(query) = self.queries.get(query_id)
+            && (query.is_commanded() || query.deferral == Some(Deferral::Sent))
+            && !query.is_being_checked()
+            && !query.is_past()
+        {
+            let had_notice = self.notices.conclude(query_id, &verdict, now);
+            if !had_notice {
+                self.notices.add(query.notice_with_verdict(&verdict), now);
+            }
         }
         true
     }
 
-    fn set_verdict(&mut self, query: QueryId) -> Option<Arc<Verdict>> {
-        let verdict = Arc::new(verdict::of(self.queries.get(query)?, self));
-        self.queries.change(query, |query| query.verdict = Some(Arc::clone(&verdict)));
+    fn set_verdict(&mut self, query_id: QueryId) -> Option<Arc<Verdict>> {
+        let query = self.queries.get(query_id)?;
+        let verdict = Arc::new(verdict::final_verdict(query, self));
+        self.queries.change(query_id, |query| query.verdict = Some(Arc::clone(&verdict)));
         Some(verdict)
     }
 }
 
-/// Sorts loopback addresses last, and TCP before QUIC, whose addresses are longer to type.
+/// Returns a sort key that puts loopback addresses last, and TCP before QUIC, whose addresses take longer to type.
 pub(super) fn address_order(address: &Multiaddr) -> (bool, bool) {
-    let is_loopback = address.iter().any(|part| match part {
+    let is_loopback = address.iter().any(|protocol| match protocol {
         Protocol::Ip4(ip) => ip.is_loopback(),
         Protocol::Ip6(ip) => ip.is_loopback(),
         _ => false,
     });
-    (is_loopback, address.iter().any(|part| part == Protocol::QuicV1))
+    let is_quic = address.iter().any(|protocol| protocol == Protocol::QuicV1);
+    (is_loopback, is_quic)
 }

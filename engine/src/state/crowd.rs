@@ -1,115 +1,186 @@
-//! How crowded the region of a key is. Peer IDs are spread evenly, unless somebody has chosen them to be close to the key.
+//! Measures the density of peers around a key, to detect Sybil attacks.
+//!
+//! Peer IDs are spread evenly over the keyspace, unless an attacker has chosen some to be close to a key.
 
 use super::{Query, State, crawl::Crawl, lookup::Stage};
 use crate::{
     command::typed,
-    dht::{Distance, Key, Kind, MAX_K, approximately, estimate_nodes, name::spoken, region_bits},
+    dht::{Distance, Key, Kind, MAX_K, Timestamp, approximately, estimate_nodes, name::spoken, region_bits},
 };
 
-/// A key is suspicious if so many of its 20 closest peers are where one expects so many. With fewer than 20, chance does that
-/// too often.
-const SUSPICIOUS: usize = 10;
-const EXPECTED: f64 = 2.0;
-/// The queries whose keys are looked at after a crawl.
-const LAST_KEYS: usize = 5;
-/// Rows of `census KEY` at most.
-const MAX_ROWS: usize = 16;
+/// A key is suspicious if at least this many of its 20 closest peers are in a region that is expected to hold
+/// [`EXPECTED_PEERS_IN_REGION`]. With a sample of fewer than 20 peers, chance would cause too many false alarms.
+const SUSPICIOUS_PEER_COUNT: usize = 10;
+/// The size of the examined region around a key, as the number of peers that it is expected to hold.
+const EXPECTED_PEERS_IN_REGION: f64 = 2.0;
+/// The number of recent queries whose keys are checked after a crawl.
+const RECENT_QUERIES_TO_CHECK: usize = 5;
+/// Limit on the rows in the table of `census KEY`.
+const MAX_CENSUS_ROWS: usize = 16;
 
-pub(super) struct Crowd {
-    /// Those of the peers that responded, the closest first.
+/// The peers that were observed around a key.
+pub(super) struct Density {
+    /// The distances from the key to the peers that responded, in ascending order.
     distances: Vec<Distance>,
-    /// The size of the network, counted or estimated.
-    nodes: f64,
+    /// The counted or estimated number of nodes in the network.
+    network_size: f64,
+    source: DensitySource,
+    /// When the crawl or the query started.
+    measured_at: Timestamp,
 }
 
-impl Crowd {
-    /// Returns `None` unless the crawl is complete.
-    fn in_crawl(crawl: &Crawl, key: &Key) -> Option<Self> {
-        let to = key.position();
-        let mut distances: Vec<_> = crawl.answered().map(|peer| peer.position.distance(&to)).collect();
+#[derive(Clone, Copy)]
+enum DensitySource {
+    Crawl,
+    Lookup,
+}
+
+impl Density {
+    /// Measures the density around `key` in a crawl. Returns `None` if the crawl is incomplete.
+    fn from_crawl(crawl: &Crawl, key: &Key) -> Option<Self> {
+        if !crawl.is_whole() {
+            return None;
+        }
+
+        let target = key.position();
+        let mut distances: Vec<_> = crawl.answered().map(|peer| peer.position.distance(&target)).collect();
         distances.sort_unstable();
-        crawl.is_whole().then(|| Self { nodes: approximately(distances.len()), distances })
+        let network_size = approximately(distances.len());
+        Some(Self { distances, network_size, source: DensitySource::Crawl, measured_at: crawl.started })
     }
 
-    fn close(&self) -> usize {
-        self.distances.iter().take(MAX_K).filter(|distance| distance.share() < EXPECTED / self.nodes).count()
+    /// Counts how many of the 20 closest peers are in the examined region.
+    fn peers_in_region(&self) -> usize {
+        let region_size = EXPECTED_PEERS_IN_REGION / self.network_size;
+        self.distances.iter().take(MAX_K).filter(|distance| distance.share() < region_size).count()
     }
 
-    fn said(&self) -> String {
-        let (close, are) = (self.close(), if self.close() == 1 { "is" } else { "are" });
-        let so = if close >= SUSPICIOUS { "possibly a Sybil attack" } else { "nothing unusual" };
-        format!("{close} of the {MAX_K} closest {are} closer than one expects {EXPECTED} to be: {so}")
+    fn format_assessment(&self) -> String {
+        let count = self.peers_in_region();
+        let verb = if count == 1 { "is" } else { "are" };
+        let conclusion = if count >= SUSPICIOUS_PEER_COUNT { "possibly a Sybil attack" } else { "nothing unusual" };
+        format!(
+            "{count} of the {MAX_K} closest {verb} closer than one expects {EXPECTED_PEERS_IN_REGION} to be: \
+             {conclusion}"
+        )
     }
 
-    pub(super) fn alarm(&self) -> Option<String> {
-        (self.distances.len() >= MAX_K && self.close() >= SUSPICIOUS).then(|| self.said())
+    /// Returns a warning if the density suggests a Sybil attack.
+    pub(super) fn sybil_warning(&self) -> Option<String> {
+        let is_suspicious = self.distances.len() >= MAX_K && self.peers_in_region() >= SUSPICIOUS_PEER_COUNT;
+        is_suspicious.then(|| self.format_assessment())
+    }
+
+    /// Formats a table of the observed and expected number of peers for each common prefix length.
+    fn format_table(&self) -> Vec<String> {
+        let mut lines = vec!["equal bits  peers  expected".to_owned()];
+        for cpl in (region_bits(self.network_size, MAX_K)..).take(MAX_CENSUS_ROWS) {
+            let observed = self.distances.partition_point(|distance| distance.leading_zeros() >= cpl);
+            if observed == 0 {
+                break;
+            }
+            let expected = self.network_size / f64::from(cpl).exp2();
+            lines.push(format!("{cpl:>2} or more {observed:>6} {expected:>9.1}"));
+        }
+        lines
     }
 }
 
 impl State {
-    /// Returns what a lookup has seen of its key's region, if this node can estimate the size of the network. For that it must
-    /// know its neighbors, as after a bootstrap.
-    pub(super) fn crowd_of(&self, query: &Query) -> Option<Crowd> {
-        let estimate = estimate_nodes(self.buckets.iter(), MAX_K);
-        // Demo nodes bootstrap unseen, or need not. The table of one that is still joining suggests far too few nodes.
-        let unreachable = query.truth.as_ref().map_or(0, |truth| truth.unreachable);
-        let servers = approximately(self.session.nodes) - f64::from(unreachable);
-        let knows_neighbors = self.has_bootstrapped || (self.session.is_demo() && 2.0 * estimate >= servers);
-        if !knows_neighbors
-            || self.session.k != MAX_K
-            || self.session.program.is_some()
-            || query.kind == Kind::Bootstrap
-        {
+    /// Returns the density that a query observed around its key.
+    ///
+    /// Returns `None` unless this node can estimate the size of the network. That requires it to know its neighbors, as
+    /// it does after a bootstrap.
+    pub(super) fn density_from_query(&self, query: &Query) -> Option<Density> {
+        if self.session.k != MAX_K || self.session.program.is_some() || query.kind == Kind::Bootstrap {
             return None;
         }
-        let hops = &query.lookup()?.hops;
-        let answered = hops.keys().zip(hops.values()).filter(|(_, hop)| hop.stage == Stage::Answered);
-        let distances: Vec<_> = answered.map(|(distance, _)| *distance).take(MAX_K).collect();
-        Some(Crowd { distances, nodes: estimate.max(approximately(hops.len())) })
-    }
 
-    /// Returns the alarm for a key of the last commands. Among all places of a large network, some are crowded by chance.
-    pub(super) fn crowded_key(&self, crawl: &Crawl) -> Option<String> {
-        let is_typed =
-            |query: &&Query| query.is_commanded() && query.kind != Kind::Bootstrap && self.session.k == MAX_K;
-        let mut last = self.queries.iter().filter(is_typed).take(LAST_KEYS);
-        last.find_map(|query| {
-            Some(format!("At {}, {}", spoken(&query.key), Crowd::in_crawl(crawl, &query.key)?.alarm()?))
+        // A demo node bootstraps unobserved, or does not need to bootstrap. While it is still joining, its routing
+        // table suggests far fewer nodes than there are.
+        let estimated_size = estimate_nodes(self.buckets.iter(), MAX_K);
+        let unreachable = query.truth.as_ref().map_or(0, |truth| truth.unreachable);
+        let server_count = approximately(self.session.nodes) - f64::from(unreachable);
+        let has_joined_demo = self.session.is_demo() && 2.0 * estimated_size >= server_count;
+        if !self.has_bootstrapped && !has_joined_demo {
+            return None;
+        }
+
+        let peers = &query.lookup()?.hops;
+        let distances = peers
+            .iter()
+            .filter(|(_, peer)| peer.stage == Stage::Answered)
+            .map(|(distance, _)| *distance)
+            .take(MAX_K)
+            .collect();
+        Some(Density {
+            distances,
+            network_size: estimated_size.max(approximately(peers.len())),
+            source: DensitySource::Lookup,
+            measured_at: query.started,
         })
     }
 
-    /// Returns the lines of `census KEY`, from the last crawl or the last lookup of the key, whichever is newer.
+    /// Returns a warning if a crawl suggests a Sybil attack on the key of a recent command.
+    ///
+    /// Only these keys are checked, because some regions of a large network are always crowded by chance.
+    pub(super) fn sybil_warning_for_recent_keys(&self, crawl: &Crawl) -> Option<String> {
+        if self.session.k != MAX_K {
+            return None;
+        }
+
+        self.queries
+            .iter()
+            .filter(|query| query.is_commanded() && query.kind != Kind::Bootstrap)
+            .take(RECENT_QUERIES_TO_CHECK)
+            .find_map(|query| {
+                let warning = Density::from_crawl(crawl, &query.key)?.sybil_warning()?;
+                Some(format!("At {}, {warning}", spoken(&query.key)))
+            })
+    }
+
+    /// Returns the density around `key` from the last crawl or the last lookup of the key, whichever is newer.
+    fn latest_density(&self, key: &Key) -> Option<Density> {
+        let from_crawl = self.crawls.ended().and_then(|crawl| Density::from_crawl(crawl, key));
+        let from_lookup = self
+            .queries
+            .iter()
+            .filter(|query| query.key == *key && query.finished.is_some() && query.is_commanded())
+            .find_map(|query| self.density_from_query(query));
+        from_crawl.into_iter().chain(from_lookup).max_by_key(|density| density.measured_at)
+    }
+
+    /// Returns the output lines of `census KEY`.
     ///
     /// # Errors
-    /// Returns what to run first.
+    /// If no crawl or lookup has covered the key's region, returns a message that says which command to run first.
     pub fn census_of(&self, key: &Key) -> Result<Vec<String>, String> {
-        let crawled = self.crawls.ended().and_then(|crawl| Some((crawl.started, Crowd::in_crawl(crawl, key)?, true)));
-        let mut ended =
-            self.queries.iter().filter(|query| query.key == *key && query.finished.is_some() && query.is_commanded());
-        let seen = ended.find_map(|query| Some((query.started, self.crowd_of(query)?, false)));
-        let Some((_, crowd, is_crawled)) = crawled.into_iter().chain(seen).max_by_key(|(at, ..)| *at) else {
-            let or = if self.session.k == MAX_K {
+        let Some(density) = self.latest_density(key) else {
+            let alternative = if self.session.k == MAX_K {
                 format!(", or `bootstrap` and `closest {}`", typed(key))
             } else {
                 String::new()
             };
-            return Err(format!("census {}: its region is not known. Run `crawl` first{or}", spoken(key)));
+            return Err(format!("census {}: its region is not known. Run `crawl` first{alternative}", spoken(key)));
         };
-        let said = match () {
-            () if crowd.distances.len() < MAX_K => format!("too few peers to judge: it takes {MAX_K}"),
-            () if self.session.k < MAX_K => format!("not judged: with k below {MAX_K}, sybils look like chance"),
-            () => crowd.said(),
-        };
-        let source = if is_crawled {
-            "counted by the last crawl"
+
+        let assessment = if density.distances.len() < MAX_K {
+            format!("too few peers to judge: it takes {MAX_K}")
+        } else if self.session.k < MAX_K {
+            format!("not judged: with k below {MAX_K}, sybils look like chance")
         } else {
-            "estimated from the routing table. A lookup finds only 20"
+            density.format_assessment()
         };
-        let head = [format!("census {}: {said}", spoken(key)), format!("{:.0} peers, {source}", crowd.nodes)];
-        let rows = (region_bits(crowd.nodes, MAX_K)..).take(MAX_ROWS).map_while(|bits| {
-            let found = crowd.distances.partition_point(|distance| distance.leading_zeros() >= bits);
-            (found > 0).then(|| format!("{bits:>2} or more {found:>6} {:>9.1}", crowd.nodes / f64::from(bits).exp2()))
-        });
-        Ok(head.into_iter().chain(["equal bits  peers  expected".to_owned()]).chain(rows).collect())
+        let source = match density.source {
+            DensitySource::Crawl => "counted by the last crawl",
+            DensitySource::Lookup => "estimated from the routing table. A lookup finds only 20",
+        };
+
+        let mut lines = vec![
+            format!("census {}: {assessment}", spoken(key)),
+            format!("{:.0} peers, {source}", density.network_size),
+        ];
+        lines.extend(density.format_table());
+        Ok(lines)
     }
 }

@@ -1,42 +1,25 @@
-//! One lookup, hop by hop: the peers it found and their sources, its requests and their results, how it approaches the
-//! key, and which rule ended it.
+//! Tracks one iterative lookup: the peers it discovered and their referrers, its requests and their results, and the
+//! reason why it ended.
 //!
-//! It follows the rules of libp2p-kad's iterator (`query/peers/closest.rs`), so that it can also predict which peers
-//! the next step queries:
+//! The model mirrors libp2p-kad's iterator (`query/peers/closest.rs`), so it can also predict the next step:
 //!
 //! ```text
-//!   closest first:  answered  answered  waiting  heard  failed  heard  heard …
-//!                                                └ queried next, while fewer than α are waiting
-//!   α answers in a row without a closer peer: stalled, up to max(k, α) may be waiting
-//!   the k closest that did not fail have answered, or no peer is left: the end
+//!   closest first:  responded  responded  pending  discovered  failed  discovered …
+//!                                                  └ queried next, if fewer than α requests are pending
 //! ```
 //!
-//! Other programs may have other rules ([`RuleSet`]), and may break them ([`BrokenRule`]).
+//! After α consecutive responses without a closer peer, the lookup is stalled, and up to max(k, α) requests may be
+//! pending. It ends when the k closest peers that did not fail have responded, or when no peer is left to query.
+//!
+//! External programs may follow a different [`RuleSet`], and their lookups are checked for violations of it.
 
 mod broken;
 mod hop;
 mod hops;
 mod rule;
-pub mod time;
-
-/// Numbers of a lookup's requests, by result.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct LookupCounts {
-    pub asked: u32,
-    pub answered: u32,
-    pub failed: u32,
-    /// DHT clients, which do not respond.
-    pub clients: u32,
-    /// No result for ten seconds: the lookup continues without them.
-    pub silent: u32,
-    /// No result yet, or none before the end.
-    pub open: u32,
-    /// Those of `open` that were answered after the end.
-    pub late: u32,
-}
-
 #[cfg(test)]
 mod tests;
+pub mod time;
 
 pub use broken::{BrokenRule, RuleSet};
 pub use hop::{Hop, HopEnd, Oddity, Stage, Storing};
@@ -47,357 +30,458 @@ use std::collections::BTreeMap;
 
 use super::Peers;
 use crate::dht::{Distance, Key, MAX_K, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp};
-use broken::Judge;
-use hop::oddities;
+use broken::RuleChecker;
+use hop::find_anomalies;
 
-/// Peers kept while a lookup runs: a hundred responses of twenty each.
-const MAX_HEARD: usize = 2_000;
-/// Peers kept after the end that were never queried: what a tall screen shows.
-const MAX_HEARD_AFTER: usize = 40;
+/// Limit on the peers tracked while a lookup runs. This allows a hundred responses of twenty peers each.
+const MAX_TRACKED_PEERS: usize = 2_000;
+/// Limit on the unqueried peers kept after a lookup has ended. This is enough to fill a tall screen.
+const MAX_UNQUERIED_AFTER_END: usize = 40;
 
-/// Numbers the steps of a lookup, from 1: the columns of its picture.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Steps {
-    /// The number of the latest step.
-    pub last: u16,
-    /// The latest that was made while paused; after it, each hop is a step.
-    paused: u16,
-    /// The number that the node gave it, counted since the pause.
-    of_node: Option<u64>,
+/// A lookup's requests, counted by result.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct LookupCounts {
+    pub asked: u32,
+    pub answered: u32,
+    pub failed: u32,
+    /// Requests to DHT clients, which never respond.
+    pub clients: u32,
+    /// Requests that had no result for ten seconds, after which the lookup continued without them.
+    pub silent: u32,
+    /// Requests that have no result yet, or had none when the lookup ended.
+    pub open: u32,
+    /// The pending requests whose response arrived after the lookup had ended.
+    pub late: u32,
 }
 
-impl Steps {
-    /// Returns whether any request was sent while the queries were paused.
+/// Assigns step numbers to a lookup's requests, starting at 1. Each step is a column in the lookup diagram.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct StepCounter {
+    /// The highest step number assigned so far.
+    pub last: u16,
+    /// The last step that was made while the node was paused. After it, each hop counts as a step.
+    last_paused: u16,
+    /// The node's own number for the step of the latest request, counted from the start of the pause.
+    node_step: Option<u64>,
+}
+
+impl StepCounter {
+    /// Returns whether any request was sent while the node was paused.
     pub fn was_paused(&self) -> bool {
-        self.paused > 0
+        self.last_paused > 0
     }
 
-    /// Returns the step to which a request to a peer of this hop belongs. `step` is the node's, while paused.
-    fn number_for(&mut self, hop: u16, step: Option<u64>) -> u16 {
-        if step.is_some() && step != self.of_node {
-            self.paused = self.last + 1;
+    /// Assigns a step to a request to a peer at the given referral depth. If the node is paused, the request belongs
+    /// to `node_step` instead.
+    fn assign_by_depth(&mut self, depth: u16, node_step: Option<u64>) -> u16 {
+        if node_step.is_some() && node_step != self.node_step {
+            self.last_paused = self.last + 1;
         }
-        self.of_node = step;
-        let number = if step.is_some() { self.paused } else { (hop + 1).max(self.paused + 1) };
-        self.last = self.last.max(number);
-        number
+        self.node_step = node_step;
+
+        let step = if node_step.is_some() { self.last_paused } else { (depth + 1).max(self.last_paused + 1) };
+        self.last = self.last.max(step);
+        step
     }
 
-    /// Returns the step of a request if steps follow the order of the requests: each response begins a new one.
-    fn number_after(&mut self, has_response: bool) -> u16 {
-        self.last = self.last.saturating_add(u16::from(has_response || self.last == 0));
+    /// Assigns a step to a request by order of events: the first request after a response starts a new step.
+    fn assign_in_order(&mut self, follows_response: bool) -> u16 {
+        if follows_response || self.last == 0 {
+            self.last = self.last.saturating_add(1);
+        }
         self.last
     }
 }
 
+/// The iterative search for the peers closest to a key.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Lookup {
     pub key: Key,
-    /// The key's position.
+    /// The key's position in the keyspace.
     pub target: Position,
-    /// All peers found so far, closest to the key first.
+    /// The peers discovered so far, closest to the key first.
     pub hops: Hops,
-    /// Number of closest peers to find.
+    /// The number of closest peers to find.
     pub wanted: usize,
-    /// Maximum number of pending requests while it makes progress.
+    /// The maximum number of pending requests while the lookup is making progress.
     pub alpha: usize,
     pub started: Timestamp,
     pub ended: Option<Timestamp>,
     pub end: Option<HopEnd>,
-    /// When it stalled, which raises the parallelism to max(k, α).
+    /// The times at which the lookup stalled. A stall raises the parallelism to max(k, α).
     pub stalls: Vec<Timestamp>,
-    /// Its steps while the queries are paused; otherwise its hops count as steps.
-    pub steps: Steps,
-    /// Number of peers found but not kept.
+    pub steps: StepCounter,
+    /// The number of peers that were discovered but not kept.
     pub dropped: usize,
-    /// Those dropped at the end, by the number of bits that they share with the key.
+    /// The number of peers dropped when the lookup ended, by their common prefix length with the key.
     pub dropped_at: BTreeMap<u16, usize>,
-    /// Responses in a row without a closer peer, up to α.
-    no_progress: usize,
-    /// Finds the rules that it breaks.
-    judge: Judge,
+    /// The number of consecutive responses without a closer peer, capped at α.
+    responses_without_progress: usize,
+    checker: RuleChecker,
 }
 
 impl Lookup {
-    /// Returns a lookup that starts from these peers of the routing table.
-    pub fn new(key: Key, peers: &Peers, known: &[PeerId], wanted: usize, alpha: usize, now: Timestamp) -> Self {
+    /// Creates a lookup that starts with `initial_peers` from the routing table.
+    pub fn new(
+        key: Key,
+        peers: &Peers,
+        initial_peers: &[PeerId],
+        num_results: usize,
+        alpha: usize,
+        now: Timestamp,
+    ) -> Self {
         let target = key.position();
         let mut lookup = Self {
             key,
             target,
             hops: Hops::default(),
-            wanted,
+            wanted: num_results,
             alpha,
             started: now,
             ended: None,
             end: None,
             stalls: Vec::new(),
-            steps: Steps::default(),
+            steps: StepCounter::default(),
             dropped: 0,
             dropped_at: BTreeMap::new(),
-            no_progress: 0,
-            judge: Judge::new(RuleSet::default(), known.is_empty()),
+            responses_without_progress: 0,
+            checker: RuleChecker::new(initial_peers),
         };
-        for peer in known.iter().take(MAX_K) {
-            lookup.hear(*peer, lookup.place(peer, peers), None, 0, now);
+        for peer in initial_peers.iter().take(MAX_K) {
+            let distance = lookup.distance_to(peer, peers);
+            lookup.add_peer(*peer, distance, None, 0, now);
         }
         lookup
     }
 
-    /// Returns a peer's part in the lookup.
+    /// Returns the entry for a peer, if the lookup has discovered it.
     pub fn hop(&self, peer: &PeerId) -> Option<&Hop> {
         self.hops.get(&Position::of_peer(peer).distance(&self.target))
     }
 
-    /// Returns whether it sent a peer a request in this step of the node.
-    pub fn has_asked_in(&self, step: u64, peer: &PeerId) -> bool {
-        let is_now = self.steps.of_node == Some(step);
-        self.hop(peer).is_some_and(|hop| hop.store.is_some() || is_now && hop.step == self.steps.last)
+    /// Returns whether a peer responded before the lookup ended.
+    pub(super) fn has_response_from(&self, peer: &PeerId) -> bool {
+        self.hop(peer).is_some_and(|peer| peer.stage == Stage::Answered)
     }
 
-    /// Returns whether it makes no progress, so that more than α requests may be pending.
+    /// Returns whether a peer was sent a store request, or a lookup request in the given step of the paused node.
+    pub fn has_queried_in_step(&self, node_step: u64, peer: &PeerId) -> bool {
+        let Some(peer) = self.hop(peer) else { return false };
+        let is_latest_step = self.steps.node_step == Some(node_step);
+        peer.store.is_some() || (is_latest_step && peer.step == self.steps.last)
+    }
+
+    /// Returns whether the lookup has stopped making progress, which allows more than α pending requests.
     pub fn is_stalled(&self) -> bool {
-        self.no_progress >= self.alpha.max(1)
+        self.responses_without_progress >= self.alpha.max(1)
     }
 
-    /// Returns the number of pending requests. Like kad, it stops waiting for a peer after ten seconds.
+    /// Returns the number of pending requests. Like kad, this stops counting a request after ten seconds.
     pub fn waiting_at(&self, now: Timestamp) -> usize {
-        self.hops.values().filter(|hop| self.waits_for(hop, now)).count()
+        self.hops.values().filter(|peer| self.is_waiting_for(peer, now)).count()
     }
 
-    /// Returns how many responses the next step waits for, which it does for a few seconds only.
+    /// Returns the number of responses that hold up the next step. A step waits only a few seconds for each.
     pub fn awaited_at(&self, now: Timestamp) -> usize {
-        let is_recent = |hop: &&Hop| hop.asked.is_some_and(|asked| now.since(asked) < STEP_TIMEOUT);
-        self.hops.values().filter(|hop| hop.is_waiting(now)).filter(is_recent).count()
+        self.hops
+            .values()
+            .filter(|peer| peer.is_waiting(now))
+            .filter(|peer| peer.asked.is_some_and(|requested_at| now.since(requested_at) < STEP_TIMEOUT))
+            .count()
     }
 
-    /// Returns the number of responses after its end.
+    /// Returns the number of responses that arrived after the lookup had ended.
     pub fn late(&self) -> usize {
-        self.hops.values().filter(|hop| hop.late && hop.failure.is_none()).count()
+        self.hops.values().filter(|peer| peer.late && peer.failure.is_none()).count()
     }
 
-    /// Returns the number of requests that failed after its end.
+    /// Returns the number of requests that failed after the lookup had ended.
     pub fn failed_late(&self) -> usize {
-        self.hops.values().filter(|hop| hop.late && hop.stage == Stage::Failed).count()
+        self.hops.values().filter(|peer| peer.late && peer.stage == Stage::Failed).count()
     }
 
-    /// Returns the number of requests without any result, for which kad no longer waits.
+    /// Returns the number of requests that have no result and that kad has stopped waiting for.
     pub fn silent_at(&self, now: Timestamp) -> usize {
         let until = self.ended.unwrap_or(now);
-        let is_open = |hop: &&Hop| matches!(hop.stage, Stage::Dialing | Stage::Asked) && !hop.late;
-        self.hops.values().filter(is_open).filter(|hop| !self.waits_for(hop, until)).count()
+        self.hops
+            .values()
+            .filter(|peer| matches!(peer.stage, Stage::Dialing | Stage::Asked) && !peer.late)
+            .filter(|peer| !self.is_waiting_for(peer, until))
+            .count()
     }
 
-    /// Returns the number of rounds: the highest hop that was queried, plus one.
+    /// Returns the number of rounds, which is the greatest referral depth of a queried peer plus one.
     pub fn rounds(&self) -> u16 {
-        self.hops.values().filter(|hop| hop.asked.is_some()).map(|hop| hop.hop + 1).max().unwrap_or(0)
+        self.hops.values().filter(|peer| peer.asked.is_some()).map(|peer| peer.hop + 1).max().unwrap_or(0)
     }
 
-    /// Returns the peers of the routing table that it started from, closest first.
+    /// Returns the peers that came from the routing table, closest first.
     pub fn known(&self) -> impl Iterator<Item = PeerId> {
-        self.hops.values().filter(|hop| hop.source.is_none()).map(|hop| hop.peer)
+        self.hops.values().filter(|peer| peer.source.is_none()).map(|peer| peer.peer)
     }
 
-    /// Returns the closest peers that responded, at most `wanted`: a value is stored there next.
+    /// Returns the lookup's result: the closest peers that responded. A put or provide sends its record to these.
     pub fn closest(&self) -> impl Iterator<Item = &Hop> {
-        self.hops.values().filter(|hop| hop.stage == Stage::Answered).take(self.wanted)
+        self.hops.values().filter(|peer| peer.stage == Stage::Answered).take(self.wanted)
     }
 
-    /// Returns the peers that kad queries next, closest first; empty while it waits, or if no peer is left.
+    /// Predicts which peers kad will query next, closest first. The list is empty if kad has to wait for a response, or
+    /// if no peer is left.
     pub fn next(&self, now: Timestamp) -> Vec<PeerId> {
-        let mut next: Vec<PeerId> = Vec::new();
-        let mut waiting = self.waiting_at(now);
-        let most = self.most_pending();
-        let mut answered = 0; // in a row from the closest on, not counting those that failed
-        let mut unbroken = true;
-        for hop in self.hops.values() {
-            match hop.stage {
+        let max_pending = self.max_pending();
+        let mut pending = self.waiting_at(now);
+        let mut next_peers = Vec::new();
+        // Responses count toward the result only until the first peer that may still respond.
+        let mut result_count = 0;
+        let mut is_counting_results = true;
+
+        for peer in self.hops.values() {
+            match peer.stage {
                 Stage::Answered => {
-                    answered += usize::from(unbroken);
-                    if answered == self.wanted {
+                    if is_counting_results {
+                        result_count += 1;
+                    }
+                    if result_count == self.wanted {
                         break;
                     }
                 }
-                Stage::Heard if waiting >= most => break,
+                Stage::Heard if pending >= max_pending => break,
                 Stage::Heard => {
-                    next.push(hop.peer);
-                    waiting += 1;
-                    unbroken = false;
+                    next_peers.push(peer.peer);
+                    pending += 1;
+                    is_counting_results = false;
                 }
-                Stage::Dialing | Stage::Asked if self.waits_for(hop, now) => {
-                    if waiting >= most {
+                Stage::Dialing | Stage::Asked if self.is_waiting_for(peer, now) => {
+                    if pending >= max_pending {
                         break;
                     }
-                    unbroken = false;
+                    is_counting_results = false;
                 }
                 Stage::Dialing | Stage::Asked | Stage::Failed => {}
             }
         }
-        next
+        next_peers
     }
 
-    /// Returns which rule ends it now, if any.
+    /// Returns the termination condition that holds at `now`, if any.
     pub fn ends(&self, now: Timestamp) -> Option<HopEnd> {
-        if self.missing(now).next().is_some() {
-            return None;
+        if self.outstanding_peers(now).next().is_some() {
+            None
+        } else if self.closest().count() == self.wanted {
+            Some(HopEnd::ClosestAnswered)
+        } else {
+            Some(HopEnd::NoPeersLeft)
         }
-        let is_complete = self.closest().count() == self.wanted;
-        Some(if is_complete { HopEnd::ClosestAnswered } else { HopEnd::NoPeersLeft })
     }
 
-    /// Returns the peers without which it cannot end, closest first: fewer than `wanted` closer ones have responded.
-    fn missing(&self, now: Timestamp) -> impl Iterator<Item = &Hop> {
-        let mut answered = 0;
-        let is_in_range = move |hop: &&Hop| {
-            let is_in_range = answered < self.wanted;
-            answered += usize::from(hop.stage == Stage::Answered);
-            is_in_range
+    /// Returns the peers that keep the lookup from ending, closest first. These are the unqueried or pending peers that
+    /// could still become part of the result.
+    fn outstanding_peers(&self, now: Timestamp) -> impl Iterator<Item = &Hop> {
+        let mut closer_responses = 0;
+        let could_be_result = move |peer: &&Hop| {
+            let has_room = closer_responses < self.wanted;
+            if peer.stage == Stage::Answered {
+                closer_responses += 1;
+            }
+            has_room
         };
-        self.hops.values().take_while(is_in_range).filter(move |hop| match hop.stage {
-            Stage::Heard => self.is_known_to_all_paths(hop),
-            Stage::Dialing | Stage::Asked => self.waits_for(hop, now),
+        self.hops.values().take_while(could_be_result).filter(move |peer| match peer.stage {
+            Stage::Heard => self.is_known_to_all_paths(peer),
+            Stage::Dialing | Stage::Asked => self.is_waiting_for(peer, now),
             Stage::Answered | Stage::Failed => false,
         })
     }
 
-    /// Returns whether it looks for a peer, and has found it.
+    /// Returns whether the key is the ID of a peer that the lookup has discovered.
     pub(super) fn has_found_target(&self) -> bool {
-        self.hops.keys().next().is_some_and(|closest| closest.leading_zeros() == 256)
+        self.hops.keys().next().is_some_and(|distance| distance.leading_zeros() == 256)
     }
 
-    pub(super) fn has_asked(&self, peer: &PeerId, peers: &Peers) -> bool {
-        self.hops.get(&self.place(peer, peers)).is_some_and(|hop| hop.asked.is_some())
+    pub(super) fn has_queried(&self, peer: &PeerId, peers: &Peers) -> bool {
+        self.hops.get(&self.distance_to(peer, peers)).is_some_and(|peer| peer.asked.is_some())
     }
 
-    /// Handles a message of the lookup, or of the store phase after it. `step` is the current one, while paused.
-    pub(super) fn message(&mut self, rpc: &Rpc, peers: &Peers, step: Option<u64>, now: Timestamp) {
-        let place = self.place(&rpc.peer, peers);
-        self.judge_message(rpc, &place, &peers.me(), now);
+    /// Handles a message of the lookup, or of the store phase that follows it.
+    ///
+    /// `node_step` is the current step if the node is paused.
+    pub(super) fn on_rpc(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) {
+        let distance = self.distance_to(&rpc.peer, peers);
+        self.check_rpc(rpc, &distance, &peers.me(), now);
+
         if matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider) {
-            return self.store(&place, rpc);
+            self.on_store_rpc(&distance, rpc);
+            return;
         }
+
         match &rpc.phase {
-            Phase::Dialing => self.ask(rpc.peer, place, Stage::Dialing, step, now),
-            Phase::Asked { .. } => self.ask(rpc.peer, place, Stage::Asked, step, now),
+            Phase::Dialing => self.on_request(rpc.peer, distance, Stage::Dialing, node_step, now),
+            Phase::Asked { .. } => self.on_request(rpc.peer, distance, Stage::Asked, node_step, now),
             Phase::Answered { closer, unroutable } => {
-                let Some(hop) = self.hops.get_mut(&place) else { return };
-                hop.named = u16::try_from(closer.len()).unwrap_or(u16::MAX);
-                hop.odd = oddities(&peers.me(), rpc, closer, *unroutable);
-                hop.ended = Some(now);
-                hop.late = rpc.late;
-                hop.has_it = matches!(rpc.reply, Some(Reply::Value | Reply::Providers(_)));
+                let Some(peer) = self.hops.get_mut(&distance) else { return };
+                peer.named = u16::try_from(closer.len()).unwrap_or(u16::MAX);
+                peer.odd = find_anomalies(&peers.me(), rpc, closer, *unroutable);
+                peer.ended = Some(now);
+                peer.late = rpc.late;
+                peer.has_it = matches!(rpc.reply, Some(Reply::Value | Reply::Providers(_)));
                 if !rpc.late {
-                    hop.stage = Stage::Answered;
-                    self.add_closer(&place, closer, peers, now);
+                    peer.stage = Stage::Answered;
+                    self.add_closer_peers(&distance, closer, peers, now);
                 }
             }
             Phase::Failed { failure } => {
-                let Some(hop) = self.hops.get_mut(&place) else { return };
-                hop.ended = Some(now);
-                hop.failure = Some(failure.clone());
-                hop.late = rpc.late;
-                hop.stage = Stage::Failed;
+                let Some(peer) = self.hops.get_mut(&distance) else { return };
+                peer.ended = Some(now);
+                peer.failure = Some(failure.clone());
+                peer.late = rpc.late;
+                peer.stage = Stage::Failed;
             }
             Phase::NotSent => {}
         }
     }
 
-    /// Removes a peer that was to be queried, unless a response contained it. Returns whether it did.
-    pub(super) fn leave_out(&mut self, peer: &PeerId, peers: &Peers) -> bool {
-        let place = self.place(peer, peers);
-        let is_named = self.hops.get(&place).is_some_and(|hop| hop.source.is_some());
-        if !is_named {
-            self.hops.remove(&place);
+    /// Removes a peer unless a response returned it. Returns `false` if the peer was kept.
+    pub(super) fn remove_unless_referred(&mut self, peer: &PeerId, peers: &Peers) -> bool {
+        let distance = self.distance_to(peer, peers);
+        if self.hops.get(&distance).is_some_and(|peer| peer.source.is_some()) {
+            return false;
         }
-        !is_named
+        self.hops.remove(&distance);
+        true
     }
 
-    /// Ends the lookup, and drops most of the peers that were never queried.
-    pub(super) fn finished(&mut self, timed_out: bool, now: Timestamp) {
+    /// Ends the lookup. If no termination condition holds, it counts as timed out.
+    pub(super) fn finish(&mut self, now: Timestamp) {
+        let reason = self.ends(now).unwrap_or(HopEnd::OutOfTime);
+        self.end_with_reason(reason, now);
+    }
+
+    /// Ends the lookup because its query has timed out.
+    pub(super) fn time_out(&mut self, now: Timestamp) {
+        self.end_with_reason(HopEnd::OutOfTime, now);
+    }
+
+    fn end_with_reason(&mut self, reason: HopEnd, now: Timestamp) {
         if self.ended.is_some() {
             return;
         }
-        self.end = Some(if timed_out { HopEnd::OutOfTime } else { self.ends(now).unwrap_or(HopEnd::OutOfTime) });
+        self.end = Some(reason);
         self.ended = Some(now);
-        let mut heard = 0;
-        self.hops.retain(|hop| {
-            heard += usize::from(hop.stage == Stage::Heard);
-            let stays = hop.stage != Stage::Heard || heard <= MAX_HEARD_AFTER; // sources of others have answered
-            if !stays {
-                *self.dropped_at.entry(hop.cpl).or_default() += 1;
-            }
-            stays
-        });
-        self.dropped += heard.saturating_sub(MAX_HEARD_AFTER);
+        self.drop_distant_unqueried_peers();
     }
 
-    fn ask(&mut self, peer: PeerId, place: Distance, stage: Stage, step: Option<u64>, now: Timestamp) {
-        if self.hops.len() < MAX_HEARD {
-            self.hear(peer, place, None, 0, now); // from the routing table, unless a response contained it
+    /// Keeps only the closest of the peers that were never queried. No referrer is dropped, since each has responded.
+    fn drop_distant_unqueried_peers(&mut self) {
+        let mut unqueried = 0;
+        self.hops.retain(|peer| {
+            if peer.stage != Stage::Heard {
+                return true;
+            }
+            unqueried += 1;
+            if unqueried <= MAX_UNQUERIED_AFTER_END {
+                return true;
+            }
+            *self.dropped_at.entry(peer.cpl).or_default() += 1;
+            self.dropped += 1;
+            false
+        });
+    }
+
+    fn on_request(
+        &mut self,
+        peer_id: PeerId,
+        distance: Distance,
+        stage: Stage,
+        node_step: Option<u64>,
+        now: Timestamp,
+    ) {
+        // A peer that no response has returned must have come from the routing table.
+        if self.hops.len() < MAX_TRACKED_PEERS {
+            self.add_peer(peer_id, distance, None, 0, now);
         }
-        let Some(hop) = self.hops.get_mut(&place) else { return };
-        hop.stage = stage;
-        hop.sent = (stage == Stage::Asked).then_some(now);
-        if hop.asked.is_none() {
-            hop.asked = Some(now);
-            hop.step = match self.judge.rules {
-                RuleSet::Simple => self.steps.number_after(std::mem::take(&mut self.judge.has_response)),
-                _ => self.steps.number_for(hop.hop, step),
+
+        let Some(peer) = self.hops.get_mut(&distance) else { return };
+        peer.stage = stage;
+        peer.sent = (stage == Stage::Asked).then_some(now);
+        if peer.asked.is_none() {
+            peer.asked = Some(now);
+            peer.step = if self.checker.rules == RuleSet::Simple {
+                let follows_response = std::mem::take(&mut self.checker.has_new_result);
+                self.steps.assign_in_order(follows_response)
+            } else {
+                self.steps.assign_by_depth(peer.hop, node_step)
             };
         }
     }
 
-    /// Adds the peers that a response contained.
-    fn add_closer(&mut self, from: &Distance, closer: &[PeerId], peers: &Peers, now: Timestamp) {
-        let Some(hop) = self.hops.get(from) else { return };
-        let (source, next, before) = (hop.peer, hop.hop.saturating_add(1), self.hops.len());
-        let range = self.hops.keys().take(self.wanted).last().copied();
-        let mut progress = before < self.wanted;
-        for named in closer.iter().filter(|named| **named != peers.me()) {
-            let place = self.place(named, peers);
-            let is_new = self.hear(*named, place, Some(source), next, now);
-            progress |= is_new && range.is_some_and(|range| place < range);
+    /// Adds the peers from a response, and records whether they brought the lookup closer to the key.
+    fn add_closer_peers(&mut self, referrer_distance: &Distance, closer: &[PeerId], peers: &Peers, now: Timestamp) {
+        let Some(referrer) = self.hops.get(referrer_distance) else { return };
+        let referrer_id = referrer.peer;
+        let depth = referrer.hop.saturating_add(1);
+        let previous_len = self.hops.len();
+        let result_boundary = self.hops.keys().take(self.wanted).last().copied();
+
+        // As in kad, every response counts as progress while the lookup knows fewer peers than it needs.
+        let mut made_progress = previous_len < self.wanted;
+        for peer in closer.iter().filter(|peer| **peer != peers.me()) {
+            let distance = self.distance_to(peer, peers);
+            let is_new = self.add_peer(*peer, distance, Some(referrer_id), depth, now);
+            if is_new && result_boundary.is_some_and(|boundary| distance < boundary) {
+                made_progress = true;
+            }
         }
-        let added = self.hops.len() - before;
-        if let Some(hop) = self.hops.get_mut(from) {
-            hop.added = u16::try_from(added).unwrap_or(u16::MAX);
-            hop.found_closer = progress;
+
+        let new_peer_count = self.hops.len() - previous_len;
+        if let Some(referrer) = self.hops.get_mut(referrer_distance) {
+            referrer.added = u16::try_from(new_peer_count).unwrap_or(u16::MAX);
+            referrer.found_closer = made_progress;
         }
-        if progress {
-            self.no_progress = 0;
+
+        if made_progress {
+            self.responses_without_progress = 0;
         } else if !self.is_stalled() {
-            self.no_progress += 1;
+            self.responses_without_progress += 1;
             if self.is_stalled() {
                 self.stalls.push(now);
             }
         }
     }
 
-    fn store(&mut self, place: &Distance, rpc: &Rpc) {
-        let is_provide = rpc.kind == RpcKind::AddProvider;
-        let Some(hop) = self.hops.get_mut(place) else { return };
-        hop.store = Some(match &rpc.phase {
-            Phase::Asked { .. } if is_provide => Storing::Done,
+    fn on_store_rpc(&mut self, distance: &Distance, rpc: &Rpc) {
+        let Some(peer) = self.hops.get_mut(distance) else { return };
+        let status = match &rpc.phase {
+            Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => Storing::Done,
             Phase::Dialing | Phase::Asked { .. } => Storing::Asked,
             Phase::Answered { .. } => Storing::Done,
             Phase::Failed { failure } => {
-                hop.failure = Some(failure.clone());
+                peer.failure = Some(failure.clone());
                 Storing::Failed
             }
             Phase::NotSent => Storing::NotSent,
-        });
+        };
+        peer.store = Some(status);
     }
 
-    /// Adds a peer. Returns whether it is new.
-    fn hear(&mut self, peer: PeerId, place: Distance, source: Option<PeerId>, hop: u16, now: Timestamp) -> bool {
-        if self.hops.len() >= MAX_HEARD {
-            self.dropped += usize::from(self.hops.get(&place).is_none());
+    /// Adds a peer unless it is already known or the limit is reached. Returns whether the peer was added.
+    fn add_peer(
+        &mut self,
+        id: PeerId,
+        distance: Distance,
+        referrer: Option<PeerId>,
+        depth: u16,
+        now: Timestamp,
+    ) -> bool {
+        if self.hops.len() >= MAX_TRACKED_PEERS {
+            if self.hops.get(&distance).is_none() {
+                self.dropped += 1;
+            }
             return false;
         }
-        self.hops.insert(place, || Hop::new(peer, place.leading_zeros(), source, hop, now))
+        self.hops.insert_with(distance, || Hop::new(id, distance.leading_zeros(), referrer, depth, now))
     }
 
-    fn place(&self, peer: &PeerId, peers: &Peers) -> Distance {
+    /// Returns the distance between a peer and the key, using the position cached in `peers`.
+    fn distance_to(&self, peer: &PeerId, peers: &Peers) -> Distance {
         peers.position(peer).distance(&self.target)
     }
 }

@@ -1,72 +1,78 @@
-//! Reports peers that become unreachable, and those that return. In a demo network, where dozens of nodes come and go,
-//! they are only counted: its own view shows them.
+//! Reports peers that become unreachable, and peers that come back.
+//!
+//! In a demo network, losses are only counted. Dozens of nodes come and go there, and the network view shows them.
 
 use super::{State, Status, notices::What};
 use crate::dht::{Change, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp};
 
 impl State {
-    pub(super) fn dial_failed(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
+    pub(super) fn on_dial_failed(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
         let is_lost = self.is_loss(&peer, failure);
-        // A firewall is reported once, however many peers and dials it affects.
+        // A firewall is reported only once, however many peers and dials it affects.
         let may_reveal_firewall = self.mdns.peers.contains_key(&peer) && self.firewall_diagnosis().is_none();
         let has_changed = self.peers.dial_failed(peer, failure.clone(), is_lost.then_some(now));
+
         if may_reveal_firewall
             && self.reports_losses()
             && let Some(diagnosis) = self.firewall_diagnosis()
         {
             self.notices.add(What::Bad(diagnosis.to_string()), now);
         }
+
         if is_lost {
             self.requests.pulse.now(now).lost += 1;
             if self.reports_losses() {
-                self.notices.add(What::Lost { peers: vec![self.with_address(peer)], failure: failure.clone() }, now);
-                self.note_entry(peer, Change::Lost, now);
+                let address = self.peers.get(&peer).and_then(|peer| peer.addresses.first().cloned());
+                self.notices.add(What::Lost { peers: vec![(peer, address)], failure: failure.clone() }, now);
+                self.record_reachability_change(peer, Change::Lost, now);
             }
         }
         has_changed
     }
 
-    pub(super) fn connected(&mut self, peer: PeerId, direction: Direction, at: Multiaddr, now: Timestamp) -> bool {
-        let was_lost = self.peers.get(&peer).is_some_and(|known| known.lost.is_some());
-        // the port of an incoming connection leads nowhere
-        let place = if direction == Direction::Out { at.clone() } else { at.iter().take(1).collect() };
-        let has_changed = self.peers.connected(peer, direction, at, now);
+    pub(super) fn on_connected(
+        &mut self,
+        peer: PeerId,
+        direction: Direction,
+        address: Multiaddr,
+        now: Timestamp,
+    ) -> bool {
+        let was_lost = self.peers.get(&peer).is_some_and(|peer| peer.lost.is_some());
+        // The source port of an inbound connection cannot be dialed, so only the host is shown.
+        let shown_address =
+            if direction == Direction::Out { address.clone() } else { address.iter().take(1).collect() };
+        let has_changed = self.peers.connected(peer, direction, address, now);
+
         if was_lost && self.reports_losses() {
-            self.notices.add(What::Back { peers: vec![(peer, Some(place))] }, now);
-            self.note_entry(peer, Change::Back, now);
+            self.notices.add(What::Back { peers: vec![(peer, Some(shown_address))] }, now);
+            self.record_reachability_change(peer, Change::Back, now);
         }
         has_changed
     }
 
-    /// Records a change to an entry of the routing table that kad itself leaves as it is.
-    fn note_entry(&mut self, peer: PeerId, change: Change, now: Timestamp) {
-        if let Some(cpl) = self.buckets.bucket_of(&peer).map(|bucket| bucket.cpl) {
-            self.changes.note(&RoutingChange { peer, cpl, change, cause: None }, now);
+    /// Logs that a peer in the routing table was lost or is back. kad leaves the entry as it is, and reports nothing.
+    fn record_reachability_change(&mut self, peer: PeerId, change: Change, now: Timestamp) {
+        if let Some(bucket) = self.buckets.bucket_of(&peer) {
+            self.changes.note(&RoutingChange { peer, cpl: bucket.cpl, change, cause: None }, now);
         }
     }
 
-    /// Returns whether the loss of a peer was reported at this time.
+    /// Returns whether the loss of `peer` was reported at exactly the time `at`.
     pub fn has_lost(&self, peer: &PeerId, at: Timestamp) -> bool {
-        self.reports_losses() && self.peers.get(peer).is_some_and(|known| known.lost == Some(at))
+        self.reports_losses() && self.peers.get(peer).is_some_and(|peer| peer.lost == Some(at))
     }
 
     fn reports_losses(&self) -> bool {
         !self.session.is_demo()
     }
 
-    /// Returns whether a failed dial means that a peer is lost: it was seen before, other peers rely on it, and it was
-    /// dialed.
-    fn is_loss(&self, peer: &PeerId, failure: &Failure) -> bool {
-        let is_in_table = || self.buckets.bucket_of(peer).is_some();
-        failure.was_tried()
-            && self.peers.get(peer).is_some_and(|known| {
-                let was_there = known.seen.is_some() && known.lost.is_none() && known.status != Status::Connected;
-                was_there && (known.server == Some(true) || is_in_table())
-            })
-    }
-
-    fn with_address(&self, peer: PeerId) -> (PeerId, Option<Multiaddr>) {
-        (peer, self.peers.get(&peer).and_then(|known| known.addresses.first().cloned()))
+    /// Returns whether a failed dial counts as the loss of a peer. It does if the dial was actually attempted, the peer
+    /// used to be reachable, and other peers rely on it as a server.
+    fn is_loss(&self, peer_id: &PeerId, failure: &Failure) -> bool {
+        let Some(peer) = self.peers.get(peer_id) else { return false };
+        let was_reachable = peer.seen.is_some() && peer.lost.is_none() && peer.status != Status::Connected;
+        let is_server = || peer.server == Some(true) || self.buckets.bucket_of(peer_id).is_some();
+        failure.was_tried() && was_reachable && is_server()
     }
 }
 
@@ -75,116 +81,137 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::dht::{Bucket, Entry, Event, NodeEvent, PROTOCOL, SessionInfo};
+    use crate::dht::{Bucket, Entry, Event, NodeEvent, PROTOCOL, SessionInfo, Via};
 
     fn at(seconds: u64) -> Timestamp {
         Timestamp::from(Duration::from_secs(seconds))
     }
 
-    /// Returns a node that knows these servers, each connected once before.
-    fn node(nodes: usize, servers: &[PeerId]) -> State {
-        let session = SessionInfo { nodes, ..SessionInfo::of(PeerId::random()) };
+    /// Creates the state of a node that was once connected to each of `servers`. `demo_nodes` is the size of its demo
+    /// network, or 0 for a node outside of one.
+    fn state_with_servers(demo_nodes: usize, servers: &[PeerId]) -> State {
+        let session = SessionInfo { nodes: demo_nodes, ..SessionInfo::of(PeerId::random()) };
         let mut state = State::new(session);
-        for peer in servers {
-            let address: Multiaddr = "/ip4/10.0.0.5/tcp/4001".parse().expect("a multiaddr");
-            let (agent, protocols, addresses) = (String::new(), vec![PROTOCOL.to_owned()], Vec::new());
+        for &peer in servers {
+            let address: Multiaddr = "/ip4/10.0.0.5/tcp/4001".parse().expect("the address should be valid");
+            let protocols = vec![PROTOCOL.to_owned()];
             for event in [
-                Event::Node(NodeEvent::Connected { peer: *peer, direction: Direction::Out, address }),
-                Event::Node(NodeEvent::Identified { peer: *peer, agent, protocols, addresses }),
-                Event::Node(NodeEvent::Disconnected { peer: *peer, failure: Failure::ClosedThere }),
+                NodeEvent::Connected { peer, direction: Direction::Out, address },
+                NodeEvent::Identified { peer, agent: String::new(), protocols, addresses: Vec::new() },
+                NodeEvent::Disconnected { peer, failure: Failure::ClosedThere },
             ] {
-                state.apply(&event, at(1));
+                state.apply(&Event::Node(event), at(1));
             }
         }
         state
     }
 
-    fn said(state: &State) -> Vec<String> {
+    fn dial_failed(peer: PeerId, failure: Failure) -> Event {
+        Event::Node(NodeEvent::DialFailed { peer, failure })
+    }
+
+    fn inbound_connection(peer: PeerId) -> Event {
+        Event::Node(NodeEvent::Connected { peer, direction: Direction::In, address: Multiaddr::empty() })
+    }
+
+    /// Returns the text of each notice, newest first.
+    fn notice_texts(state: &State) -> Vec<String> {
         state.notices.newest_first().map(|notice| notice.what.said()).collect()
     }
 
-    #[test]
-    fn lost_peer_is_reported_once_and_its_return() {
-        let peer = PeerId::random();
-        let mut state = node(0, &[peer]);
-        let fails = Event::Node(NodeEvent::DialFailed { peer, failure: Failure::Refused });
-        for seconds in [2, 30] {
-            state.apply(&fails, at(seconds));
-        }
-        assert!(state.has_lost(&peer, at(2)));
-        let [lost] = &said(&state)[..] else { panic!("{:?}", said(&state)) };
-        assert!(lost.contains("/ip4/10.0.0.5/tcp/4001") && lost.contains("refused"), "{lost}");
-        let address = Multiaddr::empty();
-        state.apply(&Event::Node(NodeEvent::Connected { peer, direction: Direction::In, address }), at(40));
-        assert!(said(&state)[0].contains("is back"), "{:?}", said(&state));
-        let lost = state.requests.pulse.last(at(40), 10).flatten().map(|pulse| pulse.lost).sum::<u32>();
-        assert_eq!(lost, 1);
+    #[track_caller]
+    fn assert_no_notices(state: &State) {
+        let notices = notice_texts(state);
+        assert!(notices.is_empty(), "unexpected notices: {notices:?}");
     }
 
     #[test]
-    fn changes_include_lost_entries() {
+    fn loss_and_return_are_each_reported_once() {
         let peer = PeerId::random();
-        let mut state = node(0, &[peer]);
+        let mut state = state_with_servers(0, &[peer]);
+
+        state.apply(&dial_failed(peer, Failure::Refused), at(2));
+        state.apply(&dial_failed(peer, Failure::Refused), at(30));
+        assert!(state.has_lost(&peer, at(2)));
+        let notices = notice_texts(&state);
+        assert_eq!(notices.len(), 1, "{notices:?}");
+        assert!(notices[0].contains("/ip4/10.0.0.5/tcp/4001"), "{notices:?}");
+        assert!(notices[0].contains("refused"), "{notices:?}");
+
+        state.apply(&inbound_connection(peer), at(40));
+        let notices = notice_texts(&state);
+        assert!(notices[0].contains("is back"), "{notices:?}");
+        let loss_count: u32 = state.requests.pulse.last(at(40), 10).flatten().map(|sample| sample.lost).sum();
+        assert_eq!(loss_count, 1);
+    }
+
+    #[test]
+    fn routing_changes_include_lost_entries() {
+        let peer = PeerId::random();
+        let mut state = state_with_servers(0, &[peer]);
         let entries = vec![Entry { peer, connected: false }];
         let buckets = vec![Bucket { cpl: 3, entries, pending: false }];
+
         state.apply(&Event::Node(NodeEvent::RoutingTable { buckets }), at(1));
-        state.apply(&Event::Node(NodeEvent::DialFailed { peer, failure: Failure::Refused }), at(2));
-        state.apply(
-            &Event::Node(NodeEvent::Connected { peer, direction: Direction::In, address: Multiaddr::empty() }),
-            at(3),
-        );
-        let changes: Vec<Change> = state.changes.newest_first(at(3), None).map(|(_, what)| what.change).collect();
+        state.apply(&dial_failed(peer, Failure::Refused), at(2));
+        state.apply(&inbound_connection(peer), at(3));
+
+        let changes: Vec<Change> = state.changes.newest_first(at(3), None).map(|(_, entry)| entry.change).collect();
         assert_eq!(changes, [Change::Back, Change::Lost]);
     }
 
     #[test]
-    fn peers_lost_together_are_one_notice() {
+    fn peers_lost_together_share_one_notice() {
         let peers: Vec<PeerId> = (0..20).map(|_| PeerId::random()).collect();
-        let mut state = node(0, &peers);
-        for peer in &peers {
-            state.apply(&Event::Node(NodeEvent::DialFailed { peer: *peer, failure: Failure::Unreachable }), at(2));
+        let mut state = state_with_servers(0, &peers);
+
+        for &peer in &peers {
+            state.apply(&dial_failed(peer, Failure::Unreachable), at(2));
         }
-        let [lost] = &said(&state)[..] else { panic!("{:?}", said(&state)) };
-        assert!(lost.contains("20 peers"), "{lost}");
+
+        let notices = notice_texts(&state);
+        assert_eq!(notices.len(), 1, "{notices:?}");
+        assert!(notices[0].contains("20 peers"), "{notices:?}");
     }
 
     #[test]
-    fn churn_of_a_demo_network_is_only_counted() {
+    fn churn_in_demo_network_is_only_counted() {
         let peer = PeerId::random();
-        let mut state = node(200, &[peer]);
-        state.apply(&Event::Node(NodeEvent::DialFailed { peer, failure: Failure::NoListener }), at(2));
-        assert!(said(&state).is_empty() && !state.has_lost(&peer, at(2)));
+        let mut state = state_with_servers(200, &[peer]);
+
+        state.apply(&dial_failed(peer, Failure::NoListener), at(2));
+
+        assert_no_notices(&state);
+        assert!(!state.has_lost(&peer, at(2)));
         assert_eq!(state.requests.pulse.now(at(2)).lost, 1);
     }
 
     #[test]
-    fn peer_that_never_answered_is_no_loss() {
-        let (client, stranger) = (PeerId::random(), PeerId::random());
-        let mut state = node(0, &[]);
-        let address = Multiaddr::empty();
-        state.apply(&Event::Node(NodeEvent::Connected { peer: client, direction: Direction::In, address }), at(1));
+    fn peer_that_never_responded_is_not_lost() {
+        let client = PeerId::random();
+        let never_connected = PeerId::random();
+        let mut state = state_with_servers(0, &[]);
+        state.apply(&inbound_connection(client), at(1));
         state.apply(&Event::Node(NodeEvent::Disconnected { peer: client, failure: Failure::ClosedThere }), at(1));
-        state.apply(
-            &Event::Node(NodeEvent::PeerDiscovered {
-                peer: stranger,
-                via: crate::dht::Via::Kad,
-                addresses: Vec::new(),
-            }),
-            at(1),
-        );
-        for peer in [client, stranger] {
-            state.apply(&Event::Node(NodeEvent::DialFailed { peer, failure: Failure::Refused }), at(2));
+        let discovered = NodeEvent::PeerDiscovered { peer: never_connected, via: Via::Kad, addresses: Vec::new() };
+        state.apply(&Event::Node(discovered), at(1));
+
+        for peer in [client, never_connected] {
+            state.apply(&dial_failed(peer, Failure::Refused), at(2));
         }
-        assert!(said(&state).is_empty(), "{:?}", said(&state));
+
+        assert_no_notices(&state);
     }
 
     #[test]
-    fn peer_that_was_not_dialed_is_no_loss() {
+    fn peer_that_was_not_dialed_is_not_lost() {
         let peer = PeerId::random();
-        let mut state = node(0, &[peer]);
+        let mut state = state_with_servers(0, &[peer]);
+
         for failure in [Failure::NameServers, Failure::LinkLocal, Failure::NoTransport(Vec::new())] {
-            state.apply(&Event::Node(NodeEvent::DialFailed { peer, failure }), at(2));
+            state.apply(&dial_failed(peer, failure), at(2));
         }
-        assert!(said(&state).is_empty(), "{:?}", said(&state));
+
+        assert_no_notices(&state);
     }
 }

@@ -1,6 +1,8 @@
-//! What one node knows, and what is known of the demo network: pure data, no runtime, no terminal, no clock.
+//! The observed state of a node and of the demo network. This is plain data, with no access to the runtime, the
+//! terminal or the clock.
 //!
-//! Only events change [`State`], through [`State::apply`]. Every pane of the screen has its data in a file here.
+//! [`State`] changes only when an event is passed to [`State::apply`]. The data behind each pane of the UI is in one of
+//! the submodules.
 
 mod apply;
 pub mod buckets;
@@ -60,65 +62,66 @@ use lookup::RuleSet;
 use reports::PeerReports;
 use tables::Tables;
 
-/// A map with a fast hasher, for lookups on every event.
+/// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
 
-/// What one node knows.
+/// Everything that is known about one node.
 #[derive(Clone, Debug)]
 pub struct State {
-    /// What the node reported at its start, with its current mode.
+    /// The settings that the node reported at startup. The mode is kept up to date.
     pub session: SessionInfo,
-    /// The time of day at some moment, if it was set since the start.
+    /// A session timestamp and the matching wall-clock time, if the clock has been set since startup.
     pub clock: Option<(Timestamp, SystemTime)>,
     /// This node's position in the keyspace.
     pub position: Position,
     pub listening: Vec<Multiaddr>,
-    /// Equal values or acknowledgments that a success needs.
+    /// How many matching values or acknowledgments a query needs to succeed.
     pub quorum: Quorum,
     pub peers: Peers,
     pub buckets: Buckets,
     pub queries: Queries,
-    /// The rules that its lookups have to follow; `None` derives them from the session.
+    /// The rules that the node's lookups are checked against. If `None`, they are derived from the session.
     pub rule_set: Option<RuleSet>,
-    /// When the last snapshot began. Queries that it contains began earlier.
+    /// When the last snapshot began. The queries in that snapshot started earlier.
     pub snapshot_at: Option<Timestamp>,
     /// When this node was last selected.
     pub looked_at: Timestamp,
-    /// Whether it has reported its session since then.
+    /// Whether the node has reported its session since it was last selected.
     pub has_begun: bool,
-    /// Whether its snapshot has arrived since then.
+    /// Whether the node's snapshot has arrived since it was last selected.
     pub has_arrived: bool,
-    /// Whether a bootstrap has ended with responses.
+    /// Whether a bootstrap has finished with at least one response.
     pub has_bootstrapped: bool,
-    /// The last peer that asked for the peers closest to this node, if the routing table contained no other peer.
+    /// The last peer that requested the peers closest to this node, provided that the routing table contained no other
+    /// peer at the time.
     pub checked_by: Option<PeerId>,
     /// The routing tables that other peers reported.
     pub tables: Tables,
     pub mdns: Mdns,
     pub notices: Notices,
-    /// Keys offered for completion.
+    /// The keys that are offered for completion.
     pub keys: Keys,
-    /// Number of steps since this node's queries were paused; `None` while they run.
+    /// The number of steps since this node's queries were paused, or `None` if they are not paused.
     pub paused: Option<u64>,
-    /// Requests sent and received.
+    /// The requests that the node has sent and received.
     pub requests: RequestLog,
-    /// Content of the node's store.
+    /// The contents of the node's store.
     pub records: Records,
-    /// Own records that are waiting for a server.
+    /// The node's own records that are waiting for a server to be sent to.
     pub unsent: UnsentRecords,
     /// The latest changes to the routing table.
     pub changes: Changes,
-    /// Results of direct queries to single peers.
+    /// The results of direct requests to individual peers.
     pub reports: PeerReports,
-    /// Which peers held which key, round by round.
+    /// The peers that held each key, in each round of `copies`.
     pub copies: CopyHistory,
     pub crawls: Crawls,
-    /// What only another program reports.
+    /// The facts that only an external program reports.
     pub program: ProgramReport,
 }
 
 impl State {
-    /// Returns the state of a node that has just started.
+    /// Creates the state of a node that has just started.
     pub fn new(session: SessionInfo) -> Self {
         let position = Position::of_peer(&session.peer);
         Self {
@@ -153,30 +156,34 @@ impl State {
         }
     }
 
-    /// Returns the time of day at a moment of the session, if it is known.
+    /// Converts a session timestamp to wall-clock time, if the wall-clock time is known.
     pub fn time_of_day(&self, at: Timestamp) -> Option<SystemTime> {
-        let (then, time) = self.clock.or(self.session.started.map(|started| (Timestamp::default(), started)))?;
-        if at >= then { time.checked_add(at.since(then)) } else { time.checked_sub(then.since(at)) }
+        let session_start = self.session.started.map(|started| (Timestamp::default(), started));
+        let (anchor, anchor_time) = self.clock.or(session_start)?;
+        if at >= anchor { anchor_time.checked_add(at.since(anchor)) } else { anchor_time.checked_sub(anchor.since(at)) }
     }
 
-    /// Returns how many equal values or acknowledgments a success needs now.
+    /// Returns the number of matching values or acknowledgments that the current quorum requires.
     pub fn needed(&self) -> usize {
-        self.quorum.of(NonZeroUsize::new(self.session.k).unwrap_or(NonZeroUsize::MIN)).get()
+        let replication_factor = NonZeroUsize::new(self.session.k).unwrap_or(NonZeroUsize::MIN);
+        self.quorum.of(replication_factor).get()
     }
 
-    /// Returns the peer that does not add this node to its routing table, because this node's table contains no other
+    /// Returns the peer, if any, that refuses to add this node to its routing table because this node knows no other
     /// peer.
     pub fn rejected_by(&self) -> Option<PeerId> {
-        self.checked_by.filter(|by| self.contains_only(by) && self.peers.program_traits(by).checks_newcomers)
+        self.checked_by
+            .filter(|peer| self.table_contains_only(peer) && self.peers.program_traits(peer).checks_newcomers)
     }
 
-    /// Returns whether the routing table contains no other peer.
-    fn contains_only(&self, peer: &PeerId) -> bool {
-        self.buckets.iter().all(|bucket| bucket.entries.iter().all(|entry| entry.peer == *peer))
+    /// Returns whether the routing table contains no peer other than `peer`.
+    fn table_contains_only(&self, peer: &PeerId) -> bool {
+        self.buckets.iter().flat_map(|bucket| &bucket.entries).all(|entry| entry.peer == *peer)
     }
 
-    /// Returns the peers that the next step will query, per query. They cannot be predicted with disjoint paths, or
-    /// when a bootstrap starts its next lookup.
+    /// Predicts which peers each running query will send a request to in the next step.
+    ///
+    /// No prediction is possible with disjoint paths, or when a bootstrap is about to start its next lookup.
     pub fn next_asks(&self, now: Timestamp) -> Vec<(QueryId, Vec<PeerId>)> {
         if self.session.disjoint_paths {
             return Vec::new();
@@ -185,27 +192,28 @@ impl State {
     }
 }
 
-/// Replaces a value. Returns whether it has changed.
-fn replace<T: PartialEq>(place: &mut T, new: T) -> bool {
-    let differs = *place != new;
-    *place = new;
-    differs
+/// Stores `value` in `slot`, and returns whether it differs from the previous value.
+fn replace<T: PartialEq>(slot: &mut T, value: T) -> bool {
+    let has_changed = *slot != value;
+    *slot = value;
+    has_changed
 }
 
-/// Adds an item to a list that keeps only the latest `most`. Returns the one that was dropped for it.
-fn push_latest<T>(list: &mut VecDeque<T>, item: T, most: usize) -> Option<T> {
-    let dropped = if list.len() == most { list.pop_front() } else { None };
-    list.push_back(item);
-    dropped
+/// Appends an item to a queue of at most `capacity` items. If the queue is full, removes and returns the oldest item.
+fn push_latest<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) -> Option<T> {
+    let evicted = if queue.len() == capacity { queue.pop_front() } else { None };
+    queue.push_back(item);
+    evicted
 }
 
-/// Adds up the counts of equal items, most frequent first; ties are in their natural order.
-fn most_frequent<T: Hash + Ord>(all: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
-    let mut counts: HashMap<T, usize> = HashMap::default();
-    for (item, count) in all {
-        *counts.entry(item).or_default() += count;
+/// Sums the counts of equal items, and returns the totals in descending order. Ties are ordered by item.
+fn most_frequent<T: Hash + Ord>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
+    let mut totals: HashMap<T, usize> = HashMap::default();
+    for (item, count) in counts {
+        *totals.entry(item).or_default() += count;
     }
-    let mut sorted: Vec<(T, usize)> = counts.into_iter().collect();
-    sorted.sort_by(|(a, many), (b, more)| more.cmp(many).then_with(|| a.cmp(b)));
+
+    let mut sorted: Vec<(T, usize)> = totals.into_iter().collect();
+    sorted.sort_by(|(a, a_total), (b, b_total)| b_total.cmp(a_total).then_with(|| a.cmp(b)));
     sorted
 }

@@ -1,177 +1,226 @@
-//! What only another program with the tap reports about its node, and what its author can do about it.
+//! The facts that an external program reports through the tap, and the advice for its author that follows from them.
 
 use std::time::Duration;
 
 use super::{HashMap, Peer, Query, State, Status, notices::What};
 use crate::dht::{AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, peers, quoted};
 
-/// Expired copies kept: as many as the first lines of the tap can have.
-const MAX_EXPIRED: usize = 5_120;
+/// Limit on the expired copies remembered. The tap's initial snapshot cannot contain more.
+const MAX_EXPIRED_COPIES: usize = 5_120;
 
-/// What a program has reported of its node.
+/// What an external program has reported about its node.
 #[derive(Clone, Debug, Default)]
 pub struct ProgramReport {
-    /// The addresses at which others reach the node. `None` if the program does not report them.
+    /// The node's external addresses, or `None` if the program does not report them.
     pub external: Option<Vec<Multiaddr>>,
-    /// Whether it reports its routing table.
+    /// Whether the program reports its routing table.
     pub has_table: bool,
-    /// Whether its store is not read.
+    /// Whether the tap does not read the program's record store.
     pub is_store_closed: bool,
-    /// Since when it has not polled its swarm.
+    /// When the program stopped polling its swarm, or `None` if it is polling.
     pub silent_since: Option<Timestamp>,
-    /// The servers of its DHT that have connected, each with the reason why it is not in the routing table.
+    /// The DHT servers that have connected, each with the reason, if any, why it is not in the routing table.
     servers: HashMap<PeerId, Option<Obstacle>>,
-    /// Its own copies of values that have expired: when that was reported, and how long before.
-    pub(super) expired: HashMap<Key, (Timestamp, Duration)>,
+    /// The values whose local copy has expired.
+    pub(super) expired_copies: HashMap<Key, ExpiryReport>,
+}
+
+/// The time at which a local copy expired. It is relative to the report, because it can precede the session.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct ExpiryReport {
+    pub(super) reported_at: Timestamp,
+    /// How long before the report the copy expired.
+    pub(super) ago: Duration,
 }
 
 impl ProgramReport {
-    pub(super) fn serves(&mut self, peer: PeerId, obstacle: Option<Obstacle>) {
+    pub(super) fn add_server(&mut self, peer: PeerId, obstacle: Option<Obstacle>) {
         self.servers.insert(peer, obstacle);
     }
 
-    pub(super) fn copy_expired(&mut self, key: &Key, at: (Timestamp, Duration)) -> bool {
-        if self.expired.len() >= MAX_EXPIRED {
-            self.expired.clear();
+    /// Records that the local copy of a value has expired. Returns whether the report is new.
+    pub(super) fn on_copy_expired(&mut self, key: &Key, ago: Duration, now: Timestamp) -> bool {
+        if self.expired_copies.len() >= MAX_EXPIRED_COPIES {
+            self.expired_copies.clear();
         }
-        self.expired.insert(key.clone(), at) != Some(at)
+
+        let report = ExpiryReport { reported_at: now, ago };
+        let previous = self.expired_copies.insert(key.clone(), report);
+        previous != Some(report)
     }
 
-    /// Returns why a peer is not in the routing table.
+    /// Returns the reason why a server is not in the routing table.
     pub fn obstacle(&self, peer: &PeerId) -> Option<Obstacle> {
         self.servers.get(peer).copied().flatten()
     }
 
-    pub(super) fn not_polled(&mut self, silence: Duration, now: Timestamp) -> bool {
-        self.silent_since = (!silence.is_zero()).then(|| now.before(silence));
+    /// Records how long the program has not polled its swarm. A duration of zero means that it is polling again.
+    pub(super) fn on_not_polled(&mut self, duration: Duration, now: Timestamp) -> bool {
+        self.silent_since = if duration.is_zero() { None } else { Some(now.before(duration)) };
         self.silent_since.is_some()
     }
 
-    /// Returns whether nothing is known of the node yet, because the program has not polled its swarm.
+    /// Returns whether nothing is known about the node yet, because the program has not polled its swarm.
     pub fn has_yet_to_respond(&self) -> bool {
         self.silent_since.is_some() && !self.has_table
     }
 }
 
 impl State {
-    /// Adds a notice if an event shows that the program polls its swarm again.
-    pub(super) fn note_polled(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
-        let is_over = match event {
+    /// Adds a notice if `event` shows that the program is polling its swarm again. Returns whether one was added.
+    pub(super) fn detect_resumed_polling(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
+        let is_polling = match event {
             NodeEvent::NotPolled { silence } => silence.is_zero(),
-            NodeEvent::Session(session) => session.started == self.session.started, // else it was restarted
+            // A different start time means that the program was restarted.
+            NodeEvent::Session(session) => session.started == self.session.started,
             _ => true,
         };
-        let Some(since) = self.program.silent_since.filter(|_| is_over) else { return false };
-        self.program.silent_since = None;
-        self.notices.add(What::NotPolled(now.since(since)), now)
+        if !is_polling {
+            return false;
+        }
+
+        let Some(stopped_at) = self.program.silent_since.take() else { return false };
+        self.notices.add(What::NotPolled(now.since(stopped_at)), now)
     }
 
-    /// Returns why the routing table of another program is empty, and what to write; `None` for a node of kadscope.
+    /// Explains why an external program's routing table is empty, and how to fix its code. Returns `None` for
+    /// kadscope's own nodes.
     pub fn why_program_has_no_peers(&self) -> Option<String> {
         self.session.program.as_ref()?;
-        let report = &self.program;
-        if report.has_yet_to_respond() {
+
+        if self.program.has_yet_to_respond() {
             return Some("This program does not respond yet".to_owned());
         }
-        if !report.has_table {
+        if !self.program.has_table {
             return Some("This program does not report its routing table".to_owned());
         }
-        let (all, protocol) = (peers(self.peers_met().count()), quoted(&self.session.protocol));
-        let all = if self.peers.connected_count() == 0 { all + " had" } else { all };
-        let servers = self.peers_met().filter(|peer| report.servers.contains_key(&peer.id)).count();
-        let other = self.peers_met().find_map(|peer| peer.kademlia().filter(|_| peer.stranger));
-        let none_serves = format!("{all} connected, but none serves {protocol}");
-        Some(self.why_servers_are_left_out().unwrap_or_else(|| match other {
-            _ if self.peers_met().next().is_none() => {
-                "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned()
-            }
-            _ if servers > 0 => format!("{}, but none is in the table", serve(servers)),
-            Some(other) => format!("{none_serves}. One serves another DHT: {}", quoted(other)),
-            None if self.peers_met().all(|peer| peer.identified.is_none()) => format!(
-                "{all} connected, but none has reported a protocol. Add `identify::Behaviour` to all nodes: kad \
-                 learns from it who serves {protocol}"
-            ),
-            None => format!("{none_serves}. A peer serves it in server mode, and with the same protocol name"),
-        }))
+        Some(self.why_servers_are_left_out().unwrap_or_else(|| self.explain_missing_servers()))
     }
 
-    /// Returns the connected peers. If there are none and the routing table is empty, returns those that were connected:
-    /// idle connections close after ten seconds.
-    fn peers_met(&self) -> impl Iterator<Item = &Peer> {
-        let is_alone = self.peers.connected_count() == 0 && self.buckets.entries() == 0;
-        let status = if is_alone { Status::Known } else { Status::Connected };
+    /// Explains an empty routing table when the tap has reported no obstacle for any server.
+    fn explain_missing_servers(&self) -> String {
+        let peer_count = self.connected_or_recent_peers().count();
+        if peer_count == 0 {
+            return "No peer is connected: `dial` one, or pass its address to `add_address`".to_owned();
+        }
+
+        let server_count =
+            self.connected_or_recent_peers().filter(|peer| self.program.servers.contains_key(&peer.id)).count();
+        if server_count > 0 {
+            return format!("{}, but none is in the table", format_server_count(server_count));
+        }
+
+        let verb = if self.peers.connected_count() == 0 { "had connected" } else { "connected" };
+        let connected = format!("{} {verb}", peers(peer_count));
+        let protocol = quoted(&self.session.protocol);
+        let other_protocol = self.connected_or_recent_peers().filter(|peer| peer.stranger).find_map(Peer::kademlia);
+
+        if let Some(other_protocol) = other_protocol {
+            format!("{connected}, but none serves {protocol}. One serves another DHT: {}", quoted(other_protocol))
+        } else if self.connected_or_recent_peers().all(|peer| peer.identified.is_none()) {
+            format!(
+                "{connected}, but none has reported a protocol. Add `identify::Behaviour` to all nodes: kad learns \
+                 from it who serves {protocol}"
+            )
+        } else {
+            format!(
+                "{connected}, but none serves {protocol}. A peer serves it in server mode, and with the same protocol \
+                 name"
+            )
+        }
+    }
+
+    /// Returns the connected peers. If there are none and the routing table is empty, returns the peers that were
+    /// connected earlier, because idle connections close after ten seconds.
+    fn connected_or_recent_peers(&self) -> impl Iterator<Item = &Peer> {
+        let is_isolated = self.peers.connected_count() == 0 && self.buckets.entries() == 0;
+        let status = if is_isolated { Status::Known } else { Status::Connected };
         self.peers.iter().take_while(move |peer| peer.status == status).filter(|peer| peer.connected.is_some())
     }
 
-    /// Returns why connected servers are not in the routing table of another program, if any are not.
+    /// Explains why connected servers are missing from an external program's routing table, if any are.
     pub fn why_servers_are_left_out(&self) -> Option<String> {
-        let count =
-            |obstacle| self.peers_met().filter(|peer| self.program.obstacle(&peer.id) == Some(obstacle)).count();
-        Some(match (count(Obstacle::NoAddress), count(Obstacle::Manual)) {
-            (0, 0) => return None,
-            (0, n) => {
-                format!("{}, but the program adds peers itself (`BucketInserts::Manual`): call `add_address`", serve(n))
-            }
-            (n, _) => format!(
-                "{}, but kad has no address of {}: pass identify's `listen_addrs` to `add_address`",
-                serve(n),
-                if n == 1 { "it" } else { "them" }
-            ),
-        })
+        let count_with = |obstacle| {
+            self.connected_or_recent_peers().filter(|peer| self.program.obstacle(&peer.id) == Some(obstacle)).count()
+        };
+
+        let without_address = count_with(Obstacle::NoAddress);
+        if without_address > 0 {
+            let servers = format_server_count(without_address);
+            let pronoun = if without_address == 1 { "it" } else { "them" };
+            return Some(format!(
+                "{servers}, but kad has no address of {pronoun}: pass identify's `listen_addrs` to `add_address`"
+            ));
+        }
+
+        let not_added = count_with(Obstacle::Manual);
+        if not_added > 0 {
+            let servers = format_server_count(not_added);
+            return Some(format!(
+                "{servers}, but the program adds peers itself (`BucketInserts::Manual`): call `add_address`"
+            ));
+        }
+        None
     }
 
-    /// Returns whether this is a window into a program with the tap.
+    /// Returns whether the node belongs to an external program that uses the tap.
     pub fn is_tapped(&self) -> bool {
         self.session.program.is_some() && self.program.has_table
     }
 
-    /// Returns what a peer has to change if a program with other addresses knows only loopback addresses of it.
+    /// Returns advice for a peer that announces only loopback addresses to a tapped program that has other addresses.
     pub fn loopback_only(&self, peer: &PeerId) -> Option<&'static str> {
+        let peer_addresses = &self.peers.get(peer)?.addresses;
+        if !self.is_tapped() || peer_addresses.is_empty() {
+            return None;
+        }
+
         let is_loopback = |address: &Multiaddr| AddressScope::of(address) == Some(AddressScope::Machine);
-        let theirs = &self.peers.get(peer).filter(|peer| self.is_tapped() && !peer.addresses.is_empty())?.addresses;
-        let mut ours = self.listening.iter().chain(self.program.external.iter().flatten());
-        (theirs.iter().all(is_loopback) && !ours.all(is_loopback))
-            .then_some("announces only 127.0.0.1: it must listen on 0.0.0.0, unless it runs on this machine")
+        let mut local_addresses = self.listening.iter().chain(self.program.external.iter().flatten());
+        let needs_advice = peer_addresses.iter().all(is_loopback) && !local_addresses.all(is_loopback);
+        needs_advice.then_some("announces only 127.0.0.1: it must listen on 0.0.0.0, unless it runs on this machine")
     }
 }
 
-fn serve(count: usize) -> String {
-    format!("{} {} this DHT", peers(count), if count == 1 { "serves" } else { "serve" })
+fn format_server_count(count: usize) -> String {
+    let verb = if count == 1 { "serves" } else { "serve" };
+    format!("{} {verb} this DHT", peers(count))
 }
 
 impl Query {
-    /// Returns whether it had ended before the window opened: nothing is known of its requests.
+    /// Returns whether the query finished before the viewer attached, in which case none of its requests are known.
     pub fn is_past(&self) -> bool {
         self.outcome.unseen && self.returned.as_ref().is_some_and(|returned| returned.took.is_some())
     }
 
-    /// Returns whether it ran when the window opened: its earlier requests are not known.
+    /// Returns whether the query was running when the viewer attached, in which case its earlier requests are unknown.
     pub fn began_before_window(&self) -> bool {
         self.call.as_ref().is_some_and(|call| call.ran.is_some())
     }
 
-    /// Returns whether it began before the window opened, and what was seen since does not show its result.
+    /// Returns whether the query started before the viewer attached, and the events since do not reveal its result.
     pub fn is_partly_seen(&self) -> bool {
         let has_result = match self.kind {
             Kind::Get => !self.values.is_empty(),
             Kind::Providers => !self.providers.is_empty(),
-            Kind::Closest | Kind::Bootstrap => true, // kad reports it at the end
+            // kad reports these results when the query finishes.
+            Kind::Closest | Kind::Bootstrap => true,
             _ => false,
         };
         !has_result && self.began_before_window()
     }
 
-    /// Returns what the program got, if that is an error.
+    /// Returns the name of the error that the program received, if any.
     pub(super) fn returned_error(&self) -> Option<&str> {
         self.returned.as_ref()?.error.as_deref()
     }
 
-    /// Returns the quorum of a put as the program wrote it, with its number.
-    pub(super) fn called_quorum(&self) -> String {
-        let quorum = self.call.as_ref().and_then(|call| call.quorum.as_deref());
-        match quorum.filter(|_| self.kind == Kind::Put) {
-            Some(quorum) => format!("{} (`Quorum::{quorum}`)", self.needed),
-            None => self.needed.to_string(),
+    /// Formats the size of the quorum. For a put, adds the `Quorum` variant that the program passed.
+    pub(super) fn format_quorum(&self) -> String {
+        let variant = self.call.as_ref().and_then(|call| call.quorum.as_deref());
+        match variant {
+            Some(variant) if self.kind == Kind::Put => format!("{} (`Quorum::{variant}`)", self.needed),
+            _ => self.needed.to_string(),
         }
     }
 }

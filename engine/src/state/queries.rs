@@ -1,35 +1,37 @@
-//! Running queries, and the latest that have ended.
+//! The running queries and the most recently finished ones.
 
 use std::{
     collections::{BTreeMap, VecDeque},
     sync::Arc,
 };
 
-use super::{Peers, Query};
+use super::{Peers, Query, query::RequestTotals};
 use crate::dht::{Outcome, PeerId, QueryCall, QueryId, QueryReturn, Rpc, Timestamp};
 
-/// Finished queries kept: enough to scroll back through a lecture. The oldest is dropped first.
-const MAX_FINISHED: usize = 500;
+/// Limit on the finished queries kept, which is enough to scroll back through a lecture. The oldest is dropped first.
+const MAX_FINISHED_QUERIES: usize = 500;
 
+/// A node's queries.
 #[derive(Clone, Debug, Default)]
 pub struct Queries {
-    in_flight: BTreeMap<QueryId, Query>,
-    /// Shared with copies of the state, since finished queries hardly ever change.
+    running: BTreeMap<QueryId, Query>,
+    /// The finished queries, newest first. They rarely change, so clones of the state share them.
     finished: VecDeque<Arc<Query>>,
 }
 
 impl Queries {
     pub fn get(&self, id: QueryId) -> Option<&Query> {
-        self.in_flight.get(&id).or_else(|| self.finished.iter().find(|query| query.id == id).map(|query| &**query))
+        self.running.get(&id).or_else(|| self.finished.iter().find(|query| query.id == id).map(Arc::as_ref))
     }
 
+    /// Returns the number of running queries.
     pub fn in_flight(&self) -> usize {
-        self.in_flight.len()
+        self.running.len()
     }
 
-    /// Returns the number of queries kept, running or finished.
+    /// Returns the total number of running and finished queries.
     pub fn len(&self) -> usize {
-        self.in_flight.len() + self.finished.len()
+        self.running.len() + self.finished.len()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -38,76 +40,88 @@ impl Queries {
 
     /// Returns the running queries, oldest first.
     pub fn running(&self) -> impl Iterator<Item = &Query> {
-        self.in_flight.values()
+        self.running.values()
     }
 
-    /// Returns the running queries, newest first, then the finished ones, the latest to end first.
+    /// Returns the running queries followed by the finished ones, each newest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Query> {
-        self.in_flight.values().rev().chain(self.finished.iter().map(|query| &**query))
+        self.running.values().rev().chain(self.finished.iter().map(Arc::as_ref))
     }
 
     pub(super) fn get_mut(&mut self, id: QueryId) -> Option<&mut Query> {
-        self.in_flight.get_mut(&id).or_else(|| self.finished.iter_mut().find(|query| query.id == id).map(Arc::make_mut))
+        self.running.get_mut(&id).or_else(|| self.finished.iter_mut().find(|query| query.id == id).map(Arc::make_mut))
     }
 
-    pub(super) fn started(&mut self, query: Query) -> bool {
+    /// Calls `update` on a query. Returns whether the query was found.
+    pub(super) fn change(&mut self, id: QueryId, update: impl FnOnce(&mut Query)) -> bool {
+        let Some(query) = self.get_mut(id) else { return false };
+        update(query);
+        true
+    }
+
+    /// Adds a running query. Returns `false` if it is already known to have finished, which happens when a later
+    /// snapshot repeats it.
+    pub(super) fn on_started(&mut self, query: Query) -> bool {
         if self.finished.iter().any(|finished| finished.id == query.id && !finished.outcome.unseen) {
-            return false; // a later snapshot repeats it
+            return false;
         }
-        // according to a snapshot, it still runs
+
+        // A snapshot can reveal that a query which was assumed to have ended unobserved is still running.
         self.finished.retain(|finished| finished.id != query.id || !finished.outcome.unseen);
-        self.in_flight.insert(query.id, query);
+        self.running.insert(query.id, query);
         true
     }
 
-    /// Handles a message that this node sent, or its result. `step` is the current one, while paused. Returns whether it
-    /// belongs to a query that is kept.
-    pub(super) fn message(&mut self, rpc: &Rpc, peers: &Peers, step: Option<u64>, now: Timestamp) -> bool {
+    /// Handles an outbound request or its result. Returns whether its query was found.
+    ///
+    /// `node_step` is the current step if the node is paused.
+    pub(super) fn on_rpc(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) -> bool {
         let Some(query) = rpc.query.and_then(|id| self.get_mut(id)) else { return false };
-        query.message(rpc, peers, step, now);
+        query.on_rpc(rpc, peers, node_step, now);
         true
     }
 
-    /// Notes that messages of the running queries are missing.
-    pub(super) fn missed(&mut self) {
-        self.in_flight.values_mut().for_each(|query| query.has_gaps = true);
+    /// Records that some messages of the running queries were missed.
+    pub(super) fn mark_gaps(&mut self) {
+        for query in self.running.values_mut() {
+            query.has_gaps = true;
+        }
     }
 
-    /// Changes a query. Returns whether it is kept.
-    pub(super) fn change(&mut self, id: QueryId, change: impl FnOnce(&mut Query)) -> bool {
-        self.get_mut(id).map(change).is_some()
-    }
-
-    /// Records how another program started a query. Returns whether the query is kept.
-    pub(super) fn called(&mut self, call: &QueryCall, now: Timestamp) -> bool {
+    /// Records the call with which an external program started a query. Returns whether the query was found.
+    pub(super) fn on_called(&mut self, call: &QueryCall, now: Timestamp) -> bool {
         let Some(query) = self.get_mut(call.query) else { return false };
-        query.started = call.ran.map_or(query.started, |ran| now.before(ran));
-        query.needed = call.needed.unwrap_or(query.needed);
-        query.has_gaps |= call.ran.is_some();
+        if let Some(elapsed) = call.ran {
+            query.started = now.before(elapsed);
+            query.has_gaps = true;
+        }
+        if let Some(quorum_size) = call.needed {
+            query.needed = quorum_size;
+        }
         query.call = Some(call.clone());
         true
     }
 
-    /// Records what another program got from a query. Returns whether the query is kept.
-    pub(super) fn returned(&mut self, returned: &QueryReturn) -> bool {
-        let Some(query) = self.in_flight.get_mut(&returned.query) else { return false };
+    /// Records the result that an external program received. Returns whether the query is running.
+    pub(super) fn on_returned(&mut self, returned: &QueryReturn) -> bool {
+        let Some(query) = self.running.get_mut(&returned.query) else { return false };
         query.returned = Some(returned.clone());
         true
     }
 
-    /// Ends a query with kad's own counts. Returns whether it was running.
-    pub(super) fn finished(
+    /// Finishes a query with the counts that kad reports. Returns whether the query was running.
+    pub(super) fn on_finished(
         &mut self,
         id: QueryId,
-        counts: [u32; 3],
+        totals: RequestTotals,
         outcome: Outcome,
-        me: &PeerId,
+        local_id: &PeerId,
         now: Timestamp,
     ) -> bool {
-        let Some(mut query) = self.in_flight.remove(&id) else { return false };
-        query.end(counts, outcome, me, now);
+        let Some(mut query) = self.running.remove(&id) else { return false };
+        query.finish(totals, outcome, local_id, now);
         self.finished.push_front(Arc::new(query));
-        self.finished.truncate(MAX_FINISHED);
+        self.finished.truncate(MAX_FINISHED_QUERIES);
         true
     }
 }

@@ -1,4 +1,4 @@
-//! A query: its requests, responses and results.
+//! The requests, responses and results of a single query.
 
 use std::{
     collections::{BTreeSet, HashMap},
@@ -6,91 +6,105 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use super::{Deferral, Lookup, Peers, crawl::KnownClosest, filter::occurs, notices::What};
-use crate::{
-    dht::{
-        Cause, Copies, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionStored, Rpc,
-        RpcKind, SignedValue, StoreCheck, Timestamp, Truth, Verdict, cut, name, tail,
-    },
-    state::lookup::{BrokenRule, Hop, LookupCounts},
+use super::{
+    Deferral, Lookup, Peers,
+    crawl::KnownClosest,
+    filter::occurs,
+    lookup::{BrokenRule, Hop, LookupCounts},
+    notices::What,
+};
+use crate::dht::{
+    Cause, Copies, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionStored, Rpc,
+    RpcKind, SignedValue, StoreCheck, Timestamp, Truth, Verdict, cut, name, tail,
 };
 
-/// Lookups kept per bootstrap: it makes one for each bucket that is farther than the closest non-empty one.
+/// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
 const MAX_LOOKUPS: usize = 24;
-/// Different values kept per query: two are a disagreement, more are an attack.
+/// Limit on the distinct values kept per query. Two values are a disagreement; many more suggest an attack.
 const MAX_VALUES: usize = 20;
-/// Providers kept per finished query: kad's store keeps 20 per key, a Kubo node thousands.
-const MAX_PROVIDERS: usize = 200;
-/// Providers kept per running query: several full responses, a few megabytes.
-const MAX_PROVIDERS_FOUND: usize = 50_000;
-/// Characters of a key that a sentence shows.
-const MAX_CALLED: usize = 60;
-/// Broken rules kept per query: more than anybody reads.
-const MAX_BROKEN: usize = 100;
+/// Limit on the providers kept once a query has finished. kad's store keeps 20 per key, but Kubo keeps thousands.
+const MAX_PROVIDERS_AFTER_FINISH: usize = 200;
+/// Limit on the providers kept while a query runs. This allows several full responses, or a few megabytes.
+const MAX_PROVIDERS_WHILE_RUNNING: usize = 50_000;
+/// Limit on the characters of a query's target that are shown in a message.
+const MAX_TARGET_CHARS: usize = 60;
+/// Limit on the rule violations kept per query. Nobody would read more.
+const MAX_VIOLATIONS: usize = 100;
 
+/// The request counts that kad reports when a query finishes.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RequestTotals {
+    pub(super) requests: u32,
+    pub(super) responses: u32,
+    pub(super) failures: u32,
+}
+
+/// A running or finished Kademlia query.
 #[derive(Clone, Debug)]
 pub struct Query {
     pub id: QueryId,
     pub kind: Kind,
     pub key: Key,
-    /// The peer that it looks for, if the key is known to be a peer's ID.
+    /// The peer that the query looks for, if the key is known to be a peer ID.
     pub peer: Option<PeerId>,
     pub cause: Cause,
-    /// Equal values or acknowledgments that a success needs.
+    /// The number of matching values or acknowledgments that the query needs to succeed.
     pub needed: usize,
     pub started: Timestamp,
-    /// The same by the wall clock, if that is known: IPNS records expire by it.
+    /// The wall-clock start time, if known. It decides whether an IPNS record has expired.
     pub started_at: Option<SystemTime>,
-    /// When it ended; `None` while it runs.
+    /// When the query finished, or `None` if it is still running.
     pub finished: Option<Timestamp>,
-    /// Requests that were sent, or for which a peer was dialed.
+    /// The number of requests that were sent, or for which a peer was dialed.
     pub asked: u32,
-    /// Responses before its end.
+    /// The number of responses that arrived before the query finished.
     pub answered: u32,
-    /// Failures before its end.
+    /// The number of requests that failed before the query finished.
     pub failed: u32,
-    /// Responses after its end.
+    /// The number of responses that arrived after the query finished.
     pub late: u32,
-    /// Store requests (`PUT_VALUE`, `ADD_PROVIDER`) started.
+    /// The number of store requests (`PUT_VALUE` or `ADD_PROVIDER`) that were started.
     pub stores: u32,
-    /// Peers that acknowledged the value, or to which `ADD_PROVIDER` was sent.
+    /// The peers that acknowledged the value, or that were sent `ADD_PROVIDER`.
     pub stored: BTreeSet<PeerId>,
-    /// Store requests that failed, or were refused.
+    /// The number of store requests that failed or were refused.
     pub unstored: u32,
-    /// Store requests that were never sent: the connection had closed.
+    /// The number of store requests that were never sent because the connection had closed.
     pub unsent: u32,
-    /// How many of the peers that acknowledged the value returned it when asked; `None` if none was asked.
+    /// How many of the acknowledging peers returned the value on request, or `None` if this was not checked.
     pub read_back: Option<usize>,
     pub region: Option<RegionStored>,
-    /// Set if the query left its record to be sent later, or sent such a record.
+    /// Set if the query queued its record to be sent later, or sent such a record.
     pub deferral: Option<Deferral>,
-    /// What peers with unconfirmed stores hold of its value, once they were asked.
+    /// What each peer with an unconfirmed store turned out to hold, once it has been checked.
     pub held: Option<HashMap<PeerId, StoreCheck>>,
-    /// The different values found, each with its holders; `None` is this node's own store.
+    /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<(Vec<u8>, Vec<Option<PeerId>>)>,
-    /// The providers found; only some of them are kept once it has ended.
+    /// The providers found. A long list is truncated when the query finishes.
     pub providers: BTreeSet<PeerId>,
-    /// Number of providers found but not kept.
+    /// The number of providers that were found but not kept.
     pub more_providers: usize,
-    /// Providers without an address, which kad counts as peers to query; they are in no other count.
+    /// The number of providers without an address. kad counts them as queried peers, but no other count here does.
     pub without_address: u32,
-    /// Its lookups, oldest first: one, or several for a bootstrap. Never empty.
+    /// The query's lookups, oldest first. A bootstrap has several, and every other query has exactly one.
     pub lookups: Vec<Lookup>,
-    /// The rules that its lookups have broken, oldest first.
+    /// The rule violations of the lookups, oldest first.
     pub broken: Vec<BrokenRule>,
-    /// Whether some of its messages were not seen, so that its lookups cannot be judged.
+    /// Whether some messages were missed, in which case the lookups cannot be checked against the rules.
     pub has_gaps: bool,
-    /// What kad reported at the end.
+    /// The outcome that kad reported when the query finished.
     pub outcome: Outcome,
-    /// What a demo network knows about its key.
+    /// The demo network's ground truth about the key.
     pub truth: Option<Truth>,
-    /// What the peers closest to its key hold, once they were asked.
+    /// What the peers closest to the key hold, once they have been checked.
     pub copies: Option<Box<Copies>>,
-    /// The peers closest to its key according to a crawl; `None` if the truth is known, or without a crawl.
+    /// The peers closest to the key according to a crawl. This is `None` if there is no crawl, or if the ground truth
+    /// is known.
     pub known_closest: Option<KnownClosest>,
     pub verdict: Option<Arc<Verdict>>,
-    /// How another program started it, and what it got.
+    /// The call with which an external program started the query.
     pub call: Option<QueryCall>,
+    /// The result that the external program received.
     pub returned: Option<QueryReturn>,
 }
 
@@ -143,51 +157,71 @@ impl Query {
         }
     }
 
-    /// Returns the running lookup, or the latest one.
+    /// Returns the running lookup, or the most recent one if none is running.
     pub fn lookup(&self) -> Option<&Lookup> {
         self.lookups.last()
     }
 
-    /// Returns the peers of all its lookups.
+    /// Returns the peers of all of the query's lookups.
     pub fn hops(&self) -> impl Iterator<Item = &Hop> {
         self.lookups.iter().flat_map(|lookup| lookup.hops.values())
     }
 
-    /// Returns the number of store requests that have neither been answered nor failed.
-    pub(super) fn open_stores(&self) -> usize {
-        (self.stores as usize).saturating_sub(self.stored.len() + (self.unstored + self.unsent) as usize)
+    /// Returns the request counts observed so far.
+    pub(super) fn totals(&self) -> RequestTotals {
+        RequestTotals { requests: self.asked, responses: self.answered, failures: self.failed }
     }
 
-    /// Returns whether it has stored its record, or failed to: nothing is left but its end.
+    /// Returns the number of store requests that have no result yet.
+    pub(super) fn pending_stores(&self) -> usize {
+        let completed = self.stored.len() + (self.unstored + self.unsent) as usize;
+        (self.stores as usize).saturating_sub(completed)
+    }
+
+    /// Returns whether the query has started store requests and all of them have succeeded or failed.
     pub fn has_stored(&self) -> bool {
-        self.stores > 0 && self.open_stores() == 0
+        self.stores > 0 && self.pending_stores() == 0
     }
 
-    /// Returns the peers that the next step will query for it, as far as its lookup shows.
+    /// Predicts which peers will receive a request in the next step, based on the current lookup.
     pub fn next_asks(&self, now: Timestamp) -> Vec<PeerId> {
         let Some(lookup) = self.lookup() else { return Vec::new() };
-        match (self.kind, lookup.ends(now)) {
-            _ if self.stores > 0 => Vec::new(), // all store requests are sent at once
-            (kind, Some(_)) if kind.stores() => lookup.closest().map(|hop| hop.peer).collect(),
-            _ => lookup.next(now),
+        if self.stores > 0 {
+            // All store requests are sent at once, so no more will follow.
+            Vec::new()
+        } else if self.kind.stores() && lookup.ends(now).is_some() {
+            lookup.closest().map(|peer| peer.peer).collect()
+        } else {
+            lookup.next(now)
         }
     }
 
-    /// Returns its requests by result, without store requests.
+    /// Counts the query's requests by result. Store requests are not included.
     pub fn counts(&self, now: Timestamp) -> LookupCounts {
-        let narrow = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let asked = self.asked.saturating_sub(self.stores);
-        let answered = self.answered.saturating_sub(narrow(self.stored.len()) + self.unsent);
-        let failed_late = narrow(self.lookups.iter().map(Lookup::failed_late).sum());
-        let failed = self.failed.saturating_sub(self.unstored) + failed_late;
-        let rest = asked.saturating_sub(answered + failed);
-        let clients = narrow(self.hops().filter(|hop| hop.is_client()).count()).min(failed);
-        let silent = narrow(self.lookups.iter().map(|lookup| lookup.silent_at(now)).sum()).min(rest);
-        let late = narrow(self.lookups.iter().map(Lookup::late).sum());
-        LookupCounts { asked, answered, failed: failed - clients, clients, silent, open: rest - silent, late }
+        let to_u32 = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
+        let late_responses = to_u32(self.lookups.iter().map(Lookup::late).sum());
+        let late_failures = to_u32(self.lookups.iter().map(Lookup::failed_late).sum());
+
+        let requests = self.asked.saturating_sub(self.stores);
+        let responses = self.answered.saturating_sub(to_u32(self.stored.len()) + self.unsent);
+        let failures = self.failed.saturating_sub(self.unstored) + late_failures;
+        let unresolved = requests.saturating_sub(responses + failures);
+
+        let clients = to_u32(self.hops().filter(|peer| peer.is_client()).count()).min(failures);
+        let given_up = to_u32(self.lookups.iter().map(|lookup| lookup.silent_at(now)).sum()).min(unresolved);
+
+        LookupCounts {
+            asked: requests,
+            answered: responses,
+            failed: failures - clients,
+            clients,
+            silent: given_up,
+            open: unresolved - given_up,
+            late: late_responses,
+        }
     }
 
-    /// Returns whether a command started it, so that its end is worth a notice.
+    /// Returns whether a user command started the query, in which case its result deserves a notice.
     pub fn is_commanded(&self) -> bool {
         matches!(self.cause, Cause::Command(_))
     }
@@ -197,46 +231,49 @@ impl Query {
         self.is_commanded() || self.deferral == Some(Deferral::Sent)
     }
 
-    /// Returns whether single peers are still being asked about its key.
+    /// Returns whether follow-up requests about the key to individual peers are still pending.
     pub fn is_being_checked(&self) -> bool {
         !self.outcome.unconfirmed.is_empty() && self.held.is_none() && self.copies.is_none()
     }
 
-    /// Returns whether the filter is its number, or occurs in its kind, target or result.
+    /// Returns whether `filter` equals the query's ID, or occurs in its kind, target or result.
     pub fn matches(&self, filter: &str) -> bool {
         filter.is_empty()
             || self.id.to_string() == filter
             || occurs(filter, self.kind.word())
             || occurs(filter, &self.target())
-            || self.said().is_some_and(|text| occurs(filter, &text))
+            || self.said().is_some_and(|result| occurs(filter, &result))
     }
 
-    /// Returns its target for users: a key, or the end of a peer's ID.
+    /// Formats the query's target for display, as either a key or a short peer ID.
     pub fn target(&self) -> String {
-        self.peer.map_or_else(|| name::spoken(&self.key), |peer| format!("peer {}", tail(&peer)))
+        match &self.peer {
+            Some(peer) => format!("peer {}", tail(peer)),
+            None => name::spoken(&self.key),
+        }
     }
 
-    /// Returns its target for sentences: it is cut, since a key may have 64 KiB.
+    /// Formats the query's target for use in a message. The text is truncated, because a key can be 64 KiB long.
     pub fn called(&self) -> String {
-        cut(&self.target(), MAX_CALLED)
+        cut(&self.target(), MAX_TARGET_CHARS)
     }
 
-    /// Returns its result as a notice.
+    /// Returns the notice that reports the query's result, if there is a verdict.
     pub fn ended(&self) -> Option<What> {
-        self.verdict.as_ref().map(|verdict| self.ended_with(verdict))
+        self.verdict.as_ref().map(|verdict| self.notice_with_verdict(verdict))
     }
 
-    /// Returns a notice with this verdict on it.
-    pub(super) fn ended_with(&self, verdict: &Arc<Verdict>) -> What {
+    /// Returns the notice that reports `verdict` as the query's result.
+    pub(super) fn notice_with_verdict(&self, verdict: &Arc<Verdict>) -> What {
         What::Ended { query: self.id, kind: self.kind, called: self.called(), verdict: Arc::clone(verdict) }
     }
 
-    /// Returns its result as a sentence.
+    /// Formats the query's result, if there is a verdict.
     pub fn said(&self) -> Option<String> {
-        self.ended().map(|what| what.said() + &self.late_text())
+        self.ended().map(|notice| notice.said() + &self.late_text())
     }
 
-    /// Returns a sentence about responses that arrived after it had failed; empty if there are none.
+    /// Describes the responses that arrived after the query had failed. The text is empty if there are none.
     pub fn late_text(&self) -> String {
         let has_failed = self.finished.is_some() && self.verdict.as_ref().is_some_and(|verdict| !verdict.is_ok());
         match self.late {
@@ -246,141 +283,175 @@ impl Query {
         }
     }
 
-    /// Returns how long it ran, or has been running.
+    /// Returns how long the query ran, or how long it has been running.
     pub fn lasted(&self, now: Timestamp) -> Duration {
         self.finished.unwrap_or(now).since(self.started)
     }
 
-    /// Returns the value that most peers have, and how many have it. Of IPNS records, the latest valid one.
+    /// Returns the best value and the number of its holders.
+    ///
+    /// For IPNS, the best value is the newest valid record. Otherwise it is the value with the most holders.
     pub fn best_value(&self) -> Option<(&[u8], usize)> {
         let rank = |value: &[u8]| SignedValue::of(&self.key, value).map(|signed| signed.rank(self.started_at));
+        // `max_by_key` returns the last maximum, so reversing makes the first value found win a tie.
         let (value, holders) = self.values.iter().rev().max_by_key(|(value, holders)| (rank(value), holders.len()))?;
         Some((value, holders.len()))
     }
 
-    /// Handles a message. `step` is the current one, while paused.
-    pub(super) fn message(&mut self, rpc: &Rpc, peers: &Peers, step: Option<u64>, now: Timestamp) {
-        if self.leave_out(rpc, peers) {
+    /// Handles an outbound request or its result. `node_step` is the current step if the node is paused.
+    pub(super) fn on_rpc(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) {
+        if self.discard_provider_without_address(rpc, peers) {
             return;
         }
-        self.look_up(rpc, peers, step, now);
-        if rpc.late {
-            self.late += u32::from(matches!(rpc.phase, Phase::Answered { .. }));
-            return;
+        self.forward_to_lookup(rpc, peers, node_step, now);
+
+        if !rpc.late {
+            self.count_rpc(rpc);
+        } else if matches!(rpc.phase, Phase::Answered { .. }) {
+            self.late += 1;
         }
-        let stores = matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider);
+    }
+
+    fn count_rpc(&mut self, rpc: &Rpc) {
+        let is_store = matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider);
+
+        // A request that needs a dial is counted when the dial starts.
+        if starts_request(rpc) {
+            self.asked += 1;
+            if is_store {
+                self.stores += 1;
+            }
+        }
+
         match &rpc.phase {
-            Phase::Dialing => {
-                self.asked += 1;
-                self.stores += u32::from(stores);
+            Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => {
+                // `ADD_PROVIDER` has no response, so kad counts it as a success once it is sent.
+                self.answered += 1;
+                self.stored.insert(rpc.peer);
             }
-            Phase::Asked { after_dial } => {
-                self.asked += u32::from(!after_dial);
-                self.stores += u32::from(stores && !after_dial);
-                if rpc.kind == RpcKind::AddProvider {
-                    self.answered += 1; // it has no response: kad counts it when it is sent
-                    self.stored.insert(rpc.peer);
-                }
-            }
+            Phase::Dialing | Phase::Asked { .. } => {}
             Phase::Answered { .. } => {
                 self.answered += 1;
-                if stores {
+                if is_store {
                     self.stored.insert(rpc.peer);
                 }
             }
             Phase::Failed { .. } => {
                 self.failed += 1;
-                self.unstored += u32::from(stores);
+                if is_store {
+                    self.unstored += 1;
+                }
             }
             Phase::NotSent => {
-                self.unsent += 1;
+                // kad counts an unsent request as a success.
                 self.asked += 1;
-                self.answered += 1; // kad counts it as answered
+                self.answered += 1;
                 self.stores += 1;
+                self.unsent += 1;
             }
         }
     }
 
-    /// Adds a value that a peer or this node's own store had. Returns whether that is new.
-    pub(super) fn record_found(&mut self, peer: Option<PeerId>, value: &[u8]) -> bool {
+    /// Records that `holder` returned a value, where `None` is the local store. Returns whether anything was added.
+    pub(super) fn add_value(&mut self, holder: Option<PeerId>, value: &[u8]) -> bool {
         if let Some((_, holders)) = self.values.iter_mut().find(|(known, _)| known == value) {
-            let new = !holders.contains(&peer);
-            if new {
-                holders.push(peer);
+            let is_new = !holders.contains(&holder);
+            if is_new {
+                holders.push(holder);
             }
-            return new;
+            return is_new;
         }
+
         if self.values.len() == MAX_VALUES {
             return false;
         }
-        self.values.push((value.to_vec(), vec![peer]));
+        self.values.push((value.to_vec(), vec![holder]));
         true
     }
 
-    /// Adds a provider. Returns whether it is new.
-    pub(super) fn provider_found(&mut self, peer: PeerId) -> bool {
-        self.providers.len() < MAX_PROVIDERS_FOUND && self.providers.insert(peer)
+    /// Records a provider. Returns whether it was added.
+    pub(super) fn add_provider(&mut self, provider: PeerId) -> bool {
+        self.providers.len() < MAX_PROVIDERS_WHILE_RUNNING && self.providers.insert(provider)
     }
 
-    /// Ends it with kad's own counts. Of a replication, kad reports only how many requests it made.
-    pub(super) fn end(&mut self, counts: [u32; 3], outcome: Outcome, me: &PeerId, now: Timestamp) {
-        let (answered, failed) = (self.answered, self.failed);
-        let [asked, answered_in_all, failed_in_all] = counts;
-        let without = self.without_address;
-        self.asked = asked.saturating_sub(without);
-        self.answered = answered_in_all;
-        self.failed = failed_in_all.saturating_sub(without);
+    /// Finishes the query, replacing the observed request counts with those that kad reports.
+    pub(super) fn finish(&mut self, reported: RequestTotals, outcome: Outcome, local_id: &PeerId, now: Timestamp) {
+        let observed = self.totals();
+        self.asked = reported.requests.saturating_sub(self.without_address);
+        self.answered = reported.responses;
+        self.failed = reported.failures.saturating_sub(self.without_address);
         if self.kind == Kind::Replicate {
-            (self.answered, self.failed) = (self.answered.max(answered), self.failed.max(failed));
+            // For a replication, kad reports only the number of requests.
+            self.answered = self.answered.max(observed.responses);
+            self.failed = self.failed.max(observed.failures);
         }
-        let may_end = self.may_end_anytime(&outcome);
-        if let Some(lookup) = self.lookups.last_mut() {
-            if !may_end {
-                lookup.judge_end(now);
-            }
-            lookup.finished(outcome.timed_out, now);
-        }
-        self.note_broken();
-        if outcome.timed_out {
-            self.broken.retain(|broken| !matches!(broken, BrokenRule::EndedEarly { .. })); // found when it began to store
-        }
-        self.keep_some_providers(me);
+
+        self.finish_lookup(&outcome, now);
+        self.truncate_providers(local_id);
         self.outcome = outcome;
         self.finished = Some(now);
+
+        // A query from a snapshot started and finished before it was reported.
         if let Some(QueryReturn { ago, took: Some(took), .. }) = self.returned {
             self.finished = Some(now.before(ago));
             self.started = now.before(ago + took);
         }
     }
 
-    /// Passes a message to its lookup. In a bootstrap, the first request for another key starts a new lookup.
-    fn look_up(&mut self, rpc: &Rpc, peers: &Peers, step: Option<u64>, now: Timestamp) {
-        let begins = matches!(rpc.phase, Phase::Dialing | Phase::Asked { after_dial: false });
-        if self.kind == Kind::Bootstrap && begins {
-            self.begin_lookup(rpc.key.as_ref(), peers, now);
+    fn finish_lookup(&mut self, outcome: &Outcome, now: Timestamp) {
+        let may_end_early = self.may_end_early(outcome);
+        if let Some(lookup) = self.lookups.last_mut() {
+            if !may_end_early {
+                lookup.check_end(now);
+            }
+            if outcome.timed_out {
+                lookup.time_out(now);
+            } else {
+                lookup.finish(now);
+            }
         }
-        let waits = |lookup: &&mut Lookup| begins || lookup.has_asked(&rpc.peer, peers);
-        if let Some(lookup) = self.lookups.iter_mut().rev().find(waits) {
-            lookup.message(rpc, peers, step, now);
+
+        self.collect_violations();
+        if outcome.timed_out {
+            // A timeout excuses an early end that was detected when the store phase began.
+            self.broken.retain(|violation| !matches!(violation, BrokenRule::EndedEarly { .. }));
         }
-        self.note_broken();
     }
 
-    /// Takes the rules that its lookups have broken since the last call.
-    fn note_broken(&mut self) {
-        let new = self.lookups.iter_mut().flat_map(Lookup::take_broken);
-        let room = MAX_BROKEN.saturating_sub(self.broken.len());
+    /// Passes a message to its lookup. In a bootstrap, the first request for a different key starts a new lookup.
+    fn forward_to_lookup(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) {
+        let is_new_request = starts_request(rpc);
+        if self.kind == Kind::Bootstrap
+            && is_new_request
+            && let Some(key) = &rpc.key
+        {
+            self.start_lookup_if_key_changed(key, peers, now);
+        }
+
+        let mut newest_first = self.lookups.iter_mut().rev();
+        if let Some(lookup) = newest_first.find(|lookup| is_new_request || lookup.has_queried(&rpc.peer, peers)) {
+            lookup.on_rpc(rpc, peers, node_step, now);
+        }
+        self.collect_violations();
+    }
+
+    /// Moves new rule violations from the lookups to the query. If messages were missed, discards all violations.
+    fn collect_violations(&mut self) {
         if self.has_gaps {
-            new.for_each(drop);
+            for lookup in &mut self.lookups {
+                lookup.take_violations();
+            }
             self.broken.clear();
         } else {
-            self.broken.extend(new.take(room));
+            let remaining = MAX_VIOLATIONS.saturating_sub(self.broken.len());
+            let violations = self.lookups.iter_mut().flat_map(Lookup::take_violations);
+            self.broken.extend(violations.take(remaining));
         }
     }
 
-    /// Returns whether it may end before the closest peers have responded: it has found what it looks for, or had no more
-    /// time.
-    fn may_end_anytime(&self, outcome: &Outcome) -> bool {
+    /// Returns whether the query may end before the closest peers have responded. That is the case if it found what it
+    /// was looking for, timed out, or ended unobserved.
+    fn may_end_early(&self, outcome: &Outcome) -> bool {
         let has_found = match self.kind {
             Kind::Get => !self.values.is_empty(),
             Kind::Providers => !self.providers.is_empty(),
@@ -390,42 +461,52 @@ impl Query {
         has_found || outcome.timed_out || outcome.unseen
     }
 
-    fn begin_lookup(&mut self, key: Option<&Key>, peers: &Peers, now: Timestamp) {
-        let (Some(key), Some(last)) = (key, self.lookups.last_mut()) else { return };
-        if last.key == *key {
+    fn start_lookup_if_key_changed(&mut self, key: &Key, peers: &Peers, now: Timestamp) {
+        let Some(previous) = self.lookups.last_mut() else { return };
+        if previous.key == *key {
             return;
         }
-        last.judge_end(now);
-        last.finished(false, now);
-        let next = Lookup::new(key.clone(), peers, &[], last.wanted, last.alpha, now).follows(last);
+        previous.check_end(now);
+        previous.finish(now);
+
+        let next = Lookup::new(key.clone(), peers, &[], previous.wanted, previous.alpha, now).following(previous);
         if self.lookups.len() == MAX_LOOKUPS {
             self.lookups.remove(0);
         }
         self.lookups.push(next);
     }
 
-    /// Removes a provider that kad could not query from the lookup, unless a response contained it as a closer peer.
-    /// Returns whether it did.
-    fn leave_out(&mut self, rpc: &Rpc, peers: &Peers) -> bool {
+    /// Removes a provider from the lookup if `rpc` reports that kad has no address for it, unless a response also
+    /// returned it as a closer peer. Returns whether the provider was removed.
+    fn discard_provider_without_address(&mut self, rpc: &Rpc, peers: &Peers) -> bool {
         let has_no_address = matches!(rpc.phase, Phase::Failed { failure: Failure::NoAddress });
         if !has_no_address || !self.providers.contains(&rpc.peer) {
             return false;
         }
-        let is_left_out = self.lookups.last_mut().is_some_and(|lookup| lookup.leave_out(&rpc.peer, peers));
-        if is_left_out {
+        let Some(lookup) = self.lookups.last_mut() else { return false };
+
+        let is_removed = lookup.remove_unless_referred(&rpc.peer, peers);
+        if is_removed {
             self.asked = self.asked.saturating_sub(1);
             self.without_address += 1;
-            self.broken.retain(|broken| *broken != BrokenRule::NotNamed(rpc.peer));
+            self.broken.retain(|violation| *violation != BrokenRule::NotNamed(rpc.peer));
         }
-        is_left_out
+        is_removed
     }
 
-    /// If there are many providers, drops most of them, but never this node.
-    fn keep_some_providers(&mut self, me: &PeerId) {
-        let here = self.providers.take(me);
-        if let Some(beyond) = self.providers.iter().nth(MAX_PROVIDERS).copied() {
-            self.more_providers = self.providers.split_off(&beyond).len();
+    /// Drops the providers beyond [`MAX_PROVIDERS_AFTER_FINISH`], but always keeps the local node.
+    fn truncate_providers(&mut self, local_id: &PeerId) {
+        let is_local_provider = self.providers.remove(local_id);
+        if let Some(first_dropped) = self.providers.iter().nth(MAX_PROVIDERS_AFTER_FINISH).copied() {
+            self.more_providers = self.providers.split_off(&first_dropped).len();
         }
-        self.providers.extend(here);
+        if is_local_provider {
+            self.providers.insert(*local_id);
+        }
     }
+}
+
+/// Returns whether `rpc` is the first event of a request.
+fn starts_request(rpc: &Rpc) -> bool {
+    matches!(rpc.phase, Phase::Dialing | Phase::Asked { after_dial: false })
 }

@@ -1,110 +1,130 @@
-//! Compares the result of a query with what the demo network knows to be true.
+//! Compares the result of a query with the demo network's ground truth.
 
 use super::{
-    Query, State,
+    Lookup, Query, State,
     lookup::{Hop, Stage},
 };
 use crate::dht::{Failure, PeerId, Position, Truth, times};
 
+/// How close a query came to the true closest nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Score<'a> {
-    /// Number of truly closest nodes: k, or all if there are fewer. Nodes displaced by a guest that was found do not
-    /// count.
+    /// The number of true closest nodes: k, or all nodes if there are fewer. A node is not counted if the query found a
+    /// closer guest that displaces it.
     pub of: usize,
-    /// Possible number of copies: k, or one per node.
+    /// The possible number of copies: k, or one per node if there are fewer.
     pub copies: usize,
-    /// Whether there are guests. The truth covers only demo nodes, and guests may hold copies too.
+    /// Whether the network has guests. They may hold copies too, but the ground truth covers only demo nodes.
     pub has_guests: bool,
-    /// Among which nodes they are the closest.
+    /// The group that the closest nodes were chosen from, such as `" honest nodes"`.
     pub among: &'static str,
     /// How many of the closest nodes responded.
     pub found: usize,
-    /// The other closest nodes, closest first.
+    /// The closest nodes that did not respond, closest first.
     pub missed: Vec<(PeerId, Why<'a>)>,
-    /// How many of the closest nodes stored it, or were sent a provider record.
+    /// How many of the closest nodes stored the value, or were sent the provider record.
     pub stored: usize,
-    /// Running nodes that hold it, without the querying node.
+    /// The number of running nodes that hold the record, excluding the querying node.
     pub holders: usize,
-    /// Whether the querying node holds it.
+    /// Whether the querying node holds the record.
     pub here: bool,
-    /// Whether the querying node is closer than the last of the closest: kad neither returns it nor stores there.
+    /// Whether the querying node is closer than the farthest of the closest nodes. kad never counts the querying node
+    /// among the results or the recipients of a record.
     pub is_near: bool,
 }
 
 impl Score<'_> {
-    /// Returns how many other nodes hold a copy, out of how many, and whether this node does.
+    /// Describes how many other nodes hold a copy, how many could, and whether this node holds one.
     pub fn copies_text(&self) -> String {
         let others = times(self.holders, if self.has_guests { "other demo node" } else { "other" });
-        format!("{others} (k = {}){}", self.copies, if self.here { ", and this node" } else { "" })
+        let local = if self.here { ", and this node" } else { "" };
+        format!("{others} (k = {}){local}", self.copies)
     }
 }
 
-/// Why a query missed a node.
+/// The reason why a query missed a node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Why<'a> {
-    /// No response contained it.
+    /// No response returned the node.
     Unheard,
-    /// A response contained it, but it was not queried.
+    /// A response returned the node, but it was never queried.
     NotAsked,
-    /// It did not respond before the end.
+    /// The node did not respond before the query finished.
     Silent,
-    /// It responded after the end.
+    /// The node responded after the query had finished.
     Late,
+    /// The request to the node failed.
     Failed(&'a Failure),
 }
 
-impl Why<'_> {
-    fn of(hop: Option<&Hop>) -> Why<'_> {
-        match hop {
-            None => Why::Unheard,
-            Some(Hop { stage: Stage::Heard, .. }) => Why::NotAsked,
-            Some(hop) if hop.late && hop.failure.is_none() => Why::Late,
-            Some(Hop { failure: Some(failure), .. }) => Why::Failed(failure),
-            Some(_) => Why::Silent,
+impl<'a> Why<'a> {
+    /// Derives the reason from the node's entry in the lookup, if it has one.
+    fn from_lookup_peer(peer: Option<&'a Hop>) -> Self {
+        let Some(peer) = peer else { return Self::Unheard };
+        if peer.stage == Stage::Heard {
+            return Self::NotAsked;
+        }
+        match &peer.failure {
+            Some(failure) => Self::Failed(failure),
+            None if peer.late => Self::Late,
+            None => Self::Silent,
         }
     }
 }
 
-/// Returns the score of a finished query; `None` if the truth is not known, or the query ended unobserved.
+/// Scores a finished query. Returns `None` if the ground truth is unknown, or if the query's end was not observed.
 pub fn score<'a>(query: &'a Query, state: &State) -> Option<Score<'a>> {
-    let (truth, lookup) = (query.truth.as_ref()?, query.lookup()?);
+    let truth = query.truth.as_ref()?;
+    let lookup = query.lookup()?;
     if query.finished.is_none() || query.outcome.unseen {
         return None;
     }
-    let me = state.session.peer;
-    let answered = |peer: &&PeerId| lookup.hop(peer).is_some_and(|hop| hop.stage == Stage::Answered);
-    let closest = displaced(truth, state.session.k, &lookup.target, answered);
-    let missed = closest.iter().filter(|peer| !answered(peer));
-    let missed: Vec<_> = missed.map(|peer| (*peer, Why::of(lookup.hop(peer)))).collect();
-    let here = truth.holders.contains(&me);
-    let place = |peer: &PeerId| Position::of_peer(peer).distance(&lookup.target);
+
+    let closest = expected_closest(truth, lookup, state.session.k);
+    let missed: Vec<_> = closest
+        .iter()
+        .filter(|peer| !lookup.has_response_from(peer))
+        .map(|peer| (*peer, Why::from_lookup_peer(lookup.hop(peer))))
+        .collect();
+
+    let has_guests = !truth.guests.is_empty();
+    let population = if has_guests {
+        " demo nodes"
+    } else if truth.lying.is_some() {
+        " honest nodes"
+    } else {
+        " nodes"
+    };
+    let is_local_holder = truth.holders.contains(&state.session.peer);
+    let local_distance = state.position.distance(&lookup.target);
+    let farthest_distance = closest.last().map(|peer| Position::of_peer(peer).distance(&lookup.target));
+
     Some(Score {
         of: closest.len(),
         copies: truth.closest.len(),
-        has_guests: !truth.guests.is_empty(),
-        among: match truth {
-            Truth { guests, .. } if !guests.is_empty() => " demo nodes",
-            Truth { lying: Some(_), .. } => " honest nodes",
-            _ => " nodes",
-        },
+        has_guests,
+        among: population,
         found: closest.len() - missed.len(),
         missed,
         stored: closest.iter().filter(|peer| query.stored.contains(peer)).count(),
-        holders: truth.holders.len() - usize::from(here),
-        here,
-        is_near: closest.last().is_some_and(|last| state.position.distance(&lookup.target) < place(last)),
+        holders: truth.holders.len() - usize::from(is_local_holder),
+        here: is_local_holder,
+        is_near: farthest_distance.is_some_and(|farthest| local_distance < farthest),
     })
 }
 
-/// Returns the closest demo nodes, without those displaced by a closer guest that was found.
-fn displaced(truth: &Truth, k: usize, target: &Position, is_found: impl Fn(&&PeerId) -> bool) -> Vec<PeerId> {
-    let guests: Vec<&PeerId> = truth.guests.iter().filter(is_found).collect();
-    if guests.is_empty() {
-        return truth.closest.clone();
+/// Returns the closest demo nodes, except those that are displaced by a closer guest that responded to the lookup.
+fn expected_closest(truth: &Truth, lookup: &Lookup, k: usize) -> Vec<PeerId> {
+    let mut closest = truth.closest.clone();
+    let found_guests: Vec<PeerId> =
+        truth.guests.iter().copied().filter(|guest| lookup.has_response_from(guest)).collect();
+    if found_guests.is_empty() {
+        return closest;
     }
-    let mut all: Vec<PeerId> = truth.closest.iter().chain(guests.iter().copied()).copied().collect();
-    all.sort_by_cached_key(|peer| Position::of_peer(peer).distance(target));
-    all.truncate(k);
-    all.retain(|peer| !guests.contains(&peer));
-    all
+
+    closest.extend(&found_guests);
+    closest.sort_by_cached_key(|peer| Position::of_peer(peer).distance(&lookup.target));
+    closest.truncate(k);
+    closest.retain(|peer| !found_guests.contains(peer));
+    closest
 }

@@ -1,11 +1,8 @@
-//! The verdict on a query: its outcome code, and a sentence about its result.
+//! Builds the verdict on a query, which consists of an outcome code and a description of the result.
 //!
-//! ```text
-//!   values      get, put, republish, replicate       no_peers    why there was no peer to query
-//!   providers   provide, reprovide, providers        failures    how many requests failed, and why
-//!   closest     closest                              truth       what a demo network or a crawl knows beside it
-//!   copies      copies                               causes      what made it slow, or fail
-//! ```
+//! The modules `values`, `providers`, `closest` and `copies` describe the result for each kind of query. The others add
+//! explanations: `no_peers` and `failures` for requests that were impossible or failed, `truth` for what a demo network
+//! or a crawl knows, `causes` for delays and other circumstances, and `hash_hint` for a common mistake with keys.
 
 mod causes;
 mod closest;
@@ -26,178 +23,233 @@ use crate::dht::{
     Answer, Detail, Event, Key, Kind, SignedValue, Verdict, alike, hex, name, peers, printable, times, value_in_words,
     verdict::Code,
 };
-use failures::{failures, no_response, overtime};
+use failures::{FailureSummary, explain_no_response, timeout_suffix};
 
-/// Bytes of the longest key that is compared with others by its look.
-const MAX_ALIKE: usize = 100;
+/// Limit on the length of keys that are compared for visual similarity.
+const MAX_LOOKALIKE_KEY_BYTES: usize = 100;
 
 impl State {
-    /// Returns why there is no peer to query, if the routing table is empty.
+    /// Explains why there is no peer to query. Returns `None` if the routing table is not empty.
     pub fn no_peers(&self) -> Option<String> {
-        (self.buckets.entries() == 0).then(|| no_peers::in_table(self))
+        (self.buckets.entries() == 0).then(|| no_peers::explain_empty_table(self))
     }
 
-    /// Adds to an event what only the state knows.
+    /// Extends the result of a command with facts that only the state has. Other events are returned unchanged.
     pub fn complete(&self, event: Event) -> Event {
-        match event {
-            Event::CommandFinished { n, answer: Answer { detail: Some(Detail::NoPeers(command)), .. } } => {
-                Event::CommandFinished { n, answer: Answer::no_peers(command, self.no_peers().as_deref()) }
-            }
-            Event::CommandFinished { n, mut answer } => {
-                let hints = match (&answer.detail, self.crawls.ended()) {
-                    (Some(Detail::NoKey(key)), _) => [self.lookalike(key), None],
-                    (Some(Detail::Crawled), Some(crawl)) => [crawl.health(self.session.k), self.crowded_key(crawl)],
-                    _ => [None, None],
-                };
-                add_sentences(&mut answer.text, hints.into_iter().flatten());
-                Event::CommandFinished { n, answer }
-            }
-            event => event,
+        let Event::CommandFinished { n: command_id, mut answer } = event else { return event };
+
+        if let Some(Detail::NoPeers(command)) = answer.detail {
+            let answer = Answer::no_peers(command, self.no_peers().as_deref());
+            return Event::CommandFinished { n: command_id, answer };
         }
+
+        match (&answer.detail, self.crawls.ended()) {
+            (Some(Detail::NoKey(key)), _) => append_sentence(&mut answer.text, self.lookalike_key_hint(key)),
+            (Some(Detail::Crawled), Some(crawl)) => {
+                append_sentence(&mut answer.text, crawl.health(self.session.k));
+                append_sentence(&mut answer.text, self.sybil_warning_for_recent_keys(crawl));
+            }
+            _ => {}
+        }
+        Event::CommandFinished { n: command_id, answer }
     }
 
-    /// Returns a sentence about a key that looks the same as this one, and how to type it, if one is known here.
-    fn lookalike(&self, key: &Key) -> Option<String> {
-        let text =
-            |key: &Key| std::str::from_utf8(key.bytes()).ok().filter(|text| text.len() <= MAX_ALIKE).map(str::to_owned);
-        let this = text(key)?;
-        let alike = self.keys.iter().filter_map(text).find(|other| alike::looks_like(&this, other))?;
-        let difference = alike::difference(&this, &alike);
-        Some(format!("A key that looks the same is known here, with {difference}: {}", hex(alike.as_bytes())))
+    /// If a known key looks the same as `key`, describes the difference and how to type the known key.
+    fn lookalike_key_hint(&self, key: &Key) -> Option<String> {
+        let text = as_short_text(key)?;
+        let lookalike = self.keys.iter().filter_map(as_short_text).find(|other| alike::looks_like(text, other))?;
+        let difference = alike::difference(text, lookalike);
+        Some(format!("A key that looks the same is known here, with {difference}: {}", hex(lookalike.as_bytes())))
     }
 }
 
-fn ok(text: String) -> Verdict {
+fn as_short_text(key: &Key) -> Option<&str> {
+    std::str::from_utf8(key.bytes()).ok().filter(|text| text.len() <= MAX_LOOKALIKE_KEY_BYTES)
+}
+
+/// The reason why a query failed.
+struct Explanation {
+    code: Code,
+    text: String,
+}
+
+impl Explanation {
+    fn new(code: Code, text: String) -> Self {
+        Self { code, text }
+    }
+
+    /// Builds a verdict that states `result`, followed by this explanation.
+    fn into_verdict(self, result: &str) -> Verdict {
+        Verdict { code: self.code, text: format!("{result}. {}", self.text) }
+    }
+}
+
+fn success(text: String) -> Verdict {
     Verdict { code: Code::Ok, text }
 }
 
-/// Returns the verdict on a query that failed: its result, and then the reason.
-fn failed(result: &str, (code, why): (Code, String)) -> Verdict {
-    Verdict { code, text: format!("{result}. {why}") }
-}
-
-/// Continues a text with further sentences.
-fn add_sentences(text: &mut String, sentences: impl IntoIterator<Item = String>) {
-    for sentence in sentences {
+/// Appends a sentence, if there is one, to a text that does not end with a period.
+fn append_sentence(text: &mut String, sentence: Option<String>) {
+    if let Some(sentence) = sentence {
         let _ = write!(text, ". {sentence}");
     }
 }
 
-/// Returns the verdict on a running query once its quorum is met.
-pub(super) fn early(query: &Query) -> Option<Verdict> {
+/// Chooses the wording that agrees with `count`.
+fn by_count<'a>(count: usize, singular: &'a str, plural: &'a str) -> &'a str {
+    if count == 1 { singular } else { plural }
+}
+
+/// Returns the preliminary verdict on a running query, once it has reached its quorum.
+pub(super) fn early_verdict(query: &Query) -> Option<Verdict> {
     match query.kind {
         Kind::Put if query.stored.len() >= query.needed => {
-            let stored = format!("acknowledged by {}", query.stored.len());
-            Some(ok(match query.open_stores() {
-                0 => stored,
-                open => format!("{stored}, waiting for {open} more"),
-            }))
+            let mut text = format!("acknowledged by {}", query.stored.len());
+            let pending = query.pending_stores();
+            if pending > 0 {
+                let _ = write!(text, ", waiting for {pending} more");
+            }
+            Some(success(text))
         }
         Kind::Get => {
-            let (value, _) = query.best_value().filter(|(_, holders)| *holders >= query.needed)?;
-            let is_usable =
-                SignedValue::of(&query.key, value).is_none_or(|signed| signed.flaw(query.started_at).is_none());
-            let text = || value_in_words(&query.key, value, query.started_at);
-            is_usable.then(|| ok(format!("{}, still searching", text())))
+            let (value, holder_count) = query.best_value()?;
+            if holder_count < query.needed || is_invalid_record(query, value) {
+                return None;
+            }
+            let value = value_in_words(&query.key, value, query.started_at);
+            Some(success(format!("{value}, still searching")))
         }
         _ => None,
     }
 }
 
-/// Returns the verdict on a query that has ended.
-pub(super) fn of(query: &Query, state: &State) -> Verdict {
-    let mut verdict = judged(query, state);
-    let causes = causes::of(query, &verdict, state);
-    add_sentences(&mut verdict.text, causes);
+/// Returns whether `value` is a signed record that was not valid when the query started.
+fn is_invalid_record(query: &Query, value: &[u8]) -> bool {
+    SignedValue::of(&query.key, value).is_some_and(|signed| signed.flaw(query.started_at).is_some())
+}
+
+/// Returns the verdict on a finished query.
+pub(super) fn final_verdict(query: &Query, state: &State) -> Verdict {
+    let mut verdict = if query.outcome.unseen || query.is_partly_seen() {
+        unobserved_verdict(query, state)
+    } else {
+        observed_verdict(query, state)
+    };
+
+    causes::append_causes(&mut verdict, query, state);
     let deferral = describe_deferral(query, &verdict);
-    add_sentences(&mut verdict.text, deferral);
-    match (&query.returned, query.returned_error()) {
-        (Some(_), Some(error)) => _ = write!(verdict.text, ". The program got `{}`", printable(error)),
-        (Some(_), None) if query.is_partly_seen() || (!verdict.is_ok() && !query.outcome.unseen) => {
+    append_sentence(&mut verdict.text, deferral);
+
+    if let Some(error) = query.returned_error() {
+        let _ = write!(verdict.text, ". The program got `{}`", printable(error));
+    } else if query.returned.is_some() {
+        // `Ok` is worth a mention only if the result is otherwise unknown, or if the verdict disagrees.
+        let disagrees = !verdict.is_ok() && !query.outcome.unseen;
+        if query.is_partly_seen() || disagrees {
             verdict.text.push_str(". The program got `Ok`");
         }
-        _ => {}
     }
     verdict
 }
 
-fn judged(query: &Query, state: &State) -> Verdict {
-    if query.outcome.unseen || query.is_partly_seen() {
-        return unseen(query, state);
-    }
+/// Returns the verdict on a query whose result was observed.
+fn observed_verdict(query: &Query, state: &State) -> Verdict {
     let mut verdict = match query.kind {
-        Kind::Get => values::get(query, state),
-        Kind::Put => values::put(query, state),
-        Kind::Republish | Kind::Replicate => values::put_again(query, state),
-        Kind::Provide | Kind::Reprovide => providers::provide(query, state),
-        Kind::Providers => providers::find(query, state),
-        Kind::Copies | Kind::ProviderCopies => copies::found(query, state),
-        Kind::Closest => closest::found(query, state),
-        Kind::Bootstrap => bootstrapped(query, state),
+        Kind::Get => values::get_verdict(query, state),
+        Kind::Put => values::put_verdict(query, state),
+        Kind::Republish | Kind::Replicate => values::republish_verdict(query, state),
+        Kind::Provide | Kind::Reprovide => providers::provide_verdict(query, state),
+        Kind::Providers => providers::providers_verdict(query, state),
+        Kind::Copies | Kind::ProviderCopies => copies::copies_verdict(query, state),
+        Kind::Closest => closest::closest_verdict(query, state),
+        Kind::Bootstrap => bootstrap_verdict(query, state),
     };
-    verdict.text.extend(truth::lies(query, state));
-    let hint = if verdict.code == Code::NotFound { state.lookalike(&query.key) } else { None };
-    add_sentences(&mut verdict.text, [truth::beside(query, state), hint, truth::rivals(query)].into_iter().flatten());
-    if verdict.code == Code::NotFound {
-        add_sentences(&mut verdict.text, hash_hint::suggest_hash(query, state));
+    let is_not_found = verdict.code == Code::NotFound;
+    let text = &mut verdict.text;
+
+    if let Some(liars) = truth::describe_liars(query, state) {
+        text.push_str(&liars);
     }
-    if name::is_text_of_cid(&query.key) {
-        verdict.text.push_str(match query.kind {
-            Kind::Put => ". No value is stored under a CID; use `provide` to announce that this node has the content",
-            Kind::Get if query.values.is_empty() => {
-                ". No value is stored under a CID; use `providers` to find peers that have the content"
-            }
-            _ => "",
-        });
+    append_sentence(text, truth::compare_with_truth(query, state));
+    if is_not_found {
+        append_sentence(text, state.lookalike_key_hint(&query.key));
     }
+    append_sentence(text, truth::describe_competing_publishers(query));
+    if is_not_found {
+        append_sentence(text, hash_hint::suggest_hash(query, state));
+    }
+    append_sentence(text, cid_hint(query));
     verdict
 }
 
-fn bootstrapped(query: &Query, state: &State) -> Verdict {
+/// Suggests the right command if a `put` or `get` has a CID as its key.
+fn cid_hint(query: &Query) -> Option<String> {
+    let advice = match query.kind {
+        Kind::Put => "use `provide` to announce that this node has the content",
+        Kind::Get if query.values.is_empty() => "use `providers` to find peers that have the content",
+        _ => return None,
+    };
+    name::is_text_of_cid(&query.key).then(|| format!("No value is stored under a CID; {advice}"))
+}
+
+fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
     if query.answered == 0 {
-        return failed("no answer", no_response(query, state));
+        return explain_no_response(query, state).into_verdict("no answer");
     }
-    ok(format!(
+    success(format!(
         "{} of {} requests answered{}, {} in the routing table{}",
         query.answered,
         query.asked,
-        failures(query).listed(),
+        FailureSummary::from_query(query).format_suffix(),
         peers(state.buckets.entries()),
-        overtime(query)
+        timeout_suffix(query)
     ))
 }
 
-/// Returns the verdict on a query that ended while another node was selected, or while no events arrived, or that began
-/// before the window opened: only its counts are known.
-fn unseen(query: &Query, state: &State) -> Verdict {
+/// Returns the verdict on a query of which only the request counts are known.
+///
+/// Such a query started before the viewer attached, or finished while another node was selected or while no events
+/// arrived.
+fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
+    let when = if query.is_past() {
+        "before this window opened"
+    } else if query.is_partly_seen() {
+        "(it began before this window opened)"
+    } else if state.session.nodes == 0 {
+        "while no events arrived"
+    } else {
+        "while another node was selected"
+    };
+
+    let requests = times(query.asked as usize, "request");
+    let mut text = format!("finished {when}: {requests}, {} answered", query.answered);
+    if query.failed > 0 {
+        let _ = write!(text, ", {} failed", query.failed);
+    }
+    Verdict { code: unobserved_code(query), text }
+}
+
+fn unobserved_code(query: &Query) -> Code {
     let was_ok = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
-    // other kinds need more than a response, and their result is not known
-    let is_lookup = matches!(query.kind, Kind::Closest | Kind::Bootstrap);
-    let needs_response = query.kind == Kind::Providers || is_lookup && query.asked > 0;
-    let code = match query.returned_error() {
+    // A response is all that these kinds need. For the others, the counts do not reveal the result.
+    let is_plain_lookup = matches!(query.kind, Kind::Closest | Kind::Bootstrap);
+    let needs_response = query.kind == Kind::Providers || (is_plain_lookup && query.asked > 0);
+    let has_returned = query.returned.is_some();
+
+    match query.returned_error() {
         Some("QuorumFailed") => Code::QuorumMissed,
         Some("NotFound") => Code::NotFound,
         Some("Timeout") => Code::TimedOut,
-        // kad returns `Ok` even so
-        None if needs_response && query.returned.is_some() && query.answered == 0 => {
+        // kad returns `Ok` even if no peer responded.
+        None if needs_response && has_returned && query.answered == 0 => {
             if query.asked == 0 {
                 Code::NoneQueried
             } else {
                 Code::NoAnswer
             }
         }
-        None if query.is_partly_seen() && query.returned.is_some() => Code::Ok,
-        _ if was_ok || query.is_past() || (is_lookup && query.answered > 0) => Code::Ok,
+        None if query.is_partly_seen() && has_returned => Code::Ok,
+        _ if was_ok || query.is_past() || (is_plain_lookup && query.answered > 0) => Code::Ok,
         _ => Code::Unseen,
-    };
-    let failed = if query.failed > 0 { format!(", {} failed", query.failed) } else { String::new() };
-    let asked = times(query.asked as usize, "request");
-    let when = match state.session.nodes {
-        _ if query.is_past() => "before this window opened",
-        _ if query.is_partly_seen() => "(it began before this window opened)",
-        0 => "while no events arrived",
-        _ => "while another node was selected",
-    };
-    let text = format!("finished {when}: {asked}, {} answered{failed}", query.answered);
-    Verdict { code, text }
+    }
 }

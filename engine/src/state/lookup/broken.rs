@@ -1,76 +1,64 @@
-//! Which rules a lookup breaks: each request and the end are compared with what [`next`](Lookup::next) and
-//! [`ends`](Lookup::ends) allow. What is known of a lookup may be incomplete, so in doubt no rule is broken.
+//! Checks a lookup against the rules of Kademlia.
+//!
+//! Each request, and the end of the lookup, is compared with what the model allows. The events of a lookup may be
+//! incomplete, so a doubtful case is not reported as a violation.
 
 use std::time::Duration;
 
 use super::{Hop, HopEnd, Lookup, Stage};
 use crate::dht::{Distance, PeerId, Phase, Rpc, RpcKind, Timestamp, times};
 
-/// A program may report a request a little after it has chosen the peer. Meanwhile the time to wait for another may have
-/// passed.
-const SLACK: Duration = Duration::from_secs(1);
-/// Peers that a broken rule lists.
-const MAX_LISTED: usize = 20;
-/// Peers that a sentence names.
-const MAX_NAMED: usize = 3;
+/// The tolerance for timestamps. A program may report a request shortly after choosing the peer, and another request
+/// can time out in between.
+const TIMING_TOLERANCE: Duration = Duration::from_secs(1);
+/// Limit on the peers stored in a violation.
+const MAX_PEERS_PER_VIOLATION: usize = 20;
+/// Limit on the peers listed in the description of a violation.
+const MAX_LISTED_PEERS: usize = 3;
 
 /// The rules that a lookup has to follow.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum RuleSet {
-    /// Always the closest peer that was not asked, and α requests at a time throughout: what most courses teach.
+    /// The rules that most courses teach: always query the closest unqueried peer, with α requests at a time.
     Simple,
-    /// Those of libp2p-kad: k at a time once it has stalled, and other peers after ten seconds.
+    /// libp2p-kad's rules, which allow k requests at a time after a stall, and give up on a peer after ten seconds.
     #[default]
     Libp2p,
-    /// The same with disjoint paths, which libp2p-kad does not report.
+    /// libp2p-kad's rules with disjoint paths. It does not report which path a request belongs to.
     DisjointPaths,
-    /// Those of another program, which are not known here.
+    /// The rules of another implementation. They are not known, so nothing is checked.
     Unknown,
 }
 
-/// A rule that a lookup has broken, with the peers in question. The name of a variant is its code.
+/// A violation of the lookup rules. The variant's name is its machine-readable code.
 #[derive(Clone, PartialEq, Eq, Debug, strum::IntoStaticStr)]
 #[strum(serialize_all = "snake_case")]
 pub enum BrokenRule {
-    /// It asked a peer that no response contained.
+    /// The lookup queried a peer that no response contained.
     NotNamed(PeerId),
-    /// It asked a peer that shares `cpl` bits with the key, although it knew these closer ones.
-    CloserKnown {
-        peer: PeerId,
-        cpl: u16,
-        closer: Vec<PeerId>,
-    },
-    /// It asked a peer while as many requests as allowed, or more, were pending.
-    TooMany {
-        peer: PeerId,
-        pending: usize,
-        most: usize,
-    },
-    /// It ended, although these peers are among the closest and had not responded.
-    EndedEarly {
-        missing: Vec<PeerId>,
-    },
-    /// It asked a peer, although the closest ones had responded, as many as wanted.
-    EndedLate {
-        peer: PeerId,
-        wanted: usize,
-    },
-    /// It stored at a peer that is not among the closest that responded.
-    StoredElsewhere {
-        peer: PeerId,
-        closest: usize,
-    },
+    /// The lookup queried a peer that shares `cpl` bits with the key, although it knew these closer ones.
+    CloserKnown { peer: PeerId, cpl: u16, closer: Vec<PeerId> },
+    /// The lookup queried a peer although the limit on pending requests was reached.
+    TooMany { peer: PeerId, pending: usize, most: usize },
+    /// The lookup ended, although these peers are among the closest and had not responded.
+    EndedEarly { missing: Vec<PeerId> },
+    /// The lookup queried a peer, although enough of the closest peers had already responded.
+    EndedLate { peer: PeerId, wanted: usize },
+    /// The lookup stored the record at a peer that is not among the closest that responded.
+    StoredElsewhere { peer: PeerId, closest: usize },
+    /// The lookup queried the same peer twice.
     AskedTwice(PeerId),
+    /// The lookup queried its own node.
     AskedItself(PeerId),
 }
 
 impl BrokenRule {
-    /// Returns its code for programs.
+    /// Returns the machine-readable code of the violation.
     pub fn code(&self) -> &'static str {
         self.into()
     }
 
-    /// Returns the peer that should not have been asked; `None` for a wrong end.
+    /// Returns the peer that should not have been sent a request, or `None` if the lookup ended too early.
     pub fn peer(&self) -> Option<PeerId> {
         match *self {
             Self::NotNamed(peer)
@@ -84,7 +72,7 @@ impl BrokenRule {
         }
     }
 
-    /// Returns the peers that should have been asked, closest first.
+    /// Returns the peers that should have been queried, closest first.
     pub fn better(&self) -> &[PeerId] {
         match self {
             Self::CloserKnown { closer: peers, .. } | Self::EndedEarly { missing: peers } => peers,
@@ -92,27 +80,34 @@ impl BrokenRule {
         }
     }
 
-    /// Returns a sentence without its subject, the lookup.
+    /// Describes the violation as a phrase that follows "the lookup".
     pub fn text(&self, name: impl Fn(&PeerId) -> String) -> String {
-        let some = |peers: &[PeerId]| {
-            let more = if peers.len() > MAX_NAMED { " …" } else { "" };
-            peers.iter().take(MAX_NAMED).map(&name).collect::<Vec<_>>().join(" ") + more
+        let format_list = |peers: &[PeerId]| {
+            let names: Vec<String> = peers.iter().take(MAX_LISTED_PEERS).map(&name).collect();
+            let ellipsis = if peers.len() > MAX_LISTED_PEERS { " …" } else { "" };
+            names.join(" ") + ellipsis
         };
+
         match self {
             Self::NotNamed(peer) => format!("asks {}, which no response contained", name(peer)),
             Self::CloserKnown { peer, cpl, closer } => {
-                let (bits, were) = (times((*cpl).into(), "equal bit"), if closer.len() == 1 { "was" } else { "were" });
-                let (peer, count, closer) = (name(peer), times(closer.len(), "closer peer"), some(closer));
-                format!("asks {peer} ({bits}), but {count} {were} known and not asked: {closer}")
+                let prefix = times((*cpl).into(), "equal bit");
+                let count = times(closer.len(), "closer peer");
+                let verb = if closer.len() == 1 { "was" } else { "were" };
+                format!(
+                    "asks {} ({prefix}), but {count} {verb} known and not asked: {}",
+                    name(peer),
+                    format_list(closer)
+                )
             }
-            Self::TooMany { peer, pending, most } => {
-                format!("asks {} while {} are pending; {most} are allowed", name(peer), times(*pending, "request"))
+            Self::TooMany { peer, pending, most: limit } => {
+                format!("asks {} while {} are pending; {limit} are allowed", name(peer), times(*pending, "request"))
             }
             Self::EndedEarly { missing } if missing.len() == 1 => {
-                format!("ends, but one of the closest peers has not responded: {}", some(missing))
+                format!("ends, but one of the closest peers has not responded: {}", format_list(missing))
             }
             Self::EndedEarly { missing } => {
-                format!("ends, but {} of the closest peers have not responded: {}", missing.len(), some(missing))
+                format!("ends, but {} of the closest peers have not responded: {}", missing.len(), format_list(missing))
             }
             Self::EndedLate { peer, wanted } => {
                 format!("asks {}, although the {wanted} closest peers had responded", name(peer))
@@ -126,162 +121,227 @@ impl BrokenRule {
     }
 }
 
-/// Which peers a lookup may ask although no response contained them.
+/// The peers that a lookup may query even though no response returned them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Start {
-    /// Those that it is known to start with.
+enum InitialPeers {
+    /// Only the peers that the lookup is known to have started with.
     Known,
-    /// Those that it asks before the first response: the program does not say what it starts with.
-    FirstAsked,
-    /// Any: it starts with a routing table that is not known.
-    Table,
+    /// The peers queried before the first response. This applies if the program does not report its initial peers.
+    UntilFirstResponse,
+    /// Any peer, because the lookup started from a routing table whose contents are unknown.
+    Any,
 }
 
-/// What the next requests of a lookup are compared with.
+/// The state needed to check a lookup's requests.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Judge {
+pub(super) struct RuleChecker {
     pub(super) rules: RuleSet,
-    start: Start,
-    /// Peers that were asked before closer ones. These may follow at the same moment, which ends with a response.
-    ahead: Vec<Distance>,
+    initial_peers: InitialPeers,
+    /// The peers that were queried ahead of closer ones. That is allowed if the closer peers are queried in the same
+    /// batch, which ends with the next response or failure.
+    out_of_order: Vec<Distance>,
     /// Whether a peer has responded or failed since the last request.
-    pub(super) has_response: bool,
-    /// The closest that had responded when it began to store.
-    chosen: Option<Vec<Distance>>,
-    broken: Vec<BrokenRule>,
+    pub(super) has_new_result: bool,
+    /// The closest peers that had responded when the store phase began, or `None` before that phase.
+    store_targets: Option<Vec<Distance>>,
+    violations: Vec<BrokenRule>,
 }
 
-impl Judge {
-    pub(super) fn new(rules: RuleSet, knows_no_start: bool) -> Self {
-        let start = if knows_no_start { Start::FirstAsked } else { Start::Known };
-        Self { rules, start, ahead: Vec::new(), has_response: false, chosen: None, broken: Vec::new() }
+impl RuleChecker {
+    pub(super) fn new(initial_peers: &[PeerId]) -> Self {
+        Self {
+            rules: RuleSet::default(),
+            initial_peers: if initial_peers.is_empty() {
+                InitialPeers::UntilFirstResponse
+            } else {
+                InitialPeers::Known
+            },
+            out_of_order: Vec::new(),
+            has_new_result: false,
+            store_targets: None,
+            violations: Vec::new(),
+        }
+    }
+
+    fn report(&mut self, violation: BrokenRule) {
+        self.violations.push(violation);
     }
 }
 
 impl Lookup {
-    /// Sets the rules that it has to follow.
+    /// Sets the rules that the lookup is checked against.
     #[must_use]
     pub fn with_rules(mut self, rules: RuleSet) -> Self {
-        self.judge.rules = rules;
+        self.checker.rules = rules;
         self
     }
 
-    /// Starts the next lookup of the same bootstrap, with peers from a routing table that is not known.
-    pub(in crate::state) fn follows(mut self, before: &Self) -> Self {
-        self.judge.rules = before.judge.rules;
-        self.judge.start = Start::Table;
+    /// Marks this lookup as the successor of `previous` in a bootstrap. It inherits the rules, and its initial peers
+    /// are unknown.
+    pub(in crate::state) fn following(mut self, previous: &Self) -> Self {
+        self.checker.rules = previous.checker.rules;
+        self.checker.initial_peers = InitialPeers::Any;
         self
     }
 
-    /// Takes the broken rules since the last call.
-    pub(in crate::state) fn take_broken(&mut self) -> Vec<BrokenRule> {
-        std::mem::take(&mut self.judge.broken)
+    /// Takes the violations found since the last call.
+    pub(in crate::state) fn take_violations(&mut self) -> Vec<BrokenRule> {
+        std::mem::take(&mut self.checker.violations)
     }
 
-    /// Returns how many requests may be pending.
-    pub(super) fn most_pending(&self) -> usize {
-        let is_wide = self.is_stalled() && self.judge.rules != RuleSet::Simple;
-        if is_wide { self.wanted.max(self.alpha) } else { self.alpha }
-    }
-
-    /// Returns whether a peer still has time to respond.
-    pub(super) fn waits_for(&self, hop: &Hop, now: Timestamp) -> bool {
-        match self.judge.rules {
-            RuleSet::Simple => matches!(hop.stage, Stage::Dialing | Stage::Asked),
-            RuleSet::Libp2p | RuleSet::DisjointPaths | RuleSet::Unknown => hop.is_waiting(now),
+    /// Returns the current limit on pending requests.
+    pub(super) fn max_pending(&self) -> usize {
+        if self.is_stalled() && self.checker.rules != RuleSet::Simple {
+            self.wanted.max(self.alpha)
+        } else {
+            self.alpha
         }
     }
 
-    /// Returns whether each path of the lookup knows this peer. What a response contains, only its own path knows.
-    pub(super) fn is_known_to_all_paths(&self, hop: &Hop) -> bool {
-        self.judge.rules != RuleSet::DisjointPaths || hop.source.is_none()
+    /// Returns whether the lookup is still waiting for a peer's response. Under the simple rules, it never gives up.
+    pub(super) fn is_waiting_for(&self, peer: &Hop, now: Timestamp) -> bool {
+        match self.checker.rules {
+            RuleSet::Simple => matches!(peer.stage, Stage::Dialing | Stage::Asked),
+            RuleSet::Libp2p | RuleSet::DisjointPaths | RuleSet::Unknown => peer.is_waiting(now),
+        }
     }
 
-    /// Compares a message with the rules, before it is applied.
-    pub(super) fn judge_message(&mut self, rpc: &Rpc, place: &Distance, me: &PeerId, now: Timestamp) {
-        let stores = matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider);
+    /// Returns whether every path of the lookup knows a peer. With disjoint paths, a peer from a response is known only
+    /// to the path that received the response.
+    pub(super) fn is_known_to_all_paths(&self, peer: &Hop) -> bool {
+        self.checker.rules != RuleSet::DisjointPaths || peer.source.is_none()
+    }
+
+    /// Checks a message against the rules. This must be called before the message is applied.
+    pub(super) fn check_rpc(&mut self, rpc: &Rpc, distance: &Distance, local_id: &PeerId, now: Timestamp) {
+        if self.checker.rules == RuleSet::Unknown || rpc.late {
+            return;
+        }
+
         match rpc.phase {
-            _ if self.judge.rules == RuleSet::Unknown || rpc.late => {}
             Phase::Asked { after_dial: true } | Phase::NotSent => {}
-            Phase::Dialing | Phase::Asked { .. } if stores => self.judge_store(rpc.peer, place, me, now),
-            Phase::Dialing | Phase::Asked { .. } if rpc.peer == *me => {
-                self.judge.broken.push(BrokenRule::AskedItself(rpc.peer));
+            Phase::Dialing | Phase::Asked { .. } => {
+                if matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider) {
+                    self.check_store(rpc.peer, distance, local_id, now);
+                } else if rpc.peer == *local_id {
+                    self.checker.report(BrokenRule::AskedItself(rpc.peer));
+                } else {
+                    self.check_request(rpc, distance, now);
+                }
             }
-            Phase::Dialing | Phase::Asked { .. } => self.judge_request(rpc, place, now),
             Phase::Answered { .. } | Phase::Failed { .. } => {
-                self.judge_order();
-                self.judge.has_response = true;
-                if self.judge.start == Start::FirstAsked && matches!(rpc.phase, Phase::Answered { .. }) {
-                    self.judge.start = Start::Known;
+                self.check_order();
+                self.checker.has_new_result = true;
+
+                let is_response = matches!(rpc.phase, Phase::Answered { .. });
+                if is_response && self.checker.initial_peers == InitialPeers::UntilFirstResponse {
+                    self.checker.initial_peers = InitialPeers::Known;
                 }
             }
         }
     }
 
-    /// Notes what is wrong with the end of the lookup.
-    pub(in crate::state) fn judge_end(&mut self, now: Timestamp) {
-        self.judge_order();
-        let is_judged = self.judge.chosen.is_some() || self.judge.rules == RuleSet::Unknown;
-        let missing: Vec<PeerId> = self.missing(now.after(SLACK)).take(MAX_LISTED).map(|hop| hop.peer).collect();
-        if !is_judged && !missing.is_empty() {
-            self.judge.broken.push(BrokenRule::EndedEarly { missing });
+    /// Checks that the lookup is allowed to end at `now`.
+    pub(in crate::state) fn check_end(&mut self, now: Timestamp) {
+        self.check_order();
+
+        // If the store phase has begun, the end was already checked at that point.
+        if self.checker.store_targets.is_some() || self.checker.rules == RuleSet::Unknown {
+            return;
+        }
+
+        let outstanding = self.outstanding_peers(now.after(TIMING_TOLERANCE));
+        let missing: Vec<PeerId> = outstanding.take(MAX_PEERS_PER_VIOLATION).map(|peer| peer.peer).collect();
+        if !missing.is_empty() {
+            self.checker.report(BrokenRule::EndedEarly { missing });
         }
     }
 
-    fn judge_request(&mut self, rpc: &Rpc, place: &Distance, now: Timestamp) {
+    fn check_request(&mut self, rpc: &Rpc, distance: &Distance, now: Timestamp) {
         let peer = rpc.peer;
-        match self.hops.get(place).map(|hop| hop.stage) {
-            Some(Stage::Dialing) if rpc.phase != Phase::Dialing => return, // its connection is open now
+        match self.hops.get(distance).map(|peer| peer.stage) {
+            // The dial has succeeded, and the request was checked when the dial started.
+            Some(Stage::Dialing) if rpc.phase != Phase::Dialing => return,
             Some(Stage::Dialing | Stage::Asked | Stage::Answered) => {
-                return self.judge.broken.push(BrokenRule::AskedTwice(peer));
+                self.checker.report(BrokenRule::AskedTwice(peer));
+                return;
             }
-            None if self.judge.start == Start::Known && self.dropped == 0 => {
-                self.judge.broken.push(BrokenRule::NotNamed(peer));
+            None if self.checker.initial_peers == InitialPeers::Known && self.dropped == 0 => {
+                self.checker.report(BrokenRule::NotNamed(peer));
             }
-            Some(Stage::Heard) if self.closer_not_asked(place).next().is_some() => self.judge.ahead.push(*place),
-            Some(Stage::Heard | Stage::Failed) | None => {} // after a failure, it may be tried again
+            Some(Stage::Heard) if self.unqueried_closer_than(distance).next().is_some() => {
+                self.checker.out_of_order.push(*distance);
+            }
+            // A peer may be tried again after a failure.
+            Some(Stage::Heard | Stage::Failed) | None => {}
         }
-        if self.judge.start == Start::Table || self.judge.rules == RuleSet::DisjointPaths {
-            return; // how far the others are is not known
+
+        // The remaining checks need the progress of all other peers, which is unknown in these cases.
+        if self.checker.initial_peers == InitialPeers::Any || self.checker.rules == RuleSet::DisjointPaths {
+            return;
         }
-        let (pending, most) = (self.waiting_at(now.after(SLACK)), self.most_pending());
-        if self.judge.chosen.is_some() || self.ends(now.before(SLACK)) == Some(HopEnd::ClosestAnswered) {
-            self.judge.broken.push(BrokenRule::EndedLate { peer, wanted: self.wanted });
-        } else if pending >= most {
-            self.judge.broken.push(BrokenRule::TooMany { peer, pending, most });
+
+        let pending = self.waiting_at(now.after(TIMING_TOLERANCE));
+        let limit = self.max_pending();
+        let should_have_ended = self.checker.store_targets.is_some()
+            || self.ends(now.before(TIMING_TOLERANCE)) == Some(HopEnd::ClosestAnswered);
+        if should_have_ended {
+            self.checker.report(BrokenRule::EndedLate { peer, wanted: self.wanted });
+        } else if pending >= limit {
+            self.checker.report(BrokenRule::TooMany { peer, pending, most: limit });
         }
     }
 
-    /// Checks that the peers asked since the last response were the closest.
-    fn judge_order(&mut self) {
-        for place in std::mem::take(&mut self.judge.ahead) {
-            let closer: Vec<PeerId> = self.closer_not_asked(&place).take(MAX_LISTED).map(|hop| hop.peer).collect();
-            if let Some(Hop { peer, cpl, .. }) = self.hops.get(&place).filter(|_| !closer.is_empty()) {
-                self.judge.broken.push(BrokenRule::CloserKnown { peer: *peer, cpl: *cpl, closer });
+    /// Checks that the peers queried since the last response or failure were the closest unqueried ones.
+    fn check_order(&mut self) {
+        for distance in std::mem::take(&mut self.checker.out_of_order) {
+            let closer: Vec<PeerId> =
+                self.unqueried_closer_than(&distance).take(MAX_PEERS_PER_VIOLATION).map(|peer| peer.peer).collect();
+            if !closer.is_empty()
+                && let Some(queried) = self.hops.get(&distance)
+            {
+                self.checker.report(BrokenRule::CloserKnown { peer: queried.peer, cpl: queried.cpl, closer });
             }
         }
     }
 
-    fn closer_not_asked(&self, place: &Distance) -> impl Iterator<Item = &Hop> {
-        let closer = self.hops.iter().take_while(move |(other, _)| *other < place).map(|(_, hop)| hop);
-        closer.filter(|hop| hop.stage == Stage::Heard && self.is_known_to_all_paths(hop))
+    fn unqueried_closer_than(&self, limit: &Distance) -> impl Iterator<Item = &Hop> {
+        self.hops
+            .iter()
+            .take_while(move |(distance, _)| *distance < limit)
+            .map(|(_, peer)| peer)
+            .filter(|peer| peer.stage == Stage::Heard && self.is_known_to_all_paths(peer))
     }
 
-    fn judge_store(&mut self, peer: PeerId, place: &Distance, me: &PeerId, now: Timestamp) {
-        let has_looked = self.hops.values().any(|hop| hop.asked.is_some());
-        if self.judge.rules != RuleSet::Simple && !has_looked {
-            return; // libp2p-kad can store at given peers, without a lookup
+    fn check_store(&mut self, peer: PeerId, distance: &Distance, local_id: &PeerId, now: Timestamp) {
+        // libp2p-kad can store a record at given peers without running a lookup.
+        let has_queried_any = self.hops.values().any(|peer| peer.asked.is_some());
+        if self.checker.rules != RuleSet::Simple && !has_queried_any {
+            return;
         }
-        if self.judge.chosen.is_none() {
-            self.judge_end(now);
-            let most = if self.judge.rules == RuleSet::DisjointPaths { usize::MAX } else { self.wanted };
-            let answered = self.hops.iter().filter(|(_, hop)| hop.stage == Stage::Answered);
-            self.judge.chosen = Some(answered.take(most).map(|(place, _)| *place).collect());
+
+        if self.checker.store_targets.is_none() {
+            self.check_end(now);
+            self.checker.store_targets = Some(self.allowed_store_targets());
         }
-        if let Some(chosen) = self.judge.chosen.as_ref().filter(|chosen| !chosen.contains(place))
-            && peer != *me
+
+        if let Some(targets) = &self.checker.store_targets
+            && !targets.contains(distance)
+            && peer != *local_id
         {
-            self.judge.broken.push(BrokenRule::StoredElsewhere { peer, closest: chosen.len() });
+            let closest = targets.len();
+            self.checker.report(BrokenRule::StoredElsewhere { peer, closest });
         }
+    }
+
+    /// Returns the distances of the peers that may receive the record. With disjoint paths, any responder may.
+    fn allowed_store_targets(&self) -> Vec<Distance> {
+        let limit = if self.checker.rules == RuleSet::DisjointPaths { usize::MAX } else { self.wanted };
+        self.hops
+            .iter()
+            .filter(|(_, peer)| peer.stage == Stage::Answered)
+            .map(|(distance, _)| *distance)
+            .take(limit)
+            .collect()
     }
 }

@@ -1,4 +1,4 @@
-//! One peer's part in a lookup: its source, its progress and its response.
+//! The state of one peer in a lookup: how it was discovered, and what became of the request to it.
 
 use std::time::Duration;
 
@@ -7,23 +7,23 @@ use crate::dht::{Failure, MAX_K, PeerId, Rpc, RpcKind, Timestamp};
 /// How long kad waits for a peer before it continues without it (`ClosestPeersIterConfig::peer_timeout`).
 pub(super) const PEER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// An oddity of a response that does not harm the lookup.
+/// Something unusual about a response that does not harm the lookup.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Oddity {
-    /// It contains this many peers, more than [`MAX_K`].
+    /// The response contains this many peers, which is more than [`MAX_K`].
     TooMany(usize),
-    /// It contains the responding peer.
+    /// The response contains its own sender.
     Itself,
-    /// It contains this node.
+    /// The response contains this node.
     Us,
-    /// It contains this many peers without an address that can be dialed.
+    /// The response contains this many peers without a dialable address.
     Unroutable(usize),
 }
 
 kadscope_tap::enum_with_words! {
     /// A peer's progress in a lookup.
     pub enum Stage(word) {
-        /// Found, but not queried.
+        /// The peer is known, but has not been queried.
         Heard = "heard",
         Dialing = "dialing",
         Asked = "asked",
@@ -32,75 +32,76 @@ kadscope_tap::enum_with_words! {
     }
 }
 
-/// The result of a store request.
+/// The status of a store request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Storing {
-    /// Sent, or a connection is being opened for it.
+    /// The request was sent, or the peer is being dialed.
     Asked,
-    /// Acknowledged; or, for `ADD_PROVIDER`, which has no response, sent.
+    /// The request was acknowledged. `ADD_PROVIDER` has no response, so it is done once it is sent.
     Done,
     Failed,
-    /// Never sent: the connection had closed.
+    /// The request was never sent, because the connection had closed.
     NotSent,
 }
 
+/// A peer that a lookup has discovered.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Hop {
     pub peer: PeerId,
-    /// Number of leading bits that its position shares with the key's.
+    /// The common prefix length of the peer's position and the key's.
     pub cpl: u16,
     pub stage: Stage,
-    /// The peer that returned it first; `None` if it is from this node's routing table.
+    /// The first peer that returned this one, or `None` if it came from the local routing table.
     pub source: Option<PeerId>,
-    /// 0 if it is from this node's routing table, else one more than its source's.
+    /// The referral depth: 0 for a peer from the local routing table, and otherwise one more than the referrer's.
     pub hop: u16,
-    /// The step in which it was asked; 0 if it was not.
+    /// The step in which the peer was queried, or 0 if it was not.
     pub step: u16,
-    /// When it was found.
+    /// When the peer was discovered.
     pub heard: Timestamp,
-    /// When the first request to it started, including dialing.
+    /// When the first request to the peer started, including any dial.
     pub asked: Option<Timestamp>,
-    /// When the request left, after any dial.
+    /// When the request was sent, after any dial.
     pub sent: Option<Timestamp>,
-    /// When it responded or failed.
+    /// When the peer responded or the request failed.
     pub ended: Option<Timestamp>,
-    /// Number of new peers that it returned.
+    /// The number of peers in the response that were new to the lookup.
     pub added: u16,
-    /// Number of peers that it returned.
+    /// The total number of peers in the response.
     pub named: u16,
-    /// Whether it returned a peer that is among the closest known so far.
+    /// Whether the response contained a new peer that is among the closest known so far.
     pub found_closer: bool,
-    /// Whether it returned the value, or a provider.
+    /// Whether the response contained the value or a provider.
     pub has_it: bool,
     pub odd: Vec<Oddity>,
     pub failure: Option<Failure>,
-    /// Whether it responded or failed after the end of the lookup.
+    /// Whether the response or failure came after the lookup had ended.
     pub late: bool,
     pub store: Option<Storing>,
 }
 
-/// The rule that ended a lookup.
+/// The reason why a lookup ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HopEnd {
-    /// The closest peers that did not fail have responded, as many as were wanted.
+    /// The required number of closest peers have responded, not counting peers that failed.
     ClosestAnswered,
-    /// All peers found were queried.
+    /// Every discovered peer has been queried.
     NoPeersLeft,
-    /// It timed out, or was stopped.
+    /// The lookup timed out or was stopped.
     OutOfTime,
 }
 
 impl Hop {
-    /// Returns a peer that was just found.
-    pub(super) fn new(peer: PeerId, cpl: u16, source: Option<PeerId>, hop: u16, heard: Timestamp) -> Self {
+    /// Creates the entry for a peer that has just been discovered.
+    pub(super) fn new(id: PeerId, cpl: u16, referrer: Option<PeerId>, depth: u16, now: Timestamp) -> Self {
         Self {
-            peer,
+            peer: id,
             cpl,
             stage: Stage::Heard,
-            source,
-            hop,
+            source: referrer,
+            hop: depth,
             step: 0,
-            heard,
+            heard: now,
             asked: None,
             sent: None,
             ended: None,
@@ -115,27 +116,37 @@ impl Hop {
         }
     }
 
-    /// Returns whether it is a DHT client, which does not respond: that is not a failure.
+    /// Returns whether the peer is a DHT client. Clients are not expected to respond, so they do not count as failures.
     pub fn is_client(&self) -> bool {
         self.stage == Stage::Failed && self.failure == Some(Failure::NoProtocol)
     }
 
-    /// Returns whether kad still waits for it, which it does for ten seconds.
+    /// Returns whether kad is still waiting for the peer's response. It gives up after ten seconds.
     pub fn is_waiting(&self, now: Timestamp) -> bool {
         matches!(self.stage, Stage::Dialing | Stage::Asked)
-            && self.asked.is_some_and(|asked| now.since(asked) < PEER_TIMEOUT)
+            && self.asked.is_some_and(|requested_at| now.since(requested_at) < PEER_TIMEOUT)
     }
 }
 
-/// Returns what is odd about a response. A response to `GET_PROVIDERS` combines providers and closer peers: it may be
-/// long, and contain its sender and this node.
-pub(super) fn oddities(me: &PeerId, rpc: &Rpc, closer: &[PeerId], unroutable: usize) -> Vec<Oddity> {
-    let is_one_list = rpc.kind != RpcKind::GetProviders;
-    let odd = [
-        (is_one_list && closer.len() > MAX_K).then_some(Oddity::TooMany(closer.len())),
-        (is_one_list && closer.contains(&rpc.peer)).then_some(Oddity::Itself),
-        (is_one_list && closer.contains(me)).then_some(Oddity::Us),
-        (unroutable > 0).then_some(Oddity::Unroutable(unroutable)),
-    ];
-    odd.into_iter().flatten().collect()
+/// Returns the anomalies in a response.
+pub(super) fn find_anomalies(local_id: &PeerId, rpc: &Rpc, closer: &[PeerId], unroutable: usize) -> Vec<Oddity> {
+    let mut anomalies = Vec::new();
+
+    // The list for `GET_PROVIDERS` combines providers and closer peers, so it may well be long, and contain both the
+    // sender and this node.
+    if rpc.kind != RpcKind::GetProviders {
+        if closer.len() > MAX_K {
+            anomalies.push(Oddity::TooMany(closer.len()));
+        }
+        if closer.contains(&rpc.peer) {
+            anomalies.push(Oddity::Itself);
+        }
+        if closer.contains(local_id) {
+            anomalies.push(Oddity::Us);
+        }
+    }
+    if unroutable > 0 {
+        anomalies.push(Oddity::Unroutable(unroutable));
+    }
+    anomalies
 }

@@ -1,67 +1,67 @@
-//! All peers that a lookup has found, sorted by distance to the key. They are boxed, so that inserting many moves only
-//! pointers.
+//! The peers that a lookup has discovered, sorted by distance to the key.
 
 use super::Hop;
 use crate::dht::Distance;
 
-/// Peers by their distance to the key, which is as unique as their IDs.
+/// A sorted map from distance to peer. A distance to the key identifies a peer as uniquely as its ID does.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Hops {
-    closest_first: Vec<(Distance, Box<Hop>)>,
+    /// The entries, closest first. Peers are boxed so that an insertion moves little memory.
+    entries: Vec<(Distance, Box<Hop>)>,
 }
 
 impl Hops {
     pub fn len(&self) -> usize {
-        self.closest_first.len()
+        self.entries.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.closest_first.is_empty()
+        self.entries.is_empty()
     }
 
     /// Returns the peers with their distances, closest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = (&Distance, &Hop)> {
-        self.closest_first.iter().map(|(place, hop)| (place, hop.as_ref()))
+        self.entries.iter().map(|(distance, peer)| (distance, peer.as_ref()))
     }
 
     /// Returns the peers, closest first.
     pub fn values(&self) -> impl DoubleEndedIterator<Item = &Hop> {
-        self.iter().map(|(_, hop)| hop)
+        self.iter().map(|(_, peer)| peer)
     }
 
     /// Returns the distances, closest first.
     pub fn keys(&self) -> impl DoubleEndedIterator<Item = &Distance> {
-        self.iter().map(|(place, _)| place)
+        self.iter().map(|(distance, _)| distance)
     }
 
-    pub fn get(&self, place: &Distance) -> Option<&Hop> {
-        self.find(place).ok().map(|at| self.closest_first[at].1.as_ref())
+    pub fn get(&self, distance: &Distance) -> Option<&Hop> {
+        self.search(distance).ok().map(|index| self.entries[index].1.as_ref())
     }
 
-    pub(super) fn get_mut(&mut self, place: &Distance) -> Option<&mut Hop> {
-        self.find(place).ok().map(|at| self.closest_first[at].1.as_mut())
+    pub(super) fn get_mut(&mut self, distance: &Distance) -> Option<&mut Hop> {
+        self.search(distance).ok().map(|index| self.entries[index].1.as_mut())
     }
 
-    /// Adds a peer at this distance, if there is none. Returns whether it did.
-    pub(super) fn insert(&mut self, place: Distance, new: impl FnOnce() -> Hop) -> bool {
-        let Err(at) = self.find(&place) else { return false };
-        self.closest_first.insert(at, (place, Box::new(new())));
+    /// Inserts the result of `create` unless there is already a peer at `distance`. Returns whether it was inserted.
+    pub(super) fn insert_with(&mut self, distance: Distance, create: impl FnOnce() -> Hop) -> bool {
+        let Err(index) = self.search(&distance) else { return false };
+        self.entries.insert(index, (distance, Box::new(create())));
         true
     }
 
-    pub(super) fn remove(&mut self, place: &Distance) {
-        if let Ok(at) = self.find(place) {
-            self.closest_first.remove(at);
+    pub(super) fn remove(&mut self, distance: &Distance) {
+        if let Ok(index) = self.search(distance) {
+            self.entries.remove(index);
         }
     }
 
-    /// Drops the peers for which `keeps` returns false; it is called for the closest first.
-    pub(super) fn retain(&mut self, mut keeps: impl FnMut(&Hop) -> bool) {
-        self.closest_first.retain(|(_, hop)| keeps(hop));
-        self.closest_first.shrink_to_fit();
+    /// Keeps only the peers for which `predicate` returns `true`, visiting the closest first.
+    pub(super) fn retain(&mut self, mut predicate: impl FnMut(&Hop) -> bool) {
+        self.entries.retain(|(_, peer)| predicate(peer));
+        self.entries.shrink_to_fit();
     }
 
-    fn find(&self, place: &Distance) -> Result<usize, usize> {
-        self.closest_first.binary_search_by_key(place, |(place, _)| *place)
+    fn search(&self, distance: &Distance) -> Result<usize, usize> {
+        self.entries.binary_search_by_key(distance, |(distance, _)| *distance)
     }
 }

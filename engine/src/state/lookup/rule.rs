@@ -1,39 +1,41 @@
-//! Why the next step of a lookup asks the peers that it asks.
+//! Explains a lookup's choice of peers for its next step.
 
 use super::{Hop, HopEnd, Lookup, Stage};
 use crate::dht::Timestamp;
 
-/// The rule behind the next step.
+/// The reason for a lookup's next step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Rule {
-    /// No peer was asked yet: the closest ones in the routing table are the first.
+    /// No peer has been queried yet, so the lookup starts with the closest peers in the routing table.
     Start,
     /// The last responses contained closer peers.
     CloserFound,
     /// The last responses contained no closer peer.
     NoneCloser,
-    /// That happened α times in a row, so all of the closest are asked at once.
+    /// α consecutive responses contained no closer peer, so all of the closest peers are queried at once.
     Stalled,
-    /// None of the peers that were asked last responded; their number.
+    /// None of the peers queried in the last step responded. The field is the number of those peers.
     NoneResponded(usize),
-    /// The lookup is over.
+    /// The lookup has ended.
     Over(HopEnd),
 }
 
 impl Lookup {
-    /// Returns why the next step asks the peers in [`next`](Self::next).
+    /// Returns the reason for the next step.
     pub fn rule(&self, now: Timestamp) -> Rule {
         if let Some(end) = self.end.or_else(|| self.ends(now)) {
             return Rule::Over(end);
         }
-        let last: Vec<&Hop> = self.hops.values().filter(|hop| hop.step == self.steps.last && hop.step > 0).collect();
-        if last.is_empty() {
+
+        let last_queried: Vec<&Hop> =
+            self.hops.values().filter(|peer| peer.step == self.steps.last && peer.step > 0).collect();
+        if last_queried.is_empty() {
             Rule::Start
-        } else if last.iter().all(|hop| hop.stage != Stage::Answered) {
-            Rule::NoneResponded(last.len())
+        } else if last_queried.iter().all(|peer| peer.stage != Stage::Answered) {
+            Rule::NoneResponded(last_queried.len())
         } else if self.is_stalled() {
             Rule::Stalled
-        } else if last.iter().any(|hop| hop.found_closer) {
+        } else if last_queried.iter().any(|peer| peer.found_closer) {
             Rule::CloserFound
         } else {
             Rule::NoneCloser

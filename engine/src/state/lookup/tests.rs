@@ -1,16 +1,16 @@
-//! The rules of libp2p-kad's iterator (`query/peers/closest.rs`), one by one.
+//! Tests that the model follows each rule of libp2p-kad's iterator (`query/peers/closest.rs`).
 
 use std::time::Duration;
 
 use super::*;
 use crate::{
     dht::{Cause, Direction, Failure, Kind, Outcome, QueryId},
-    state::{Queries, Query, lookup::LookupCounts},
+    state::{Queries, Query, query::RequestTotals},
 };
 
 /// Returns random peers, closest to the key first.
-fn nearest(key: &Key, most: usize) -> Vec<PeerId> {
-    let mut peers: Vec<PeerId> = (1..=most).map(|_| PeerId::random()).collect();
+fn sorted_peers(key: &Key, count: usize) -> Vec<PeerId> {
+    let mut peers: Vec<PeerId> = (0..count).map(|_| PeerId::random()).collect();
     peers.sort_by_key(|peer| Position::of_peer(peer).distance(&key.position()));
     peers
 }
@@ -23,359 +23,422 @@ fn key() -> Key {
     Key::new("greeting")
 }
 
-struct Case {
+/// A lookup that is driven by hand.
+struct Fixture {
     lookup: Lookup,
     peers: Peers,
 }
 
-impl Case {
-    fn new(known: &[PeerId], wanted: usize, alpha: usize) -> Self {
+impl Fixture {
+    fn new(initial_peers: &[PeerId], num_results: usize, alpha: usize) -> Self {
         let peers = Peers::new(PeerId::random());
-        Self { lookup: Lookup::new(key(), &peers, known, wanted, alpha, at(0)), peers }
+        Self { lookup: Lookup::new(key(), &peers, initial_peers, num_results, alpha, at(0)), peers }
     }
 
-    fn hear(&mut self, kind: RpcKind, peer: PeerId, phase: Phase, late: bool, now: Timestamp) {
-        self.lookup.message(&rpc(kind, peer, phase, late), &self.peers, None, now);
+    #[track_caller]
+    fn entry(&self, peer: PeerId) -> &Hop {
+        self.lookup.hop(&peer).expect("the lookup should know the peer")
+    }
+
+    fn apply(&mut self, rpc: &Rpc, now: Timestamp) {
+        self.lookup.on_rpc(rpc, &self.peers, None, now);
     }
 
     /// Queries the next peers, and returns them.
-    fn ask_next(&mut self, now: Timestamp) -> Vec<PeerId> {
+    fn query_next(&mut self, now: Timestamp) -> Vec<PeerId> {
         let next = self.lookup.next(now);
         for peer in &next {
-            self.ask(*peer, now);
+            self.send_request(*peer, now);
         }
         next
     }
 
-    fn ask(&mut self, peer: PeerId, now: Timestamp) {
-        self.hear(RpcKind::FindNode, peer, Phase::Asked { after_dial: false }, false, now);
+    fn send_request(&mut self, peer: PeerId, now: Timestamp) {
+        self.apply(&rpc(RpcKind::FindNode, peer, Phase::Asked { after_dial: false }), now);
     }
 
-    fn answer(&mut self, peer: PeerId, closer: &[PeerId], now: Timestamp) {
+    fn respond(&mut self, peer: PeerId, closer: &[PeerId], now: Timestamp) {
         let phase = Phase::Answered { closer: closer.to_vec(), unroutable: 0 };
-        self.hear(RpcKind::FindNode, peer, phase, false, now);
+        self.apply(&rpc(RpcKind::FindNode, peer, phase), now);
     }
 
     fn fail(&mut self, peer: PeerId, now: Timestamp) {
-        self.hear(RpcKind::FindNode, peer, Phase::Failed { failure: Failure::TimedOut }, false, now);
+        self.apply(&rpc(RpcKind::FindNode, peer, Phase::Failed { failure: Failure::TimedOut }), now);
     }
 }
 
-fn rpc(kind: RpcKind, peer: PeerId, phase: Phase, late: bool) -> Rpc {
-    Rpc { direction: Direction::Out, kind, phase, peer, key: Some(key()), query: Some(QueryId(1)), late, reply: None }
+fn rpc(kind: RpcKind, peer: PeerId, phase: Phase) -> Rpc {
+    let query = Some(QueryId(1));
+    Rpc { direction: Direction::Out, kind, phase, peer, key: Some(key()), query, late: false, reply: None }
+}
+
+/// Creates a message that arrives after its query has finished.
+fn late_rpc(kind: RpcKind, peer: PeerId, phase: Phase) -> Rpc {
+    Rpc { late: true, ..rpc(kind, peer, phase) }
 }
 
 #[test]
 fn closest_peers_are_queried_alpha_at_a_time() {
-    let peers = nearest(&key(), 10);
-    let mut case = Case::new(&peers, 20, 3);
-    assert_eq!(case.ask_next(at(1)), peers[..3]);
-    assert!(case.lookup.next(at(1)).is_empty());
-    case.fail(peers[1], at(1));
-    assert_eq!(case.ask_next(at(1)), peers[3..4]);
-    case.answer(peers[0], &[], at(1));
-    assert_eq!(case.lookup.next(at(1)), peers[4..5]);
-    assert_eq!(case.lookup.ends(at(1)), None);
+    let peers = sorted_peers(&key(), 10);
+    let mut fixture = Fixture::new(&peers, 20, 3);
+    assert_eq!(fixture.query_next(at(1)), peers[..3]);
+    assert!(fixture.lookup.next(at(1)).is_empty());
+
+    fixture.fail(peers[1], at(1));
+    assert_eq!(fixture.query_next(at(1)), peers[3..4]);
+
+    fixture.respond(peers[0], &[], at(1));
+    assert_eq!(fixture.lookup.next(at(1)), peers[4..5]);
+    assert_eq!(fixture.lookup.ends(at(1)), None);
 }
 
 #[test]
-fn closer_peer_is_queried_first_and_keeps_source() {
-    let peers = nearest(&key(), 6);
-    let mut case = Case::new(&peers[2..], 20, 1);
-    case.ask_next(at(1));
-    let me = case.peers.me();
-    case.answer(peers[2], &[peers[1], peers[3], peers[0], me], at(2));
-    assert_eq!(case.ask_next(at(2)), peers[..1]);
-    case.answer(peers[0], &[peers[1]], at(3));
-    let hop = |n: usize| case.lookup.hop(&peers[n]).expect("it was heard of");
-    assert_eq!((hop(0).source, hop(0).hop, hop(1).source), (Some(peers[2]), 1, Some(peers[2])));
-    assert_eq!((hop(3).source, hop(3).hop), (None, 0), "the peer keeps its source, this node's table");
-    assert_eq!((hop(2).named, hop(2).added, hop(0).added), (4, 2, 0));
-    assert!(case.lookup.hop(&me).is_none(), "this node does not query itself");
-    assert_eq!(case.lookup.rounds(), 2);
-    assert_eq!(case.lookup.known().collect::<Vec<_>>(), peers[2..]);
+fn closer_peer_is_queried_first_and_keeps_referrer() {
+    let peers = sorted_peers(&key(), 6);
+    let mut fixture = Fixture::new(&peers[2..], 20, 1);
+    fixture.query_next(at(1));
+    let local_id = fixture.peers.me();
+    fixture.respond(peers[2], &[peers[1], peers[3], peers[0], local_id], at(2));
+    assert_eq!(fixture.query_next(at(2)), peers[..1]);
+
+    fixture.respond(peers[0], &[peers[1]], at(3));
+
+    assert_eq!(fixture.entry(peers[0]).source, Some(peers[2]));
+    assert_eq!(fixture.entry(peers[0]).hop, 1);
+    assert_eq!(fixture.entry(peers[0]).added, 0);
+    assert_eq!(fixture.entry(peers[1]).source, Some(peers[2]), "the first referrer should be kept");
+    assert_eq!(fixture.entry(peers[2]).named, 4);
+    assert_eq!(fixture.entry(peers[2]).added, 2);
+    assert_eq!(fixture.entry(peers[3]).source, None, "a peer from the routing table should get no referrer");
+    assert_eq!(fixture.entry(peers[3]).hop, 0);
+    assert!(fixture.lookup.hop(&local_id).is_none(), "this node does not query itself");
+    assert_eq!(fixture.lookup.rounds(), 2);
+    assert_eq!(fixture.lookup.known().collect::<Vec<_>>(), peers[2..]);
 }
 
 #[test]
-fn lookup_ends_when_closest_working_peers_have_answered() {
-    let peers = nearest(&key(), 8);
-    let mut case = Case::new(&peers, 3, 8);
-    assert_eq!(case.ask_next(at(1)), peers);
-    case.fail(peers[0], at(1));
-    for n in [1, 2, 4, 5] {
-        case.answer(peers[n], &[], at(1));
-        assert_eq!(case.lookup.ends(at(1)), None, "a closer peer has not responded");
+fn lookup_ends_when_closest_working_peers_have_responded() {
+    let peers = sorted_peers(&key(), 8);
+    let mut fixture = Fixture::new(&peers, 3, 8);
+    assert_eq!(fixture.query_next(at(1)), peers);
+
+    fixture.fail(peers[0], at(1));
+    for index in [1, 2, 4, 5] {
+        fixture.respond(peers[index], &[], at(1));
+        assert_eq!(fixture.lookup.ends(at(1)), None, "a closer peer has not responded");
     }
-    case.answer(peers[3], &[], at(2));
-    assert_eq!(case.lookup.ends(at(2)), Some(HopEnd::ClosestAnswered));
-    assert!(case.lookup.next(at(2)).is_empty());
-    assert_eq!(case.lookup.closest().map(|hop| hop.peer).collect::<Vec<_>>(), peers[1..4]);
-    case.lookup.finished(false, at(2));
-    assert_eq!((case.lookup.end, case.lookup.ended), (Some(HopEnd::ClosestAnswered), Some(at(2))));
-    case.lookup.finished(true, at(9));
-    assert_eq!(case.lookup.ended, Some(at(2)), "the end is recorded once");
+    fixture.respond(peers[3], &[], at(2));
+    assert_eq!(fixture.lookup.ends(at(2)), Some(HopEnd::ClosestAnswered));
+    assert!(fixture.lookup.next(at(2)).is_empty());
+    assert_eq!(fixture.lookup.closest().map(|entry| entry.peer).collect::<Vec<_>>(), peers[1..4]);
+
+    fixture.lookup.finish(at(2));
+    assert_eq!(fixture.lookup.end, Some(HopEnd::ClosestAnswered));
+    assert_eq!(fixture.lookup.ended, Some(at(2)));
+
+    fixture.lookup.time_out(at(9));
+    assert_eq!(fixture.lookup.ended, Some(at(2)), "the end is recorded once");
 }
 
 #[test]
-fn silent_peer_is_given_up_after_ten_seconds() {
-    assert_eq!(Case::new(&[], 20, 3).lookup.ends(at(0)), Some(HopEnd::NoPeersLeft));
-    let peers = nearest(&key(), 5);
-    let mut case = Case::new(&peers, 20, 3);
-    case.ask_next(at(1));
-    assert_eq!(case.lookup.waiting_at(at(10)), 3);
-    assert!(case.lookup.next(at(10)).is_empty());
-    assert_eq!(case.lookup.waiting_at(at(11)), 0);
-    assert_eq!(case.ask_next(at(11)), peers[3..]);
-    case.answer(peers[3], &[], at(12));
-    assert_eq!(case.lookup.ends(at(12)), None);
-    case.fail(peers[4], at(12));
-    assert_eq!(case.lookup.ends(at(12)), Some(HopEnd::NoPeersLeft));
-    case.answer(peers[0], &[], at(13));
+fn unresponsive_peer_is_skipped_after_ten_seconds() {
+    assert_eq!(Fixture::new(&[], 20, 3).lookup.ends(at(0)), Some(HopEnd::NoPeersLeft));
+
+    let peers = sorted_peers(&key(), 5);
+    let mut fixture = Fixture::new(&peers, 20, 3);
+    fixture.query_next(at(1));
+    assert_eq!(fixture.lookup.waiting_at(at(10)), 3);
+    assert!(fixture.lookup.next(at(10)).is_empty());
+    assert_eq!(fixture.lookup.waiting_at(at(11)), 0);
+    assert_eq!(fixture.query_next(at(11)), peers[3..]);
+
+    fixture.respond(peers[3], &[], at(12));
+    assert_eq!(fixture.lookup.ends(at(12)), None);
+
+    fixture.fail(peers[4], at(12));
+    assert_eq!(fixture.lookup.ends(at(12)), Some(HopEnd::NoPeersLeft));
+
+    fixture.respond(peers[0], &[], at(13));
     assert_eq!(
-        case.lookup.hop(&peers[0]).map(|hop| hop.stage),
+        fixture.lookup.hop(&peers[0]).map(|entry| entry.stage),
         Some(Stage::Answered),
         "a late response is still counted"
     );
 }
 
 #[test]
-fn unfinished_lookup_ends_as_out_of_time() {
-    let peers = nearest(&key(), 5);
-    let mut case = Case::new(&peers, 20, 3);
-    case.ask_next(at(1));
-    case.lookup.finished(true, at(61));
-    assert_eq!(case.lookup.end, Some(HopEnd::OutOfTime));
-    let mut ended = Case::new(&peers, 20, 3);
-    ended.lookup.finished(false, at(1));
-    assert_eq!(ended.lookup.end, Some(HopEnd::OutOfTime), "a peer was left to query");
+fn unfinished_lookup_ends_as_timed_out() {
+    let peers = sorted_peers(&key(), 5);
+    let mut fixture = Fixture::new(&peers, 20, 3);
+    fixture.query_next(at(1));
+    fixture.lookup.time_out(at(61));
+    assert_eq!(fixture.lookup.end, Some(HopEnd::OutOfTime));
+
+    let mut stopped = Fixture::new(&peers, 20, 3);
+    stopped.lookup.finish(at(1));
+    assert_eq!(stopped.lookup.end, Some(HopEnd::OutOfTime), "a peer was left to query");
 }
 
 #[test]
-fn lookup_stalls_after_alpha_answers_without_progress() {
-    let peers = nearest(&key(), 40);
-    let mut case = Case::new(&peers[10..], 10, 3);
+fn lookup_stalls_after_alpha_responses_without_progress() {
+    let peers = sorted_peers(&key(), 40);
+    let mut fixture = Fixture::new(&peers[10..], 10, 3);
     for peer in &peers[10..13] {
-        assert!(!case.lookup.is_stalled());
-        case.ask_next(at(1));
-        case.answer(*peer, &[], at(1)); // ten or more are known, so an empty response is no progress
+        assert!(!fixture.lookup.is_stalled());
+        fixture.query_next(at(1));
+        // The lookup knows at least ten peers, so an empty response is not progress.
+        fixture.respond(*peer, &[], at(1));
     }
-    assert!(case.lookup.is_stalled());
-    assert_eq!(case.lookup.stalls, [at(1)]);
-    assert_eq!(case.lookup.waiting_at(at(1)), 2);
-    let more = case.ask_next(at(2));
-    assert_eq!(more.len(), 8, "up to max(k, α) may be waiting: {}", case.lookup.waiting_at(at(2)));
-    case.answer(more[0], &[peers[0]], at(3));
-    assert!(!case.lookup.is_stalled());
-    assert!(case.lookup.next(at(3)).is_empty(), "the limit is α again, and more requests are open");
-    assert_eq!(case.lookup.stalls.len(), 1);
+    assert!(fixture.lookup.is_stalled());
+    assert_eq!(fixture.lookup.stalls, [at(1)]);
+    assert_eq!(fixture.lookup.waiting_at(at(1)), 2);
+
+    let queried = fixture.query_next(at(2));
+    assert_eq!(queried.len(), 8, "up to max(k, α) may be waiting: {}", fixture.lookup.waiting_at(at(2)));
+
+    fixture.respond(queried[0], &[peers[0]], at(3));
+    assert!(!fixture.lookup.is_stalled());
+    assert!(fixture.lookup.next(at(3)).is_empty(), "the limit is α again, and more requests are open");
+    assert_eq!(fixture.lookup.stalls.len(), 1);
 }
 
 #[test]
 fn lookup_with_few_known_peers_never_stalls() {
-    let peers = nearest(&key(), 6);
-    let mut case = Case::new(&peers, 20, 1);
+    let peers = sorted_peers(&key(), 6);
+    let mut fixture = Fixture::new(&peers, 20, 1);
     for peer in &peers {
-        case.ask_next(at(1));
-        case.answer(*peer, &[], at(1));
-        assert!(!case.lookup.is_stalled());
+        fixture.query_next(at(1));
+        fixture.respond(*peer, &[], at(1));
+        assert!(!fixture.lookup.is_stalled());
     }
 }
 
 #[test]
 fn found_peers_are_bounded_and_trimmed_at_end() {
-    let known = nearest(&key(), 1);
-    let mut case = Case::new(&known, 20, 3);
-    case.ask_next(at(1));
+    let initial_peers = sorted_peers(&key(), 1);
+    let mut fixture = Fixture::new(&initial_peers, 20, 3);
+    fixture.query_next(at(1));
     let flood: Vec<PeerId> = (0..3_000).map(|_| PeerId::random()).collect();
-    case.answer(known[0], &flood, at(1));
-    assert_eq!((case.lookup.hops.len(), case.lookup.dropped), (MAX_HEARD, 3_001 - MAX_HEARD));
-    assert_eq!(case.lookup.hop(&known[0]).expect("it was asked").odd, [Oddity::TooMany(3_000)]);
-    let nearest: Vec<PeerId> = case.lookup.hops.values().take(10).map(|hop| hop.peer).collect();
-    case.lookup.finished(false, at(2));
-    assert_eq!(case.lookup.hops.len(), MAX_HEARD_AFTER + 1, "queried peers are kept");
-    assert_eq!(case.lookup.dropped, 3_001 - MAX_HEARD_AFTER - 1);
-    assert!(nearest.iter().all(|peer| case.lookup.hop(peer).is_some()), "the closest peers are kept");
-    assert!(flood.iter().filter(|peer| case.lookup.hop(peer).is_some()).count() <= MAX_HEARD_AFTER + 1);
+    fixture.respond(initial_peers[0], &flood, at(1));
+    assert_eq!(fixture.lookup.hops.len(), MAX_TRACKED_PEERS);
+    assert_eq!(fixture.lookup.dropped, 3_001 - MAX_TRACKED_PEERS);
+    assert_eq!(fixture.entry(initial_peers[0]).odd, [Oddity::TooMany(3_000)]);
+
+    let nearest: Vec<PeerId> = fixture.lookup.hops.values().take(10).map(|entry| entry.peer).collect();
+    fixture.lookup.finish(at(2));
+    assert_eq!(fixture.lookup.hops.len(), MAX_UNQUERIED_AFTER_END + 1, "queried peers are kept");
+    assert_eq!(fixture.lookup.dropped, 3_001 - MAX_UNQUERIED_AFTER_END - 1);
+    assert!(nearest.iter().all(|peer| fixture.lookup.hop(peer).is_some()), "the closest peers are kept");
+    assert!(flood.iter().filter(|peer| fixture.lookup.hop(peer).is_some()).count() <= MAX_UNQUERIED_AFTER_END + 1);
 }
 
 #[test]
 fn requests_are_numbered_by_step_or_hop() {
-    let peers = nearest(&key(), 8);
-    let mut case = Case::new(&peers[5..], 20, 1);
-    let step = |case: &Case, n: usize| case.lookup.hop(&peers[n]).expect("it was heard of").step;
-    let ask = |case: &mut Case, n: usize, step| {
-        let request = rpc(RpcKind::FindNode, peers[n], Phase::Asked { after_dial: false }, false);
-        case.lookup.message(&request, &case.peers, step, at(1));
+    let peers = sorted_peers(&key(), 8);
+    let mut fixture = Fixture::new(&peers[5..], 20, 1);
+    let steps = |fixture: &Fixture, indices: &[usize]| -> Vec<u16> {
+        indices.iter().map(|&index| fixture.entry(peers[index]).step).collect()
     };
-    ask(&mut case, 7, None);
-    case.answer(peers[7], &peers[3..5], at(1));
-    ask(&mut case, 4, None);
-    assert_eq!((step(&case, 7), step(&case, 4), step(&case, 6)), (1, 2, 0), "running: one per hop");
-    ask(&mut case, 6, Some(1));
-    ask(&mut case, 5, Some(1));
-    ask(&mut case, 3, Some(2));
-    assert_eq!((step(&case, 6), step(&case, 5), step(&case, 3)), (3, 3, 4), "paused: one per step");
-    let in_step = |n: usize| case.lookup.has_asked_in(2, &peers[n]);
-    assert!(in_step(3) && !in_step(6) && !in_step(2), "only one belongs to the node's second step");
-    case.answer(peers[3], &peers[..3], at(1));
-    ask(&mut case, 2, None);
-    ask(&mut case, 1, Some(1));
-    assert_eq!((step(&case, 2), step(&case, 1)), (5, 6), "steps are counted again after `resume` and `pause`");
-    assert_eq!((case.lookup.steps.last, case.lookup.steps.paused), (6, 6));
+    let send_request = |fixture: &mut Fixture, index: usize, node_step| {
+        let request = rpc(RpcKind::FindNode, peers[index], Phase::Asked { after_dial: false });
+        fixture.lookup.on_rpc(&request, &fixture.peers, node_step, at(1));
+    };
+
+    // While the node is running, each hop is a step.
+    send_request(&mut fixture, 7, None);
+    fixture.respond(peers[7], &peers[3..5], at(1));
+    send_request(&mut fixture, 4, None);
+    assert_eq!(steps(&fixture, &[7, 4, 6]), [1, 2, 0]);
+
+    // While the node is paused, its own steps are used.
+    send_request(&mut fixture, 6, Some(1));
+    send_request(&mut fixture, 5, Some(1));
+    send_request(&mut fixture, 3, Some(2));
+    assert_eq!(steps(&fixture, &[6, 5, 3]), [3, 3, 4]);
+    assert!(fixture.lookup.has_queried_in_step(2, &peers[3]));
+    assert!(!fixture.lookup.has_queried_in_step(2, &peers[6]));
+    assert!(!fixture.lookup.has_queried_in_step(2, &peers[2]));
+
+    // After `resume` and `pause`, the node counts from 1 again, but the lookup keeps counting.
+    fixture.respond(peers[3], &peers[..3], at(1));
+    send_request(&mut fixture, 2, None);
+    send_request(&mut fixture, 1, Some(1));
+    assert_eq!(steps(&fixture, &[2, 1]), [5, 6]);
+    assert_eq!(fixture.lookup.steps.last, 6);
+    assert_eq!(fixture.lookup.steps.last_paused, 6);
 }
 
 #[test]
-fn each_step_has_its_rule() {
-    let peers = nearest(&key(), 12);
-    let mut case = Case::new(&peers[6..], 4, 2);
-    assert_eq!(case.lookup.rule(at(1)), Rule::Start);
-    case.ask_next(at(1));
-    case.answer(peers[6], &peers[3..6], at(1));
-    case.answer(peers[7], &[], at(1));
-    assert_eq!(case.lookup.rule(at(1)), Rule::CloserFound);
-    assert_eq!(case.ask_next(at(1)), peers[3..5]);
-    case.fail(peers[3], at(1));
-    case.fail(peers[4], at(1));
-    assert_eq!(case.lookup.rule(at(1)), Rule::NoneResponded(2));
-    assert_eq!(case.ask_next(at(1)), [peers[5], peers[8]]);
-    case.answer(peers[5], &[], at(1));
-    case.answer(peers[8], &[], at(1));
-    assert_eq!(case.lookup.rule(at(1)), Rule::Over(HopEnd::ClosestAnswered));
+fn each_step_has_a_reason() {
+    let peers = sorted_peers(&key(), 12);
+    let mut fixture = Fixture::new(&peers[6..], 4, 2);
+    assert_eq!(fixture.lookup.rule(at(1)), Rule::Start);
+
+    fixture.query_next(at(1));
+    fixture.respond(peers[6], &peers[3..6], at(1));
+    fixture.respond(peers[7], &[], at(1));
+    assert_eq!(fixture.lookup.rule(at(1)), Rule::CloserFound);
+    assert_eq!(fixture.query_next(at(1)), peers[3..5]);
+
+    fixture.fail(peers[3], at(1));
+    fixture.fail(peers[4], at(1));
+    assert_eq!(fixture.lookup.rule(at(1)), Rule::NoneResponded(2));
+    assert_eq!(fixture.query_next(at(1)), [peers[5], peers[8]]);
+
+    fixture.respond(peers[5], &[], at(1));
+    fixture.respond(peers[8], &[], at(1));
+    assert_eq!(fixture.lookup.rule(at(1)), Rule::Over(HopEnd::ClosestAnswered));
 }
 
 #[test]
-fn odd_answer_is_marked_and_breaks_nothing() {
-    let peers = nearest(&key(), 3);
-    let mut case = Case::new(&peers, 20, 3);
-    case.ask_next(at(1));
-    let me = case.peers.me();
-    let phase = Phase::Answered { closer: vec![peers[0], me, peers[0]], unroutable: 2 };
-    case.hear(RpcKind::FindNode, peers[0], phase, false, at(1));
-    let hop = case.lookup.hop(&peers[0]).expect("it was asked");
-    assert_eq!(hop.odd, [Oddity::Itself, Oddity::Us, Oddity::Unroutable(2)]);
-    assert_eq!(hop.added, 0);
-    case.answer(PeerId::random(), &[peers[0]], at(1)); // it was never queried
-    case.fail(PeerId::random(), at(1));
-    assert_eq!(case.lookup.hops.len(), 3);
+fn anomalous_response_is_flagged_but_harmless() {
+    let peers = sorted_peers(&key(), 3);
+    let mut fixture = Fixture::new(&peers, 20, 3);
+    fixture.query_next(at(1));
+    let local_id = fixture.peers.me();
+    let phase = Phase::Answered { closer: vec![peers[0], local_id, peers[0]], unroutable: 2 };
+    fixture.apply(&rpc(RpcKind::FindNode, peers[0], phase), at(1));
+    let entry = fixture.entry(peers[0]);
+    assert_eq!(entry.odd, [Oddity::Itself, Oddity::Us, Oddity::Unroutable(2)]);
+    assert_eq!(entry.added, 0);
+
+    // Results from peers that were never queried are ignored.
+    fixture.respond(PeerId::random(), &[peers[0]], at(1));
+    fixture.fail(PeerId::random(), at(1));
+    assert_eq!(fixture.lookup.hops.len(), 3);
 }
 
 #[test]
-fn answer_with_many_providers_is_not_odd() {
-    let known = nearest(&key(), 2);
-    let mut case = Case::new(&known[..1], 20, 3);
-    case.hear(RpcKind::GetProviders, known[0], Phase::Asked { after_dial: false }, false, at(0));
-    let mut both: Vec<PeerId> = (0..20).map(|_| PeerId::random()).collect();
-    both.extend([case.peers.me(), known[0]]); // this node provides it, and so does the sender
-    let phase = Phase::Answered { closer: both, unroutable: 0 };
-    case.hear(RpcKind::GetProviders, known[0], phase, false, at(1));
-    assert_eq!(case.lookup.hop(&known[0]).map(|hop| &hop.odd[..]), Some(&[][..]));
+fn response_with_many_providers_is_not_anomalous() {
+    let initial_peers = sorted_peers(&key(), 2);
+    let mut fixture = Fixture::new(&initial_peers[..1], 20, 3);
+    fixture.apply(&rpc(RpcKind::GetProviders, initial_peers[0], Phase::Asked { after_dial: false }), at(0));
+    let mut returned: Vec<PeerId> = (0..20).map(|_| PeerId::random()).collect();
+    // This node and the sender are both providers.
+    returned.extend([fixture.peers.me(), initial_peers[0]]);
+    let phase = Phase::Answered { closer: returned, unroutable: 0 };
+    fixture.apply(&rpc(RpcKind::GetProviders, initial_peers[0], phase), at(1));
+    assert_eq!(fixture.lookup.hop(&initial_peers[0]).map(|entry| &entry.odd[..]), Some(&[][..]));
 }
 
 #[test]
-fn failure_after_end_is_no_late_answer() {
-    let known = nearest(&key(), 1);
-    let mut case = Case::new(&known, 1, 3);
-    case.ask(known[0], at(0));
-    case.lookup.finished(true, at(1));
-    case.hear(RpcKind::FindNode, known[0], Phase::Failed { failure: Failure::TimedOut }, true, at(10));
-    let hop = case.lookup.hop(&known[0]).expect("it was asked");
-    assert_eq!((hop.stage, hop.failure.as_ref()), (Stage::Failed, Some(&Failure::TimedOut)));
-    assert_eq!((case.lookup.failed_late(), case.lookup.late(), case.lookup.silent_at(at(20))), (1, 0, 0));
+fn failure_after_end_is_not_a_late_response() {
+    let initial_peers = sorted_peers(&key(), 1);
+    let mut fixture = Fixture::new(&initial_peers, 1, 3);
+    fixture.send_request(initial_peers[0], at(0));
+    fixture.lookup.time_out(at(1));
+    fixture.apply(&late_rpc(RpcKind::FindNode, initial_peers[0], Phase::Failed { failure: Failure::TimedOut }), at(10));
+    let entry = fixture.entry(initial_peers[0]);
+    assert_eq!(entry.stage, Stage::Failed);
+    assert_eq!(entry.failure, Some(Failure::TimedOut));
+    assert_eq!(fixture.lookup.failed_late(), 1);
+    assert_eq!(fixture.lookup.late(), 0);
+    assert_eq!(fixture.lookup.silent_at(at(20)), 0);
 }
 
 #[test]
-fn late_answer_is_marked_and_changes_nothing() {
-    let peers = nearest(&key(), 3);
-    let mut case = Case::new(&peers, 20, 3);
-    case.ask_next(at(1));
-    case.lookup.finished(true, at(2));
+fn late_response_is_marked_and_changes_nothing() {
+    let peers = sorted_peers(&key(), 3);
+    let mut fixture = Fixture::new(&peers, 20, 3);
+    fixture.query_next(at(1));
+    fixture.lookup.time_out(at(2));
     let phase = Phase::Answered { closer: vec![PeerId::random()], unroutable: 0 };
-    case.hear(RpcKind::FindNode, peers[0], phase, true, at(3));
-    let hop = case.lookup.hop(&peers[0]).expect("it was asked");
-    assert_eq!((hop.late, hop.stage, hop.ended), (true, Stage::Asked, Some(at(3))));
-    assert_eq!(case.lookup.hops.len(), 3);
+    fixture.apply(&late_rpc(RpcKind::FindNode, peers[0], phase), at(3));
+    let entry = fixture.entry(peers[0]);
+    assert!(entry.late);
+    assert_eq!(entry.stage, Stage::Asked);
+    assert_eq!(entry.ended, Some(at(3)));
+    assert_eq!(fixture.lookup.hops.len(), 3);
 }
 
 #[test]
-fn store_results_are_kept_apart_from_answers() {
-    let peers = nearest(&key(), 3);
-    let mut case = Case::new(&peers, 20, 3);
-    case.ask_next(at(1));
+fn store_results_are_kept_apart_from_responses() {
+    let peers = sorted_peers(&key(), 3);
+    let mut fixture = Fixture::new(&peers, 20, 3);
+    fixture.query_next(at(1));
     for peer in &peers {
-        case.answer(*peer, &[], at(1));
+        fixture.respond(*peer, &[], at(1));
     }
-    let (put, add) = (RpcKind::PutValue, RpcKind::AddProvider);
-    case.hear(put, peers[0], Phase::Dialing, false, at(2));
-    assert_eq!(case.lookup.hop(&peers[0]).and_then(|hop| hop.store), Some(Storing::Asked));
-    case.hear(put, peers[0], Phase::Answered { closer: vec![], unroutable: 0 }, false, at(2));
-    case.hear(put, peers[1], Phase::Failed { failure: Failure::Reset }, false, at(2));
-    case.hear(add, peers[2], Phase::Asked { after_dial: false }, false, at(2));
-    let stores: Vec<_> = case.lookup.hops.values().map(|hop| (hop.stage, hop.store)).collect();
-    let (did, failed) = ((Stage::Answered, Some(Storing::Done)), (Stage::Answered, Some(Storing::Failed)));
-    assert_eq!(stores, [did, failed, did]);
-    case.hear(add, peers[2], Phase::NotSent, false, at(2));
-    assert_eq!(case.lookup.hop(&peers[2]).and_then(|hop| hop.store), Some(Storing::NotSent));
+
+    fixture.apply(&rpc(RpcKind::PutValue, peers[0], Phase::Dialing), at(2));
+    assert_eq!(fixture.entry(peers[0]).store, Some(Storing::Asked));
+
+    fixture.apply(&rpc(RpcKind::PutValue, peers[0], Phase::Answered { closer: vec![], unroutable: 0 }), at(2));
+    fixture.apply(&rpc(RpcKind::PutValue, peers[1], Phase::Failed { failure: Failure::Reset }), at(2));
+    fixture.apply(&rpc(RpcKind::AddProvider, peers[2], Phase::Asked { after_dial: false }), at(2));
+    let results: Vec<_> = fixture.lookup.hops.values().map(|entry| (entry.stage, entry.store)).collect();
+    let stored = (Stage::Answered, Some(Storing::Done));
+    let failed = (Stage::Answered, Some(Storing::Failed));
+    assert_eq!(results, [stored, failed, stored]);
+
+    fixture.apply(&rpc(RpcKind::AddProvider, peers[2], Phase::NotSent), at(2));
+    assert_eq!(fixture.entry(peers[2]).store, Some(Storing::NotSent));
 }
 
 #[test]
 fn bootstrap_keeps_its_last_lookups() {
-    let me = PeerId::random();
+    let local_id = PeerId::random();
     let mut queries = Queries::default();
     let id = QueryId(1);
-    let first = Key::new(me.to_bytes());
-    let peers = Peers::new(me);
-    let lookup = Lookup::new(first.clone(), &peers, &[], 20, 3, at(0));
-    queries.started(Query::new(id, Kind::Bootstrap, first, Cause::Automatic, lookup, 1, at(0)));
+    let first_key = Key::new(local_id.to_bytes());
+    let peers = Peers::new(local_id);
+    let lookup = Lookup::new(first_key.clone(), &peers, &[], 20, 3, at(0));
+    queries.on_started(Query::new(id, Kind::Bootstrap, first_key, Cause::Automatic, lookup, 1, at(0)));
     let peer = PeerId::random();
-    for n in 0..30u64 {
+    for index in 0..30u64 {
         for phase in [Phase::Asked { after_dial: false }, Phase::Answered { closer: vec![], unroutable: 0 }] {
-            let message = Rpc { key: Some(Key::new(n.to_string())), ..rpc(RpcKind::FindNode, peer, phase, false) };
-            assert!(queries.message(&message, &peers, None, at(n)));
+            let message = Rpc { key: Some(Key::new(index.to_string())), ..rpc(RpcKind::FindNode, peer, phase) };
+            assert!(queries.on_rpc(&message, &peers, None, at(index)));
         }
     }
-    let query = queries.get(id).expect("it runs");
+    let query = queries.get(id).expect("the query should exist");
     let keys: Vec<String> = query.lookups.iter().map(|lookup| lookup.key.to_string()).collect();
-    let last: Vec<String> = (6..30).map(|n| n.to_string()).collect();
-    assert_eq!(keys, last);
-    assert!(query.lookups.iter().all(|lookup| lookup.hop(&peer).is_some_and(|hop| hop.stage == Stage::Answered)));
+    let expected: Vec<String> = (6..30).map(|index| index.to_string()).collect();
+    assert_eq!(keys, expected);
+    assert!(query.lookups.iter().all(|lookup| lookup.hop(&peer).is_some_and(|entry| entry.stage == Stage::Answered)));
     assert!(query.lookups.iter().rev().skip(1).all(|lookup| lookup.end == Some(HopEnd::NoPeersLeft)));
     assert_eq!(query.lookup().and_then(|lookup| lookup.end), None, "the last lookup is still running");
-    queries.finished(id, [30, 30, 0], Outcome::default(), &PeerId::random(), at(31));
+
+    let totals = RequestTotals { requests: 30, responses: 30, failures: 0 };
+    queries.on_finished(id, totals, Outcome::default(), &PeerId::random(), at(31));
     assert_eq!(queries.get(id).and_then(Query::lookup).and_then(|lookup| lookup.ended), Some(at(31)));
 }
 
 #[test]
 fn lookup_requests_are_counted_apart_from_stores() {
-    let (key, mut queries) = (key(), Queries::default());
-    let peers = nearest(&key, 8);
-    let known = Peers::new(PeerId::random());
-    let lookup = Lookup::new(key.clone(), &known, &peers, 3, 3, at(0));
-    queries.started(Query::new(QueryId(1), Kind::Put, key, Cause::Command(1), lookup, 1, at(0)));
-    let mut hear = |kind, peer: usize, phase, late, now| {
-        let rpc = Rpc { query: Some(QueryId(1)), ..rpc(kind, peers[peer], phase, late) };
-        assert!(queries.message(&rpc, &known, None, at(now)));
-        queries.get(QueryId(1)).expect("it is kept").counts(at(now))
+    let mut queries = Queries::default();
+    let peers = sorted_peers(&key(), 8);
+    let known_peers = Peers::new(PeerId::random());
+    let lookup = Lookup::new(key(), &known_peers, &peers, 3, 3, at(0));
+    queries.on_started(Query::new(QueryId(1), Kind::Put, key(), Cause::Command(1), lookup, 1, at(0)));
+    let mut apply_and_count = |rpc: Rpc, now| {
+        assert!(queries.on_rpc(&rpc, &known_peers, None, now));
+        queries.get(QueryId(1)).expect("the query should exist").counts(now)
     };
-    let answered = || Phase::Answered { closer: Vec::new(), unroutable: 0 };
-    for peer in 0..6 {
-        hear(RpcKind::FindNode, peer, Phase::Asked { after_dial: false }, false, 0);
+    let request = || Phase::Asked { after_dial: false };
+    let response = || Phase::Answered { closer: Vec::new(), unroutable: 0 };
+
+    for &peer in &peers[..6] {
+        apply_and_count(rpc(RpcKind::FindNode, peer, request()), at(0));
     }
-    for peer in 0..3 {
-        hear(RpcKind::FindNode, peer, answered(), false, 1);
+    for &peer in &peers[..3] {
+        apply_and_count(rpc(RpcKind::FindNode, peer, response()), at(1));
     }
-    let counts = hear(RpcKind::FindNode, 3, Phase::Failed { failure: Failure::Closed }, false, 1);
-    let so_far = LookupCounts { asked: 6, answered: 3, failed: 1, open: 2, ..LookupCounts::default() };
-    assert_eq!(counts, so_far);
-    for peer in 0..3 {
-        hear(RpcKind::PutValue, peer, Phase::Asked { after_dial: false }, false, 2);
+    let counts = apply_and_count(rpc(RpcKind::FindNode, peers[3], Phase::Failed { failure: Failure::Closed }), at(1));
+    let expected = LookupCounts { asked: 6, answered: 3, failed: 1, open: 2, ..LookupCounts::default() };
+    assert_eq!(counts, expected);
+
+    for &peer in &peers[..3] {
+        apply_and_count(rpc(RpcKind::PutValue, peer, request()), at(2));
     }
-    hear(RpcKind::PutValue, 0, answered(), false, 2);
-    assert_eq!(hear(RpcKind::PutValue, 1, Phase::Failed { failure: Failure::Reset }, false, 2), so_far);
-    assert_eq!(
-        hear(RpcKind::PutValue, 2, answered(), true, 3),
-        so_far,
-        "a late acknowledgment does not count as a lookup response"
-    );
-    let counts = hear(RpcKind::FindNode, 4, answered(), true, 11);
-    assert_eq!(counts, LookupCounts { silent: 1, open: 1, late: 1, ..so_far }, "the other request counts as failed");
+    apply_and_count(rpc(RpcKind::PutValue, peers[0], response()), at(2));
+    let counts = apply_and_count(rpc(RpcKind::PutValue, peers[1], Phase::Failed { failure: Failure::Reset }), at(2));
+    assert_eq!(counts, expected);
+
+    let counts = apply_and_count(late_rpc(RpcKind::PutValue, peers[2], response()), at(3));
+    assert_eq!(counts, expected, "a late acknowledgment should not count as a lookup response");
+
+    let counts = apply_and_count(late_rpc(RpcKind::FindNode, peers[4], response()), at(11));
+    let expected = LookupCounts { silent: 1, open: 1, late: 1, ..expected };
+    assert_eq!(counts, expected, "the other pending request should have timed out");
 }

@@ -1,78 +1,137 @@
-//! Where the time of a lookup went.
+//! Breaks the duration of a lookup down by what it was waiting for.
 
-use std::{fmt, time::Duration};
+use std::{cmp::Reverse, fmt, time::Duration};
 
 use super::{HopEnd, Lookup, Stage, hop::PEER_TIMEOUT};
 use crate::dht::{PeerId, Timestamp, duration, peers};
 
-/// The most peers without a response that are looked at: more than a lookup waits for in its 60 s.
-const MAX_SILENT: usize = 200;
+/// Limit on the unresponsive peers examined. This is more than a lookup can wait for in its 60 seconds.
+const MAX_UNRESPONSIVE_PEERS: usize = 200;
 
-/// From when until when a request was open.
-type Span = (Timestamp, Timestamp);
+/// A period during which a request was pending.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Interval {
+    start: Timestamp,
+    end: Timestamp,
+}
 
-/// Requests overlap, so each moment counts for the most useful one: a response on its way, else a dial that succeeds,
-/// else a peer that never responds.
+impl Interval {
+    fn duration(self) -> Duration {
+        self.end.since(self.start)
+    }
+
+    /// Returns the parts of this interval before and after `gap`. Either part can be empty.
+    fn excluding(self, gap: Self) -> [Self; 2] {
+        let before = Self { start: self.start, end: self.end.min(gap.start) };
+        let after = Self { start: self.start.max(gap.start).max(gap.end), end: self.end };
+        [before, after]
+    }
+}
+
+/// How a lookup spent its time.
+///
+/// Requests overlap, so each moment is attributed to the most useful one: first a request that gets a response, then a
+/// dial that succeeds, and last a peer that never responds.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct TimeSpent {
+pub struct TimeBreakdown {
     pub responses: Duration,
     pub connecting: Duration,
-    pub in_vain: Duration,
-    /// The peers that it waited for in vain, the longest first.
+    /// The time spent waiting only for peers that never responded.
+    pub wasted: Duration,
+    /// The peers that delayed the lookup and never responded, longest wait first.
     pub silent: Vec<PeerId>,
 }
 
 impl Lookup {
-    /// Returns where its time went, once it has ended. Pauses without an open request count for nothing.
-    pub fn time_spent(&self) -> Option<TimeSpent> {
-        let (end, mut responses, mut requests, mut in_vain) = (self.ended?, Vec::new(), Vec::new(), Vec::new());
+    /// Returns how the lookup spent its time, or `None` if it is still running. Periods without a pending request are
+    /// not counted.
+    pub fn time_spent(&self) -> Option<TimeBreakdown> {
+        let ended_at = self.ended?;
         let is_complete = self.end == Some(HopEnd::ClosestAnswered);
-        let needed = self.closest().filter_map(|hop| hop.ended).max().unwrap_or(end);
-        // After the last response of the closest, it only asks others because it still waits for a closer one.
-        let last = self.closest().last().map(|hop| hop.peer);
-        let closer = self.hops.values().take_while(|hop| Some(hop.peer) != last);
-        let awaited = closer.filter(|hop| is_complete && hop.stage != Stage::Answered);
-        let held = awaited.filter_map(|hop| Some(hop.ended.unwrap_or(end).min(hop.asked?.after(PEER_TIMEOUT)))).max();
-        let without_wait =
-            |(from, until): Span| [(from, until.min(needed)), (from.max(needed).max(held.unwrap_or(needed)), until)];
-        for (hop, asked) in self.hops.values().filter_map(|hop| Some((hop, hop.asked?))) {
-            let until = hop.ended.unwrap_or(end).min(end);
-            let is_needless = is_complete && hop.stage != Stage::Failed && end.since(asked) < PEER_TIMEOUT / 2;
-            if hop.stage == Stage::Answered {
-                responses.extend(without_wait((hop.sent.unwrap_or(asked), until)));
-                requests.extend(without_wait((asked, until)));
-            } else if !is_needless {
-                in_vain.push((hop.peer, (asked, until.min(asked.after(PEER_TIMEOUT)))));
+        let final_wait = self.final_wait(ended_at);
+
+        // `useful` covers the same requests as `responses`, but includes their dials.
+        let mut responses = Vec::new();
+        let mut useful = Vec::new();
+        let mut unanswered = Vec::new();
+        for peer in self.hops.values() {
+            let Some(requested_at) = peer.asked else { continue };
+            let end = peer.ended.unwrap_or(ended_at).min(ended_at);
+            let was_unneeded =
+                is_complete && peer.stage != Stage::Failed && ended_at.since(requested_at) < PEER_TIMEOUT / 2;
+
+            if peer.stage == Stage::Answered {
+                let sent_at = peer.sent.unwrap_or(requested_at);
+                responses.extend(Interval { start: sent_at, end }.excluding(final_wait));
+                useful.extend(Interval { start: requested_at, end }.excluding(final_wait));
+            } else if !was_unneeded {
+                let wait = Interval { start: requested_at, end: end.min(requested_at.after(PEER_TIMEOUT)) };
+                unanswered.push((peer.peer, wait));
             }
         }
-        let (responses, useful) = (covered(responses), covered(requests.clone()));
-        // others were merely not needed
-        let has_held_up = |span: Span| covered([&requests[..], &[span]].concat()) > useful + useful / 20;
-        in_vain.sort_by_key(|(_, (from, until))| std::cmp::Reverse(until.since(*from)));
-        in_vain.truncate(MAX_SILENT);
-        let (silent, spans): (Vec<_>, Vec<_>) = in_vain.into_iter().filter(|(_, span)| has_held_up(*span)).unzip();
-        let in_vain = covered([requests, spans].concat()).saturating_sub(useful);
-        Some(TimeSpent { responses, connecting: useful.saturating_sub(responses), in_vain, silent })
+        let response_time = union_duration(responses);
+        let useful_time = union_duration(useful.iter().copied());
+
+        // A peer is blamed only if waiting for it added more than 5% to the useful time.
+        let time_with = |wait: Interval| union_duration(useful.iter().copied().chain([wait]));
+        unanswered.sort_by_key(|(_, wait)| Reverse(wait.duration()));
+        unanswered.truncate(MAX_UNRESPONSIVE_PEERS);
+        unanswered.retain(|(_, wait)| time_with(*wait) > useful_time + useful_time / 20);
+
+        let (peer_ids, waits): (Vec<_>, Vec<_>) = unanswered.into_iter().unzip();
+        let total_time = union_duration(useful.into_iter().chain(waits));
+        Some(TimeBreakdown {
+            responses: response_time,
+            connecting: useful_time.saturating_sub(response_time),
+            wasted: total_time.saturating_sub(useful_time),
+            silent: peer_ids,
+        })
+    }
+
+    /// Returns the period after the last response of the closest peers in which the lookup still waited for an even
+    /// closer peer. Requests in this period are not useful, because they are sent only as a result of that wait.
+    fn final_wait(&self, ended_at: Timestamp) -> Interval {
+        let start = self.closest().filter_map(|peer| peer.ended).max().unwrap_or(ended_at);
+        if self.end != Some(HopEnd::ClosestAnswered) {
+            return Interval { start, end: start };
+        }
+
+        let farthest_result = self.closest().last().map(|peer| peer.peer);
+        let gave_up_at = self
+            .hops
+            .values()
+            .take_while(|peer| Some(peer.peer) != farthest_result)
+            .filter(|peer| peer.stage != Stage::Answered)
+            .filter_map(|peer| {
+                let deadline = peer.asked?.after(PEER_TIMEOUT);
+                Some(peer.ended.unwrap_or(ended_at).min(deadline))
+            })
+            .max();
+        Interval { start, end: gave_up_at.unwrap_or(start) }
     }
 }
 
-/// Returns the time during which at least one of these spans lasts.
-fn covered(mut spans: Vec<Span>) -> Duration {
-    spans.sort_unstable();
-    let mut reached = Timestamp::default();
-    let new_part = |(from, until): Span| {
-        let from = from.max(reached);
-        reached = from.max(until);
-        reached.since(from)
-    };
-    spans.into_iter().map(new_part).sum()
+/// Returns the total time that is covered by at least one of the intervals.
+fn union_duration(intervals: impl IntoIterator<Item = Interval>) -> Duration {
+    let mut intervals: Vec<_> = intervals.into_iter().collect();
+    intervals.sort_unstable();
+
+    let mut total = Duration::ZERO;
+    let mut covered_until = Timestamp::default();
+    for interval in intervals {
+        let start = interval.start.max(covered_until);
+        covered_until = start.max(interval.end);
+        total += covered_until.since(start);
+    }
+    total
 }
 
-impl fmt::Display for TimeSpent {
+impl fmt::Display for TimeBreakdown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: ", duration(self.in_vain + self.responses + self.connecting))?;
+        write!(f, "{}: ", duration(self.wasted + self.responses + self.connecting))?;
         if !self.silent.is_empty() {
-            write!(f, "{} waiting for {} that did not respond, ", duration(self.in_vain), peers(self.silent.len()))?;
+            let unresponsive = peers(self.silent.len());
+            write!(f, "{} waiting for {unresponsive} that did not respond, ", duration(self.wasted))?;
         }
         write!(f, "{} for responses, {} connecting", duration(self.responses), duration(self.connecting))
     }

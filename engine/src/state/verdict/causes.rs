@@ -1,58 +1,95 @@
-//! Sentences after a result about what else happened: what made it slow or fail, and whether its key seems attacked.
+//! Adds the circumstances to a verdict: why the query was slow or failed, and whether its key seems to be under attack.
 
 use std::time::Duration;
 
-use super::failures::not_dialable;
+use super::{append_sentence, failures::describe_undialable_peer};
 use crate::{
     dht::{Kind, RegionStored, Verdict, duration, tail, tails, times},
-    state::{Query, State},
+    state::{Query, State, program::ExpiryReport},
 };
 
-/// How long a lookup must have waited in vain for a user to wonder.
-const NOTICED: Duration = Duration::from_secs(2);
-/// Peers that a sentence names.
-const MAX_NAMED: usize = 3;
+/// How long a lookup must have waited for unresponsive peers before the delay is explained.
+const NOTICEABLE_DELAY: Duration = Duration::from_secs(2);
+/// Limit on the unresponsive peers listed.
+const MAX_LISTED_PEERS: usize = 3;
 
-pub(super) fn of(query: &Query, verdict: &Verdict, state: &State) -> Vec<String> {
-    let main = if verdict.is_ok() { delay(query, state) } else { expired_copy(query, state) };
-    let mut failed = query.hops().filter(|hop| hop.failure.is_some() && !hop.is_client());
-    let loopback =
-        failed.find_map(|hop| state.loopback_only(&hop.peer).map(|what| format!("{} {what}", tail(&hop.peer))));
-    let hidden = not_dialable(query, state).filter(|_| query.asked > 1); // of a single peer, the result says it
-    let alarm = state.crowd_of(query).and_then(|crowd| crowd.alarm());
-    [region(query), stale_entries(query, state), main, loopback.or(hidden), alarm].into_iter().flatten().collect()
+/// Appends a sentence to `verdict` for each circumstance that applies.
+pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State) {
+    let main_cause = if verdict.is_ok() { describe_delay(query, state) } else { describe_expired_copy(query, state) };
+    let sybil_warning = state.density_from_query(query).and_then(|density| density.sybil_warning());
+
+    let text = &mut verdict.text;
+    append_sentence(text, describe_region_store(query));
+    append_sentence(text, describe_stale_entries(query, state));
+    append_sentence(text, main_cause);
+    append_sentence(text, describe_unreachable_peer(query, state));
+    append_sentence(text, sybil_warning);
 }
 
-fn region(query: &Query) -> Option<String> {
+fn describe_region_store(query: &Query) -> Option<String> {
     let RegionStored { bits, found, acknowledged } = query.region?;
     let region = format!("the region ({})", times(bits.into(), "equal bit"));
-    let caveat = if query.truth.as_ref().is_some_and(|truth| truth.lying.is_some()) { ", honest or not" } else { "" };
-    Some(match found {
-        0 => format!("No other peer was found in {region}"),
-        _ => format!("Also acknowledged by {acknowledged} of {found} more in {region}{caveat}"),
-    })
+    if found == 0 {
+        return Some(format!("No other peer was found in {region}"));
+    }
+
+    let has_liars = query.truth.as_ref().is_some_and(|truth| truth.lying.is_some());
+    let caveat = if has_liars { ", honest or not" } else { "" };
+    Some(format!("Also acknowledged by {acknowledged} of {found} more in {region}{caveat}"))
 }
 
-/// Counts the requests of a successful `get` that led nowhere. Other results list their failures.
-fn stale_entries(query: &Query, state: &State) -> Option<String> {
-    let in_vain = (query.failed as usize).saturating_sub(query.hops().filter(|hop| hop.is_client()).count());
-    (query.kind == Kind::Get && !query.values.is_empty() && in_vain > 0 && state.session.is_demo())
-        .then(|| format!("{in_vain} of {} requests went to nodes that are stopped or unreachable", query.asked))
+/// Describes the failed requests of a successful `get` in a demo network. Other verdicts already list their failures.
+fn describe_stale_entries(query: &Query, state: &State) -> Option<String> {
+    if query.kind != Kind::Get || query.values.is_empty() || !state.session.is_demo() {
+        return None;
+    }
+
+    let client_count = query.hops().filter(|peer| peer.is_client()).count();
+    let stale_count = (query.failed as usize).saturating_sub(client_count);
+    (stale_count > 0)
+        .then(|| format!("{stale_count} of {} requests went to nodes that are stopped or unreachable", query.asked))
 }
 
-fn delay(query: &Query, state: &State) -> Option<String> {
-    let lasted = query.finished?.since(query.started);
-    let spent = query.lookup().filter(|_| lasted >= NOTICED && state.paused.is_none())?.time_spent()?;
-    let who = tails(&spent.silent, MAX_NAMED, 0);
-    (spent.in_vain >= NOTICED).then(|| format!("{}, because {who} did not respond", duration(lasted)))
+/// Names a peer that could not be reached because it announces only loopback addresses, or is behind a router.
+fn describe_unreachable_peer(query: &Query, state: &State) -> Option<String> {
+    for peer in query.hops().filter(|peer| peer.failure.is_some() && !peer.is_client()) {
+        if let Some(advice) = state.loopback_only(&peer.peer) {
+            return Some(format!("{} {advice}", tail(&peer.peer)));
+        }
+    }
+
+    // If there was only one request, the result itself already mentions the router.
+    if query.asked > 1 { describe_undialable_peer(query, state) } else { None }
 }
 
-fn expired_copy(query: &Query, state: &State) -> Option<String> {
+fn describe_delay(query: &Query, state: &State) -> Option<String> {
+    let elapsed = query.finished?.since(query.started);
+    if elapsed < NOTICEABLE_DELAY || state.paused.is_some() {
+        return None;
+    }
+
+    let breakdown = query.lookup()?.time_spent()?;
+    if breakdown.wasted < NOTICEABLE_DELAY {
+        return None;
+    }
+    let unresponsive = tails(&breakdown.silent, MAX_LISTED_PEERS, 0);
+    Some(format!("{}, because {unresponsive} did not respond", duration(elapsed)))
+}
+
+/// Describes when a tapped program's own copy expired, if its `get` found nothing.
+fn describe_expired_copy(query: &Query, state: &State) -> Option<String> {
     if query.kind != Kind::Get || !query.values.is_empty() || !state.is_tapped() {
         return None;
     }
-    let known = || Some((state.records.expiry_of(&query.key)?, Duration::ZERO));
-    let ((at, ago), end) = (state.program.expired.get(&query.key).copied().or_else(known)?, query.finished?);
-    let ago = (ago + end.since(at)).checked_sub(at.since(end))?;
-    Some(format!("This node's copy expired {} {}", duration(ago), if query.is_past() { "before" } else { "ago" }))
+
+    let finished_at = query.finished?;
+    let ExpiryReport { reported_at, ago } = match state.program.expired_copies.get(&query.key) {
+        Some(report) => *report,
+        None => ExpiryReport { reported_at: state.records.expiry_of(&query.key)?, ago: Duration::ZERO },
+    };
+    // The report can come before or after the end of the query. `since` saturates, so one of the two terms is zero.
+    let age = (ago + finished_at.since(reported_at)).checked_sub(reported_at.since(finished_at))?;
+
+    let adverb = if query.is_past() { "before" } else { "ago" };
+    Some(format!("This node's copy expired {} {adverb}", duration(age)))
 }

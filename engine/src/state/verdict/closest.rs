@@ -1,9 +1,8 @@
 //! Verdicts on finding the peers closest to a key, or a single peer.
 
 use super::{
-    failed,
-    failures::{failures, no_response, overtime},
-    ok,
+    failures::{FailureSummary, explain_no_response, timeout_suffix},
+    success,
 };
 use crate::{
     dht::{Verdict, clause},
@@ -14,50 +13,58 @@ use crate::{
     },
 };
 
-pub(super) fn found(query: &Query, state: &State) -> Verdict {
+pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
     if query.answered == 0 {
-        return failed("no answer", no_response(query, state));
+        return explain_no_response(query, state).into_verdict("no answer");
     }
-    let found = match query.outcome.closest.len() {
-        0 => query.lookup().map_or(0, |lookup| lookup.closest().count()), // some programs do not list them
-        listed => listed,
+
+    // Some programs do not report the closest peers in the outcome.
+    let found_count = if query.outcome.closest.is_empty() {
+        query.lookup().map_or(0, |lookup| lookup.closest().count())
+    } else {
+        query.outcome.closest.len()
     };
-    ok(format!(
-        "{found} found, {} of {} queried peers responded{}{}{}",
+    success(format!(
+        "{found_count} found, {} of {} queried peers responded{}{}{}",
         query.answered,
         query.asked,
-        failures(query).listed(),
-        overtime(query),
-        peer_itself(query, state)
+        FailureSummary::from_query(query).format_suffix(),
+        timeout_suffix(query),
+        target_peer_suffix(query, state)
     ))
 }
 
-/// Returns whether the requested peer itself was found; empty if the target was a key or this node.
-fn peer_itself(query: &Query, state: &State) -> String {
-    let Some(id) = query.peer.filter(|peer| *peer != state.session.peer) else { return String::new() };
-    let (peer, hop) = (state.peers.get(&id), query.lookup().and_then(|lookup| lookup.hop(&id)));
+/// Describes whether the target peer itself was found. The text is empty if the target is a key or this node.
+fn target_peer_suffix(query: &Query, state: &State) -> String {
+    let Some(peer_id) = query.peer.filter(|peer| *peer != state.session.peer) else { return String::new() };
+    let peer = state.peers.get(&peer_id);
+    let lookup_entry = query.lookup().and_then(|lookup| lookup.hop(&peer_id));
+
     let is_connected = peer.is_some_and(|peer| peer.status == Status::Connected);
-    let is_client = peer.is_some_and(|peer| peer.server == Some(false)) || hop.is_some_and(Hop::is_client);
-    let has_answered = hop.is_some_and(|hop| hop.stage == Stage::Answered);
-    if !has_answered && is_client && (is_connected || hop.is_some()) {
-        let place = place(peer);
-        return format!(". The peer itself was found{place}: it is a DHT client, so it does not respond to requests");
+    let is_client = peer.is_some_and(|peer| peer.server == Some(false)) || lookup_entry.is_some_and(Hop::is_client);
+    let has_responded = lookup_entry.is_some_and(|entry| entry.stage == Stage::Answered);
+    let location = peer.map(address_suffix).unwrap_or_default();
+
+    if !has_responded && is_client && (is_connected || lookup_entry.is_some()) {
+        return format!(
+            ". The peer itself was found{location}: it is a DHT client, so it does not respond to requests"
+        );
     }
-    match hop {
-        Some(hop) if !has_answered => {
-            let why = hop.failure.as_ref().map(|why| format!(" ({})", clause(&why.to_string()))).unwrap_or_default();
-            format!(". The peer itself is known, but did not respond{why}")
+    match lookup_entry {
+        Some(entry) if !has_responded => {
+            let reason = entry.failure.as_ref().map(|failure| format!(" ({})", clause(&failure.to_string())));
+            format!(". The peer itself is known, but did not respond{}", reason.unwrap_or_default())
         }
         None if !is_connected => ". The peer itself was not found: no peer returned it".to_owned(),
-        _ => format!(". The peer itself was found{}", place(peer)),
+        _ => format!(". The peer itself was found{location}"),
     }
 }
 
-fn place(peer: Option<&Peer>) -> String {
-    match peer.map(|peer| &peer.addresses[..]) {
-        None | Some([]) => String::new(),
-        Some([one]) => format!(" at {one}"),
-        Some([first, _]) => format!(" at {first} and 1 more address"),
-        Some([first, others @ ..]) => format!(" at {first} and {} more addresses", others.len()),
+fn address_suffix(peer: &Peer) -> String {
+    match &peer.addresses[..] {
+        [] => String::new(),
+        [only] => format!(" at {only}"),
+        [first, _] => format!(" at {first} and 1 more address"),
+        [first, others @ ..] => format!(" at {first} and {} more addresses", others.len()),
     }
 }

@@ -1,146 +1,195 @@
-//! Verdicts on which of the peers closest to a key hold it.
+//! Verdicts on `copies`, which checks what the peers closest to a key hold.
 
-use std::{collections::BTreeSet, fmt::Write as _};
+use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::{failed, failures::no_response, ok};
+use super::{by_count, failures::explain_no_response, is_invalid_record, success};
 use crate::{
-    dht::{
-        Copies, CopyKind, Failure, HeldCopy, PeerId, SignedValue, Verdict, Way, tails, times, value_in_words,
-        verdict::Code,
-    },
+    dht::{Copies, CopyKind, Failure, PeerId, SignedValue, Verdict, Way, tails, times, value_in_words, verdict::Code},
     state::{Query, State},
 };
 
-/// Peers listed per reason.
-const MAX_NAMED: usize = 3;
+/// Limit on the peers listed in each group of exceptions.
+const MAX_LISTED_PEERS: usize = 3;
 
-/// Returns the verdict on a query whose closest peers are being asked, or were.
-pub(super) fn found(query: &Query, state: &State) -> Verdict {
+/// Returns the verdict on a `copies` query, which is preliminary while the closest peers are still being checked.
+pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
     let Some(copies) = &query.copies else {
         if query.is_being_checked() {
-            return ok(format!("querying each of the {} closest peers", query.outcome.unconfirmed.len()));
+            return success(format!("querying each of the {} closest peers", query.outcome.unconfirmed.len()));
         }
-        return failed("no answer", no_response(query, state));
+        return explain_no_response(query, state).into_verdict("no answer");
     };
-    let best = copies.best_value(&query.key, query.started_at).and_then(|value| SignedValue::of(&query.key, value));
-    let flaw = best.and_then(|signed| signed.flaw(query.started_at));
-    let code = match (copies.held(), copies.here) {
-        (1.., _) if flaw.is_some() => Code::Invalid,
-        (1.., _) => Code::Ok,
-        (0, true) => Code::KeptHere,
-        (0, false) if copies.answering() == 0 => Code::NoAnswer,
-        (0, false) => Code::NotFound,
-    };
-    Verdict { code, text: count(copies) + &exceptions(query, copies, state) + &expired(query, state) }
-}
 
-/// Returns how many copies had expired when the last peer responded; empty if none had.
-fn expired(query: &Query, state: &State) -> String {
-    let rounds = state.copies.of(&query.key, CopyKind::Value).filter(|rounds| rounds.last.query == query.id);
-    let text = rounds.and_then(|rounds| state.known_copies(&query.key).expired(rounds.last.at));
-    text.map_or_else(String::new, |text| format!("; {text}"))
-}
-
-/// Returns how many hold it.
-fn count(copies: &Copies) -> String {
-    let (of, known) = (copies.answering(), copies.named_providers());
-    let is_silent = copies.closest.iter().any(|copy| copy.failure.is_some());
-    let those = format!("of the {of} closest{}", if is_silent { " that responded" } else { "" });
-    let providers = times(known, "provider");
-    let mut text = match (copies.what, copies.held()) {
-        _ if of == 0 => format!("none of the {} closest responded", copies.closest.len()),
-        (CopyKind::Value, 0) => format!("held by none {those}"),
-        (CopyKind::Value, n) => format!("held by {n} {those}"),
-        (CopyKind::Provider, 0) => format!("none {those} knows a provider"),
-        (CopyKind::Provider, 1) => format!("1 {those} knows {providers}"),
-        (CopyKind::Provider, n) if copies.knowing_all() < n => {
-            let all = copies.knowing_all();
-            format!(
-                "{n} {those} know at least one of {providers}, {all} {} all",
-                if all == 1 { "knows" } else { "know" }
-            )
-        }
-        (CopyKind::Provider, n) => format!("{n} {those} know {providers}"),
+    let best_value = copies.best_value(&query.key, query.started_at);
+    let code = if copies.held() > 0 {
+        if best_value.is_some_and(|value| is_invalid_record(query, value)) { Code::Invalid } else { Code::Ok }
+    } else if copies.here {
+        Code::KeptHere
+    } else if copies.answering() == 0 {
+        Code::NoAnswer
+    } else {
+        Code::NotFound
     };
-    let dialed = copies.providers.len();
-    let reach: Vec<&str> = copies.providers.iter().filter_map(|(_, failure)| failure.as_ref()).map(reach).collect();
-    let counts = REACH.iter().map(|one| (reach.iter().filter(|other| *other == one).count(), one));
-    let counts: Vec<String> = counts.filter(|(n, _)| *n > 0).map(|(n, one)| format!("{n} {one}")).collect();
-    match reach[..] {
-        [] => {}
-        [one] if known == 1 && dialed == 1 => _ = write!(text, ", which is {one}"),
-        _ if dialed == known => _ = write!(text, " ({})", counts.join(", ")),
-        _ => _ = write!(text, " ({dialed} of them dialed, {})", counts.join(", ")),
+
+    let mut text = format_holder_count(copies);
+    append_provider_reachability(&mut text, copies);
+    append_local_copy(&mut text, query, copies, best_value, state);
+    append_differing_values(&mut text, query, copies, best_value);
+    append_peers_without_copy(&mut text, query, copies);
+    if let Some(expired) = describe_expired_copies(query, state) {
+        let _ = write!(text, "; {expired}");
     }
-    text
+    Verdict { code, text }
 }
 
-/// How a provider that this node did not reach may still be reached by others.
-const REACH: [&str; 4] = [
-    "unreachable",
-    "reachable only through a relay",
-    "reachable only over transports that kadscope lacks",
-    "without a known address",
-];
+/// Describes the copies that had expired by the time the last peer responded, if any.
+fn describe_expired_copies(query: &Query, state: &State) -> Option<String> {
+    let rounds = state.copies.of(&query.key, CopyKind::Value).filter(|rounds| rounds.last.query == query.id)?;
+    state.known_copies(&query.key).expired(rounds.last.at)
+}
 
-fn reach(failure: &Failure) -> &'static str {
-    match failure {
-        Failure::NoTransport(ways) if ways.contains(&Way::Relay) => REACH[1],
-        Failure::NoTransport(ways) if !ways.contains(&Way::Spoken) => REACH[2],
-        Failure::NoAddress => REACH[3],
-        _ => REACH[0],
+/// Describes how many of the closest peers hold the value, or know a provider.
+fn format_holder_count(copies: &Copies) -> String {
+    let responder_count = copies.answering();
+    if responder_count == 0 {
+        return format!("none of the {} closest responded", copies.closest.len());
+    }
+
+    let has_failures = copies.closest.iter().any(|copy| copy.failure.is_some());
+    let qualifier = if has_failures { " that responded" } else { "" };
+    let of_closest = format!("of the {responder_count} closest{qualifier}");
+    let providers = times(copies.named_providers(), "provider");
+
+    match (copies.what, copies.held()) {
+        (CopyKind::Value, 0) => format!("held by none {of_closest}"),
+        (CopyKind::Value, count) => format!("held by {count} {of_closest}"),
+        (CopyKind::Provider, 0) => format!("none {of_closest} knows a provider"),
+        (CopyKind::Provider, 1) => format!("1 {of_closest} knows {providers}"),
+        (CopyKind::Provider, count) if copies.knowing_all() < count => {
+            let complete_count = copies.knowing_all();
+            let verb = by_count(complete_count, "knows", "know");
+            format!("{count} {of_closest} know at least one of {providers}, {complete_count} {verb} all")
+        }
+        (CopyKind::Provider, count) => format!("{count} {of_closest} know {providers}"),
     }
 }
 
-/// Lists the peers that hold something else, or nothing.
-fn exceptions(query: &Query, copies: &Copies, state: &State) -> String {
-    let mut text = String::new();
-    let best = copies.best_value(&query.key, query.started_at);
-    if copies.here {
-        let own = state.records.value_of(&query.key).and_then(|record| record.value.as_deref());
-        match (copies.what, own.filter(|own| best.is_some_and(|best| best != *own))) {
-            (CopyKind::Value, None) => text.push_str("; this node has it"),
-            (CopyKind::Value, Some(own)) => {
-                let own = value_in_words(&query.key, own, query.started_at);
-                let _ = write!(text, "; this node has another value: {own}");
-                if let Some(theirs) = best.and_then(|best| SignedValue::of(&query.key, best)) {
-                    let _ = write!(text, "; the peers' value: {}", theirs.in_words(query.started_at));
-                }
+/// Whether, and how, other nodes might reach a provider that this node failed to dial.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum ProviderReachability {
+    Unreachable,
+    RelayOnly,
+    UnsupportedTransport,
+    NoAddress,
+}
+
+impl ProviderReachability {
+    fn from_failure(failure: &Failure) -> Self {
+        match failure {
+            Failure::NoTransport(transports) if transports.contains(&Way::Relay) => Self::RelayOnly,
+            Failure::NoTransport(transports) if !transports.contains(&Way::Spoken) => Self::UnsupportedTransport,
+            Failure::NoAddress => Self::NoAddress,
+            _ => Self::Unreachable,
+        }
+    }
+
+    fn description(self) -> &'static str {
+        match self {
+            Self::Unreachable => "unreachable",
+            Self::RelayOnly => "reachable only through a relay",
+            Self::UnsupportedTransport => "reachable only over transports that kadscope lacks",
+            Self::NoAddress => "without a known address",
+        }
+    }
+}
+
+/// Appends the number of providers that could not be dialed, grouped by reason.
+fn append_provider_reachability(text: &mut String, copies: &Copies) {
+    let mut counts: BTreeMap<ProviderReachability, usize> = BTreeMap::new();
+    for failure in copies.providers.iter().filter_map(|(_, failure)| failure.as_ref()) {
+        *counts.entry(ProviderReachability::from_failure(failure)).or_default() += 1;
+    }
+    let Some(first) = counts.keys().next() else { return };
+
+    let known_count = copies.named_providers();
+    let dialed_count = copies.providers.len();
+    let groups: Vec<String> =
+        counts.iter().map(|(reason, count)| format!("{count} {}", reason.description())).collect();
+    if known_count == 1 && dialed_count == 1 {
+        let _ = write!(text, ", which is {}", first.description());
+    } else if dialed_count == known_count {
+        let _ = write!(text, " ({})", groups.join(", "));
+    } else {
+        let _ = write!(text, " ({dialed_count} of them dialed, {})", groups.join(", "));
+    }
+}
+
+/// Appends what this node holds, if anything.
+fn append_local_copy(text: &mut String, query: &Query, copies: &Copies, best_value: Option<&[u8]>, state: &State) {
+    if !copies.here {
+        return;
+    }
+
+    let local_value = state.records.value_of(&query.key).and_then(|record| record.value.as_deref());
+    match (copies.what, local_value, best_value) {
+        (CopyKind::Value, Some(local_value), Some(best_value)) if local_value != best_value => {
+            let local_value = value_in_words(&query.key, local_value, query.started_at);
+            let _ = write!(text, "; this node has another value: {local_value}");
+            if let Some(signed) = SignedValue::of(&query.key, best_value) {
+                let _ = write!(text, "; the peers' value: {}", signed.in_words(query.started_at));
             }
-            (CopyKind::Provider, _) => text.push_str("; this node knows a provider"),
+        }
+        (CopyKind::Value, ..) => text.push_str("; this node has it"),
+        (CopyKind::Provider, ..) => text.push_str("; this node knows a provider"),
+    }
+}
+
+/// Appends the peers that hold a value other than the best one. Holders of signed records are grouped by record.
+fn append_differing_values(text: &mut String, query: &Query, copies: &Copies, best_value: Option<&[u8]>) {
+    let mut signed_holders: BTreeMap<String, Vec<PeerId>> = BTreeMap::new();
+    let mut unsigned_holders = Vec::new();
+    for copy in &copies.closest {
+        let Some(value) = copy.value.as_deref().filter(|value| Some(*value) != best_value) else { continue };
+        match SignedValue::of(&query.key, value) {
+            Some(signed) => signed_holders.entry(signed.in_short(query.started_at)).or_default().push(copy.peer),
+            None => unsigned_holders.push(copy.peer),
         }
     }
-    let is_new = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.later.contains(peer));
-    let has_none = |copy: &HeldCopy| !copy.has && copy.failure.is_none();
-    let (no_copy_one, no_copy) = match copies.what {
-        CopyKind::Value => ("does not have it", "do not have it"),
-        CopyKind::Provider => ("does not know any", "do not know any"),
-    };
-    let mut say = |is: &dyn Fn(&HeldCopy) -> bool, one: &str, more: &str| {
-        let peers: Vec<PeerId> = copies.closest.iter().filter(|copy| is(copy)).map(|copy| copy.peer).collect();
-        if !peers.is_empty() {
-            let verb = if peers.len() == 1 { one } else { more };
-            let _ = write!(text, "; {} {verb}", tails(&peers, MAX_NAMED, 0));
-        }
-    };
-    let other = |copy: &HeldCopy| copy.value.clone().filter(|value| Some(value.as_slice()) != best);
-    let in_short = |copy: &HeldCopy| Some(SignedValue::of(&query.key, &other(copy)?)?.in_short(query.started_at));
-    for signed in copies.closest.iter().filter_map(in_short).collect::<BTreeSet<_>>() {
-        let is_same = |copy: &HeldCopy| in_short(copy).is_some_and(|other| other == signed);
-        say(&is_same, &format!("has {signed}"), &format!("have {signed}"));
+
+    for (record, holders) in &signed_holders {
+        append_group(text, holders, &format!("has {record}"), &format!("have {record}"));
     }
-    say(
-        &|copy| other(copy).is_some() && in_short(copy).is_none(),
-        "has a different value than most",
-        "have different values than most",
-    );
+    append_group(text, &unsigned_holders, "has a different value than most", "have different values than most");
+}
+
+/// Appends the peers that hold nothing, and those that did not respond.
+fn append_peers_without_copy(text: &mut String, query: &Query, copies: &Copies) {
+    let started_later = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.later.contains(peer));
+    let (newcomers, others): (Vec<PeerId>, Vec<PeerId>) = copies
+        .closest
+        .iter()
+        .filter(|copy| !copy.has && copy.failure.is_none())
+        .map(|copy| copy.peer)
+        .partition(started_later);
+
     if copies.held() > 0 {
-        say(&|copy| has_none(copy) && !is_new(&copy.peer), no_copy_one, no_copy);
+        match copies.what {
+            CopyKind::Value => append_group(text, &others, "does not have it", "do not have it"),
+            CopyKind::Provider => append_group(text, &others, "does not know any", "do not know any"),
+        }
     }
-    let new = "started after it was stored";
-    say(&|copy| has_none(copy) && is_new(&copy.peer), new, new);
+    append_group(text, &newcomers, "started after it was stored", "started after it was stored");
+
     if copies.answering() > 0 {
-        say(&|copy| copy.failure.is_some(), "did not respond", "did not respond");
+        let unresponsive: Vec<PeerId> =
+            copies.closest.iter().filter(|copy| copy.failure.is_some()).map(|copy| copy.peer).collect();
+        append_group(text, &unresponsive, "did not respond", "did not respond");
     }
-    text
+}
+
+/// Appends a list of peers and the predicate that describes them, unless the list is empty.
+fn append_group(text: &mut String, peers: &[PeerId], singular: &str, plural: &str) {
+    if !peers.is_empty() {
+        let _ = write!(text, "; {} {}", tails(peers, MAX_LISTED_PEERS, 0), by_count(peers.len(), singular, plural));
+    }
 }

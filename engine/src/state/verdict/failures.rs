@@ -1,8 +1,8 @@
-//! Failed requests of a query: how many, and why; and why no peer responded.
+//! Summarizes the failed requests of a query, and explains why no peer responded.
 
 use std::fmt::Write as _;
 
-use super::no_peers;
+use super::{Explanation, no_peers};
 use crate::{
     dht::{Failure, clause, peers, tail, times, verdict::Code},
     state::{
@@ -12,135 +12,178 @@ use crate::{
     },
 };
 
-/// Failed requests. Those to clients and to servers of another DHT are counted separately, since they cannot be
-/// answered.
-pub(super) struct Failures {
+/// A summary of failed requests.
+pub(super) struct FailureSummary {
+    /// The number of failed requests, excluding those counted in `client_count`.
     pub(super) count: u32,
-    clients: u32,
-    /// The most frequent failure, if any is known, and its count; `None` if all requests failed this way.
-    most: Option<(Failure, Option<usize>)>,
+    /// The number of requests to clients or to servers of another DHT, which cannot respond.
+    client_count: u32,
+    /// The most frequent failure, if any is known.
+    main_failure: Option<Failure>,
+    /// How many requests failed with `main_failure`, or `None` if all of them did.
+    main_failure_count: Option<usize>,
 }
 
-impl Failures {
-    pub(super) fn of<'a>(count: u32, failures: impl Iterator<Item = &'a Failure>) -> Self {
-        let (clients, others): (Vec<_>, Vec<_>) = failures.partition(|failure| **failure == Failure::NoProtocol);
-        let clients = u32::try_from(clients.len()).unwrap_or(u32::MAX).min(count);
-        let (count, known) = (count - clients, others.len());
-        let most = most_frequent(others.into_iter().map(|failure| (failure, 1))).into_iter().next();
-        let is_always = |times| times == known && known == count as usize;
-        let most = most.map(|(failure, times)| (failure.clone(), (!is_always(times)).then_some(times)));
-        Self { count, clients, most }
+impl FailureSummary {
+    /// Summarizes `total` failed requests. `known_failures` may cover only some of them.
+    pub(super) fn new<'a>(total: u32, known_failures: impl Iterator<Item = &'a Failure>) -> Self {
+        let (clients, others): (Vec<_>, Vec<_>) = known_failures.partition(|failure| **failure == Failure::NoProtocol);
+        let client_count = u32::try_from(clients.len()).unwrap_or(u32::MAX).min(total);
+        let count = total - client_count;
+        let mut summary = Self { count, client_count, main_failure: None, main_failure_count: None };
+
+        let ranking = most_frequent(others.iter().map(|failure| (*failure, 1)));
+        if let Some(&(failure, occurrences)) = ranking.first() {
+            summary.main_failure = Some(failure.clone());
+            let is_only_failure = occurrences == others.len() && occurrences == count as usize;
+            if !is_only_failure {
+                summary.main_failure_count = Some(occurrences);
+            }
+        }
+        summary
     }
 
-    /// Returns whether this program's limit of open files is the main reason.
-    pub(super) fn are_for_lack_of_files(&self) -> bool {
-        matches!(self.most, Some((Failure::OpenFiles(_), _)))
+    /// Summarizes the requests that failed before the query finished.
+    pub(super) fn from_query(query: &Query) -> Self {
+        let failures = query
+            .hops()
+            .filter(|peer| (peer.stage == Stage::Failed && !peer.late) || peer.store == Some(Storing::Failed))
+            .filter_map(|peer| peer.failure.as_ref());
+        Self::new(query.failed, failures)
     }
 
-    /// Returns, for example, `3 failed (timed out), 1 does not serve this DHT`; `None` if there are none.
-    fn text(&self) -> Option<String> {
-        let failed = (self.count > 0).then(|| format!("{} failed{}", self.count, self.reason()));
-        let clients = match self.clients {
-            0 => return failed,
-            1 => "1 does not serve this DHT".to_owned(),
-            n => format!("{n} do not serve this DHT"),
-        };
-        Some(failed.map_or(clients.clone(), |failed| format!("{failed}, {clients}")))
+    /// Returns whether the main cause is this process's limit on open files.
+    pub(super) fn is_open_file_limit(&self) -> bool {
+        matches!(self.main_failure, Some(Failure::OpenFiles(_)))
     }
 
-    /// Returns the same text as the continuation of a list.
-    pub(super) fn listed(&self) -> String {
-        self.text().map(|text| format!(", {text}")).unwrap_or_default()
+    /// Formats the summary, such as `3 failed (timed out), 1 does not serve this DHT`, if anything failed.
+    fn format(&self) -> Option<String> {
+        let mut parts = Vec::new();
+        if self.count > 0 {
+            parts.push(format!("{} failed{}", self.count, self.format_reason()));
+        }
+        match self.client_count {
+            0 => {}
+            1 => parts.push("1 does not serve this DHT".to_owned()),
+            count => parts.push(format!("{count} do not serve this DHT")),
+        }
+        if parts.is_empty() { None } else { Some(parts.join(", ")) }
     }
 
-    /// Returns the most frequent failure in parentheses, with its count if other requests failed in other ways.
-    pub(super) fn reason(&self) -> String {
-        match &self.most {
-            None => String::new(),
-            Some((most, None)) => format!(" ({})", clause(&most.to_string())),
-            Some((most, Some(times))) => format!(" ({times} of them: {})", clause(&most.to_string())),
+    /// Formats the summary as the continuation of a comma-separated list. The text is empty if nothing failed.
+    pub(super) fn format_suffix(&self) -> String {
+        self.format().map(|summary| format!(", {summary}")).unwrap_or_default()
+    }
+
+    /// Formats the most frequent failure in parentheses, with its count if other requests failed differently.
+    pub(super) fn format_reason(&self) -> String {
+        let Some(failure) = &self.main_failure else { return String::new() };
+        let message = failure.to_string();
+        match self.main_failure_count {
+            Some(count) => format!(" ({count} of them: {})", clause(&message)),
+            None => format!(" ({})", clause(&message)),
         }
     }
 }
 
-/// Returns the requests of a query that failed before its end.
-pub(super) fn failures(query: &Query) -> Failures {
-    let has_failed = |hop: &&Hop| (hop.stage == Stage::Failed && !hop.late) || hop.store == Some(Storing::Failed);
-    Failures::of(query.failed, query.hops().filter(has_failed).filter_map(|hop| hop.failure.as_ref()))
-}
-
-/// Returns a sentence if a query timed out, else an empty text.
-pub(super) fn overtime(query: &Query) -> &'static str {
-    match query.outcome.timed_out {
-        false => "",
-        true if query.lookups.len() > 1 || query.stores > 0 => ". The query timed out (60 s per phase, 80 s in total)",
-        true => ". The query timed out after 60 s",
-    }
-}
-
-/// Returns why no peer responded, and what to do.
-pub(super) fn no_response(query: &Query, state: &State) -> (Code, String) {
-    if query.asked == 0 {
-        return (Code::NoneQueried, no_peers::to_query(query, state));
-    }
-    let is_repeated = query.lookups.len() != 1; // a bootstrap queries the same peers repeatedly
-    let mut text = if is_repeated {
-        format!("No response to {}", times(query.asked as usize, "request"))
+/// Returns a sentence to append if the query timed out, and an empty string otherwise.
+pub(super) fn timeout_suffix(query: &Query) -> &'static str {
+    if !query.outcome.timed_out {
+        ""
+    } else if query.lookups.len() > 1 || query.stores > 0 {
+        ". The query timed out (60 s per phase, 80 s in total)"
     } else {
+        ". The query timed out after 60 s"
+    }
+}
+
+/// Explains why no peer responded, and what to do about it.
+pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
+    if query.asked == 0 {
+        return Explanation::new(Code::NoneQueried, no_peers::explain_no_requests(query, state));
+    }
+
+    let failures = FailureSummary::from_query(query);
+    if let Some(failure @ Failure::OpenFiles(_)) = &failures.main_failure {
+        return Explanation::new(Code::OpenFiles, format!("Nothing sent: {failure}"));
+    }
+
+    let code = if query.outcome.timed_out { Code::TimedOut } else { Code::NoAnswer };
+    let mut text = if query.lookups.len() == 1 {
         format!("No response from {}", peers(query.asked as usize))
+    } else {
+        // A bootstrap queries the same peers repeatedly, so its requests cannot be counted as peers.
+        format!("No response to {}", times(query.asked as usize, "request"))
     };
-    let failures = failures(query);
-    if let Some((failure @ Failure::OpenFiles(_), _)) = &failures.most {
-        return (Code::OpenFiles, format!("Nothing sent: {failure}"));
+
+    if query.asked == 1
+        && let Some(reason) = describe_undialable_peer(query, state)
+    {
+        return Explanation::new(code, format!("{text}: {reason}"));
     }
-    if let Some(why) = not_dialable(query, state).filter(|_| query.asked == 1) {
-        return (if query.outcome.timed_out { Code::TimedOut } else { Code::NoAnswer }, format!("{text}: {why}"));
-    }
-    if let Some(failed) = failures.text() {
-        let _ = write!(text, ": {failed}");
+
+    if let Some(summary) = failures.format() {
+        let _ = write!(text, ": {summary}");
     }
     if query.outcome.timed_out {
-        return (Code::TimedOut, text + overtime(query));
+        text.push_str(timeout_suffix(query));
+    } else if let Some(advice) = no_response_advice(query, state, &failures) {
+        let _ = write!(text, ". {advice}");
     }
-    if state.session.program.is_some() {
-        return (Code::NoAnswer, text); // it takes no commands from here
-    }
-    let which = if query.asked == 1 { "it" } else { "one of them" };
-    let advice = match failures.most {
-        _ if failures.clients == query.asked => {
-            "Clients do not respond, and servers need the same --protocol".to_owned()
-        }
-        Some((Failure::WrongIdentity(_), _)) => "Use the peer ID found there, or `forget` the old one".to_owned(),
-        Some((Failure::NameServers | Failure::NoSuchName | Failure::NoTransport(_) | Failure::LinkLocal, _)) => {
-            return (Code::NoAnswer, text);
-        }
-        _ if are_connected(query, state) => {
-            format!("Still connected: `ping` {which} to check whether it responds at all")
-        }
-        _ => format!("`dial` {which} to check whether it is reachable"),
-    };
-    (Code::NoAnswer, format!("{text}. {advice}"))
+    Explanation::new(code, text)
 }
 
-/// Names a peer whose dial failed because it is behind a router. A peer that refuses the connection was reached: it has stopped.
-pub(super) fn not_dialable(query: &Query, state: &State) -> Option<String> {
-    let has_failed = |hop: &&Hop| {
-        let is_lost = matches!(hop.failure, None | Some(Failure::TimedOut | Failure::Unreachable));
-        // If no peer responded, kad has given up on all, even if `is_waiting`: its timeout starts before `asked`.
-        let is_given_up = query.finished.is_some_and(|end| query.answered == 0 || !hop.is_waiting(end));
-        is_lost && hop.sent.is_none() && hop.asked.is_some() && is_given_up
+fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -> Option<String> {
+    // An external program does not accept commands from kadscope.
+    if state.session.program.is_some() {
+        return None;
+    }
+    if failures.client_count == query.asked {
+        return Some("Clients do not respond, and servers need the same --protocol".to_owned());
+    }
+
+    let pronoun = if query.asked == 1 { "it" } else { "one of them" };
+    match failures.main_failure {
+        Some(Failure::WrongIdentity(_)) => Some("Use the peer ID found there, or `forget` the old one".to_owned()),
+        Some(Failure::NameServers | Failure::NoSuchName | Failure::NoTransport(_) | Failure::LinkLocal) => None,
+        _ if are_queried_peers_connected(query, state) => {
+            Some(format!("Still connected: `ping` {pronoun} to check whether it responds at all"))
+        }
+        _ => Some(format!("`dial` {pronoun} to check whether it is reachable")),
+    }
+}
+
+/// Names a peer that could not be dialed because it is behind a router.
+///
+/// A refused connection does not count. It shows that the host was reached, and that the peer has stopped.
+pub(super) fn describe_undialable_peer(query: &Query, state: &State) -> Option<String> {
+    if state.session.program.is_some() {
+        return None;
+    }
+
+    let is_unanswered_dial = |peer: &Hop| {
+        let is_unreachable = matches!(peer.failure, None | Some(Failure::TimedOut | Failure::Unreachable));
+        let was_only_dialed = peer.asked.is_some() && peer.sent.is_none();
+        // If no peer responded, kad has given up on all of them. A peer can still appear to be pending, because kad's
+        // timeout starts slightly before the request is reported.
+        let has_given_up = query.finished.is_some_and(|end| query.answered == 0 || !peer.is_waiting(end));
+        is_unreachable && was_only_dialed && has_given_up
     };
     let peer = query
         .hops()
-        .filter(has_failed)
-        .filter_map(|hop| state.peers.get(&hop.peer))
+        .filter(|peer| is_unanswered_dial(peer))
+        .filter_map(|peer| state.peers.get(&peer.peer))
         .find(|peer| peer.is_behind_router())?;
-    let what = "can connect to others, but cannot be dialed, as in WSL or behind a router: `dial` this node from there";
-    state.session.program.is_none().then(|| format!("{} {what}", tail(&peer.id)))
+    Some(format!(
+        "{} can connect to others, but cannot be dialed, as in WSL or behind a router: `dial` this node from there",
+        tail(&peer.id)
+    ))
 }
 
-/// Returns whether this node is connected to all queried peers.
-fn are_connected(query: &Query, state: &State) -> bool {
-    let mut asked = query.hops().filter(|hop| hop.stage != Stage::Heard);
-    asked.all(|hop| state.peers.get(&hop.peer).is_some_and(|peer| peer.status == Status::Connected))
+fn are_queried_peers_connected(query: &Query, state: &State) -> bool {
+    query
+        .hops()
+        .filter(|queried| queried.stage != Stage::Heard)
+        .all(|queried| state.peers.get(&queried.peer).is_some_and(|peer| peer.status == Status::Connected))
 }

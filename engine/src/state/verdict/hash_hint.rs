@@ -1,4 +1,4 @@
-//! Suggests the `hash:` form of a key when a search for providers finds none.
+//! Suggests the `hash:` form of a key when a `providers` query finds none.
 
 use crate::{
     command::typed,
@@ -13,12 +13,14 @@ pub(super) fn suggest_hash(query: &Query, state: &State) -> Option<String> {
     if query.kind != Kind::Providers || !is_text || name::is_text_of_cid(&query.key) {
         return None;
     }
-    // Another program's queries cannot be repeated from here.
+
+    // An external program's queries cannot be repeated from here.
     if state.session.program.is_some() {
         return None;
     }
-    let mut responders = query.hops().filter(|hop| hop.stage == Stage::Answered);
-    let has_hashing_peer = responders.any(|hop| state.peers.program_traits(&hop.peer).provides_by_hash());
+
+    let mut responders = query.hops().filter(|peer| peer.stage == Stage::Answered);
+    let has_hashing_peer = responders.any(|peer| state.peers.program_traits(&peer.peer).provides_by_hash());
     has_hashing_peer
         .then(|| format!("Kubo and js-libp2p announce a key by its hash: try `providers hash:{}`", typed(&query.key)))
 }

@@ -1,110 +1,137 @@
-//! Why there was no peer to query: which peers are known, and why none of them is in the routing table.
+//! Explains why there was no peer to query, by describing the known peers and why none is in the routing table.
 
-use super::failures::overtime;
+use super::{by_count, failures::timeout_suffix};
 use crate::{
     dht::{ChangeCause, LAN_PROTOCOL, Timestamp, peers, quoted, uncapitalized},
-    state::{Query, State, Status},
+    state::{Peer, Query, State, Status},
 };
 
-/// Returns why a query made no request.
-pub(super) fn to_query(query: &Query, state: &State) -> String {
-    match state.buckets.entries() {
-        0 => in_table(state),
-        now if query.lookups.first().is_some_and(|lookup| lookup.hops.is_empty()) => {
-            format!("No peers to query: the routing table was empty. It now has {}; try again", peers(now))
-        }
-        _ => format!("No peer was queried: the query ended before the first request{}", overtime(query)),
+/// Explains why a query sent no requests.
+pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
+    let table_size = state.buckets.entries();
+    if table_size == 0 {
+        explain_empty_table(state)
+    } else if query.lookups.first().is_some_and(|lookup| lookup.hops.is_empty()) {
+        format!("No peers to query: the routing table was empty. It now has {}; try again", peers(table_size))
+    } else {
+        format!("No peer was queried: the query ended before the first request{}", timeout_suffix(query))
     }
 }
 
-/// Returns why the routing table is empty.
-pub(super) fn in_table(state: &State) -> String {
-    match state.why_program_has_no_peers() {
-        Some(why) if state.program.has_table => return format!("No peers to query: {}", uncapitalized(&why)),
-        Some(_) => return "No peers to query".to_owned(),
-        None => {}
+/// Explains why the routing table is empty.
+pub(super) fn explain_empty_table(state: &State) -> String {
+    if let Some(reason) = state.why_program_has_no_peers() {
+        return if state.program.has_table {
+            format!("No peers to query: {}", uncapitalized(&reason))
+        } else {
+            "No peers to query".to_owned()
+        };
     }
     if let Some(diagnosis) = state.firewall_diagnosis() {
         return format!("No peers to query: {diagnosis}");
     }
-    let last_cause = state.changes.newest_first(Timestamp::default(), None).next().and_then(|(_, change)| change.cause);
-    match state.peers.len() {
-        _ if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) => {
-            "No peers to query: the others are clients. Run `unreachable off`, or `mode server` on one".to_owned()
-        }
-        0 if state.session.mdns => "No peers to query. Start another node on this network, or `dial` one".to_owned(),
-        0 => "No peers to query. `dial` one, or start with --peer".to_owned(),
-        known => format!("No peers to query: {}", why_none_is_in_table(state, known)),
+
+    let last_change = state.changes.newest_first(Timestamp::default(), None).next();
+    let last_cause = last_change.and_then(|(_, change)| change.cause);
+    if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) {
+        "No peers to query: the others are clients. Run `unreachable off`, or `mode server` on one".to_owned()
+    } else if !state.peers.is_empty() {
+        format!("No peers to query: {}", explain_unusable_peers(state))
+    } else if state.session.mdns {
+        "No peers to query. Start another node on this network, or `dial` one".to_owned()
+    } else {
+        "No peers to query. `dial` one, or start with --peer".to_owned()
     }
 }
 
-fn why_none_is_in_table(state: &State, known: usize) -> String {
+/// Explains why none of the known peers is in the routing table, and what to do about it.
+fn explain_unusable_peers(state: &State) -> String {
+    let total = state.peers.len();
+    let servers = state.peers.servers();
+    let clients = state.peers.clients();
+    let in_other_dht = state.peers.strangers();
+    let unidentified = total.saturating_sub(servers + clients + in_other_dht);
+
     let protocol = quoted(&state.session.protocol);
-    let one_or = |one: &'static str, more: &'static str| if known == 1 { one } else { more };
-    let all = if known == 1 { "the only known peer".to_owned() } else { format!("all {known} known peers") };
-    let (servers, clients, strangers) = (state.peers.servers(), state.peers.clients(), state.peers.strangers());
-    let unidentified = known.saturating_sub(servers + clients + strangers);
-    let other_dht = state.peers.top().find_map(|peer| peer.kademlia().filter(|_| peer.stranger));
-    if clients == known {
-        let are = one_or(
+    let other_protocol = state.peers.top().filter(|peer| peer.stranger).find_map(Peer::kademlia);
+    let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
+
+    if clients == total {
+        let predicate = by_count(
+            total,
             "is a client or another program, which does not respond to",
             "are clients or other programs, which do not respond to",
         );
-        return format!("{all} {are} {protocol}. Start a server, or run `mode server` on a client");
+        return format!("{subject} {predicate} {protocol}. Start a server, or run `mode server` on a client");
     }
-    if strangers == known {
-        let use_ = one_or("uses", "use");
-        return match other_dht {
+
+    if in_other_dht == total {
+        let verb = by_count(total, "uses", "use");
+        return match other_protocol {
             Some(other) => format!(
-                "{all} {use_} another DHT ({}), not {protocol}. To join it, start kadscope with {}",
+                "{subject} {verb} another DHT ({}), not {protocol}. To join it, start kadscope with {}",
                 quoted(other),
-                options_for(other)
+                options_to_join(other)
             ),
-            None => format!("{all} {use_} another DHT, not {protocol}. Peers need the same --protocol"),
+            None => format!("{subject} {verb} another DHT, not {protocol}. Peers need the same --protocol"),
         };
     }
-    if unidentified == known {
-        let is_gone = state.peers.iter().next().is_some_and(|first| first.status == Status::Gone);
-        if is_gone {
-            let are = one_or(
-                "is unreachable. Check that it is running, then `dial` it",
-                "are unreachable. Check that they are running, then `dial` one",
-            );
-            return format!("{all} {are}");
-        }
-        let have = one_or("has not been identified yet", "have not been identified yet");
-        let advice = match state.peers.connected_count() {
-            0 => one_or("`dial` it", "`dial` one"),
-            _ => "Try again in a moment",
-        };
-        return format!("{all} {have}. {advice}");
+
+    if unidentified == total {
+        return format!("{subject} {}", describe_unidentified_peers(state));
     }
-    let advice = match (servers, other_dht) {
+
+    let advice = match (servers, other_protocol) {
         (0, None) => format!("Wait for a server that supports {protocol}, or `dial` one"),
         (0, Some(other)) => format!(
             "Wait for a server that supports {protocol}, or start kadscope with {} to join {}",
-            options_for(other),
+            options_to_join(other),
             quoted(other)
         ),
         _ => "`add` a server with its address".to_owned(),
     };
-    let none = match known {
-        1 => "the only known peer is not".to_owned(),
-        _ => format!("none of the {known} known peers is"),
+    let summary = if total == 1 {
+        "the only known peer is not".to_owned()
+    } else {
+        format!("none of the {total} known peers is")
     };
-    let counts = [
-        (servers, "server", "servers"),
-        (clients, "client", "clients"),
-        (strangers, "in another DHT", "in another DHT"),
-        (unidentified, "not identified", "not identified"),
+    let groups = [
+        (servers, by_count(servers, "server", "servers")),
+        (clients, by_count(clients, "client", "clients")),
+        (in_other_dht, "in another DHT"),
+        (unidentified, "not identified"),
     ];
-    let counts = counts.into_iter().filter(|(n, ..)| *n > 0);
-    let counts: Vec<_> = counts.map(|(n, one, more)| format!("{n} {}", if n == 1 { one } else { more })).collect();
-    format!("{none} in the routing table ({}). {advice}", counts.join(", "))
+    let breakdown: Vec<String> =
+        groups.into_iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!("{count} {label}")).collect();
+    format!("{summary} in the routing table ({}). {advice}", breakdown.join(", "))
 }
 
-/// Returns the options that let kadscope join the DHT with this protocol.
-fn options_for(protocol: &str) -> String {
+/// Completes a sentence about the known peers for the case that none of them has been identified.
+fn describe_unidentified_peers(state: &State) -> String {
+    let total = state.peers.len();
+
+    // Peers are sorted by status, so if the first one is gone, all of them are.
+    let are_all_gone = state.peers.iter().next().is_some_and(|first| first.status == Status::Gone);
+    if are_all_gone {
+        let text = by_count(
+            total,
+            "is unreachable. Check that it is running, then `dial` it",
+            "are unreachable. Check that they are running, then `dial` one",
+        );
+        return text.to_owned();
+    }
+
+    let verb = by_count(total, "has", "have");
+    let advice = if state.peers.connected_count() == 0 {
+        by_count(total, "`dial` it", "`dial` one")
+    } else {
+        "Try again in a moment"
+    };
+    format!("{verb} not been identified yet. {advice}")
+}
+
+/// Returns the command-line options that let kadscope join the DHT with this protocol.
+fn options_to_join(protocol: &str) -> String {
     match protocol {
         LAN_PROTOCOL => "--network ipfs-lan".to_owned(),
         protocol => format!("--protocol {}", quoted(protocol)),

@@ -3,94 +3,109 @@
 use std::fmt::Write as _;
 
 use super::{
-    failed,
-    failures::{Failures, overtime},
-    ok,
-    values::{none_has_it, not_sent, not_sent_to},
+    Explanation, by_count,
+    failures::{FailureSummary, explain_no_response, timeout_suffix},
+    success,
+    values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };
 use crate::{
     dht::{Kind, PeerId, ProgramTraits, Verdict, peers, tail, tails, times, verdict::Code},
     state::{Query, State, lookup::Storing},
 };
 
-/// Providers listed.
-const MAX_NAMED: usize = 5;
+/// Limit on the providers listed in a verdict.
+const MAX_LISTED_PROVIDERS: usize = 5;
 
-pub(super) fn provide(query: &Query, state: &State) -> Verdict {
-    let unreached = query.hops().filter(|hop| hop.store == Some(Storing::Failed));
-    let unreached = Failures::of(query.unstored, unreached.filter_map(|hop| hop.failure.as_ref()));
-    let sent = query.stored.len();
-    if sent == 0 {
-        let why = match query.stores {
-            0 => not_sent(query, state),
-            answered => (Code::KeptHere, not_announced(answered as usize, &unreached)),
+pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
+    let failed_peers = query.hops().filter(|peer| peer.store == Some(Storing::Failed));
+    let failures = FailureSummary::new(query.unstored, failed_peers.filter_map(|peer| peer.failure.as_ref()));
+    let is_reprovide = query.kind == Kind::Reprovide;
+
+    let sent_count = query.stored.len();
+    if sent_count == 0 {
+        let explanation = if query.stores == 0 {
+            explain_nothing_sent(query, state)
+        } else {
+            explain_failed_announcement(query.stores as usize, &failures)
         };
-        let to_none = if query.kind == Kind::Reprovide { "sent to none" } else { "noted here only" };
-        return failed(to_none, why);
+        return explanation.into_verdict(if is_reprovide { "sent to none" } else { "noted here only" });
     }
-    let mut text = match query.kind {
-        Kind::Reprovide => format!("sent to {}", peers(sent)),
-        _ => format!("told {} that this node has it (the protocol has no acknowledgment)", peers(sent)),
+
+    let mut text = if is_reprovide {
+        format!("sent to {}", peers(sent_count))
+    } else {
+        format!("told {} that this node has it (the protocol has no acknowledgment)", peers(sent_count))
     };
-    if unreached.count > 0 {
-        let _ = write!(text, ", {} could not be reached again{}", unreached.count, unreached.reason());
+    if failures.count > 0 {
+        let _ = write!(text, ", {} could not be reached again{}", failures.count, failures.format_reason());
     }
-    text += &not_sent_to(query.unsent);
-    let full = full(query);
-    if full > 0 {
-        let which = match (full, sent) {
+    text.push_str(&unsent_suffix(query.unsent));
+
+    let full_count = count_full_peers(query);
+    if full_count > 0 {
+        let clause = match (full_count, sent_count) {
             (1, 1) => "but it did not keep it: it has its".to_owned(),
-            (n, sent) if n == sent => "but none of them kept it: they have their".to_owned(),
+            _ if full_count == sent_count => "but none of them kept it: they have their".to_owned(),
             (1, _) => "but 1 of them did not keep it: it has its".to_owned(),
-            (n, _) => format!("but {n} of them did not keep it: they have their"),
+            _ => format!("but {full_count} of them did not keep it: they have their"),
         };
-        let _ = write!(text, ", {which} maximum of {}", times(state.session.k, "provider"));
+        let _ = write!(text, ", {clause} maximum of {}", times(state.session.k, "provider"));
     }
-    text += &ignored(query, state);
-    let code = match full {
-        _ if query.outcome.is_unused => Code::KeptHere,
-        full if full == sent => Code::Refused,
-        _ => Code::Ok,
+    text.push_str(&ignored_announcement_suffix(query, state));
+    text.push_str(timeout_suffix(query));
+
+    let code = if query.outcome.is_unused {
+        Code::KeptHere
+    } else if full_count == sent_count {
+        Code::Refused
+    } else {
+        Code::Ok
     };
-    Verdict { code, text: text + overtime(query) }
+    Verdict { code, text }
 }
 
-/// Returns how many peers dropped the announcement, because they keep the first k providers of a key. Only a demo network
-/// knows it: the protocol has no acknowledgment.
-pub(super) fn full(query: &Query) -> usize {
+/// Counts the peers that dropped the announcement because they keep only the first k providers of a key.
+///
+/// The protocol has no acknowledgment, so this is known only in a demo network.
+pub(super) fn count_full_peers(query: &Query) -> usize {
     let Some(truth) = &query.truth else { return 0 };
-    let Some(knowing) = &truth.knowing else { return 0 };
-    query.stored.iter().filter(|peer| truth.holders.contains(peer) && !knowing.contains(peer)).count()
+    let Some(informed_nodes) = &truth.knowing else { return 0 };
+    query.stored.iter().filter(|peer| truth.holders.contains(peer) && !informed_nodes.contains(peer)).count()
 }
 
-/// Returns how many nodes know this node as the only provider. They leave it out of their responses to it. Only a demo
-/// network knows it.
-pub(super) fn known_alone(query: &Query) -> usize {
-    let Some(truth) = query.truth.as_ref().filter(|_| query.providers.is_empty()) else { return 0 };
-    let knowing = truth.knowing.as_deref().unwrap_or_default();
-    if truth.holders.iter().all(|holder| knowing.contains(holder)) { knowing.len() } else { 0 }
-}
-
-/// Returns why an announcement reached none of the peers that responded.
-fn not_announced(answered: usize, unreached: &Failures) -> String {
-    match answered {
-        _ if unreached.count > 0 => format!(
-            "{} responded, but could not be reached again to announce it{}: `provide` it again",
-            peers(answered),
-            unreached.reason()
-        ),
-        1 => "1 peer responded, but its connection closed before the announcement: `provide` it again".to_owned(),
-        n => format!("{n} peers responded, but their connections closed before the announcement: `provide` it again"),
+/// Counts the nodes that know this node as the only provider of a key.
+///
+/// They omit the requester from their responses, so this is known only in a demo network.
+pub(super) fn count_nodes_knowing_only_local_provider(query: &Query) -> usize {
+    let Some(truth) = &query.truth else { return 0 };
+    if !query.providers.is_empty() {
+        return 0;
     }
+    let informed_nodes = truth.knowing.as_deref().unwrap_or_default();
+    if truth.holders.iter().all(|holder| informed_nodes.contains(holder)) { informed_nodes.len() } else { 0 }
 }
 
-/// Returns which peers are known to ignore an announcement, since they do not report it themselves.
-fn ignored(query: &Query, state: &State) -> String {
-    let count = |ignores: fn(ProgramTraits, &[u8]) -> bool| {
-        let is_ignored = |peer: &&PeerId| ignores(state.peers.program_traits(peer), query.key.bytes());
-        query.stored.iter().filter(is_ignored).count()
+/// Explains why an announcement reached none of the peers that had responded to the lookup.
+fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary) -> Explanation {
+    let problem = if failures.count > 0 {
+        format!("could not be reached again to announce it{}", failures.format_reason())
+    } else {
+        format!("{} closed before the announcement", by_count(responder_count, "its connection", "their connections"))
     };
-    let (js, go) = (count(ProgramTraits::misses_cid), count(ProgramTraits::finds_too_long));
+    let text = format!("{} responded, but {problem}: `provide` it again", peers(responder_count));
+    Explanation::new(Code::KeptHere, text)
+}
+
+/// Describes the peers that are known to ignore the announcement, which they do without reporting an error. The text is
+/// empty if there are none.
+fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
+    let count_ignoring = |ignores_key: fn(ProgramTraits, &[u8]) -> bool| {
+        query.stored.iter().filter(|peer| ignores_key(state.peers.program_traits(peer), query.key.bytes())).count()
+    };
+    let js_count = count_ignoring(ProgramTraits::misses_cid);
+    let go_count = count_ignoring(ProgramTraits::finds_too_long);
+    let total = js_count + go_count;
+
     let has_no_address = state.program.external.as_ref().is_some_and(Vec::is_empty);
     if state.session.program.is_some() && (has_no_address || query.outcome.is_unused) {
         return ". The announcement contained no address of this node, so others find this node only through told peers \
@@ -98,54 +113,55 @@ fn ignored(query: &Query, state: &State) -> String {
             swarm"
             .to_owned();
     }
-    if query.outcome.is_unused && js + go < query.stored.len() {
+    if query.outcome.is_unused && total < query.stored.len() {
         return ". The announcement contained no address at which other machines reach this node, so Go, JavaScript and \
             Python peers ignore it, and others return it only if this node is in their routing table. Set an address \
             with --external ADDR"
             .to_owned();
     }
-    let ignore = |n: usize| if n == 1 { "ignores" } else { "ignore" };
-    match (js, go) {
-        (0, 0) => String::new(),
-        (0, n) => {
-            format!(". {n} of them (go-libp2p) {} it: the key is longer than 80 bytes. Use hash:TEXT", ignore(n))
-        }
-        (n, 0) => {
-            format!(". {n} of them (js-libp2p) {} it: the key is not a sha2-256 multihash. Use hash:TEXT", ignore(n))
-        }
-        (js, go) => format!(
-            ". {} of them (js-libp2p and go-libp2p) ignore it: the key is longer than 80 bytes, and not a sha2-256 \
-             multihash. Use hash:TEXT",
-            js + go
-        ),
-    }
+
+    let (implementations, problem) = match (js_count, go_count) {
+        (0, 0) => return String::new(),
+        (0, _) => ("go-libp2p", "longer than 80 bytes"),
+        (_, 0) => ("js-libp2p", "not a sha2-256 multihash"),
+        _ => ("js-libp2p and go-libp2p", "longer than 80 bytes, and not a sha2-256 multihash"),
+    };
+    let verb = by_count(total, "ignores", "ignore");
+    format!(". {total} of them ({implementations}) {verb} it: the key is {problem}. Use hash:TEXT")
 }
 
-pub(super) fn find(query: &Query, state: &State) -> Verdict {
-    let me = state.session.peer;
-    if let known @ 1.. = known_alone(query) {
-        let know = if known == 1 { "knows" } else { "know" };
-        return ok(format!(
-            "this peer ({}) is the only provider. {} {know} it, but leave the peer that asks out of their responses",
-            tail(&me),
-            times(known, "node")
+pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
+    let local_id = state.session.peer;
+
+    let informed_count = count_nodes_knowing_only_local_provider(query);
+    if informed_count > 0 {
+        return success(format!(
+            "this peer ({}) is the only provider. {} {} it, but leave the peer that asks out of their responses",
+            tail(&local_id),
+            times(informed_count, "node"),
+            by_count(informed_count, "knows", "know")
         ));
     }
     if query.providers.is_empty() {
-        return failed("none known", none_has_it(query, state, "none returned a provider"));
+        return explain_not_found(query, state, "none returned a provider").into_verdict("none known");
     }
-    let others: Vec<PeerId> = query.providers.iter().filter(|peer| **peer != me).copied().collect();
-    let (n, named) = (others.len() + query.more_providers, tails(&others, MAX_NAMED, query.more_providers));
-    let found = match (query.providers.contains(&me), n) {
-        (true, 0) => format!("this peer ({})", tail(&me)),
-        (true, _) => format!("this peer and {} ({named})", peers(n)),
-        (false, _) => format!("{} ({named})", peers(n)),
+
+    let is_local_provider = query.providers.contains(&local_id);
+    let remote_providers: Vec<PeerId> = query.providers.iter().copied().filter(|peer| *peer != local_id).collect();
+    let remote_count = remote_providers.len() + query.more_providers;
+    let list = tails(&remote_providers, MAX_LISTED_PROVIDERS, query.more_providers);
+    let mut text = match (is_local_provider, remote_count) {
+        (true, 0) => format!("this peer ({})", tail(&local_id)),
+        (true, _) => format!("this peer and {} ({list})", peers(remote_count)),
+        (false, _) => format!("{} ({list})", peers(remote_count)),
     };
-    if query.answered == 0 && n == 0 && state.session.program.is_some() {
-        return failed(&found, none_has_it(query, state, ""));
+    if query.answered == 0 && remote_count == 0 && state.session.program.is_some() {
+        return explain_no_response(query, state).into_verdict(&text);
     }
+
     let k = state.session.k;
-    let is_cut = n + usize::from(query.providers.contains(&me)) >= k;
-    let more = if is_cut { format!(". There may be more: many peers keep only {k} per key") } else { String::new() };
-    ok(found + &more)
+    if remote_count + usize::from(is_local_provider) >= k {
+        let _ = write!(text, ". There may be more: many peers keep only {k} per key");
+    }
+    success(text)
 }

@@ -1,4 +1,4 @@
-//! Verdicts for each cause. This file has what the tests need to build a state.
+//! Helpers for the verdict tests, which build a state from events and then check the verdict on its query.
 
 mod copies;
 mod failing;
@@ -11,176 +11,214 @@ use libp2p::identity::Keypair;
 
 use crate::{
     dht::{
-        Bucket, Cause, Entry, Event, Failure, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId, Phase, QueryId, Quorum,
-        Rpc, RpcKind, SessionInfo, StoreCheck, Timestamp, Truth, Verdict, Via, Warning, verdict::Code,
+        Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId, Phase,
+        QueryId, Quorum, Rpc, RpcKind, SessionInfo, StoreCheck, Timestamp, Truth, Verdict, Via, Warning, verdict::Code,
     },
-    state::State,
+    state::{Query, State},
 };
 
-const EOF: Failure = Failure::Reset;
+const STREAM_CLOSED: Failure = Failure::Reset;
 const TIMEOUT: Failure = Failure::TimedOut;
-const ID: QueryId = QueryId(1);
+const QUERY_ID: QueryId = QueryId(1);
 
-fn id(number: u8) -> PeerId {
+/// Returns a deterministic peer ID. Number 0 is the local node.
+fn peer_id(number: u8) -> PeerId {
     let mut seed = [7; 32];
     seed[0] = number;
-    Keypair::ed25519_from_bytes(seed).expect("32 bytes are a seed").public().to_peer_id()
+    Keypair::ed25519_from_bytes(seed).expect("any 32 bytes should be a valid seed").public().to_peer_id()
 }
 
-fn ids(numbers: impl IntoIterator<Item = u8>) -> Vec<PeerId> {
-    numbers.into_iter().map(id).collect()
+fn peer_ids(numbers: impl IntoIterator<Item = u8>) -> Vec<PeerId> {
+    numbers.into_iter().map(peer_id).collect()
 }
 
-/// A state that is built from events, one per microsecond.
-struct Case {
+/// Creates an outbound message of the query under test.
+fn rpc(kind: RpcKind, number: u8, phase: Phase) -> Rpc {
+    Rpc {
+        direction: Direction::Out,
+        kind,
+        phase,
+        peer: peer_id(number),
+        key: None,
+        query: Some(QUERY_ID),
+        late: false,
+        reply: None,
+    }
+}
+
+/// Builds a state from events, which are applied one microsecond apart.
+struct Scenario {
     state: State,
     now: u64,
 }
 
-impl Case {
-    fn nothing() -> Self {
-        let session = SessionInfo::of(id(0));
+impl Scenario {
+    fn new() -> Self {
+        let session = SessionInfo::of(peer_id(0));
         Self { state: State::new(session), now: 0 }
     }
 
-    #[expect(clippy::needless_pass_by_value, reason = "events are made where they happen")]
-    fn hear(mut self, event: Event) -> Self {
+    #[expect(clippy::needless_pass_by_value, reason = "callers construct events inline")]
+    fn apply(mut self, event: Event) -> Self {
         self.now += 1;
         self.state.apply(&event, Timestamp(self.now));
         self
     }
 
-    fn each<T>(self, all: impl IntoIterator<Item = T>, event: impl Fn(T) -> Event) -> Self {
-        all.into_iter().fold(self, |case, one| case.hear(event(one)))
+    fn apply_each<T>(self, items: impl IntoIterator<Item = T>, to_event: impl Fn(T) -> Event) -> Self {
+        items.into_iter().fold(self, |scenario, item| scenario.apply(to_event(item)))
     }
 
-    fn known(self, numbers: impl IntoIterator<Item = u8>) -> Self {
-        self.each(numbers, |n| {
-            Event::Node(NodeEvent::PeerDiscovered { peer: id(n), via: Via::Mdns, addresses: vec![] })
+    fn discover(self, numbers: impl IntoIterator<Item = u8>) -> Self {
+        self.apply_each(numbers, |number| {
+            Event::Node(NodeEvent::PeerDiscovered { peer: peer_id(number), via: Via::Mdns, addresses: vec![] })
         })
     }
 
-    fn identified(self, numbers: impl IntoIterator<Item = u8>, protocols: &[&str]) -> Self {
-        let said: Vec<String> = protocols.iter().map(ToString::to_string).collect();
-        self.each(numbers, |n| {
+    fn identify(self, numbers: impl IntoIterator<Item = u8>, protocols: &[&str]) -> Self {
+        let protocols: Vec<String> = protocols.iter().map(ToString::to_string).collect();
+        self.apply_each(numbers, |number| {
             Event::Node(NodeEvent::Identified {
-                peer: id(n),
+                peer: peer_id(number),
                 agent: "x".to_owned(),
-                protocols: said.clone(),
+                protocols: protocols.clone(),
                 addresses: vec![],
             })
         })
     }
 
-    fn table(self, numbers: impl IntoIterator<Item = u8>) -> Self {
-        let entries = ids(numbers).into_iter().map(|peer| Entry { peer, connected: true }).collect();
-        self.hear(Event::Node(NodeEvent::RoutingTable { buckets: vec![Bucket { cpl: 0, entries, pending: false }] }))
+    fn with_table(self, numbers: impl IntoIterator<Item = u8>) -> Self {
+        let entries = peer_ids(numbers).into_iter().map(|peer| Entry { peer, connected: true }).collect();
+        self.apply(Event::Node(NodeEvent::RoutingTable { buckets: vec![Bucket { cpl: 0, entries, pending: false }] }))
     }
 
-    fn quorum(self, quorum: Quorum) -> Self {
-        self.hear(Event::QuorumChanged { quorum })
+    fn with_quorum(self, quorum: Quorum) -> Self {
+        self.apply(Event::QuorumChanged { quorum })
     }
 
-    fn start(self, kind: Kind, key: impl Into<Vec<u8>>, known: impl IntoIterator<Item = u8>) -> Self {
-        let (key, known) = (Key::new(key), ids(known));
-        self.hear(Event::Node(NodeEvent::QueryStarted { query: ID, kind, key, cause: Cause::Command(1), known }))
+    fn start(self, kind: Kind, key: impl Into<Vec<u8>>, initial_peers: impl IntoIterator<Item = u8>) -> Self {
+        self.apply(Event::Node(NodeEvent::QueryStarted {
+            query: QUERY_ID,
+            kind,
+            key: Key::new(key),
+            cause: Cause::Command(1),
+            known: peer_ids(initial_peers),
+        }))
     }
 
-    fn message(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8>, phase: &Phase, late: bool) -> Self {
-        self.each(numbers, |n| {
-            let (direction, phase, query) = (crate::dht::Direction::Out, phase.clone(), Some(ID));
-            Event::Node(NodeEvent::Rpc(Rpc {
-                direction,
-                kind,
-                phase,
-                peer: id(n),
-                key: None,
-                query,
-                late,
-                reply: None,
-            }))
+    fn rpcs(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8>, phase: &Phase) -> Self {
+        self.apply_each(numbers, |number| Event::Node(NodeEvent::Rpc(rpc(kind, number, phase.clone()))))
+    }
+
+    /// Applies messages that arrive after the query has finished.
+    fn late_rpcs(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8>, phase: &Phase) -> Self {
+        self.apply_each(numbers, |number| {
+            Event::Node(NodeEvent::Rpc(Rpc { late: true, ..rpc(kind, number, phase.clone()) }))
         })
     }
 
-    fn asked(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8>) -> Self {
-        self.message(kind, numbers, &Phase::Asked { after_dial: false }, false)
+    fn request(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8>) -> Self {
+        self.rpcs(kind, numbers, &Phase::Asked { after_dial: false })
     }
 
-    fn answered(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8> + Clone) -> Self {
-        let case = self.asked(kind, numbers.clone());
-        case.message(kind, numbers, &Phase::Answered { closer: vec![], unroutable: 0 }, false)
+    fn respond(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8> + Clone) -> Self {
+        let scenario = self.request(kind, numbers.clone());
+        scenario.rpcs(kind, numbers, &Phase::Answered { closer: vec![], unroutable: 0 })
     }
 
-    fn failed(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8> + Clone, failure: Failure) -> Self {
-        let case = self.asked(kind, numbers.clone());
-        case.message(kind, numbers, &Phase::Failed { failure }, false)
+    fn fail(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8> + Clone, failure: Failure) -> Self {
+        let scenario = self.request(kind, numbers.clone());
+        scenario.rpcs(kind, numbers, &Phase::Failed { failure })
     }
 
-    fn not_reached(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8> + Clone, failure: Failure) -> Self {
-        let case = self.message(kind, numbers.clone(), &Phase::Dialing, false);
-        case.message(kind, numbers, &Phase::Failed { failure }, false)
+    fn fail_dial(self, kind: RpcKind, numbers: impl IntoIterator<Item = u8> + Clone, failure: Failure) -> Self {
+        let scenario = self.rpcs(kind, numbers.clone(), &Phase::Dialing);
+        scenario.rpcs(kind, numbers, &Phase::Failed { failure })
     }
 
-    /// Ends the query, and reports what peers with unconfirmed stores hold.
-    fn checked(self, held: impl IntoIterator<Item = (u8, StoreCheck)>) -> Self {
-        let held: Vec<_> = held.into_iter().map(|(n, held)| (id(n), held)).collect();
-        self.end_with(false, vec![]).hear(Event::StoreChecked { query: ID, held })
+    /// Finishes the query, and then reports what peers with unconfirmed stores hold.
+    fn finish_and_check(self, held: impl IntoIterator<Item = (u8, StoreCheck)>) -> Self {
+        let held: Vec<_> = held.into_iter().map(|(number, held)| (peer_id(number), held)).collect();
+        self.finish().apply(Event::StoreChecked { query: QUERY_ID, held })
     }
 
-    fn value(self, numbers: impl IntoIterator<Item = u8>, value: &str) -> Self {
-        self.each(numbers, |n| {
-            let peer = (n > 0).then(|| id(n)); // 0 is this node's own store
-            Event::Node(NodeEvent::RecordFound { query: ID, peer, value: value.into() })
+    fn find_value(self, numbers: impl IntoIterator<Item = u8>, value: &str) -> Self {
+        self.apply_each(numbers, |number| {
+            // Number 0 stands for the local store.
+            let peer = (number > 0).then(|| peer_id(number));
+            Event::Node(NodeEvent::RecordFound { query: QUERY_ID, peer, value: value.into() })
         })
     }
 
-    /// Sets the truth: the closest nodes and the holders.
-    fn truth(self, closest: impl IntoIterator<Item = u8>, holders: impl IntoIterator<Item = u8>) -> Self {
-        self.truth_with_guests(closest, holders, [])
+    /// Sets the ground truth about the closest nodes and the holders.
+    fn with_truth(self, closest: impl IntoIterator<Item = u8>, holders: impl IntoIterator<Item = u8>) -> Self {
+        self.with_truth_and_guests(closest, holders, [])
     }
 
-    /// Sets the truth with guests.
-    fn truth_with_guests(
+    fn with_truth_and_guests(
         self,
         closest: impl IntoIterator<Item = u8>,
         holders: impl IntoIterator<Item = u8>,
         guests: impl IntoIterator<Item = u8>,
     ) -> Self {
-        let truth = Truth { closest: ids(closest), holders: ids(holders), guests: ids(guests), ..Truth::default() };
-        self.hear(Event::Truth { query: ID, truth })
+        let truth = Truth {
+            closest: peer_ids(closest),
+            holders: peer_ids(holders),
+            guests: peer_ids(guests),
+            ..Truth::default()
+        };
+        self.apply(Event::Truth { query: QUERY_ID, truth })
     }
 
-    /// Ends the query with the counts in its state.
-    fn end_with(self, timed_out: bool, closest: Vec<PeerId>) -> Self {
-        let query = self.state.queries.get(ID).expect("it runs");
-        let (asked, answered, failed) = (query.asked, query.answered, query.failed);
-        let outcome = Outcome { timed_out, closest, ..Outcome::default() };
-        self.hear(Event::Node(NodeEvent::QueryFinished { query: ID, asked, answered, failed, outcome }))
+    fn finish(self) -> Self {
+        self.finish_with_outcome(Outcome::default())
+    }
+
+    fn finish_with_closest(self, closest: Vec<PeerId>) -> Self {
+        self.finish_with_outcome(Outcome { closest, ..Outcome::default() })
+    }
+
+    fn time_out(self) -> Self {
+        self.finish_with_outcome(Outcome { timed_out: true, ..Outcome::default() })
+    }
+
+    /// Finishes the query with the request counts observed so far.
+    fn finish_with_outcome(self, outcome: Outcome) -> Self {
+        let Query { asked, answered, failed, .. } = *self.query();
+        self.apply(Event::Node(NodeEvent::QueryFinished { query: QUERY_ID, asked, answered, failed, outcome }))
+    }
+
+    fn query(&self) -> &Query {
+        self.state.queries.get(QUERY_ID).expect("the query should exist")
     }
 
     fn verdict(&self) -> &Verdict {
-        self.state.queries.get(ID).and_then(|query| query.verdict.as_ref()).expect("it has a verdict")
+        self.query().verdict.as_ref().expect("the query should have a verdict")
     }
 
-    fn says(self, ok: bool, text: &str) {
-        self.end_with(false, vec![]).has_said(ok, text);
+    fn result_text(&self) -> String {
+        self.query().said().expect("the query should have a verdict")
     }
 
-    fn out_of_time(self, ok: bool, text: &str) {
-        self.end_with(true, vec![]).has_said(ok, text);
+    #[track_caller]
+    fn assert_success(&self, expected: &str) {
+        assert_eq!(self.result_text(), expected);
+        assert!(self.verdict().is_ok(), "expected a success: {:?}", self.verdict());
     }
 
-    fn has_said(&self, ok: bool, text: &str) {
-        let query = self.state.queries.get(ID).expect("it is kept");
-        let said = query.said().expect("it has a verdict");
-        assert_eq!((self.verdict().is_ok(), said.as_str()), (ok, text));
+    #[track_caller]
+    fn assert_failure(&self, expected: &str) {
+        assert_eq!(self.result_text(), expected);
+        assert!(!self.verdict().is_ok(), "expected a failure: {:?}", self.verdict());
     }
 }
 
-fn get() -> Case {
-    Case::nothing().table(1..=20).start(Kind::Get, "k", 1..=20)
+/// Starts a `get` on a node with 20 peers in its routing table.
+fn start_get() -> Scenario {
+    Scenario::new().with_table(1..=20).start(Kind::Get, "k", 1..=20)
 }
 
-fn put() -> Case {
-    Case::nothing().table(1..=20).start(Kind::Put, "k", 1..=20)
+/// Starts a `put` on a node with 20 peers in its routing table.
+fn start_put() -> Scenario {
+    Scenario::new().with_table(1..=20).start(Kind::Put, "k", 1..=20)
 }

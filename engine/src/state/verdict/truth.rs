@@ -1,121 +1,177 @@
-//! What a demo network or a crawl knows to be true, added to a verdict.
+//! Compares the result of a query with the ground truth of a demo network, or with a crawl.
 
 use std::time::Duration;
 
-use super::providers::{full, known_alone};
+use super::{
+    by_count,
+    providers::{count_full_peers, count_nodes_knowing_only_local_provider},
+};
 use crate::{
     dht::{Kind, PeerId, REPLICATION_INTERVAL, clock, long, name::spoken, peers, printable, times},
     state::{
         Query, State,
-        crawl::KnownClosest,
-        lookup::{Stage, Storing},
+        lookup::Storing,
         score::{Score, score},
     },
 };
 
 /// The age of a crawl is mentioned if it exceeds this.
-const OLD: Duration = Duration::from_secs(5 * 60);
+const STALE_CRAWL_AGE: Duration = Duration::from_secs(5 * 60);
 
-/// Returns the sentence to add; `None` if the truth is not known, or would add nothing.
-pub(super) fn beside(query: &Query, state: &State) -> Option<String> {
-    if let Some(known) = known_from_crawl(query) {
-        return Some(known);
+/// Returns a sentence that compares the result with the truth, or `None` if the truth is unknown or adds nothing.
+pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<String> {
+    if let Some(comparison) = compare_with_crawl(query) {
+        return Some(comparison);
     }
+
     let score = score(query, state).filter(|score| score.of > 0)?;
-    let is_lost = query.truth.as_ref().is_some_and(|truth| truth.is_lost);
     match query.kind {
-        Kind::Provide | Kind::Reprovide if full(query) == query.stored.len() => None,
-        Kind::Providers if known_alone(query) > 0 => None,
-        Kind::Get if query.values.is_empty() && is_lost => Some(lost(state)),
-        Kind::Providers if query.providers.is_empty() && is_lost => {
-            Some("All nodes that knew a provider have stopped: `provide` it again".to_owned())
-        }
+        Kind::Get => Some(compare_get(query, state, &score)),
+        Kind::Providers => compare_providers(query, &score),
         Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.answered > 0 => {
-            Some(format!("Found {}", closest(&score, score.found, score.is_near)))
+            Some(format!("Found {}{}", format_share_of_closest(&score, score.found), local_node_note(&score)))
         }
-        kind if kind.stores() && score.stored == 0 && lies(query, state).is_some() => None, // which says more
-        kind if kind.stores() && !query.stored.is_empty() => {
-            let at = if matches!(kind, Kind::Provide | Kind::Reprovide) { "Announced to" } else { "Stored at" };
-            Some(format!("{at} {}", closest(&score, score.stored, score.is_near)))
-        }
-        Kind::Get if query.values.is_empty() => Some(overlooked(&score, ["holds it", "hold it"])),
-        Kind::Get => {
-            let next = if score.here && score.holders == 0 { next_copies(query, state) } else { String::new() };
-            Some(format!("Running nodes with it: {}{next}", score.copies_text()))
-        }
-        Kind::Providers if query.providers.is_empty() => {
-            Some(overlooked(&score, ["knows a provider", "know a provider"]))
-        }
-        Kind::Providers => {
-            let known = format!("Running nodes that know providers: {}", score.copies_text());
-            Some(stopped(query).map_or(known.clone(), |stopped| format!("{stopped}. {known}")))
-        }
+        kind if kind.stores() => compare_store(query, state, &score),
         _ => None,
     }
 }
 
-/// Returns how many of the peers lied on which the result depends: those that were to keep something, or the closest ones. It
-/// continues the sentence about what was stored, or is one of its own.
-pub(super) fn lies(query: &Query, state: &State) -> Option<String> {
+fn compare_get(query: &Query, state: &State, score: &Score) -> String {
+    if !query.values.is_empty() {
+        let is_only_copy = score.here && score.holders == 0;
+        let hint = if is_only_copy { republish_hint(query, state) } else { String::new() };
+        format!("Running nodes with it: {}{hint}", score.copies_text())
+    } else if have_all_holders_stopped(query) {
+        describe_lost_value(state)
+    } else {
+        describe_missed_holders(score, "holds it", "hold it")
+    }
+}
+
+fn compare_providers(query: &Query, score: &Score) -> Option<String> {
+    if count_nodes_knowing_only_local_provider(query) > 0 {
+        return None;
+    }
+
+    let text = if !query.providers.is_empty() {
+        let holders = format!("Running nodes that know providers: {}", score.copies_text());
+        match describe_stopped_providers(query) {
+            Some(stopped) => format!("{stopped}. {holders}"),
+            None => holders,
+        }
+    } else if have_all_holders_stopped(query) {
+        "All nodes that knew a provider have stopped: `provide` it again".to_owned()
+    } else {
+        describe_missed_holders(score, "knows a provider", "know a provider")
+    };
+    Some(text)
+}
+
+fn compare_store(query: &Query, state: &State, score: &Score) -> Option<String> {
+    let is_provide = matches!(query.kind, Kind::Provide | Kind::Reprovide);
+    if query.stored.is_empty() || (is_provide && count_full_peers(query) == query.stored.len()) {
+        return None;
+    }
+    // In this case, the sentence about the liars is more informative.
+    if score.stored == 0 && describe_liars(query, state).is_some() {
+        return None;
+    }
+
+    let action = if is_provide { "Announced to" } else { "Stored at" };
+    Some(format!("{action} {}{}", format_share_of_closest(score, score.stored), local_node_note(score)))
+}
+
+fn have_all_holders_stopped(query: &Query) -> bool {
+    query.truth.as_ref().is_some_and(|truth| truth.is_lost)
+}
+
+/// Describes the liars among the peers that the result depends on. These are the recipients of a record, or the closest
+/// peers of a lookup that found nothing.
+///
+/// The text starts with its own punctuation, because for a stored record it continues the previous sentence.
+pub(super) fn describe_liars(query: &Query, state: &State) -> Option<String> {
     let truth = query.truth.as_ref()?;
     let lying = truth.lying.as_deref()?;
-    let (is_stored, lookup) = (query.kind.stores(), query.lookup()?);
-    let has_found = !query.values.is_empty() || !query.providers.is_empty();
-    let peers: Vec<PeerId> = match is_stored {
-        true => query.stored.iter().copied().collect(),
-        false if has_found => return None,
-        false => lookup.closest().map(|hop| hop.peer).collect(),
+    let lookup = query.lookup()?;
+
+    let relevant_peers: Vec<PeerId> = if query.kind.stores() {
+        query.stored.iter().copied().collect()
+    } else if query.values.is_empty() && query.providers.is_empty() {
+        lookup.closest().map(|peer| peer.peer).collect()
+    } else {
+        return None;
     };
-    let count = |liars: &[PeerId]| peers.iter().filter(|peer| liars.contains(peer)).count();
-    let (sybils, liars, all) = (count(&lying.sybils), count(&lying.liars), peers.len());
-    let are = match (sybils, liars) {
+    let count_in = |group: &[PeerId]| relevant_peers.iter().filter(|peer| group.contains(peer)).count();
+    let sybils = count_in(&lying.sybils);
+    let liars = count_in(&lying.liars);
+    let dishonest = sybils + liars;
+    let total = relevant_peers.len();
+
+    let predicate = match (sybils, liars) {
         (0, 0) => return None,
         (1, 0) => "is a sybil",
         (0, 1) => "is a liar",
         (_, 0) => "are sybils",
         (0, _) => "are liars",
-        (..) => "are sybils or liars",
+        _ => "are sybils or liars",
     };
-    let is_anywhere = query.region.is_some_and(|region| region.acknowledged > 0)
-        || query.hops().any(|hop| hop.store == Some(Storing::Asked))
+
+    if !query.kind.stores() {
+        return Some(if dishonest == total && dishonest > 1 {
+            format!(". All {dishonest} closest nodes found {predicate}")
+        } else {
+            format!(". {dishonest} of the {total} closest nodes found {predicate}")
+        });
+    }
+
+    let may_be_stored_elsewhere = query.region.is_some_and(|region| region.acknowledged > 0)
+        || query.hops().any(|peer| peer.store == Some(Storing::Asked))
         || truth.holders.iter().any(|holder| *holder != state.session.peer);
-    let knows = if query.kind.is_provide() { "knows" } else { "has" };
-    Some(match (is_stored, sybils + liars) {
-        (true, n) if n < all => format!(", but {n} of them {are}, and kept nothing"),
-        (true, 1) => format!(", but it {are}, and kept nothing"),
-        (true, n) if is_anywhere => format!(", but all {n} {are}, and kept nothing"),
-        (true, n) => format!(", but all {n} {are}: no other node {knows} it"),
-        (false, n) if n == all && n > 1 => format!(". All {n} closest nodes found {are}"),
-        (false, n) => format!(". {n} of the {all} closest nodes found {are}"),
+    Some(if dishonest < total {
+        format!(", but {dishonest} of them {predicate}, and kept nothing")
+    } else if dishonest == 1 {
+        format!(", but it {predicate}, and kept nothing")
+    } else if may_be_stored_elsewhere {
+        format!(", but all {dishonest} {predicate}, and kept nothing")
+    } else {
+        let verb = if query.kind.is_provide() { "knows" } else { "has" };
+        format!(", but all {dishonest} {predicate}: no other node {verb} it")
     })
 }
 
-/// Returns that providers which were found have stopped. Their records remain until they expire.
-fn stopped(query: &Query) -> Option<String> {
+/// Describes the providers that were found but have stopped. Their records remain until they expire.
+fn describe_stopped_providers(query: &Query) -> Option<String> {
     let truth = query.truth.as_ref()?;
     let stopped = query.providers.iter().filter(|provider| truth.stopped.contains(provider)).count();
-    let all = query.providers.len() + query.more_providers;
-    Some(match (stopped, all) {
+    let total = query.providers.len() + query.more_providers;
+
+    let text = match (stopped, total) {
         (0, _) => return None,
         (1, 1) => "This provider has stopped. Peers return it until its record expires".to_owned(),
-        (stopped, all) if stopped == all => {
+        _ if stopped == total => {
             "All of these providers have stopped. Peers return them until their records expire".to_owned()
         }
-        (stopped, _) => format!("{stopped} of these providers have stopped"),
-    })
+        _ => format!("{stopped} of these providers have stopped"),
+    };
+    Some(text)
 }
 
-/// Returns that several nodes publish a value for the key: each replaces the value of the other, again and again, or has
-/// done so for good. Only a demo network knows it.
-pub(super) fn rivals(query: &Query) -> Option<String> {
+/// Describes a conflict between nodes that publish the same key. They either keep replacing each other's value, or one
+/// has replaced the other's permanently. This is known only in a demo network.
+pub(super) fn describe_competing_publishers(query: &Query) -> Option<String> {
     if !matches!(query.kind, Kind::Get | Kind::Put | Kind::Republish | Kind::Copies) {
         return None;
     }
     let truth = query.truth.as_ref()?;
-    if let (Kind::Get | Kind::Copies, Some((publisher, former))) = (query.kind, &truth.replaced) {
-        let [publisher, former] = [publisher, former].map(|name| printable(name));
+
+    if matches!(query.kind, Kind::Get | Kind::Copies)
+        && let Some((publisher, former)) = &truth.replaced
+    {
+        let publisher = printable(publisher);
+        let former = printable(former);
         return Some(format!("{publisher} publishes this key, and has replaced the value that {former} stored"));
     }
+
     let publishers: Vec<String> = truth.publishers.iter().map(|name| printable(name)).collect();
     let (last, others) = publishers.split_last()?;
     let first = others.first()?;
@@ -126,57 +182,66 @@ pub(super) fn rivals(query: &Query) -> Option<String> {
     ))
 }
 
-/// Returns when other nodes get a value that only this node holds; empty if it does not publish the value.
-fn next_copies(query: &Query, state: &State) -> String {
-    let is_own = state.records.value_of(&query.key).is_some_and(|record| record.is_own(&state.session.peer));
-    let every = humantime::format_duration(state.session.republish);
-    let text = || format!(". Others get it when this node republishes it (every {every}): `put` does so now");
-    if is_own { text() } else { String::new() }
+/// Explains when other nodes will get a value that only this node holds. The text is empty unless this node is the
+/// publisher.
+fn republish_hint(query: &Query, state: &State) -> String {
+    let is_publisher = state.records.value_of(&query.key).is_some_and(|record| record.is_own(&state.session.peer));
+    if !is_publisher {
+        return String::new();
+    }
+    let interval = humantime::format_duration(state.session.republish);
+    format!(". Others get it when this node republishes it (every {interval}): `put` does so now")
 }
 
-/// Returns that all holders have stopped, and when other nodes would get a value.
-fn lost(state: &State) -> String {
-    let republish = state.session.republish;
+/// Explains that all holders of a value have stopped, and when other nodes would have received it.
+fn describe_lost_value(state: &State) -> String {
+    let republish_interval = state.session.republish;
     format!(
         "All nodes that held it have stopped. Nodes that join later get a value only when its publisher republishes it \
          (every {}), or a holder replicates it (every {}): `put` it again",
-        humantime::format_duration(republish),
-        humantime::format_duration(republish.min(REPLICATION_INTERVAL))
+        humantime::format_duration(republish_interval),
+        humantime::format_duration(republish_interval.min(REPLICATION_INTERVAL))
     )
 }
 
-/// Returns how many of the closest peers known from a crawl were found, or stored the value.
-fn known_from_crawl(query: &Query) -> Option<String> {
-    let (KnownClosest { at, peers: reached, closest }, lookup) = (query.known_closest.as_ref()?, query.lookup()?);
+/// Describes how many of the closest peers known from a crawl responded, or stored the record.
+fn compare_with_crawl(query: &Query) -> Option<String> {
+    let crawl = query.known_closest.as_ref()?;
+    let lookup = query.lookup()?;
     if query.kind == Kind::Bootstrap || query.answered == 0 {
         return None;
     }
-    let answered = |peer: &&PeerId| lookup.hop(peer).is_some_and(|hop| hop.stage == Stage::Answered);
-    let stored = |peer: &&PeerId| query.stored.contains(peer);
-    let (what, n) = if query.kind.stores() {
-        ("Stored at", closest.iter().filter(stored).count())
+
+    let (action, count) = if query.kind.stores() {
+        ("Stored at", crawl.closest.iter().filter(|peer| query.stored.contains(peer)).count())
     } else {
-        ("Found", closest.iter().filter(answered).count())
+        ("Found", crawl.closest.iter().filter(|peer| lookup.has_response_from(peer)).count())
     };
-    let ago = query.finished?.since(*at);
-    let old = if ago > OLD { format!(", {} earlier", long(ago.as_secs())) } else { String::new() };
-    let (of, at, reached) = (closest.len(), clock(*at), peers(*reached));
-    Some(format!("{what} {n} of the {of} closest peers known from the crawl at {at}{old} (it reached {reached})"))
+    let age = query.finished?.since(crawl.at);
+    let age_note = if age > STALE_CRAWL_AGE { format!(", {} earlier", long(age.as_secs())) } else { String::new() };
+    Some(format!(
+        "{action} {count} of the {} closest peers known from the crawl at {}{age_note} (it reached {})",
+        crawl.closest.len(),
+        clock(crawl.at),
+        peers(crawl.peers)
+    ))
 }
 
-/// Returns the text for `n` of the true closest nodes; `is_near` means that this node is closer than the last of them.
-fn closest(score: &Score, n: usize, is_near: bool) -> String {
-    let near = if is_near { " (this node is as close, but not counted)" } else { "" };
-    format!("{n} of the true {} closest{}{near}", score.of, score.among)
+fn format_share_of_closest(score: &Score, count: usize) -> String {
+    format!("{count} of the true {} closest{}", score.of, score.among)
 }
 
-/// Returns how many running nodes hold what was not found, and how close the lookup came; or that none does.
-fn overlooked(score: &Score, [holds, hold]: [&str; 2]) -> String {
-    match score.holders {
-        0 => format!("No other running node {holds}"),
-        n => {
-            let verb = if n == 1 { holds } else { hold };
-            format!("But {} {verb}. Found {}", times(n, "running node"), closest(score, score.found, false))
-        }
+fn local_node_note(score: &Score) -> &'static str {
+    if score.is_near { " (this node is as close, but not counted)" } else { "" }
+}
+
+/// Describes how many running nodes hold a record that was not found, and how close the lookup came. `singular` and
+/// `plural` are the two forms of the predicate, such as "holds it" and "hold it".
+fn describe_missed_holders(score: &Score, singular: &str, plural: &str) -> String {
+    if score.holders == 0 {
+        return format!("No other running node {singular}");
     }
+    let holders = times(score.holders, "running node");
+    let predicate = by_count(score.holders, singular, plural);
+    format!("But {holders} {predicate}. Found {}", format_share_of_closest(score, score.found))
 }

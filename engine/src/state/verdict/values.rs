@@ -3,8 +3,9 @@
 use std::{collections::HashSet, fmt::Write as _};
 
 use super::{
-    failed,
-    failures::{Failures, failures, no_response, overtime},
+    Explanation, by_count,
+    failures::{FailureSummary, explain_no_response, timeout_suffix},
+    is_invalid_record,
 };
 use crate::{
     dht::{
@@ -13,285 +14,358 @@ use crate::{
     },
     state::{
         Query, State,
-        lookup::{Hop, Stage, Storing},
+        lookup::{Stage, Storing},
     },
 };
 
-/// Holders listed per value.
-const MAX_HOLDERS: usize = 3;
-/// Other values shown besides the most frequent one.
-const MAX_OTHERS: usize = 2;
-/// Characters shown of a value if holders disagree.
-const MAX_AMONG: usize = 24;
+/// Limit on the holders listed for each value.
+const MAX_LISTED_HOLDERS: usize = 3;
+/// Limit on the values listed in addition to the best one.
+const MAX_OTHER_VALUES: usize = 2;
+/// Limit on the characters shown of each of those other values.
+const MAX_OTHER_VALUE_CHARS: usize = 24;
 
-/// The peers that returned a value; `None` is this node's own store.
+/// The peers that returned a value. `None` stands for the local store.
 type Holders = [Option<PeerId>];
 
-pub(super) fn get(query: &Query, state: &State) -> Verdict {
-    let Some((value, equal)) = query.best_value() else {
-        return failed("not found", none_has_it(query, state, "none has it"));
+pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
+    let Some((value, holder_count)) = query.best_value() else {
+        return explain_not_found(query, state, "none has it").into_verdict("not found");
     };
-    let (best, others): (Vec<_>, Vec<_>) = query.values.iter().partition(|(known, _)| known == value);
-    let holders = best.first().map_or(&[][..], |(_, holders)| holders);
-    let (signed, now) = (SignedValue::of(&query.key, value), query.started_at);
-    let found = value_in_words(&query.key, value, now);
-    let empty = if value.is_empty() { "empty value, " } else { "" };
-    let mut text =
-        format!("{found} ({empty}found {}{})", place(holders, !others.is_empty()), sender(query, state, holders));
-    let is_enough = equal >= query.needed;
-    if !is_enough {
-        let _ = write!(text, ", but the quorum needs {} equal values and got {equal}", query.needed);
+    let holders = query.values.iter().find(|(other, _)| other == value).map_or(&[][..], |(_, holders)| holders);
+    let has_other_values = query.values.len() > 1;
+    let has_quorum = holder_count >= query.needed;
+
+    let formatted_value = value_in_words(&query.key, value, query.started_at);
+    let empty_note = if value.is_empty() { "empty value, " } else { "" };
+    let location = if has_other_values { format_location_with_ids(holders) } else { format_location(holders) };
+    let sender = sender_suffix(query, state, holders);
+    let mut text = format!("{formatted_value} ({empty_note}found {location}{sender})");
+
+    if !has_quorum {
+        let _ = write!(text, ", but the quorum needs {} equal values and got {holder_count}", query.needed);
     }
-    if !others.is_empty() {
-        let said = if signed.is_some() { "Also found" } else { "Peers disagree; also found" };
-        let _ = write!(text, ". {said}: {}", disagreeing(query, &others));
-    } else if !is_enough {
+    if has_other_values {
+        let is_signed = SignedValue::of(&query.key, value).is_some();
+        let label = if is_signed { "Also found" } else { "Peers disagree; also found" };
+        let _ = write!(text, ". {label}: {}", format_other_values(query, value));
+    } else if !has_quorum {
         text.push_str(". `quorum one` would accept this");
     }
-    let code = match signed.and_then(|signed| signed.flaw(now)) {
-        Some(_) => Code::Invalid,
-        None if is_enough => Code::Ok,
-        None => Code::QuorumMissed,
+    text.push_str(timeout_suffix(query));
+
+    let code = if is_invalid_record(query, value) {
+        Code::Invalid
+    } else if has_quorum {
+        Code::Ok
+    } else {
+        Code::QuorumMissed
     };
-    Verdict { code, text: text + overtime(query) }
+    Verdict { code, text }
 }
 
-/// Returns from whom a value came that was found only here, if another peer stored it.
-fn sender(query: &Query, state: &State, holders: &Holders) -> String {
-    let from = matches!(holders, [None]).then(|| state.records.value_of(&query.key)?.from()).flatten();
-    from.map_or_else(String::new, |from| format!(", stored by {}", tail(&from)))
-}
-
-/// Returns where a value was found: here, at how many peers, and with `is_named` at which.
-fn place(holders: &Holders, is_named: bool) -> String {
-    let others: Vec<PeerId> = holders.iter().flatten().copied().collect();
-    let mut at = format!("at {}", peers(others.len()));
-    if is_named {
-        let _ = write!(at, ": {}", tails(&others, MAX_HOLDERS, 0));
+/// Names the peer that stored a value here, if the value was found only in the local store.
+fn sender_suffix(query: &Query, state: &State, holders: &Holders) -> String {
+    if matches!(holders, [None])
+        && let Some(record) = state.records.value_of(&query.key)
+        && let Some(sender) = record.from()
+    {
+        format!(", stored by {}", tail(&sender))
+    } else {
+        String::new()
     }
-    match (holders.contains(&None), others.len()) {
+}
+
+/// Describes where a value was found, such as `here and at 2 peers`.
+fn format_location(holders: &Holders) -> String {
+    let remote_count = holders.iter().flatten().count();
+    match (holders.contains(&None), remote_count) {
         (true, 0) => "here".to_owned(),
-        (true, _) => format!("here and {at}"),
-        (false, _) => at,
+        (true, _) => format!("here and at {}", peers(remote_count)),
+        (false, _) => format!("at {}", peers(remote_count)),
     }
 }
 
-fn disagreeing(query: &Query, others: &[&(Vec<u8>, Vec<Option<PeerId>>)]) -> String {
-    let shown = others.iter().take(MAX_OTHERS);
-    let words = |value: &Vec<u8>| {
-        let signed = SignedValue::of(&query.key, value);
-        signed.map_or_else(|| shown_in(value, MAX_AMONG), |signed| signed.in_short(query.started_at))
-    };
-    let mut said: Vec<String> = shown.map(|(value, at)| format!("{} ({})", words(value), place(at, true))).collect();
-    match others.len() - said.len() {
-        0 => {}
-        1 => said.push("1 more value".to_owned()),
-        n => said.push(format!("{n} more values")),
+/// Like [`format_location`], but also lists the first few peers.
+fn format_location_with_ids(holders: &Holders) -> String {
+    let mut text = format_location(holders);
+    let remote_holders: Vec<PeerId> = holders.iter().flatten().copied().collect();
+    if !remote_holders.is_empty() {
+        let _ = write!(text, ": {}", tails(&remote_holders, MAX_LISTED_HOLDERS, 0));
     }
-    said.join(", ")
+    text
 }
 
-/// Returns how many peers responded without the requested key, or why none responded.
-pub(super) fn none_has_it(query: &Query, state: &State, none_has_it: &str) -> (Code, String) {
-    match query.answered as usize {
-        0 => no_response(query, state),
-        answered => {
-            let (failures, overtime) = (failures(query), overtime(query));
-            let code = if failures.are_for_lack_of_files() { Code::OpenFiles } else { Code::NotFound };
-            (code, format!("{} responded, {none_has_it}{}{overtime}", peers(answered), failures.listed()))
-        }
+/// Lists the values that differ from `best_value`, each with its holders.
+fn format_other_values(query: &Query, best_value: &[u8]) -> String {
+    let others: Vec<_> = query.values.iter().filter(|(value, _)| value != best_value).collect();
+
+    let mut items = Vec::new();
+    for (value, holders) in others.iter().take(MAX_OTHER_VALUES) {
+        let value = match SignedValue::of(&query.key, value) {
+            Some(signed) => signed.in_short(query.started_at),
+            None => shown_in(value, MAX_OTHER_VALUE_CHARS),
+        };
+        items.push(format!("{value} ({})", format_location_with_ids(holders)));
+    }
+
+    let omitted = others.len() - items.len();
+    if omitted > 0 {
+        items.push(times(omitted, "more value"));
+    }
+    items.join(", ")
+}
+
+/// Explains why a query found nothing. `finding` says what the peers that responded were lacking.
+pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> Explanation {
+    if query.answered == 0 {
+        return explain_no_response(query, state);
+    }
+
+    let failures = FailureSummary::from_query(query);
+    let code = if failures.is_open_file_limit() { Code::OpenFiles } else { Code::NotFound };
+    let responders = peers(query.answered as usize);
+    let text = format!("{responders} responded, {finding}{}{}", failures.format_suffix(), timeout_suffix(query));
+    Explanation::new(code, text)
+}
+
+/// Explains why a value or a provider record was not sent to any peer.
+pub(super) fn explain_nothing_sent(query: &Query, state: &State) -> Explanation {
+    if query.answered == 0 {
+        return explain_no_response(query, state);
+    }
+
+    let responders = peers(query.answered as usize);
+    if query.outcome.timed_out {
+        let text = format!("{responders} responded, but nothing was sent within 60 s. Try again");
+        Explanation::new(Code::TimedOut, text)
+    } else {
+        let text = format!("{responders} responded, but the query ended before anything was sent. Try again");
+        Explanation::new(Code::KeptHere, text)
     }
 }
 
-/// Returns why a value, or an announcement, was sent to no peer.
-pub(super) fn not_sent(query: &Query, state: &State) -> (Code, String) {
-    let responded = format!("{} responded", peers(query.answered as usize));
-    match (query.answered, query.outcome.timed_out) {
-        (0, _) => no_response(query, state),
-        (_, true) => (Code::TimedOut, format!("{responded}, but nothing was sent within 60 s. Try again")),
-        (_, false) => (Code::KeptHere, format!("{responded}, but the query ended before anything was sent. Try again")),
-    }
-}
-
-pub(super) fn put(query: &Query, state: &State) -> Verdict {
+pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     if query.stores == 0 {
-        return failed("kept here only", not_sent(query, state));
+        return explain_nothing_sent(query, state).into_verdict("kept here only");
     }
-    let stores = Stores::of(query);
-    let (kept, needed) = (stores.kept(), query.needed);
-    let code = match kept {
-        0 => stores.none_kept(),
-        _ if kept >= needed => Code::Ok,
-        _ => Code::QuorumMissed,
+
+    let results = StoreResults::from_query(query);
+    let holder_count = results.holder_count();
+    let code = if holder_count == 0 {
+        results.failure_code()
+    } else if holder_count >= query.needed {
+        Code::Ok
+    } else {
+        Code::QuorumMissed
     };
-    if kept > 0 && query.read_back == Some(0) {
+
+    if holder_count > 0 && query.read_back == Some(0) {
         let text = format!(
             "acknowledged by {}, but programs with rust-libp2p's default settings cannot fetch it. They accept \
              responses of up to 16 KiB, and a response with this value and the closer peers would be larger. Store \
              less than about 8 KiB",
-            stores.acknowledged
+            results.acknowledged
         );
         return Verdict { code, text };
     }
-    let mut text = stores.text();
-    if kept == 0 {
+
+    let mut text = results.format_summary();
+    if holder_count == 0 {
         text.push_str(": kept here only");
-        text.push_str(if query.outcome.timed_out { "" } else { stores.habit() });
+        if !query.outcome.timed_out {
+            text.push_str(results.refusal_hint());
+        }
     }
-    if code == Code::QuorumMissed && state.session.program.is_some() {
-        let (needed, known) = (query.called_quorum(), times(servers(query, state), "server"));
-        let text = format!(
-            "{text}, but `put_record` needs {needed}, and this node knows {known}. `Quorum::One` would \
-                            accept this"
+
+    if code != Code::QuorumMissed {
+        text.push_str(timeout_suffix(query));
+    } else if state.session.program.is_some() {
+        let quorum = query.format_quorum();
+        let servers = times(count_known_servers(query, state), "server");
+        let _ = write!(
+            text,
+            ", but `put_record` needs {quorum}, and this node knows {servers}. `Quorum::One` would accept this"
         );
-        return Verdict { code, text };
+    } else {
+        let advice = missed_quorum_advice(query, state, &results);
+        let _ = write!(text, ", but the quorum needed {} and got {holder_count}. {advice}", query.needed);
     }
-    if code == Code::QuorumMissed {
-        let why = too_few(query, state, stores.is_refused());
-        return Verdict { code, text: format!("{text}, but the quorum needed {needed} and got {kept}. {why}") };
-    }
-    Verdict { code, text: text + overtime(query) }
+    Verdict { code, text }
 }
 
 /// Returns the verdict on an automatic republication or replication.
-pub(super) fn put_again(query: &Query, state: &State) -> Verdict {
+pub(super) fn republish_verdict(query: &Query, state: &State) -> Verdict {
     if query.stores == 0 {
-        return failed("acknowledged by none", not_sent(query, state));
+        return explain_nothing_sent(query, state).into_verdict("acknowledged by none");
     }
-    let stores = Stores::of(query);
-    let code = if stores.kept() > 0 { Code::Ok } else { stores.none_kept() };
-    Verdict { code, text: stores.text() + overtime(query) }
+
+    let results = StoreResults::from_query(query);
+    let code = if results.holder_count() > 0 { Code::Ok } else { results.failure_code() };
+    Verdict { code, text: results.format_summary() + timeout_suffix(query) }
 }
 
-/// Returns why too few peers stored it, and what to do.
-fn too_few(query: &Query, state: &State, is_refused: bool) -> String {
-    let servers = servers(query, state);
-    let known = format!("{} {} known", times(servers, "server"), if servers == 1 { "is" } else { "are" });
-    if servers >= query.needed {
-        return format!("{known}; {}", if is_refused { "`quorum one` would accept this" } else { "`put` it again" });
+/// Explains why too few peers stored a value, and what to do about it.
+fn missed_quorum_advice(query: &Query, state: &State, results: &StoreResults) -> String {
+    let server_count = count_known_servers(query, state);
+    let servers_known = format!("{} {} known", times(server_count, "server"), by_count(server_count, "is", "are"));
+    if server_count >= query.needed {
+        let advice = if results.has_only_refusals() { "`quorum one` would accept this" } else { "`put` it again" };
+        return format!("{servers_known}; {advice}");
     }
+
     let k = state.session.k;
-    let assumed = if query.needed > k / 2 { format!(", but this quorum assumes k = {k}") } else { String::new() };
-    format!("Only {known}{assumed}; `quorum one` would accept this")
+    let assumption = if query.needed > k / 2 { format!(", but this quorum assumes k = {k}") } else { String::new() };
+    format!("Only {servers_known}{assumption}; `quorum one` would accept this")
 }
 
-/// Returns how many servers are known: identified as such, in the routing table, or having responded.
-fn servers(query: &Query, state: &State) -> usize {
+/// Counts the peers that have identified as servers, are in the routing table, or responded to the query.
+fn count_known_servers(query: &Query, state: &State) -> usize {
     let in_table = state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer);
-    let answered = query.hops().filter(|hop| hop.stage == Stage::Answered).map(|hop| hop.peer);
-    let is_counted = |peer: &PeerId| state.peers.get(peer).is_some_and(|peer| peer.server == Some(true));
-    let others: HashSet<PeerId> = in_table.chain(answered).filter(|peer| !is_counted(peer)).collect();
-    state.peers.servers() + others.len()
+    let responders = query.hops().filter(|peer| peer.stage == Stage::Answered).map(|peer| peer.peer);
+    let is_identified_server = |id: &PeerId| state.peers.get(id).is_some_and(|peer| peer.server == Some(true));
+    let unidentified: HashSet<PeerId> = in_table.chain(responders).filter(|id| !is_identified_server(id)).collect();
+    state.peers.servers() + unidentified.len()
 }
 
-/// Results of the requests to store a value.
-struct Stores {
-    asked: usize,
+/// The results of a query's `PUT_VALUE` requests.
+struct StoreResults {
+    requests: usize,
     acknowledged: usize,
-    /// Peers that acknowledged it, but do not have it when asked.
-    hollow: usize,
-    /// Peers that closed the stream instead of acknowledging it, by what they have when asked: this value, another one,
-    /// none, or no response.
-    same: usize,
-    other: usize,
-    nothing: usize,
-    unknown: usize,
-    failures: Failures,
+    /// The peers that acknowledged the value, but did not have it when checked.
+    falsely_acknowledged: usize,
+    unacknowledged: CheckCounts,
+    failures: FailureSummary,
     unsent: u32,
-    /// Peers without a response, and whether the query waited for them: a quorum of kad's own ends it before.
-    silent: usize,
+    /// The requests without a result.
+    pending: usize,
+    /// Whether the query waited for the pending requests until it timed out. Otherwise, kad's own quorum ended it.
     timed_out: bool,
 }
 
-impl Stores {
-    fn of(query: &Query) -> Self {
-        let held = |peer: &PeerId| query.held.as_ref().and_then(|held| held.get(peer)).copied();
-        // a peer that closes the stream is still there; if the connection closed, the value may never have arrived
-        let keeps = |hop: &Hop| match (held(&hop.peer), hop.failure.as_ref()) {
-            (None | Some(StoreCheck::Unknown), Some(Failure::Reset)) => Some(StoreCheck::Unknown),
-            (None | Some(StoreCheck::Unknown), _) | (Some(StoreCheck::Nothing), Some(Failure::Closed)) => None,
-            (Some(held), _) => Some(held),
-        };
-        let (closed, failed): (Vec<&Hop>, Vec<&Hop>) =
-            query.hops().filter(|hop| hop.store == Some(Storing::Failed)).partition(|hop| keeps(hop).is_some());
-        let count = |held| closed.iter().filter(|hop| keeps(hop) == Some(held)).count();
-        let rest = query.unstored.saturating_sub(u32::try_from(closed.len()).unwrap_or(u32::MAX));
-        let is_hollow = |held: &StoreCheck| matches!(held, StoreCheck::Other | StoreCheck::Nothing);
+/// The peers that closed the stream without acknowledging a value, counted by what they held when checked.
+#[derive(Default)]
+struct CheckCounts {
+    same_value: usize,
+    other_value: usize,
+    no_value: usize,
+    /// The peers that were not checked, or did not respond to the check.
+    unknown: usize,
+}
+
+impl CheckCounts {
+    fn total(&self) -> usize {
+        self.same_value + self.other_value + self.no_value + self.unknown
+    }
+}
+
+impl StoreResults {
+    fn from_query(query: &Query) -> Self {
+        let check_result = |peer: &PeerId| query.held.as_ref().and_then(|checks| checks.get(peer)).copied();
+
+        let mut unacknowledged = CheckCounts::default();
+        let mut failures = Vec::new();
+        for peer in query.hops().filter(|peer| peer.store == Some(Storing::Failed)) {
+            let check = check_result(&peer.peer).unwrap_or(StoreCheck::Unknown);
+            // A peer that only closed the stream is still reachable. If the whole connection closed, the value may
+            // never have arrived, so its absence is not a refusal.
+            match (check, peer.failure.as_ref()) {
+                (StoreCheck::Unknown, Some(Failure::Reset)) => unacknowledged.unknown += 1,
+                (StoreCheck::Unknown, failure) | (StoreCheck::Nothing, failure @ Some(Failure::Closed)) => {
+                    failures.extend(failure);
+                }
+                (StoreCheck::Same, _) => unacknowledged.same_value += 1,
+                (StoreCheck::Other, _) => unacknowledged.other_value += 1,
+                (StoreCheck::Nothing, _) => unacknowledged.no_value += 1,
+            }
+        }
+        let failure_count = query.unstored.saturating_sub(u32::try_from(unacknowledged.total()).unwrap_or(u32::MAX));
+
+        let falsely_acknowledged = query
+            .stored
+            .iter()
+            .filter_map(check_result)
+            .filter(|check| matches!(check, StoreCheck::Other | StoreCheck::Nothing))
+            .count();
+
         Self {
-            asked: query.stores as usize,
+            requests: query.stores as usize,
             acknowledged: query.stored.len(),
-            hollow: query.stored.iter().filter_map(held).filter(is_hollow).count(),
-            same: count(StoreCheck::Same),
-            other: count(StoreCheck::Other),
-            nothing: count(StoreCheck::Nothing),
-            unknown: count(StoreCheck::Unknown),
-            failures: Failures::of(rest, failed.iter().filter_map(|hop| hop.failure.as_ref())),
+            falsely_acknowledged,
+            unacknowledged,
+            failures: FailureSummary::new(failure_count, failures.into_iter()),
             unsent: query.unsent,
-            silent: query.open_stores(),
+            pending: query.pending_stores(),
             timed_out: query.outcome.timed_out,
         }
     }
 
-    /// Returns how many peers keep it, as far as is known: those that acknowledged it and do not deny having it, and
-    /// those that have it without having acknowledged it.
-    fn kept(&self) -> usize {
-        self.acknowledged.saturating_sub(self.hollow) + self.same
+    /// Returns the number of peers believed to hold the value. An acknowledgment is trusted unless a check contradicts
+    /// it.
+    fn holder_count(&self) -> usize {
+        self.acknowledged.saturating_sub(self.falsely_acknowledged) + self.unacknowledged.same_value
     }
 
-    /// Returns the code if no peer keeps it.
-    fn none_kept(&self) -> Code {
-        let refused = self.hollow + self.other + self.nothing;
-        if refused == self.asked { Code::Refused } else { Code::KeptHere }
+    /// Returns the number of peers that a check has shown to have refused the value.
+    fn refusal_count(&self) -> usize {
+        self.falsely_acknowledged + self.unacknowledged.other_value + self.unacknowledged.no_value
     }
 
-    /// Returns whether some peers do not keep it, or seem not to, and nothing else failed: then more nodes would not
-    /// help.
-    fn is_refused(&self) -> bool {
-        self.hollow + self.other + self.nothing + self.unknown > 0 && self.failures.count == 0
+    /// Returns the outcome code for the case that no peer holds the value.
+    fn failure_code(&self) -> Code {
+        if self.refusal_count() == self.requests { Code::Refused } else { Code::KeptHere }
     }
 
-    /// Returns which programs refuse such a value, if it was refused.
-    fn habit(&self) -> &'static str {
-        match self {
-            _ if !self.is_refused() => "",
-            Self { other: 1.., nothing: 0, unknown: 0, .. } => {
-                ". Some programs, such as py-libp2p, keep the first value of a key"
-            }
-            _ => {
-                ". Peers refuse values if their store is full, or if they cannot validate the key (most accept only \
+    /// Returns whether some peers refused the value, or seem to have, and nothing else went wrong. More nodes would not
+    /// help in that case.
+    fn has_only_refusals(&self) -> bool {
+        self.refusal_count() + self.unacknowledged.unknown > 0 && self.failures.count == 0
+    }
+
+    /// Explains why peers might have refused the value. The text is empty unless refusals were the only problem.
+    fn refusal_hint(&self) -> &'static str {
+        if !self.has_only_refusals() {
+            ""
+        } else if matches!(self.unacknowledged, CheckCounts { other_value: 1.., no_value: 0, unknown: 0, .. }) {
+            ". Some programs, such as py-libp2p, keep the first value of a key"
+        } else {
+            ". Peers refuse values if their store is full, or if they cannot validate the key (most accept only \
              /pk/… and /ipns/…)"
-            }
         }
     }
 
-    fn text(&self) -> String {
-        let mut text = format!("acknowledged by {} of {}", self.acknowledged, peers(self.asked));
-        let mut say = |n: usize, one: &str, more: &str| {
-            if n > 0 {
-                let _ = write!(text, ", {n} {}", if n == 1 { one } else { more });
+    fn format_summary(&self) -> String {
+        let mut text = format!("acknowledged by {} of {}", self.acknowledged, peers(self.requests));
+
+        let CheckCounts { same_value, other_value, no_value, unknown } = self.unacknowledged;
+        let groups = [
+            (self.falsely_acknowledged, "of these does not have it (checked)", "of these do not have it (checked)"),
+            (same_value, "has it but did not acknowledge it", "have it but did not acknowledge it"),
+            (other_value, "keeps a different value", "keep a different value"),
+            (no_value, "did not store it (checked)", "did not store it (checked)"),
+            (unknown, "did not respond (stream closed)", "did not respond (stream closed)"),
+        ];
+        for (count, singular, plural) in groups {
+            if count > 0 {
+                let _ = write!(text, ", {count} {}", by_count(count, singular, plural));
             }
-        };
-        say(self.hollow, "of these does not have it (checked)", "of these do not have it (checked)");
-        say(self.same, "has it but did not acknowledge it", "have it but did not acknowledge it");
-        say(self.other, "keeps a different value", "keep a different value");
-        say(self.nothing, "did not store it (checked)", "did not store it (checked)");
-        say(self.unknown, "did not respond (stream closed)", "did not respond (stream closed)");
-        text += &self.failures.listed();
-        text += &not_sent_to(self.unsent);
-        match (self.silent, self.timed_out) {
-            (0, _) => {}
-            (silent, true) => _ = write!(text, ", {silent} did not respond"),
-            (silent, false) => _ = write!(text, ", {silent} had not responded yet"),
+        }
+
+        text.push_str(&self.failures.format_suffix());
+        text.push_str(&unsent_suffix(self.unsent));
+        if self.pending > 0 {
+            let status = if self.timed_out { "did not respond" } else { "had not responded yet" };
+            let _ = write!(text, ", {} {status}", self.pending);
         }
         text
     }
 }
 
-/// Returns a text for the requests that were never sent, if any.
-pub(super) fn not_sent_to(unsent: u32) -> String {
-    match unsent {
+/// Describes the store requests that were never sent. The text is empty if there are none.
+pub(super) fn unsent_suffix(count: u32) -> String {
+    match count {
         0 => String::new(),
         1 => ", not sent to 1 (its connection had closed)".to_owned(),
-        n => format!(", not sent to {n} (their connections had closed)"),
+        _ => format!(", not sent to {count} (their connections had closed)"),
     }
 }

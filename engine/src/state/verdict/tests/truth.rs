@@ -1,190 +1,219 @@
-//! Verdicts with the truth from a demo network, and on queries that ended unobserved.
+//! Tests for the verdicts that use a demo network's ground truth, and for those on queries that ended unobserved.
+
+use std::cmp::Ordering;
 
 use super::*;
-use crate::dht::LyingPeers;
-use crate::state::score::{Why, score};
+use crate::{
+    dht::{LyingPeers, Position},
+    state::score::{Why, score},
+};
 
-const ASK: RpcKind = RpcKind::FindNode;
-
-/// Returns `count` peers that are farther from the key than this node, or closer, closest first.
-fn around(farther: bool, count: usize) -> Vec<u8> {
-    let place = |number: u8| crate::dht::Position::of_peer(&id(number)).distance(&Key::new("k").position());
-    let mut all: Vec<u8> = (1..120).filter(|number| (place(*number) > place(0)) == farther).collect();
-    all.sort_by_key(|number| place(*number));
-    all.truncate(count);
-    all
+/// Returns the numbers of `count` peers that are closer to the key than this node (`Less`) or farther (`Greater`),
+/// closest first.
+fn peers_by_distance(ordering: Ordering, count: usize) -> Vec<u8> {
+    let distance = |number: u8| Position::of_peer(&peer_id(number)).distance(&Key::new("k").position());
+    let mut numbers: Vec<u8> = (1..120).filter(|number| distance(*number).cmp(&distance(0)) == ordering).collect();
+    numbers.sort_by_key(|number| distance(*number));
+    numbers.truncate(count);
+    numbers
 }
 
 #[test]
 fn verdict_counts_true_closest_nodes() {
-    let near = around(false, 20);
+    let near = peers_by_distance(Ordering::Less, 20);
     assert_eq!(near.len(), 20);
-    let most = near[..18].to_vec();
-    let closest = || Case::nothing().start(Kind::Closest, "k", near.clone()).answered(ASK, most.clone());
-    let found = ids(most.clone());
-    closest().truth(near.clone(), []).end_with(false, found.clone()).has_said(
-        true,
-        "closest k: 18 found, 18 of 18 queried peers responded. Found 18 of the true 20 closest \
-                         nodes",
-    );
+
+    let responders = near[..18].to_vec();
+    let closest =
+        || Scenario::new().start(Kind::Closest, "k", near.clone()).respond(RpcKind::FindNode, responders.clone());
+    let found = peer_ids(responders.clone());
     closest()
-        .truth(near[..3].to_vec(), [])
-        .end_with(false, found.clone())
-        .has_said(true, "closest k: 18 found, 18 of 18 queried peers responded. Found 3 of the true 3 closest nodes");
-    closest().truth([], []).end_with(false, found).has_said(
-        true,
-        "closest k: 18 found, 18 of 18 queried peers \
-                                                                   responded",
-    );
-    let stored = put().answered(ASK, 1..=20).answered(RpcKind::PutValue, most.clone());
+        .with_truth(near.clone(), [])
+        .finish_with_closest(found.clone())
+        .assert_success("closest k: 18 found, 18 of 18 queried peers responded. Found 18 of the true 20 closest nodes");
+    closest()
+        .with_truth(near[..3].to_vec(), [])
+        .finish_with_closest(found.clone())
+        .assert_success("closest k: 18 found, 18 of 18 queried peers responded. Found 3 of the true 3 closest nodes");
+    closest()
+        .with_truth([], [])
+        .finish_with_closest(found)
+        .assert_success("closest k: 18 found, 18 of 18 queried peers responded");
+
+    let stored = start_put().respond(RpcKind::FindNode, 1..=20).respond(RpcKind::PutValue, responders.clone());
     stored
-        .truth(near.clone(), most.clone())
-        .says(true, "put k: acknowledged by 18 of 18 peers. Stored at 18 of the true 20 closest nodes");
-    put()
-        .truth(near.clone(), [0])
-        .says(false, "put k: kept here only. No peer was queried: the query ended before the first request");
-    let provided = Case::nothing().start(Kind::Provide, "k", 1..=20).answered(ASK, 1..=20);
-    provided.asked(RpcKind::AddProvider, near.clone()).truth(near.clone(), near).says(
-        true,
-        "provide k: told 20 peers that this node has it (the protocol has no acknowledgment). Announced to 20 of \
-         the true 20 closest nodes",
+        .with_truth(near.clone(), responders.clone())
+        .finish()
+        .assert_success("put k: acknowledged by 18 of 18 peers. Stored at 18 of the true 20 closest nodes");
+    start_put()
+        .with_truth(near.clone(), [0])
+        .finish()
+        .assert_failure("put k: kept here only. No peer was queried: the query ended before the first request");
+
+    let provided = Scenario::new().start(Kind::Provide, "k", 1..=20).respond(RpcKind::FindNode, 1..=20);
+    provided.request(RpcKind::AddProvider, near.clone()).with_truth(near.clone(), near).finish().assert_success(
+        "provide k: told 20 peers that this node has it (the protocol has no acknowledgment). Announced to 20 \
+         of the true 20 closest nodes",
     );
 }
 
 #[test]
 fn found_guest_is_not_counted_as_miss() {
-    let all = around(false, 21); // the first is a guest
-    let (guest, nodes) = (all[0], all[1..].to_vec());
+    let all = peers_by_distance(Ordering::Less, 21);
+    let guest = all[0];
+    let nodes = all[1..].to_vec();
     let closest = |found: &[u8]| {
-        let case = Case::nothing().start(Kind::Closest, "k", all.clone()).answered(ASK, found.to_vec());
-        case.truth_with_guests(nodes.clone(), [], [guest]).end_with(false, ids(found.to_vec()))
+        let scenario =
+            Scenario::new().start(Kind::Closest, "k", all.clone()).respond(RpcKind::FindNode, found.to_vec());
+        scenario.with_truth_and_guests(nodes.clone(), [], [guest]).finish_with_closest(peer_ids(found.to_vec()))
     };
-    closest(&all[..20]).has_said(
-        true,
-        "closest k: 20 found, 20 of 20 queried peers responded. Found 19 of the true 19 closest \
-                         demo nodes",
+    closest(&all[..20]).assert_success(
+        "closest k: 20 found, 20 of 20 queried peers responded. Found 19 of the true 19 closest demo nodes",
     );
-    closest(&all[1..]).has_said(
-        true,
-        "closest k: 20 found, 20 of 20 queried peers responded. Found 20 of the true 20 closest \
-                         demo nodes",
+    closest(&all[1..]).assert_success(
+        "closest k: 20 found, 20 of 20 queried peers responded. Found 20 of the true 20 closest demo nodes",
     );
-    let far = around(true, 1)[0];
-    let case = Case::nothing().start(Kind::Closest, "k", all.clone()).answered(ASK, nodes.iter().copied().chain([far]));
-    case.truth_with_guests(nodes.clone(), [], [far]).end_with(false, ids(nodes.clone())).has_said(
-        true,
-        "closest k: 20 found, 21 of 21 queried peers responded. Found 20 of the true 20 closest \
-                         demo nodes",
-    );
-    let got = Case::nothing().start(Kind::Get, "k", all.clone()).answered(RpcKind::GetValue, all.clone());
-    let got = got.value([guest], "v").truth_with_guests(nodes.clone(), nodes[..2].to_vec(), [guest]);
-    got.says(true, "get k: v (found at 1 peer). Running nodes with it: 2 other demo nodes (k = 20)");
+
+    let far = peers_by_distance(Ordering::Greater, 1)[0];
+    let scenario = Scenario::new()
+        .start(Kind::Closest, "k", all.clone())
+        .respond(RpcKind::FindNode, nodes.iter().copied().chain([far]));
+    scenario
+        .with_truth_and_guests(nodes.clone(), [], [far])
+        .finish_with_closest(peer_ids(nodes.clone()))
+        .assert_success(
+            "closest k: 20 found, 21 of 21 queried peers responded. Found 20 of the true 20 closest demo nodes",
+        );
+
+    let got = Scenario::new().start(Kind::Get, "k", all.clone()).respond(RpcKind::GetValue, all.clone());
+    let got = got.find_value([guest], "v").with_truth_and_guests(nodes.clone(), nodes[..2].to_vec(), [guest]);
+    got.finish().assert_success("get k: v (found at 1 peer). Running nodes with it: 2 other demo nodes (k = 20)");
 }
 
 #[test]
 fn closer_querying_node_is_mentioned() {
-    let far = around(true, 11);
-    let case = Case::nothing().start(Kind::Closest, "k", far.clone()).answered(ASK, far.clone());
-    let case = case.truth(far.clone(), []).end_with(false, ids(far));
-    case.has_said(
-        true,
-        "closest k: 11 found, 11 of 11 queried peers responded. Found 11 of the true 11 closest nodes (this node is as \
-         close, but not counted)",
+    let far = peers_by_distance(Ordering::Greater, 11);
+    let scenario = Scenario::new().start(Kind::Closest, "k", far.clone()).respond(RpcKind::FindNode, far.clone());
+    let scenario = scenario.with_truth(far.clone(), []).finish_with_closest(peer_ids(far));
+    scenario.assert_success(
+        "closest k: 11 found, 11 of 11 queried peers responded. Found 11 of the true 11 closest nodes (this \
+         node is as close, but not counted)",
     );
 }
 
 #[test]
 fn copies_on_running_nodes_are_counted() {
-    let ask = RpcKind::GetValue;
-    get()
-        .value([1, 2], "v")
-        .truth(1..=20, 1..=12)
-        .says(true, "get k: v (found at 2 peers). Running nodes with it: 12 others (k = 20)");
-    get()
-        .value([1, 2], "v")
-        .truth(1..=20, 0..=12)
-        .says(true, "get k: v (found at 2 peers). Running nodes with it: 12 others (k = 20), and this node");
-    get()
-        .value([0], "v")
-        .truth(1..=20, [0])
-        .says(true, "get k: v (found here). Running nodes with it: 0 others (k = 20), and this node");
-    get()
-        .value([1], "v")
-        .truth(1..=20, 1..=22)
-        .says(true, "get k: v (found at 1 peer). Running nodes with it: 22 others (k = 20)");
-    get()
-        .answered(ask, 1..=20)
-        .truth(1..=20, [])
-        .says(false, "get k: not found. 20 peers responded, none has it. No other running node holds it");
-    get().answered(ask, 1..=18).truth(3..=22, [30, 31]).says(
-        false,
-        "get k: not found. 18 peers responded, none has it. But 2 running nodes hold it. Found 16 of the true 20 \
-         closest nodes",
+    start_get()
+        .find_value([1, 2], "v")
+        .with_truth(1..=20, 1..=12)
+        .finish()
+        .assert_success("get k: v (found at 2 peers). Running nodes with it: 12 others (k = 20)");
+    start_get()
+        .find_value([1, 2], "v")
+        .with_truth(1..=20, 0..=12)
+        .finish()
+        .assert_success("get k: v (found at 2 peers). Running nodes with it: 12 others (k = 20), and this node");
+    start_get()
+        .find_value([0], "v")
+        .with_truth(1..=20, [0])
+        .finish()
+        .assert_success("get k: v (found here). Running nodes with it: 0 others (k = 20), and this node");
+    start_get()
+        .find_value([1], "v")
+        .with_truth(1..=20, 1..=22)
+        .finish()
+        .assert_success("get k: v (found at 1 peer). Running nodes with it: 22 others (k = 20)");
+    start_get()
+        .respond(RpcKind::GetValue, 1..=20)
+        .with_truth(1..=20, [])
+        .finish()
+        .assert_failure("get k: not found. 20 peers responded, none has it. No other running node holds it");
+    start_get().respond(RpcKind::GetValue, 1..=18).with_truth(3..=22, [30, 31]).finish().assert_failure(
+        "get k: not found. 18 peers responded, none has it. But 2 running nodes hold it. Found 16 of the true \
+         20 closest nodes",
     );
-    let ask = RpcKind::GetProviders;
-    let asked = || Case::nothing().start(Kind::Providers, "k", 1..=20).answered(ask, 1..=20).truth(1..=20, [4]);
-    asked().says(
-        false,
-        "providers k: none known. 20 peers responded, none returned a provider. But 1 running node knows a provider. \
-         Found 20 of the true 20 closest nodes",
+
+    let providers_query = || {
+        Scenario::new()
+            .start(Kind::Providers, "k", 1..=20)
+            .respond(RpcKind::GetProviders, 1..=20)
+            .with_truth(1..=20, [4])
+    };
+    providers_query().finish().assert_failure(
+        "providers k: none known. 20 peers responded, none returned a provider. But 1 running node knows a \
+         provider. Found 20 of the true 20 closest nodes",
     );
-    asked()
-        .each([3], |n| Event::Node(NodeEvent::ProviderFound { query: ID, peer: id(n) }))
-        .says(true, "providers k: 1 peer (bg4WzE). Running nodes that know providers: 1 other (k = 20)");
+    providers_query()
+        .apply_each([3], |number| Event::Node(NodeEvent::ProviderFound { query: QUERY_ID, peer: peer_id(number) }))
+        .finish()
+        .assert_success("providers k: 1 peer (bg4WzE). Running nodes that know providers: 1 other (k = 20)");
 }
 
 #[test]
 fn each_missed_node_has_its_reason() {
-    let case = Case::nothing().start(Kind::Closest, "k", 1..=7).answered(ASK, [1, 2]).failed(ASK, [3], TIMEOUT);
-    let case = case.asked(ASK, [4, 5]).truth([1, 2, 3, 4, 5, 6, 30], []).end_with(false, ids([1, 2]));
-    let answer = Phase::Answered { closer: vec![], unroutable: 0 };
-    let case = case.message(ASK, [5], &answer, true);
-    let query = case.state.queries.get(ID).expect("it has ended");
-    let score = score(query, &case.state).expect("its truth is known");
-    assert_eq!((score.found, score.of), (2, 7));
-    let missed: Vec<_> = score.missed.iter().map(|(_, why)| *why).collect();
+    let scenario = Scenario::new().start(Kind::Closest, "k", 1..=7).respond(RpcKind::FindNode, [1, 2]).fail(
+        RpcKind::FindNode,
+        [3],
+        TIMEOUT,
+    );
+    let scenario = scenario
+        .request(RpcKind::FindNode, [4, 5])
+        .with_truth([1, 2, 3, 4, 5, 6, 30], [])
+        .finish_with_closest(peer_ids([1, 2]));
+    let response = Phase::Answered { closer: vec![], unroutable: 0 };
+    let scenario = scenario.late_rpcs(RpcKind::FindNode, [5], &response);
+    let query = scenario.query();
+    let score = score(query, &scenario.state).expect("the ground truth should be known");
+    assert_eq!(score.found, 2);
+    assert_eq!(score.of, 7);
+
+    let missed: Vec<_> = score.missed.iter().map(|(_, reason)| *reason).collect();
     assert_eq!(missed, [Why::Failed(&TIMEOUT), Why::Silent, Why::Late, Why::NotAsked, Why::Unheard]);
 }
 
 #[test]
 fn unobserved_query_has_only_counts() {
-    let end = |mut case: Case, [asked, answered, failed]: [u32; 3]| {
-        case.state.session.nodes = 200; // only in a demo network can another node be selected
+    let finish_unobserved = |mut scenario: Scenario, asked, answered, failed| {
+        // Another node can be selected only in a demo network.
+        scenario.state.session.nodes = 200;
         let outcome = Outcome { unseen: true, ..Outcome::default() };
-        case.hear(Event::Node(NodeEvent::QueryFinished { query: ID, asked, answered, failed, outcome }))
+        scenario.apply(Event::Node(NodeEvent::QueryFinished { query: QUERY_ID, asked, answered, failed, outcome }))
     };
-    end(put().truth(1..=20, []), [23, 20, 0])
-        .has_said(false, "put k: finished while another node was selected: 23 requests, 20 answered");
-    end(get(), [23, 20, 2])
-        .has_said(false, "get k: finished while another node was selected: 23 requests, 20 answered, 2 failed");
-    end(get(), [3, 0, 3])
-        .has_said(false, "get k: finished while another node was selected: 3 requests, 0 answered, 3 failed");
-    end(get().value([0], "v"), [0, 0, 0])
-        .has_said(true, "get k: finished while another node was selected: 0 requests, 0 answered");
-    end(Case::nothing().start(Kind::Bootstrap, "me", [1]), [5, 4, 1])
-        .has_said(true, "bootstrap: finished while another node was selected: 5 requests, 4 answered, 1 failed");
+    finish_unobserved(start_put().with_truth(1..=20, []), 23, 20, 0)
+        .assert_failure("put k: finished while another node was selected: 23 requests, 20 answered");
+    finish_unobserved(start_get(), 23, 20, 2)
+        .assert_failure("get k: finished while another node was selected: 23 requests, 20 answered, 2 failed");
+    finish_unobserved(start_get(), 3, 0, 3)
+        .assert_failure("get k: finished while another node was selected: 3 requests, 0 answered, 3 failed");
+    finish_unobserved(start_get().find_value([0], "v"), 0, 0, 0)
+        .assert_success("get k: finished while another node was selected: 0 requests, 0 answered");
+    finish_unobserved(Scenario::new().start(Kind::Bootstrap, "me", [1]), 5, 4, 1)
+        .assert_success("bootstrap: finished while another node was selected: 5 requests, 4 answered, 1 failed");
 }
 
 #[test]
-fn verdict_says_who_lied() {
+fn verdict_counts_liars_and_sybils() {
     let truth = |sybils: Vec<u8>, liars: Vec<u8>, holders| {
-        let lying = Some(LyingPeers { sybils: ids(sybils), liars: ids(liars) }.into());
+        let lying = Some(LyingPeers { sybils: peer_ids(sybils), liars: peer_ids(liars) }.into());
         Truth { holders, lying, ..Truth::default() }
     };
     let put = |truth: Truth| {
-        let stored = put().answered(ASK, 1..=4).answered(RpcKind::PutValue, 1..=4);
-        stored.hear(Event::Truth { query: ID, truth })
+        let stored = start_put().respond(RpcKind::FindNode, 1..=4).respond(RpcKind::PutValue, 1..=4);
+        stored.apply(Event::Truth { query: QUERY_ID, truth })
     };
-    let only_here = || ids([0]);
-    for (truth, said) in [
+    let only_here = || peer_ids([0]);
+    for (truth, suffix) in [
         (truth(vec![1, 2, 3, 4], vec![], only_here()), ", but all 4 are sybils: no other node has it"),
         (truth(vec![1, 2, 3], vec![4], only_here()), ", but all 4 are sybils or liars: no other node has it"),
-        (truth(vec![], vec![1, 2, 3, 4], ids([0, 9])), ", but all 4 are liars, and kept nothing"),
-        (truth(vec![2], vec![], ids([1, 3, 4])), ", but 1 of them is a sybil, and kept nothing"),
+        (truth(vec![], vec![1, 2, 3, 4], peer_ids([0, 9])), ", but all 4 are liars, and kept nothing"),
+        (truth(vec![2], vec![], peer_ids([1, 3, 4])), ", but 1 of them is a sybil, and kept nothing"),
     ] {
-        put(truth).says(true, &format!("put k: acknowledged by 4 of 4 peers{said}"));
+        put(truth).finish().assert_success(&format!("put k: acknowledged by 4 of 4 peers{suffix}"));
     }
-    let lookup = |kind| Case::nothing().start(kind, "k", 1..=4).answered(ASK, 1..=4);
-    let closest = lookup(Kind::Closest).hear(Event::Truth { query: ID, truth: truth(vec![1, 2], vec![], vec![]) });
-    closest.says(true, "closest k: 4 found, 4 of 4 queried peers responded. 2 of the 4 closest nodes found are sybils");
+    let lookup = |kind| Scenario::new().start(kind, "k", 1..=4).respond(RpcKind::FindNode, 1..=4);
+    let closest =
+        lookup(Kind::Closest).apply(Event::Truth { query: QUERY_ID, truth: truth(vec![1, 2], vec![], vec![]) });
+    closest.finish().assert_success(
+        "closest k: 4 found, 4 of 4 queried peers responded. 2 of the 4 closest nodes found are sybils",
+    );
 }
