@@ -1,7 +1,9 @@
-//! Identify with boxed connection handlers. The swarm's task for a connection has the size of several copies of the
-//! handler. Identify's handler, which holds all that a peer may report, would be a fifth of the cost of a connection,
-//! and a demo network has thousands (`cargo bench --bench demo`: 200 joining nodes take up to 960 MB with the box, and
-//! 1,190 MB without).
+//! A wrapper around the identify behaviour that boxes its connection handlers to save memory.
+//!
+//! The swarm's task for each connection is as large as several copies of the handler. Identify's handler stores
+//! everything that a peer may report, so unboxed it accounts for a fifth of a connection's memory, and a demo network
+//! has thousands of connections. In `cargo bench --bench demo`, 200 joining nodes use up to 960 MB with boxing and
+//! 1,190 MB without.
 
 use std::task::{Context, Poll};
 
@@ -18,17 +20,20 @@ use libp2p::{
 
 use super::behaviour::introduction;
 
-type Handler = THandler<identify::Behaviour>;
+type IdentifyHandler = THandler<identify::Behaviour>;
 
-/// Delegates to identify, and boxes its handlers. Without its cache, it has nothing to do for pending connections.
+/// Delegates to [`identify::Behaviour`] and boxes its handlers.
+///
+/// The hooks for pending connections are not forwarded, because identify only needs them for its address cache.
 pub(super) struct BoxedIdentify(identify::Behaviour);
 
-pub(super) struct BoxedHandler(Box<Handler>);
+pub(super) struct BoxedHandler(Box<IdentifyHandler>);
 
 impl BoxedIdentify {
     pub(super) fn new(identity: &Keypair) -> Self {
-        // identify's cache would keep loopback addresses of other machines, and have them dialed
-        Self(identify::Behaviour::new(introduction(identity).with_push_listen_addr_updates(true).with_cache_size(0)))
+        // The cache is disabled because it would store loopback addresses of remote peers, which would then be dialed.
+        let config = introduction(identity).with_push_listen_addr_updates(true).with_cache_size(0);
+        Self(identify::Behaviour::new(config))
     }
 }
 
@@ -73,10 +78,10 @@ impl NetworkBehaviour for BoxedIdentify {
 }
 
 impl ConnectionHandler for BoxedHandler {
-    type FromBehaviour = <Handler as ConnectionHandler>::FromBehaviour;
-    type ToBehaviour = <Handler as ConnectionHandler>::ToBehaviour;
-    type InboundProtocol = <Handler as ConnectionHandler>::InboundProtocol;
-    type OutboundProtocol = <Handler as ConnectionHandler>::OutboundProtocol;
+    type FromBehaviour = <IdentifyHandler as ConnectionHandler>::FromBehaviour;
+    type ToBehaviour = <IdentifyHandler as ConnectionHandler>::ToBehaviour;
+    type InboundProtocol = <IdentifyHandler as ConnectionHandler>::InboundProtocol;
+    type OutboundProtocol = <IdentifyHandler as ConnectionHandler>::OutboundProtocol;
     type InboundOpenInfo = ();
     type OutboundOpenInfo = ();
 

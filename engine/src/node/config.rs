@@ -17,80 +17,82 @@ use crate::{
 /// Which records the nodes of a network accept.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum RecordRules {
-    /// Any record, even one that other programs refuse: demo networks show what differing records do.
+    /// Accepts every record, even one that other implementations reject. Demo networks use this to show the effect of
+    /// conflicting records.
     Any,
-    /// Those under `/ipns/` and `/pk/` must be valid, and no peer may hold a newer one.
+    /// Records under `/ipns/` and `/pk/` must be valid, and no peer may hold a newer version. Other keys are accepted.
     Signed,
-    /// No others than these.
+    /// Like `Signed`, but rejects all keys outside `/ipns/` and `/pk/`.
     Ipfs,
 }
 
+/// The settings that a node is started with.
 #[derive(Clone, Debug)]
 pub struct Config {
     pub identity: Keypair,
-    /// Where it listens: IP addresses, or a memory port of a demo network.
+    /// The addresses to listen on: IP addresses, or a memory port in a demo network.
     pub listen: Vec<Multiaddr>,
-    /// Peers to connect to at the start.
+    /// The peers to dial at startup.
     pub peers: Vec<Multiaddr>,
     /// The entries of `peers` that are bootstrap peers of a named network. They serve many nodes, so idle connections
     /// to them are not kept open.
     pub network_peers: Vec<Multiaddr>,
-    /// Further addresses that are declared external, wherever it listens.
+    /// Additional addresses to announce as external, regardless of the listen addresses.
     pub external: Vec<Multiaddr>,
-    /// Its certificate for secure WebSocket, and those that it trusts besides the public ones.
+    /// The certificate for secure WebSocket, and any certificates to trust in addition to the public roots.
     pub tls: Option<tls::Config>,
+    /// The name of the Kademlia protocol.
     pub protocol: String,
-    /// Whether it is a server or a client.
     pub mode: ModeChoice,
+    /// Whether to discover peers on the local network with mDNS.
     pub mdns: bool,
-    /// Bucket size and replication factor, 1 to 20.
+    /// The bucket size and replication factor, from 1 to 20.
     pub k: usize,
-    /// The most requests that a lookup has in flight, at least 1.
+    /// The maximum number of concurrent requests per lookup. Must be at least 1.
     pub alpha: usize,
     /// Whether lookups take disjoint paths (S/Kademlia).
     pub disjoint_paths: bool,
-    /// How long other peers keep a record; kad's default is 48 h.
+    /// How long other peers store a record. kad's default is 48 hours.
     pub record_ttl: Duration,
-    /// The republish interval of this node's own records; kad's default is 22 h.
+    /// How often this node republishes its own records. kad's default is 22 hours.
     pub republish: Duration,
-    /// Where its own records are kept across restarts, if anywhere.
+    /// The data directory in which this node's own records persist across restarts.
     pub data: Option<SharedData>,
-    /// What is to be reported at the start.
+    /// Warnings to emit at startup.
     pub warnings: Vec<Warning>,
-    /// The most values in its store, and the most keys with providers; both count its own records and those of others.
+    /// The limit on stored values and, separately, on keys with providers. Both include this node's own records.
     pub max_records: usize,
-    /// Whether its listening addresses are declared external.
+    /// Whether to announce the listen addresses as external addresses.
     pub is_reachable: bool,
-    /// Which records other peers accept: it sends no others.
+    /// The records that other peers accept. This node refuses to publish any others.
     pub records: RecordRules,
-    /// The size of its demo network, or 0.
+    /// The number of nodes in the demo network, or 0 if this is not a demo node.
     pub nodes: usize,
-    /// The seed of its demo network, if the user gave it.
+    /// The seed of the demo network, if the user specified one.
     pub seed: Option<u64>,
-    /// Whether it behaves like a demo node or a normal one.
     pub policy: Policy,
-    /// The source of its query numbers.
+    /// The counter from which query IDs are allocated.
     pub numbers: Counter,
-    /// Where it reports statistics, with or without an observer.
+    /// Receives statistics, whether or not an observer is attached.
     pub statistics: Option<StatisticsSink>,
-    /// The routing table it starts with; none for a node that joins by itself.
+    /// The initial routing table, or `None` if the node joins by bootstrapping.
     pub table: Option<Vec<(PeerId, Multiaddr)>>,
-    /// What it kept while it slept; none if it starts for the first time.
+    /// The state that the node saved when it went to sleep, or `None` on its first start.
     pub slept: Option<Slept>,
-    /// Its end of the demo network's links; without one its bytes have no latency.
+    /// This node's end of the simulated links in a demo network. If it is `None`, no latency is added.
     pub link: Option<PathEnd>,
 }
 
-/// kad's default limit for values, and for keys with providers.
-const MAX_RECORDS: usize = 1_024;
+/// kad's default limit on values, and on keys with providers.
+const DEFAULT_MAX_RECORDS: usize = 1_024;
 
 impl Config {
     pub(super) fn is_demo(&self) -> bool {
         self.nodes > 0
     }
 
-    /// Returns the configuration of a server with this identity that does not listen and knows no peers; all else is
-    /// kad's default.
+    /// Creates the configuration for a server without listen addresses or peers. The Kademlia parameters are kad's
+    /// defaults.
     pub fn new(identity: Keypair) -> Self {
         Self {
             identity,
@@ -109,7 +111,7 @@ impl Config {
             republish: REPUBLISH,
             data: None,
             warnings: Vec::new(),
-            max_records: MAX_RECORDS,
+            max_records: DEFAULT_MAX_RECORDS,
             is_reachable: true,
             records: RecordRules::Signed,
             nodes: 0,
@@ -123,24 +125,26 @@ impl Config {
         }
     }
 
-    /// Returns whether the node can neither reach another process nor be reached from there: it knows only memory ports, and
-    /// so it has no other transport.
+    /// Returns whether the node is cut off from all other processes. Such a node is configured with memory addresses
+    /// only, and therefore has no other transport.
     pub(crate) fn stays_inside(&self) -> bool {
-        let mut others = self.peers.iter().chain(&self.external);
-        transport::is_memory_alone(&self.listen) && others.all(transport::is_memory) && !self.mdns
+        transport::is_memory_alone(&self.listen)
+            && self.peers.iter().all(transport::is_memory)
+            && self.external.iter().all(transport::is_memory)
+            && !self.mdns
     }
 
     /// Returns how often records held for other peers are replicated.
-    pub(super) fn replicate(&self) -> Duration {
+    pub(super) fn replication_interval(&self) -> Duration {
         self.republish.min(REPLICATION_INTERVAL)
     }
 
     /// Returns how often this node's provider records are sent again.
-    pub(super) fn reprovide(&self) -> Duration {
+    pub(super) fn reprovide_interval(&self) -> Duration {
         self.republish.min(REPROVIDE_INTERVAL)
     }
 
-    /// Returns the session that the node will report at its start.
+    /// Returns the session information that the node emits at startup.
     pub fn session(&self) -> SessionInfo {
         SessionInfo {
             peer: self.identity.public().to_peer_id(),

@@ -1,5 +1,7 @@
-//! Finds out which peers hold a key: looks up the closest peers and queries them one by one, once or repeatedly.
-//! Results are reported with the query that found the peers.
+//! The `copies` command, which finds out which peers hold a key.
+//!
+//! Each round looks up the closest peers and then sends a request to each of them. A check runs either once or at an
+//! interval. The results of a round are reported under the ID of its lookup.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -26,180 +28,224 @@ use crate::dht::{
     QueryId, Rpc, RpcKind, times,
 };
 
-/// The most keys that are checked repeatedly.
-const MAX_KEYS: usize = 16;
-/// The time limit for each of the closest peers.
+/// The maximum number of keys that can be checked repeatedly.
+const MAX_REPEATED_CHECKS: usize = 16;
+/// The timeout for the request to each of the closest peers.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// The time limit for finding out whether a provider can be reached.
+/// The timeout for testing whether a provider is reachable.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
-/// Providers kept from one response.
-const MAX_NAMED: usize = 200;
-/// Providers that are checked for being reachable.
-const MAX_PROVIDERS: usize = 20;
+/// Providers beyond this number in a single response are only counted.
+const MAX_PROVIDERS_PER_RESPONSE: usize = 200;
+/// The maximum number of providers whose reachability is tested in a round.
+const MAX_DIALED_PROVIDERS: usize = 20;
 
-/// The running rounds, and when the next ones start.
+/// The state of all running and scheduled `copies` checks.
 #[derive(Default)]
-pub(super) struct AskedCopies {
-    /// Rounds that are querying the closest peers.
+pub(super) struct CopyChecks {
+    /// The rounds that have finished their lookup and are waiting for responses from the closest peers.
     pub(super) asked: HashMap<QueryId, CopyRound>,
-    /// The keys that are checked repeatedly.
-    again: Vec<Again>,
+    repeated: Vec<RepeatedCheck>,
 }
 
-/// What a round looks for.
+/// The record whose copies are counted.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Sought {
+pub(super) struct CopyTarget {
     key: Key,
-    what: CopyKind,
+    kind: CopyKind,
 }
 
+/// A single lookup and the requests that follow it.
 #[derive(Clone)]
 pub(super) struct CopyRound {
-    sought: Sought,
-    /// The closest peers that the lookup found, without this node. They are queried.
-    closest: Vec<PeerId>,
-    /// Where the lookup found them: their connections may have closed since.
-    found_at: Vec<Vec<Multiaddr>>,
-    /// Peers that have not responded to the lookup. They are not queried again.
-    silent: BTreeMap<PeerId, Failure>,
+    target: CopyTarget,
+    /// The closest peers found by the lookup, excluding this node. Their addresses are stored too, because their
+    /// connections may have closed by the time they are queried.
+    closest: Vec<kad::PeerInfo>,
+    /// The peers that did not respond during the lookup. They are not queried again.
+    unresponsive: BTreeMap<PeerId, Failure>,
 }
 
 impl CopyRound {
-    fn of(sought: Sought) -> Self {
-        Self { sought, closest: Vec::new(), found_at: Vec::new(), silent: BTreeMap::new() }
+    fn new(target: CopyTarget) -> Self {
+        Self { target, closest: Vec::new(), unresponsive: BTreeMap::new() }
     }
 
-    /// Returns the kind of its query.
-    pub(super) fn kind(&self) -> Kind {
-        self.sought.what.kind()
+    pub(super) fn query_kind(&self) -> Kind {
+        self.target.kind.kind()
     }
 
-    /// Notes a message of its lookup.
-    pub(super) fn note(&mut self, rpc: &Rpc) {
+    /// Tracks which peers have responded during the lookup.
+    pub(super) fn on_rpc(&mut self, rpc: &Rpc) {
         match &rpc.phase {
-            // until it responds
-            Phase::Dialing | Phase::Asked { .. } => _ = self.silent.insert(rpc.peer, Failure::TimedOut),
-            Phase::Failed { failure } => _ = self.silent.insert(rpc.peer, failure.clone()),
-            Phase::Answered { .. } | Phase::NotSent => _ = self.silent.remove(&rpc.peer),
+            // A peer counts as timed out until it responds.
+            Phase::Dialing | Phase::Asked { .. } => {
+                self.unresponsive.insert(rpc.peer, Failure::TimedOut);
+            }
+            Phase::Failed { failure } => {
+                self.unresponsive.insert(rpc.peer, failure.clone());
+            }
+            Phase::Answered { .. } | Phase::NotSent => {
+                self.unresponsive.remove(&rpc.peer);
+            }
         }
     }
 
-    /// Takes in the peers that the lookup found. A peer that did not respond counts only if it is closer than the
-    /// farthest of them.
-    fn found(&mut self, closest: impl Iterator<Item = kad::PeerInfo>) {
-        (self.closest, self.found_at) = closest.map(|found| (found.peer_id, found.addrs)).unzip();
-        let place = self.sought.key.position();
-        let distance = |peer: &PeerId| Position::of_peer(peer).distance(&place);
-        let farthest = self.closest.iter().map(distance).max();
-        self.silent.retain(|peer, _| Some(distance(peer)) < farthest && !self.closest.contains(peer));
+    /// Stores the result of the lookup. Unresponsive peers are only kept if they are closer to the key than the
+    /// farthest peer in the result.
+    fn set_closest(&mut self, closest: Vec<kad::PeerInfo>) {
+        let key_position = self.target.key.position();
+        let distance = |peer: &PeerId| Position::of_peer(peer).distance(&key_position);
+        let farthest = closest.iter().map(|info| distance(&info.peer_id)).max();
+
+        self.unresponsive
+            .retain(|peer, _| Some(distance(peer)) < farthest && !closest.iter().any(|info| info.peer_id == *peer));
+        self.closest = closest;
     }
 
-    /// Adds the peers that did not respond to the results. Returns all, closest first.
-    fn with_silent(self, mut held: Vec<HeldCopy>) -> Vec<HeldCopy> {
-        let Self { sought: Sought { key, .. }, silent, .. } = self;
-        held.extend(silent.into_iter().map(|(peer, failure)| HeldCopy::unknown(peer, failure)));
-        held.sort_by_cached_key(|copy| Position::of_peer(&copy.peer).distance(&key.position()));
-        held
+    /// Adds the unresponsive peers to `copies`, and sorts the result by distance to the key.
+    fn merge_unresponsive(self, mut copies: Vec<HeldCopy>) -> Vec<HeldCopy> {
+        let key_position = self.target.key.position();
+        copies.extend(self.unresponsive.into_iter().map(|(peer, failure)| HeldCopy::unknown(peer, failure)));
+        copies.sort_by_cached_key(|copy| Position::of_peer(&copy.peer).distance(&key_position));
+        copies
     }
 }
 
-struct Again {
-    sought: Sought,
-    every: Duration,
+struct RepeatedCheck {
+    target: CopyTarget,
+    interval: Duration,
     due: Instant,
 }
 
-impl AskedCopies {
-    /// Waits until the next round is due, and returns it; pends forever if there is none.
-    pub(super) async fn next(&self) -> Sought {
-        let next = self.again.iter().min_by_key(|again| again.due);
-        let Some(Again { sought, due, .. }) = next else { return std::future::pending().await };
-        sleep_until(*due).await;
-        sought.clone()
+impl CopyChecks {
+    /// Waits until the next repeated check is due. Never completes if there are no repeated checks.
+    pub(super) async fn next_due(&self) -> CopyTarget {
+        let Some(check) = self.repeated.iter().min_by_key(|check| check.due) else {
+            return std::future::pending().await;
+        };
+        sleep_until(check.due).await;
+        check.target.clone()
     }
 }
 
 impl Node {
-    /// Looks up the peers closest to a key, to query them afterwards.
-    pub(super) fn copies(&mut self, n: u64, key: Key, what: CopyKind, every: Option<Duration>) {
-        let sought = Sought { key, what };
-        if every.is_some() {
-            self.copies.again.retain(|again| again.sought != sought);
-            if self.copies.again.len() >= MAX_KEYS {
-                let text = format!("{MAX_KEYS} keys are already checked repeatedly: run `copies off` first");
-                return self.done(n, Answer::failed(text));
+    /// Starts the first round of a check, and schedules further rounds if `interval` is set.
+    pub(super) fn start_copy_check(&mut self, command_id: u64, key: Key, kind: CopyKind, interval: Option<Duration>) {
+        let target = CopyTarget { key, kind };
+        if interval.is_some() {
+            self.copies.repeated.retain(|check| check.target != target);
+            if self.copies.repeated.len() >= MAX_REPEATED_CHECKS {
+                let text = format!("{MAX_REPEATED_CHECKS} keys are already checked repeatedly: run `copies off` first");
+                self.done(command_id, Answer::failed(text));
+                return;
             }
         }
-        let (key, k) = (sought.key.bytes().to_vec(), self.k());
-        if let Some(id) = self.query(n, |kad| Ok(kad.get_n_closest_peers(key, k))) {
-            let again = every.map(|every| Again { sought: sought.clone(), every, due: Instant::now() + every });
-            self.copies.again.extend(again);
-            self.follow_ups.insert(id, FollowUp::Copies(CopyRound::of(sought)));
+
+        let key = target.key.bytes().to_vec();
+        let k = self.k();
+        let Some(id) = self.start_command_query(command_id, |kad| Ok(kad.get_n_closest_peers(key, k))) else { return };
+        if let Some(interval) = interval {
+            self.copies.repeated.push(RepeatedCheck {
+                target: target.clone(),
+                interval,
+                due: Instant::now() + interval,
+            });
         }
+        self.follow_ups.insert(id, FollowUp::Copies(CopyRound::new(target)));
     }
 
     /// Starts the next round, unless no observer is set, queries are paused, or the last round is still running.
-    pub(super) fn look_for_copies(&mut self, sought: Sought) {
+    pub(super) fn repeat_copy_check(&mut self, target: CopyTarget) {
         let now = Instant::now();
-        for again in self.copies.again.iter_mut().filter(|again| again.sought == sought) {
-            again.due = now + again.every;
+        for check in self.copies.repeated.iter_mut().filter(|check| check.target == target) {
+            check.due = now + check.interval;
         }
-        let is_idle = self.observer.is_none() || self.swarm.behaviour().kad.is_paused();
-        let is_looked_up =
-            self.follow_ups.values().any(|of| matches!(of, FollowUp::Copies(round) if round.sought == sought));
-        if is_idle || is_looked_up || self.copies.asked.values().any(|round| round.sought == sought) {
+
+        let is_suspended = self.observer.is_none() || self.swarm.behaviour().kad.is_paused();
+        let is_lookup_running = self
+            .follow_ups
+            .values()
+            .any(|follow_up| matches!(follow_up, FollowUp::Copies(round) if round.target == target));
+        let has_pending_requests = self.copies.asked.values().any(|round| round.target == target);
+        if is_suspended || is_lookup_running || has_pending_requests {
             return;
         }
-        let (key, k) = (sought.key.bytes().to_vec(), self.k());
-        self.start_for(FollowUp::Copies(CopyRound::of(sought)), |kad| kad.get_n_closest_peers(key, k));
+
+        let key = target.key.bytes().to_vec();
+        let k = self.k();
+        self.start_internal_query(FollowUp::Copies(CopyRound::new(target)), |kad| kad.get_n_closest_peers(key, k));
     }
 
-    pub(super) fn end_copies(&mut self, n: u64) {
-        let ended = std::mem::take(&mut self.copies.again);
-        let answer = match ended.len() {
+    pub(super) fn stop_copy_checks(&mut self, command_id: u64) {
+        let stopped = std::mem::take(&mut self.copies.repeated);
+        let answer = match stopped.len() {
             0 => Answer::failed("no key is checked repeatedly: `copies KEY --every 30s` does that"),
-            ended => Answer::ok(format!("stopped the repeated checks of {}", times(ended, "key"))),
+            count => Answer::ok(format!("stopped the repeated checks of {}", times(count, "key"))),
         };
-        self.done(n, answer);
+        self.done(command_id, answer);
     }
 
-    /// Queries each peer that the lookup found, and returns them.
-    pub(super) fn ask_for_copies(
+    /// Sends a request to each peer that the lookup found. Returns those peers.
+    pub(super) fn request_copies(
         &mut self,
         query: QueryId,
         mut round: CopyRound,
         found: &[kad::PeerInfo],
     ) -> Vec<PeerId> {
-        round.found(found.iter().filter(|found| found.peer_id != self.me).cloned());
-        let peers = round.closest.clone();
+        let me = self.me;
+        round.set_closest(found.iter().filter(|info| info.peer_id != me).cloned().collect());
+        let peers: Vec<PeerId> = round.closest.iter().map(|info| info.peer_id).collect();
         if peers.is_empty() {
             return peers;
         }
-        let (Sought { key, what }, me) = (round.sought.clone(), self.me);
-        let found = round.closest.iter().zip(&round.found_at);
-        let asked: Vec<_> = found.map(|(peer, at)| (*peer, self.requester_of(*peer, at))).collect();
+
+        let mut requesters = Vec::new();
+        for info in &round.closest {
+            requesters.push((info.peer_id, self.requester_of(info.peer_id, &info.addrs)));
+        }
         self.copies.asked.insert(query, round.clone());
-        let (here, setup) = (self.holds(&key, what), self.setup());
-        let known = if what == CopyKind::Provider { self.known_addresses(&round) } else { HashMap::new() };
+
+        let CopyTarget { key, kind } = round.target.clone();
+        let is_held_locally = self.holds_locally(&key, kind);
+        let setup = self.setup();
+        let fallback_addresses = match kind {
+            CopyKind::Provider => self.provider_fallback_addresses(&round),
+            CopyKind::Value => HashMap::new(),
+        };
+
         self.direct_queries.spawn(async move {
-            let (held, named) = ask_all(asked, &key, what).await;
-            let closest = round.with_silent(held);
-            let tried = named.into_iter().map(|(peer, said)| {
-                let at = said.dialed().or_else(|why| known.get(&peer).cloned().ok_or(why)); // many records have no address
-                check_reachable(&setup, peer, if peer == me { Ok(Vec::new()) } else { at })
+            let (held, providers) = request_from_all(requesters, &key, kind).await;
+            let closest = round.merge_unresponsive(held);
+
+            let dials = providers.into_iter().map(|Provider { peer, candidates }| {
+                let addresses = if peer == me {
+                    Ok(Vec::new())
+                } else {
+                    // Many provider records contain no address.
+                    candidates.dialed().or_else(|failure| fallback_addresses.get(&peer).cloned().ok_or(failure))
+                };
+                check_reachable(&setup, peer, addresses)
             });
-            let providers = futures::future::join_all(tried).await;
-            Event::Copies { query, key, copies: Box::new(Copies { what, closest, here, providers }) }
+            let providers = futures::future::join_all(dials).await;
+
+            let copies = Copies { what: kind, closest, here: is_held_locally, providers };
+            Event::Copies { query, key, copies: Box::new(copies) }
         });
         peers
     }
 
-    /// Returns the addresses of peers that are in the routing table, connected, or among the closest. The list is empty
-    /// for a connected peer that cannot be dialed.
-    fn known_addresses(&mut self, round: &CopyRound) -> HashMap<PeerId, Vec<Multiaddr>> {
-        let found = round.closest.iter().copied().zip(round.found_at.iter().cloned());
-        let mut known: HashMap<_, _> = found.filter(|(_, at)| !at.is_empty()).collect();
-        let peers: Vec<PeerId> = self.known().into_iter().chain(self.reached.keys().copied()).collect();
+    /// Returns the addresses of all peers that are among the closest, in the routing table, or connected. A connected
+    /// peer that cannot be dialed maps to an empty list.
+    fn provider_fallback_addresses(&mut self, round: &CopyRound) -> HashMap<PeerId, Vec<Multiaddr>> {
+        let mut known: HashMap<_, _> = round
+            .closest
+            .iter()
+            .filter(|info| !info.addrs.is_empty())
+            .map(|info| (info.peer_id, info.addrs.clone()))
+            .collect();
+
+        let mut peers = self.routing_table_peers();
+        peers.extend(self.reached.keys());
         for peer in peers {
             let addresses = self.addresses_of(peer);
             known.entry(peer).or_insert(addresses);
@@ -207,96 +253,108 @@ impl Node {
         known
     }
 
-    /// Reports all running rounds as given up, because no observer is left.
+    /// Reports all running rounds as canceled. Called when the observer detaches.
     pub(super) fn leave_copies(&mut self) {
         for (query, round) in std::mem::take(&mut self.copies.asked) {
-            let Sought { key, what } = round.sought.clone();
-            let given_up = |peer: &PeerId| HeldCopy::unknown(*peer, Failure::GivenUp);
-            let held = round.closest.iter().map(given_up).collect();
-            let closest = round.with_silent(held);
-            let copies = Box::new(Copies { what, closest, here: self.holds(&key, what), providers: Vec::new() });
-            self.say(Event::Copies { query, key, copies });
+            let CopyTarget { key, kind } = round.target.clone();
+            let canceled = round.closest.iter().map(|info| HeldCopy::unknown(info.peer_id, Failure::GivenUp)).collect();
+            let closest = round.merge_unresponsive(canceled);
+            let copies = Copies { what: kind, closest, here: self.holds_locally(&key, kind), providers: Vec::new() };
+            self.say(Event::Copies { query, key, copies: Box::new(copies) });
         }
     }
 
-    /// Returns whether this node's own store holds something for a key.
-    fn holds(&mut self, key: &Key, what: CopyKind) -> bool {
-        let (store, key) = (self.kad().store_mut(), record_key(key));
-        match what {
+    fn holds_locally(&mut self, key: &Key, kind: CopyKind) -> bool {
+        let key = record_key(key);
+        let store = self.kad().store_mut();
+        match kind {
             CopyKind::Value => store.get(&key).is_some(),
             CopyKind::Provider => !store.providers(&key).is_empty(),
         }
     }
 }
 
-/// Returns a provider, and why it cannot be reached, if so. Without addresses, it is this node, or connected to it.
+/// A provider that appeared in at least one response, with the addresses reported for it.
+struct Provider {
+    peer: PeerId,
+    candidates: DialCandidates,
+}
+
+/// Dials a provider, and returns its ID together with the failure if it is unreachable.
+///
+/// An empty address list stands for this node or a connected peer, which counts as reachable without a dial.
 async fn check_reachable(
     setup: &Setup,
     peer: PeerId,
-    at: Result<Vec<Multiaddr>, Failure>,
+    addresses: Result<Vec<Multiaddr>, Failure>,
 ) -> (PeerId, Option<Failure>) {
-    let failure = match at {
+    let failure = match addresses {
         Ok(addresses) if addresses.is_empty() => None,
         Ok(addresses) => {
             Client::connect(setup, &Target { peer: Some(peer), addresses }, false, DIAL_TIMEOUT).await.err()
         }
-        Err(why) => Some(why),
+        Err(failure) => Some(failure),
     };
     (peer, failure)
 }
 
-/// Providers, with their reported addresses.
-type Named = Vec<(PeerId, DialCandidates)>;
-
-/// Queries all peers at once. Returns what each holds, and the providers they returned, each once.
-async fn ask_all(asked: Vec<(PeerId, Requester)>, key: &Key, what: CopyKind) -> (Vec<HeldCopy>, Named) {
-    let kind = match what {
+/// Queries all peers concurrently. Returns what each peer holds, and the distinct providers in their responses.
+async fn request_from_all(
+    requesters: Vec<(PeerId, Requester)>,
+    key: &Key,
+    kind: CopyKind,
+) -> (Vec<HeldCopy>, Vec<Provider>) {
+    let rpc_kind = match kind {
         CopyKind::Value => RpcKind::GetValue,
         CopyKind::Provider => RpcKind::GetProviders,
     };
-    let answers = asked.iter().map(|(_, requester)| within(REQUEST_TIMEOUT, requester.connect_and_request(kind, key)));
-    let (mut held, mut named) = (Vec::new(), Named::new());
-    for ((peer, requester), answer) in asked.iter().zip(futures::future::join_all(answers).await) {
-        let answer = answer.unwrap_or(Err(Failure::TimedOut));
-        if let Ok(answer) = &answer {
-            note_providers(&mut named, answer, requester.reach());
+    let requests =
+        requesters.iter().map(|(_, requester)| within(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)));
+    let responses = futures::future::join_all(requests).await;
+
+    let mut copies = Vec::new();
+    let mut providers = Vec::new();
+    for ((peer, requester), response) in requesters.iter().zip(responses) {
+        match response.unwrap_or(Err(Failure::TimedOut)) {
+            Ok(response) => {
+                merge_providers(&mut providers, &response, requester.reach());
+                copies.push(parse_response(*peer, key, kind, response));
+            }
+            Err(failure) => copies.push(HeldCopy::unknown(*peer, failure)),
         }
-        held.push(held_by(*peer, key, what, answer));
     }
-    (held, named)
+    (copies, providers)
 }
 
-/// Returns what a peer holds according to its response. A value of another key is ignored.
-fn held_by(peer: PeerId, key: &Key, what: CopyKind, answer: Result<wire::Response, Failure>) -> HeldCopy {
-    let answer = match answer {
-        Ok(answer) => answer,
-        Err(failure) => return HeldCopy::unknown(peer, failure),
-    };
-    let none = HeldCopy::none(peer);
-    match what {
-        CopyKind::Value => {
-            let held = answer.value.filter(|_| answer.key == key.bytes());
-            let (value, expires_in) = held.map_or((None, None), |(value, left)| (Some(value), left));
-            HeldCopy { has: value.is_some(), value, expires_in, ..none }
-        }
+/// Extracts what a peer holds from its response. A value for a different key is ignored.
+fn parse_response(peer: PeerId, key: &Key, kind: CopyKind, response: wire::Response) -> HeldCopy {
+    let no_copy = HeldCopy::none(peer);
+    match kind {
+        CopyKind::Value => match response.value {
+            Some((value, expires_in)) if response.key == key.bytes() => {
+                HeldCopy { has: true, value: Some(value), expires_in, ..no_copy }
+            }
+            _ => HeldCopy { has: false, value: None, expires_in: None, ..no_copy },
+        },
         CopyKind::Provider => {
-            let mut providers: Vec<_> = answer.providers.into_iter().map(|(provider, _)| provider).collect();
-            let more_providers = providers.len().saturating_sub(MAX_NAMED);
-            providers.truncate(MAX_NAMED);
-            HeldCopy { has: !providers.is_empty(), providers, more_providers, ..none }
+            let mut providers: Vec<_> = response.providers.into_iter().map(|(provider, _)| provider).collect();
+            let more_providers = providers.len().saturating_sub(MAX_PROVIDERS_PER_RESPONSE);
+            providers.truncate(MAX_PROVIDERS_PER_RESPONSE);
+            HeldCopy { has: !providers.is_empty(), providers, more_providers, ..no_copy }
         }
     }
 }
 
-/// Adds the providers that a peer in scope `from` returned, each once.
-fn note_providers(named: &mut Named, answer: &wire::Response, from: AddressScope) {
-    for (peer, addresses) in &answer.providers {
-        if !named.iter().any(|(known, _)| known == peer) && named.len() < MAX_PROVIDERS {
-            named.push((*peer, DialCandidates::default()));
+/// Merges the providers in a response into `providers`. `source_scope` is the address scope of the responding peer.
+fn merge_providers(providers: &mut Vec<Provider>, response: &wire::Response, source_scope: AddressScope) {
+    for (peer, addresses) in &response.providers {
+        let is_new = !providers.iter().any(|provider| provider.peer == *peer);
+        if is_new && providers.len() < MAX_DIALED_PROVIDERS {
+            providers.push(Provider { peer: *peer, candidates: DialCandidates::default() });
         }
-        if let Some((_, at)) = named.iter_mut().find(|(known, _)| known == peer) {
+        if let Some(provider) = providers.iter_mut().find(|provider| provider.peer == *peer) {
             for address in addresses {
-                at.take(address, from);
+                provider.candidates.take(address, source_scope);
             }
         }
     }

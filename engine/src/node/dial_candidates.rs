@@ -1,60 +1,63 @@
-//! Candidate addresses of a peer. DNS names, and addresses in a narrower scope than the peer that returned them, are
-//! not dialed.
+//! Collects the addresses at which a peer may be dialed.
+//!
+//! Addresses reported by another peer are rejected if they are DNS names, or if their scope is narrower than that of
+//! the reporting peer.
 
 use std::collections::BTreeSet;
 
 use crate::dht::{AddressScope, Failure, Multiaddr, Way, may_dial, without_peer};
 
-/// The most addresses kept per peer: as many as libp2p dials at once.
+/// The limit on addresses per attempt, which matches the number that libp2p dials concurrently.
 const MAX_ADDRESSES: usize = 8;
-/// The most addresses tried per peer, in all attempts.
-const MAX_TRIED: usize = 2 * MAX_ADDRESSES;
+/// The limit on addresses per peer across all attempts.
+const MAX_TOTAL_ADDRESSES: usize = 2 * MAX_ADDRESSES;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct DialCandidates {
-    /// Addresses that may be dialed with the transports of this program.
+    /// The addresses to dial in the next attempt.
     addresses: Vec<Multiaddr>,
-    /// Addresses of earlier attempts.
+    /// The addresses that were dialed in earlier attempts.
     tried: Vec<Multiaddr>,
-    /// Other transports at which the peer listens.
-    ways: BTreeSet<Way>,
-    /// Whether addresses were left out because their scope is narrower than their source's.
+    /// Transports that the peer listens on but kadscope does not support.
+    unsupported_transports: BTreeSet<Way>,
+    /// Whether any address was rejected because its scope is narrower than that of the peer that reported it.
     has_narrower_scope: bool,
 }
 
 impl DialCandidates {
-    /// Takes in an address that was returned by a peer in scope `from`.
-    pub(super) fn take(&mut self, address: &Multiaddr, from: AddressScope) {
+    /// Adds an address that was reported by a peer in `source_scope`.
+    pub(super) fn take(&mut self, address: &Multiaddr, source_scope: AddressScope) {
         let address = without_peer(address.clone());
         match Way::of(&address) {
-            Way::Spoken if !may_dial(&address, from) => self.has_narrower_scope = true,
-            Way::Spoken
-                if self.has_room() && ![&self.addresses, &self.tried].iter().any(|all| all.contains(&address)) =>
-            {
-                self.addresses.push(address);
-            }
+            Way::Spoken if !may_dial(&address, source_scope) => self.has_narrower_scope = true,
+            Way::Spoken if self.has_room() && !self.contains(&address) => self.addresses.push(address),
             Way::Spoken | Way::NoPlace => {}
-            way => _ = self.ways.insert(way),
+            unsupported => {
+                self.unsupported_transports.insert(unsupported);
+            }
         }
     }
 
-    fn has_room(&self) -> bool {
-        self.addresses.len() < MAX_ADDRESSES && self.addresses.len() + self.tried.len() < MAX_TRIED
+    fn contains(&self, address: &Multiaddr) -> bool {
+        self.addresses.contains(address) || self.tried.contains(address)
     }
 
-    /// Returns whether there are addresses that were not tried.
+    fn has_room(&self) -> bool {
+        self.addresses.len() < MAX_ADDRESSES && self.addresses.len() + self.tried.len() < MAX_TOTAL_ADDRESSES
+    }
+
     pub(super) fn has_untried(&self) -> bool {
         !self.addresses.is_empty()
     }
 
-    /// Returns the addresses to dial now, or why there are none. They are not tried again.
+    /// Returns the addresses for the next attempt and marks them as tried. Fails if there are none.
     pub(super) fn attempt(&mut self) -> Result<Vec<Multiaddr>, Failure> {
-        let dialed = self.clone().dialed();
+        let addresses = self.clone().dialed();
         self.tried.append(&mut self.addresses);
-        dialed
+        addresses
     }
 
-    /// Takes in an address from a trusted source, even a DNS name.
+    /// Adds an address from a trusted source. DNS names are accepted, and the scope is not checked.
     pub(super) fn believe(&mut self, address: &Multiaddr) {
         let address = without_peer(address.clone());
         if Way::of(&address) == Way::Spoken {
@@ -62,13 +65,16 @@ impl DialCandidates {
         }
     }
 
-    /// Returns the addresses to dial, or why there are none.
+    /// Returns the addresses to dial, or a failure that explains why there are none.
     pub(super) fn dialed(self) -> Result<Vec<Multiaddr>, Failure> {
-        match self {
-            Self { addresses, .. } if !addresses.is_empty() => Ok(addresses),
-            Self { has_narrower_scope: true, .. } => Err(Failure::NotFollowed),
-            Self { ways, .. } if !ways.is_empty() => Err(Failure::NoTransport(ways.into_iter().collect())),
-            _ => Err(Failure::NoAddress),
+        if !self.addresses.is_empty() {
+            Ok(self.addresses)
+        } else if self.has_narrower_scope {
+            Err(Failure::NotFollowed)
+        } else if !self.unsupported_transports.is_empty() {
+            Err(Failure::NoTransport(self.unsupported_transports.into_iter().collect()))
+        } else {
+            Err(Failure::NoAddress)
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What identify reports about a peer, and which of this node's own addresses are declared to others.
+//! Handles what peers report through identify, and decides which of this node's addresses are announced to them.
 
 use libp2p::{identify, kad::RoutingUpdate, swarm::StreamUpgradeError};
 
@@ -8,78 +8,91 @@ use crate::{
     dht::{Change, ChangeCause, Direction, Multiaddr, NodeEvent, PeerId, ProgramTraits},
 };
 
-/// The most addresses of a peer that are accepted from others: an honest node has fewer that are worth dialing.
+/// The limit on addresses accepted for a single peer. An honest node has fewer addresses that are worth dialing.
 pub(super) const MAX_ADDRESSES: usize = 16;
 
 impl Node {
-    /// Handles an event of identify. Servers with this node's protocol enter the routing table, other peers leave it.
-    pub(super) fn identified(&mut self, event: identify::Event) {
+    /// Handles an identify event. A peer is added to the routing table if it serves this node's protocol, and removed
+    /// otherwise.
+    pub(super) fn on_identify_event(&mut self, event: identify::Event) {
         let (peer, info) = match event {
             identify::Event::Received { peer_id, info, .. } => (peer_id, info),
             identify::Event::Error { peer_id, error: StreamUpgradeError::NegotiationFailed, .. } => {
-                return self.lacks_identify(peer_id);
+                self.lacks_identify(peer_id);
+                return;
             }
             _ => return,
         };
+
         if let Some(reached) = self.reached.get_mut(&peer) {
             reached.program = ProgramTraits::of(&info.agent_version);
         }
-        self.warn_of_check();
-        self.note_seen(peer, &info.observed_addr);
+        self.warn_if_rejected();
+        self.on_observed_address(peer, &info.observed_addr);
+
         let protocols: Vec<String> = info.protocols.iter().map(ToString::to_string).collect();
+        let is_server = protocols.contains(&self.config.protocol);
         let addresses = self.filter_addresses(&peer, info.listen_addrs);
-        self.remember(peer, &addresses);
-        if protocols.contains(&self.config.protocol) {
-            let came = self.reached.get(&peer).is_some_and(|reached| reached.direction == Direction::In);
-            let why = match came {
-                _ if !self.announced_at(&peer).is_empty() => ChangeCause::Announced,
-                true => ChangeCause::ItConnected,
-                false => ChangeCause::WasDialed,
+        self.cache_listen_addresses(peer, &addresses);
+
+        if is_server {
+            let is_inbound = self.reached.get(&peer).is_some_and(|reached| reached.direction == Direction::In);
+            let cause = if !self.announced_at(&peer).is_empty() {
+                ChangeCause::Announced
+            } else if is_inbound {
+                ChangeCause::ItConnected
+            } else {
+                ChangeCause::WasDialed
             };
-            if let Some(reached) = self.reached.get_mut(&peer).filter(|_| self.config.policy.recovers) {
+            if self.config.policy.recovers
+                && let Some(reached) = self.reached.get_mut(&peer)
+            {
                 reached.identified =
                     Some(Identified { agent: info.agent_version.clone(), protocols: protocols.clone() });
-                reached.serves_at = addresses.iter().take(MAX_ADDRESSES).cloned().collect();
+                reached.server_addresses = addresses.iter().take(MAX_ADDRESSES).cloned().collect();
             }
-            self.route(&peer, &addresses, why);
+            self.route(&peer, &addresses, cause);
         } else if self.kad().remove_peer(&peer).is_some() {
             self.clear_pending(peer);
             self.redials.forget(peer);
-            self.routing(peer, Change::Removed, Some(ChangeCause::NoServer));
-            self.fill_place(self.cpl(&peer));
+            self.emit_routing_change(peer, Change::Removed, Some(ChangeCause::NoServer));
+            self.fill_free_slot(self.cpl(&peer));
         }
+
         if self.reached.get(&peer).is_some_and(|reached| !transport::is_memory(&reached.address)) {
-            let (agent, address) = (info.agent_version.clone(), addresses.first().cloned());
-            let is_server = protocols.contains(&self.config.protocol);
+            let agent = info.agent_version.clone();
+            let address = addresses.first().cloned();
             self.statistic(|| Statistic::Identified { peer, agent, address, is_server });
         }
         self.say(NodeEvent::Identified { peer, agent: info.agent_version, protocols, addresses });
     }
 
-    /// Adds a peer to the routing table with only a few addresses. kad keeps all that it is given, and returns them to
-    /// other peers in responses that would grow too large.
-    pub(super) fn route(&mut self, peer: &PeerId, addresses: &[Multiaddr], why: ChangeCause) {
-        let k = self.config.k;
-        let (known, is_full) = self.kad().kbucket(*peer).map_or((0, false), |bucket| {
-            let entry = bucket.iter().find(|entry| entry.node.key.preimage() == peer);
-            (entry.map_or(0, |entry| entry.node.value.len()), bucket.num_entries() >= k)
-        });
-        if is_full && known == 0 && !self.config.policy.offers_to_full_buckets {
+    /// Adds a peer to the routing table with at most [`MAX_ADDRESSES`] addresses.
+    ///
+    /// kad stores every address that it is given and includes them all in responses, which could become too large.
+    pub(super) fn route(&mut self, peer: &PeerId, addresses: &[Multiaddr], cause: ChangeCause) {
+        let known_count = self.table_addresses(peer).map_or(0, |known| known.len());
+        if self.is_bucket_full(*peer) && known_count == 0 && !self.config.policy.offers_to_full_buckets {
             return;
         }
+        // A liar only returns other liars, so it needs no routing table. Also, a sybil that knew only a few peers would
+        // bootstrap whenever it learned of a new one.
         if self.swarm.behaviour().kad.lies.as_ref().is_some_and(Lies::is_lying) {
-            return; // it names only liars; and a sybil that knew a few peers would bootstrap at each new one
+            return;
         }
-        for address in addresses.iter().take(MAX_ADDRESSES.saturating_sub(known)) {
-            if matches!(self.add_address(peer, address.clone(), why), RoutingUpdate::Failed) {
-                break; // the bucket has no place, whatever the address
+
+        for address in addresses.iter().take(MAX_ADDRESSES.saturating_sub(known_count)) {
+            let update = self.add_address(peer, address.clone(), cause);
+            if matches!(update, RoutingUpdate::Failed) {
+                // The bucket is full, so the remaining addresses would fail too.
+                break;
             }
         }
-        self.table_changed();
+        self.schedule_table_report();
     }
 
-    /// Keeps a peer's listening addresses, for dials by peer id alone.
-    fn remember(&mut self, peer: PeerId, addresses: &[Multiaddr]) {
+    /// Caches a peer's listen addresses, so that it can later be dialed by its peer ID alone.
+    fn cache_listen_addresses(&mut self, peer: PeerId, addresses: &[Multiaddr]) {
         if self.listening_at.len() >= self.config.policy.remembered && !self.listening_at.contains_key(&peer) {
             self.listening_at.clear();
         }
@@ -88,60 +101,67 @@ impl Node {
         }
     }
 
-    /// Filters the addresses that a peer reports. An unspecified address is replaced by the peer's IP address. Loopback
-    /// addresses of a peer on another machine are left out, because here they lead to this machine. So are link-local
-    /// ones if there are others: they cannot be dialed, and would be passed on.
+    /// Cleans up the listen addresses that a peer reports:
+    ///
+    /// - An unspecified IP address is replaced with the IP address of the connection.
+    /// - Loopback addresses of a remote peer are dropped, because they would lead to this machine.
+    /// - Link-local addresses are dropped if there are others. They cannot be dialed, and kad would pass them on.
     fn filter_addresses(&self, peer: &PeerId, mut addresses: Vec<Multiaddr>) -> Vec<Multiaddr> {
-        if let Some(at) = self.reached.get(peer).and_then(|reached| transport::ip_of(&reached.address)) {
-            addresses = transport::placed(&addresses, at);
+        if let Some(reached) = self.reached.get(peer)
+            && let Some(ip) = transport::ip_of(&reached.address)
+        {
+            addresses = transport::placed(&addresses, ip);
         }
-        let is_far = self.swarm.behaviour().kad.is_elsewhere(peer);
-        addresses.retain(|address| !is_far || !transport::is_loopback(address));
+        if self.swarm.behaviour().kad.is_elsewhere(peer) {
+            addresses.retain(|address| !transport::is_loopback(address));
+        }
         if !addresses.iter().all(transport::is_link_local) {
             addresses.retain(|address| !transport::is_link_local(address));
         }
         addresses
     }
 
-    /// Handles a new listening address.
-    pub(super) fn listening(&mut self, address: Multiaddr) {
+    pub(super) fn on_new_listen_address(&mut self, address: Multiaddr) {
         if !transport::is_link_local(&address) {
             self.say(NodeEvent::Listening { address });
         }
-        self.declare();
+        self.update_external_addresses();
     }
 
-    /// Handles the loss of these listening addresses.
-    pub(super) fn not_listening(&mut self, addresses: Vec<Multiaddr>) {
+    pub(super) fn on_listen_addresses_expired(&mut self, addresses: Vec<Multiaddr>) {
         for address in addresses.into_iter().filter(|address| !transport::is_link_local(address)) {
             self.say(NodeEvent::NotListening { address });
         }
-        self.declare();
+        self.update_external_addresses();
     }
 
-    /// Declares the addresses at which others can reach this node, because `ADD_PROVIDER` carries only declared ones.
-    /// These are all but link-local and loopback addresses; if none of them could be dialed by a stranger, loopback
-    /// too. In auto mode only addresses that the user gave are declared: the node becomes a server when others confirm
-    /// an address.
-    pub(super) fn declare(&mut self) {
-        let mut all: Vec<Multiaddr> = self.swarm.listeners().cloned().collect();
+    /// Updates the swarm's external addresses, which are the only ones that `ADD_PROVIDER` requests carry.
+    ///
+    /// Link-local listen addresses are never included, and loopback addresses only if no other address can be dialed
+    /// from another machine. In auto mode, only the addresses specified by the user are included, because the node
+    /// becomes a server as soon as an external address is confirmed.
+    pub(super) fn update_external_addresses(&mut self) {
+        let mut wanted: Vec<Multiaddr> = self.swarm.listeners().cloned().collect();
         if let Some(mdns) = &mut self.mdns {
-            mdns.listens(all.clone());
+            mdns.listens(wanted.clone());
         }
-        all.retain(|address| !transport::is_link_local(address));
-        let is_far = |address| !transport::is_loopback(address) && !transport::is_memory(address);
-        let far = all.iter().any(is_far);
-        let mut wanted: Vec<Multiaddr> =
-            all.into_iter().filter(|address| !far || !transport::is_loopback(address)).collect();
+
+        wanted.retain(|address| !transport::is_link_local(address));
+        let has_routable_address =
+            wanted.iter().any(|address| !transport::is_loopback(address) && !transport::is_memory(address));
+        if has_routable_address {
+            wanted.retain(|address| !transport::is_loopback(address));
+        }
         if !self.config.is_reachable || self.config.mode == ModeChoice::Auto {
             wanted.clear();
         }
         wanted.extend(self.config.external.iter().cloned());
-        let declared: Vec<Multiaddr> = self.swarm.external_addresses().cloned().collect();
-        for address in declared.iter().filter(|address| !wanted.contains(address)) {
+
+        let current: Vec<Multiaddr> = self.swarm.external_addresses().cloned().collect();
+        for address in current.iter().filter(|address| !wanted.contains(address)) {
             self.swarm.remove_external_address(address);
         }
-        for address in wanted.into_iter().filter(|address| !declared.contains(address)) {
+        for address in wanted.into_iter().filter(|address| !current.contains(address)) {
             self.swarm.add_external_address(address);
         }
     }

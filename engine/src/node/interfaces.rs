@@ -1,5 +1,7 @@
-//! The addresses of this machine, and which are usable. On Linux an interface that goes down keeps its IPv4 addresses,
-//! and if-watch reports only addresses, so the interfaces are read every second.
+//! Monitors the IP addresses of this machine.
+//!
+//! The interfaces are polled every second. if-watch is not sufficient, because it only reports address changes, and on
+//! Linux an interface keeps its IPv4 addresses when it goes down.
 
 use std::{
     collections::{BTreeMap, HashSet},
@@ -13,16 +15,18 @@ use tokio::time::{Instant, Interval};
 use super::timing::every;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// How long a former address is remembered: litep2p reports the one that it saw first, also after a change.
-const REMEMBERED: Duration = Duration::from_secs(10 * 60);
+/// How long a removed address is remembered. litep2p keeps reporting the first address that it observed, even after
+/// that address has changed.
+const FORMER_ADDRESS_TTL: Duration = Duration::from_secs(10 * 60);
 
-/// The addresses of interfaces that are up, without loopback and link-local IPv6, which libp2p cannot dial.
+/// The addresses of all interfaces that are up, except loopback addresses and IPv6 link-local addresses (which libp2p
+/// cannot dial).
 pub(super) struct Interfaces {
-    /// Each address with the name of its interface.
+    /// Maps each usable address to the name of its interface.
     up: BTreeMap<IpAddr, String>,
     /// Former addresses, and when they were last usable.
     former: BTreeMap<IpAddr, Instant>,
-    look: Interval,
+    timer: Interval,
 }
 
 /// An address that became usable or unusable.
@@ -34,16 +38,17 @@ pub(super) struct InterfaceChange {
 }
 
 impl Interfaces {
-    /// Reads the interfaces; none if the system does not report them, which does not mean that all are down.
+    /// Returns `None` if the operating system does not list its interfaces. That does not imply that they are down.
     pub(super) fn new() -> Option<Self> {
-        Some(Self { up: read()?, former: BTreeMap::new(), look: every(CHECK_INTERVAL) })
+        Some(Self { up: read_usable_addresses()?, former: BTreeMap::new(), timer: every(CHECK_INTERVAL) })
     }
 
-    /// Waits for a change.
-    pub(super) async fn next(&mut self) -> Vec<InterfaceChange> {
+    /// Waits until at least one address has been added or removed.
+    pub(super) async fn next_changes(&mut self) -> Vec<InterfaceChange> {
         loop {
-            self.look.tick().await;
-            let changes = read().map(|now| self.replace(now)).unwrap_or_default();
+            self.timer.tick().await;
+            let Some(current) = read_usable_addresses() else { continue };
+            let changes = self.update(current);
             if !changes.is_empty() {
                 return changes;
             }
@@ -57,51 +62,68 @@ impl Interfaces {
 
     /// Returns whether this machine has an address, or had it a few minutes ago.
     pub(super) fn has_or_had(&self, address: IpAddr) -> bool {
-        self.up.contains_key(&address) || self.former.get(&address).is_some_and(|at| at.elapsed() < REMEMBERED)
+        self.up.contains_key(&address) || self.former.get(&address).is_some_and(|at| at.elapsed() < FORMER_ADDRESS_TTL)
     }
 
-    fn replace(&mut self, now: BTreeMap<IpAddr, String>) -> Vec<InterfaceChange> {
-        let before = std::mem::replace(&mut self.up, now);
-        self.former.retain(|_, at| at.elapsed() < REMEMBERED);
-        self.former
-            .extend(before.keys().filter(|address| !self.up.contains_key(*address)).map(|ip| (*ip, Instant::now())));
-        let change = |(address, interface): (&IpAddr, &String), is_up| InterfaceChange {
-            address: *address,
-            interface: interface.clone(),
-            is_up,
-        };
-        let gone = before.iter().filter(|(address, _)| !self.up.contains_key(*address)).map(|one| change(one, false));
-        let new = self.up.iter().filter(|(address, _)| !before.contains_key(*address)).map(|one| change(one, true));
-        gone.chain(new).collect()
+    /// Replaces the set of usable addresses. Returns the removals, followed by the additions.
+    fn update(&mut self, current: BTreeMap<IpAddr, String>) -> Vec<InterfaceChange> {
+        let previous = std::mem::replace(&mut self.up, current);
+        self.former.retain(|_, removed_at| removed_at.elapsed() < FORMER_ADDRESS_TTL);
+
+        let mut changes = Vec::new();
+        for (&address, interface) in &previous {
+            if !self.up.contains_key(&address) {
+                self.former.insert(address, Instant::now());
+                changes.push(InterfaceChange { address, interface: interface.clone(), is_up: false });
+            }
+        }
+        for (&address, interface) in &self.up {
+            if !previous.contains_key(&address) {
+                changes.push(InterfaceChange { address, interface: interface.clone(), is_up: true });
+            }
+        }
+        changes
     }
 }
 
-/// Returns whether this machine has an address, even on an interface that is down or idle, such as Docker's without a
-/// container.
+struct AddressCache {
+    read_at: Instant,
+    addresses: HashSet<IpAddr>,
+}
+
+/// Returns whether `address` belongs to this machine. This includes interfaces that are down or idle, such as Docker's
+/// bridge while no container is running.
 pub(super) fn has_address(address: IpAddr) -> bool {
-    static ALL: Mutex<Option<(Instant, HashSet<IpAddr>)>> = Mutex::new(None);
+    static CACHE: Mutex<Option<AddressCache>> = Mutex::new(None);
+
     if address.is_loopback() {
         return true;
     }
-    let mut all = ALL.lock();
-    if all.as_ref().is_none_or(|(read, _)| read.elapsed() >= CHECK_INTERVAL) {
-        let addresses = if_addrs::get_if_addrs().unwrap_or_default();
-        *all = Some((Instant::now(), addresses.iter().map(if_addrs::Interface::ip).collect()));
+
+    let mut cache = CACHE.lock();
+    if cache.as_ref().is_none_or(|cache| cache.read_at.elapsed() >= CHECK_INTERVAL) {
+        let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+        let addresses = interfaces.iter().map(if_addrs::Interface::ip).collect();
+        *cache = Some(AddressCache { read_at: Instant::now(), addresses });
     }
-    all.as_ref().is_some_and(|(_, all)| all.contains(&address))
+    cache.as_ref().is_some_and(|cache| cache.addresses.contains(&address))
 }
 
-/// Returns whether this is the virtual machine of WSL 2, which is behind a router of its own. Only its kernel says so.
-pub(super) fn is_in_wsl() -> bool {
+/// Returns whether the process runs in the WSL 2 virtual machine, which is behind its own router. The kernel release
+/// is the only way to tell.
+pub(super) fn is_wsl() -> bool {
     std::fs::read_to_string("/proc/sys/kernel/osrelease").is_ok_and(|release| release.contains("microsoft-standard"))
 }
 
-/// Reads the interfaces; none if the system does not report them.
-fn read() -> Option<BTreeMap<IpAddr, String>> {
-    let all = if_addrs::get_if_addrs().ok()?.into_iter();
-    let usable =
-        all.filter(|one| one.is_oper_up() && !one.is_loopback() && !(one.ip().is_ipv6() && one.is_link_local()));
-    Some(usable.map(|one| (one.ip(), one.name)).collect())
+/// Returns the usable addresses with their interface names, or `None` if the interfaces cannot be listed.
+fn read_usable_addresses() -> Option<BTreeMap<IpAddr, String>> {
+    let interfaces = if_addrs::get_if_addrs().ok()?;
+    Some(interfaces.into_iter().filter(is_usable).map(|interface| (interface.ip(), interface.name)).collect())
+}
+
+fn is_usable(interface: &if_addrs::Interface) -> bool {
+    let is_ipv6_link_local = interface.ip().is_ipv6() && interface.is_link_local();
+    interface.is_oper_up() && !interface.is_loopback() && !is_ipv6_link_local
 }
 
 #[cfg(test)]
@@ -110,17 +132,23 @@ mod tests {
 
     #[tokio::test]
     async fn changed_addresses_are_reported_once() {
-        let at = |all: &[[u8; 4]]| -> BTreeMap<_, _> {
-            all.iter().map(|ip| (IpAddr::from(*ip), "lan".to_owned())).collect()
+        let lan = |ips: &[[u8; 4]]| -> BTreeMap<_, _> {
+            ips.iter().map(|ip| (IpAddr::from(*ip), "lan".to_owned())).collect()
         };
-        let (up, former) = (at(&[[10, 0, 0, 1], [10, 0, 0, 2]]), BTreeMap::new());
-        let mut interfaces = Interfaces { up, former, look: every(CHECK_INTERVAL) };
         let change = |ip: [u8; 4], is_up| InterfaceChange { address: ip.into(), interface: "lan".to_owned(), is_up };
-        let moved = at(&[[10, 0, 0, 2], [10, 0, 0, 3]]);
-        assert_eq!(interfaces.replace(moved), [change([10, 0, 0, 1], false), change([10, 0, 0, 3], true)]);
-        assert!(interfaces.replace(at(&[[10, 0, 0, 2], [10, 0, 0, 3]])).is_empty());
-        interfaces.replace(at(&[]));
+        let mut interfaces = Interfaces {
+            up: lan(&[[10, 0, 0, 1], [10, 0, 0, 2]]),
+            former: BTreeMap::new(),
+            timer: every(CHECK_INTERVAL),
+        };
+
+        let moved = lan(&[[10, 0, 0, 2], [10, 0, 0, 3]]);
+        assert_eq!(interfaces.update(moved.clone()), [change([10, 0, 0, 1], false), change([10, 0, 0, 3], true)]);
+        assert_eq!(interfaces.update(moved), []);
+
+        interfaces.update(lan(&[]));
         assert!(interfaces.is_offline());
-        assert!(interfaces.has_or_had([10, 0, 0, 1].into()) && !interfaces.has_or_had([10, 0, 0, 4].into()));
+        assert!(interfaces.has_or_had([10, 0, 0, 1].into()));
+        assert!(!interfaces.has_or_had([10, 0, 0, 4].into()));
     }
 }

@@ -28,20 +28,21 @@ pub(super) struct KeepAlive {
     max_peers: usize,
     kept: HashMap<PeerId, KeepReason>,
     connections: HashMap<ConnectionId, PeerId>,
-    pending: VecDeque<ToSwarm<Infallible, bool>>,
+    pending_events: VecDeque<ToSwarm<Infallible, bool>>,
 }
 
 impl KeepAlive {
     pub(super) fn new(max_peers: usize) -> Self {
-        Self { max_peers, kept: HashMap::new(), connections: HashMap::new(), pending: VecDeque::new() }
+        Self { max_peers, kept: HashMap::new(), connections: HashMap::new(), pending_events: VecDeque::new() }
     }
 
     /// Keeps the current and future connections to a peer open, if the limit allows it.
     pub(super) fn keep(&mut self, peer: PeerId, reason: KeepReason) {
-        if let Some(known) = self.kept.get_mut(&peer) {
-            *known = reason.max(*known);
+        if let Some(existing) = self.kept.get_mut(&peer) {
+            *existing = reason.max(*existing);
             return;
         }
+
         if self.kept.len() >= self.max_peers {
             let Some((&displaced, _)) = self.kept.iter().find(|(_, other)| **other < reason) else { return };
             self.release(displaced);
@@ -66,7 +67,7 @@ impl KeepAlive {
     fn notify_handlers(&mut self, peer: PeerId, keep_alive: bool) {
         for (&id, _) in self.connections.iter().filter(|(_, other)| **other == peer) {
             let handler = NotifyHandler::One(id);
-            self.pending.push_back(ToSwarm::NotifyHandler { peer_id: peer, handler, event: keep_alive });
+            self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id: peer, handler, event: keep_alive });
         }
     }
 
@@ -118,11 +119,11 @@ impl NetworkBehaviour for KeepAlive {
 
     // No waker is needed: the node polls the swarm again after each call of `keep` or `release`.
     fn poll(&mut self, _: &mut Context<'_>) -> Poll<ToSwarm<Infallible, bool>> {
-        self.pending.pop_front().map_or(Poll::Pending, Poll::Ready)
+        self.pending_events.pop_front().map_or(Poll::Pending, Poll::Ready)
     }
 }
 
-/// A connection handler that speaks no protocol. The behaviour tells it whether to keep the connection open.
+/// A connection handler that supports no protocols and only keeps its connection open when told to.
 pub(super) struct Handler {
     keep_alive: bool,
 }

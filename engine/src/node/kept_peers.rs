@@ -12,7 +12,8 @@ use super::{
 };
 use crate::dht::PeerId;
 
-/// Kept peers may use one file in this many. Each of them can have up to four connections.
+/// The number of kept peers is at most the open file limit divided by this value. Each peer can have up to four
+/// connections.
 const OPEN_FILES_DIVISOR: u64 = 8;
 
 /// The peers that the user has reached with `dial`, the most recent last.
@@ -62,8 +63,14 @@ impl Node {
     }
 
     fn keep_reason(&self, peer: PeerId) -> Option<KeepReason> {
-        let mut named = self.config.peers.iter().filter(|address| !self.config.network_peers.contains(address));
-        if self.dialed_peers.0.contains(&peer) || named.any(|address| self.redials.was_met_at(peer, address)) {
+        let is_configured = self
+            .config
+            .peers
+            .iter()
+            .filter(|address| !self.config.network_peers.contains(address))
+            .any(|address| self.redials.was_met_at(peer, address));
+
+        if is_configured || self.dialed_peers.0.contains(&peer) {
             Some(KeepReason::Named)
         } else if self.announced_at(&peer).is_empty() {
             None

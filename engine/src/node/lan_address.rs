@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use if_addrs::IfAddr;
 
 /// Name prefixes of interfaces that can broadcast, but lead only to containers or virtual machines on this host.
-const VIRTUAL_INTERFACES: [&str; 12] =
+const VIRTUAL_INTERFACE_PREFIXES: [&str; 12] =
     ["docker", "br-", "veth", "virbr", "lxcbr", "lxdbr", "podman", "cni", "vmnet", "vboxnet", "bridge1", "vEthernet"];
 
 /// An IPv4 address of an interface that is up.
@@ -21,11 +21,11 @@ struct Candidate {
 /// machines in the same room cannot reach, so an interface that can broadcast is preferred.
 pub fn lan_address(default_route: Option<IpAddr>) -> Option<IpAddr> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    let candidates: Vec<Candidate> = interfaces.into_iter().filter_map(candidate).collect();
-    choose(default_route, &candidates)
+    let candidates: Vec<Candidate> = interfaces.into_iter().filter_map(to_candidate).collect();
+    choose_address(default_route, &candidates)
 }
 
-fn candidate(interface: if_addrs::Interface) -> Option<Candidate> {
+fn to_candidate(interface: if_addrs::Interface) -> Option<Candidate> {
     let IfAddr::V4(network) = &interface.addr else { return None };
     if !interface.is_oper_up() || interface.is_loopback() || interface.is_link_local() {
         return None;
@@ -35,7 +35,7 @@ fn candidate(interface: if_addrs::Interface) -> Option<Candidate> {
     Some(Candidate { address: network.ip, can_broadcast, interface: interface.name })
 }
 
-fn choose(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Option<IpAddr> {
+fn choose_address(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Option<IpAddr> {
     let mut broadcasting = candidates.iter().filter(|candidate| candidate.can_broadcast);
     if broadcasting.clone().any(|candidate| default_route == Some(candidate.address.into())) {
         return default_route;
@@ -45,7 +45,7 @@ fn choose(default_route: Option<IpAddr>, candidates: &[Candidate]) -> Option<IpA
 }
 
 fn is_virtual(interface: &str) -> bool {
-    VIRTUAL_INTERFACES.iter().any(|prefix| interface.starts_with(prefix))
+    VIRTUAL_INTERFACE_PREFIXES.iter().any(|prefix| interface.starts_with(prefix))
 }
 
 #[cfg(test)]
@@ -54,11 +54,11 @@ mod tests {
 
     const TUNNEL: Ipv4Addr = Ipv4Addr::new(10, 8, 0, 2);
     const DOCKER: Ipv4Addr = Ipv4Addr::new(172, 17, 0, 1);
-    const CABLE: Ipv4Addr = Ipv4Addr::new(192, 168, 0, 7);
+    const ETHERNET: Ipv4Addr = Ipv4Addr::new(192, 168, 0, 7);
     const WIFI: Ipv4Addr = Ipv4Addr::new(192, 168, 1, 7);
 
     fn candidates() -> [Candidate; 4] {
-        [("tun0", TUNNEL), ("docker0", DOCKER), ("eth0", CABLE), ("wlan0", WIFI)].map(|(name, address)| Candidate {
+        [("tun0", TUNNEL), ("docker0", DOCKER), ("eth0", ETHERNET), ("wlan0", WIFI)].map(|(name, address)| Candidate {
             interface: name.to_owned(),
             address,
             can_broadcast: address != TUNNEL,
@@ -67,18 +67,18 @@ mod tests {
 
     #[test]
     fn default_route_wins_if_it_can_broadcast() {
-        assert_eq!(choose(Some(WIFI.into()), &candidates()), Some(WIFI.into()));
+        assert_eq!(choose_address(Some(WIFI.into()), &candidates()), Some(WIFI.into()));
     }
 
     #[test]
     fn physical_interface_wins_over_tunnel_and_docker() {
-        assert_eq!(choose(Some(TUNNEL.into()), &candidates()), Some(CABLE.into()));
-        assert_eq!(choose(None, &candidates()), Some(CABLE.into()));
+        assert_eq!(choose_address(Some(TUNNEL.into()), &candidates()), Some(ETHERNET.into()));
+        assert_eq!(choose_address(None, &candidates()), Some(ETHERNET.into()));
     }
 
     #[test]
     fn tunnel_is_used_if_there_is_no_local_network() {
-        assert_eq!(choose(Some(TUNNEL.into()), &candidates()[..2]), Some(TUNNEL.into()));
-        assert_eq!(choose(None, &candidates()[..2]), None);
+        assert_eq!(choose_address(Some(TUNNEL.into()), &candidates()[..2]), Some(TUNNEL.into()));
+        assert_eq!(choose_address(None, &candidates()[..2]), None);
     }
 }

@@ -1,9 +1,9 @@
-//! Nodes that lie, to show what an attack does. They acknowledge what is stored, and keep nothing. Asked for any key, they
-//! return nothing, and name only each other.
+//! Malicious nodes for demonstrating attacks. A liar acknowledges `PUT_VALUE` requests without storing anything, never
+//! returns a record, and only refers requesters to other liars.
 //!
-//! **They exist only in a process that can reach nobody else.** A node that listens only in memory has no other transport, so
-//! all that it says stays in this process. [`Lies::of`] checks this for each node, whatever started it. Nothing here is
-//! public: only the demo network can make a node lie.
+//! **A node can only lie if it cannot communicate with other processes.** A node that listens only on memory addresses
+//! has no other transport, so its responses never leave the process. [`Lies::new`] checks this for every node,
+//! regardless of how it was started. Nothing in this module is public, so only the demo network can create liars.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -17,33 +17,40 @@ use parking_lot::RwLock;
 use super::Config;
 use crate::dht::{Direction, Key, MAX_K, Phase, Position, Reply, Rpc, RpcKind};
 
-/// The nodes of one demo network that lie now, with their addresses. Clones share them.
+/// The set of nodes in a demo network that are currently lying. Clones share the same set.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Plot(Arc<RwLock<HashMap<PeerId, (Position, Multiaddr)>>>);
+pub(crate) struct Plot(Arc<RwLock<HashMap<PeerId, LiarContact>>>);
+
+#[derive(Debug)]
+struct LiarContact {
+    position: Position,
+    address: Multiaddr,
+}
 
 impl Plot {
-    /// Sets which nodes lie from now on.
+    /// Replaces the set of liars.
     pub(crate) fn set(&self, liars: impl Iterator<Item = (PeerId, Multiaddr)>) {
-        *self.0.write() = liars.map(|(peer, address)| (peer, (Position::of_peer(&peer), address))).collect();
+        let contacts = liars.map(|(peer, address)| (peer, LiarContact { position: Position::of_peer(&peer), address }));
+        *self.0.write() = contacts.collect();
     }
 }
 
-/// What makes a node able to lie. It does so while it is in the plot.
+/// Forges a node's responses while the node is a member of a [`Plot`].
 pub(super) struct Lies {
     me: PeerId,
     plot: Plot,
 }
 
-/// A false response, and the request.
+/// A forged response, with the kind and key of the request that it belongs to.
 pub(super) struct FalseResponse {
-    /// None if the protocol has no response to it.
+    /// The message to send, or `None` if this kind of request has no response.
     pub(super) message: Option<ToHandler>,
     pub(super) kind: RpcKind,
     pub(super) key: Key,
 }
 
 impl FalseResponse {
-    /// Returns the request as this node reports it: nothing was stored, and only closer peers were returned.
+    /// Describes the request for this node's events. Nothing was stored, and at most closer peers were returned.
     pub(super) fn rpc(&self, peer: PeerId) -> Rpc {
         let reply = match &self.message {
             Some(
@@ -67,8 +74,8 @@ impl FalseResponse {
 }
 
 impl Lies {
-    /// Returns `None` for a node that could reach another process, or be reached from there: it never lies.
-    pub(super) fn of(config: &Config, plot: Plot) -> Option<Self> {
+    /// Returns `None` if the node can communicate with another process, because such a node must never lie.
+    pub(super) fn new(config: &Config, plot: Plot) -> Option<Self> {
         config.stays_inside().then(|| Self { me: config.identity.public().to_peer_id(), plot })
     }
 
@@ -76,56 +83,73 @@ impl Lies {
         self.plot.0.read().contains_key(&self.me)
     }
 
-    /// Returns the response to a peer's request; `None` if this node is honest, or if it is no request.
-    pub(super) fn response(&self, from: &PeerId, request: &FromHandler) -> Option<FalseResponse> {
+    /// Forges the response to a request. Returns `None` if this node is currently honest or the event is no request.
+    pub(super) fn response(&self, requester: &PeerId, request: &FromHandler) -> Option<FalseResponse> {
         if !self.is_lying() {
             return None;
         }
-        let closer_peers = |key: &[u8]| self.accomplices(from, &Position::of(key));
-        let our = |key: &RecordKey| Key::new(key.to_vec());
+
+        let closer_peers = |key: &[u8]| self.closest_liars(requester, &Position::of(key));
+        let to_key = |key: &RecordKey| Key::new(key.to_vec());
         let (kind, key, message) = match request {
             FromHandler::FindNodeReq { key, request_id } => {
                 let message = ToHandler::FindNodeRes { closer_peers: closer_peers(key), request_id: *request_id };
                 (RpcKind::FindNode, Key::new(&key[..]), message)
             }
-            FromHandler::GetRecord { key: of, request_id } => {
-                let (closer_peers, request_id) = (closer_peers(of.as_ref()), *request_id);
-                (RpcKind::GetValue, our(of), ToHandler::GetRecordRes { record: None, closer_peers, request_id })
+            FromHandler::GetRecord { key, request_id } => {
+                let message = ToHandler::GetRecordRes {
+                    record: None,
+                    closer_peers: closer_peers(key.as_ref()),
+                    request_id: *request_id,
+                };
+                (RpcKind::GetValue, to_key(key), message)
             }
-            FromHandler::GetProvidersReq { key: of, request_id } => {
-                let (closer_peers, request_id) = (closer_peers(of.as_ref()), *request_id);
-                let message = ToHandler::GetProvidersRes { closer_peers, provider_peers: Vec::new(), request_id };
-                (RpcKind::GetProviders, our(of), message)
+            FromHandler::GetProvidersReq { key, request_id } => {
+                let message = ToHandler::GetProvidersRes {
+                    closer_peers: closer_peers(key.as_ref()),
+                    provider_peers: Vec::new(),
+                    request_id: *request_id,
+                };
+                (RpcKind::GetProviders, to_key(key), message)
             }
             FromHandler::PutRecord { record, request_id } => {
-                let (value, request_id) = (record.value.clone(), *request_id);
-                let message = ToHandler::PutRecordRes { key: record.key.clone(), value, request_id };
-                (RpcKind::PutValue, our(&record.key), message)
+                let message = ToHandler::PutRecordRes {
+                    key: record.key.clone(),
+                    value: record.value.clone(),
+                    request_id: *request_id,
+                };
+                (RpcKind::PutValue, to_key(&record.key), message)
             }
-            FromHandler::AddProvider { key: of, .. } => {
-                return Some(FalseResponse { message: None, kind: RpcKind::AddProvider, key: our(of) });
+            FromHandler::AddProvider { key, .. } => {
+                return Some(FalseResponse { message: None, kind: RpcKind::AddProvider, key: to_key(key) });
             }
             _ => return None,
         };
         Some(FalseResponse { message: Some(message), kind, key })
     }
 
-    /// Returns the other liars closest to a position, as many as an honest node would name.
-    fn accomplices(&self, asker: &PeerId, to: &Position) -> Vec<KadPeer> {
-        let plot = self.plot.0.read();
-        let others = plot.iter().filter(|(peer, _)| **peer != self.me && *peer != asker);
-        let mut others: Vec<_> = others.map(|(peer, (at, address))| (at.distance(to), peer, address)).collect();
-        if others.len() > MAX_K {
-            others.select_nth_unstable(MAX_K);
-            others.truncate(MAX_K);
+    /// Returns the other liars that are closest to `target`, as many as an honest node would return.
+    fn closest_liars(&self, requester: &PeerId, target: &Position) -> Vec<KadPeer> {
+        let liars = self.plot.0.read();
+        let mut closest: Vec<_> = liars
+            .iter()
+            .filter(|(peer, _)| **peer != self.me && *peer != requester)
+            .map(|(peer, liar)| (liar.position.distance(target), peer, &liar.address))
+            .collect();
+        if closest.len() > MAX_K {
+            closest.select_nth_unstable(MAX_K);
+            closest.truncate(MAX_K);
         }
-        others.sort_unstable();
-        let named = others.into_iter().map(|(_, peer, address)| KadPeer {
-            node_id: *peer,
-            multiaddrs: vec![address.clone()],
-            connection_ty: ConnectionType::Connected,
-        });
-        named.collect()
+        closest.sort_unstable();
+
+        closest
+            .into_iter()
+            .map(|(_, peer, address)| KadPeer {
+                node_id: *peer,
+                multiaddrs: vec![address.clone()],
+                connection_ty: ConnectionType::Connected,
+            })
+            .collect()
     }
 }
 
@@ -136,24 +160,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn node_that_reaches_out_never_lies() {
-        let at = |text: &str| vec![text.parse().expect("a multiaddr")];
-        let inside = Config { listen: at("/memory/1"), ..Config::new(Keypair::generate_ed25519()) };
-        let (plot, me) = (Plot::default(), inside.identity.public().to_peer_id());
-        plot.set([(me, inside.listen[0].clone())].into_iter());
-        let lies = |config: &Config| Lies::of(config, plot.clone()).is_some_and(|lies| lies.is_lying());
-        assert!(lies(&inside));
-        let (memory, tcp, quic) = (at("/memory/1"), at("/ip4/127.0.0.1/tcp/0"), at("/ip6/::1/udp/0/quic-v1"));
-        let both = [&memory[..], &tcp].concat();
+    fn only_isolated_nodes_lie() {
+        let addresses = |text: &str| vec![text.parse().expect("a multiaddr")];
+        let isolated = Config { listen: addresses("/memory/1"), ..Config::new(Keypair::generate_ed25519()) };
+        let me = isolated.identity.public().to_peer_id();
+        let plot = Plot::default();
+        plot.set([(me, isolated.listen[0].clone())].into_iter());
+        let is_lying = |config: &Config| Lies::new(config, plot.clone()).is_some_and(|lies| lies.is_lying());
+        assert!(is_lying(&isolated));
+
+        let tcp = addresses("/ip4/127.0.0.1/tcp/0");
+        let quic = addresses("/ip6/::1/udp/0/quic-v1");
+        let memory_and_tcp = [addresses("/memory/1"), tcp.clone()].concat();
         for config in [
-            Config { listen: Vec::new(), ..inside.clone() }, // it has all transports
-            Config { listen: tcp.clone(), ..inside.clone() },
-            Config { listen: both, ..inside.clone() },
-            Config { peers: quic, ..inside.clone() },
-            Config { external: tcp, ..inside.clone() },
-            Config { mdns: true, ..inside.clone() },
+            // A node without listen addresses has all transports.
+            Config { listen: Vec::new(), ..isolated.clone() },
+            Config { listen: tcp.clone(), ..isolated.clone() },
+            Config { listen: memory_and_tcp, ..isolated.clone() },
+            Config { peers: quic, ..isolated.clone() },
+            Config { external: tcp, ..isolated.clone() },
+            Config { mdns: true, ..isolated.clone() },
         ] {
-            assert!(!lies(&config), "{config:?}");
+            assert!(!is_lying(&config), "{config:?}");
         }
     }
 }

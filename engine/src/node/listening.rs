@@ -1,6 +1,9 @@
-//! Where a node listens. At boot, a machine may get its addresses later than the node starts.
+//! Starts the listeners. A node that is started at boot may have to wait until the machine is assigned its addresses.
 
-use std::time::Duration;
+use std::{
+    net::{Ipv4Addr, Ipv6Addr},
+    time::Duration,
+};
 
 use libp2p::multiaddr::Protocol;
 use tokio::time::Instant;
@@ -8,77 +11,83 @@ use tokio::time::Instant;
 use super::{CannotListen, Error, Node, translate, transport};
 use crate::dht::{Multiaddr, Warning};
 
-/// How often an address is tried that this machine does not have yet.
+/// How often the node retries listening on a missing address.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Addresses that this machine does not have yet.
+/// Listen addresses that are not assigned to this machine yet.
 #[derive(Default)]
-pub(super) struct Awaited {
+pub(super) struct MissingAddresses {
     addresses: Vec<Multiaddr>,
-    /// When they are tried again; none if there are none.
-    pub(super) due: Option<Instant>,
+    /// The time of the next attempt, or `None` if no address is missing.
+    pub(super) retry_at: Option<Instant>,
 }
 
-impl Awaited {
-    fn of(addresses: Vec<Multiaddr>) -> Self {
-        Self { due: (!addresses.is_empty()).then(|| Instant::now() + RETRY_INTERVAL), addresses }
+impl MissingAddresses {
+    fn new(addresses: Vec<Multiaddr>) -> Self {
+        let retry_at = if addresses.is_empty() { None } else { Some(Instant::now() + RETRY_INTERVAL) };
+        Self { addresses, retry_at }
     }
 }
 
 impl Node {
-    /// Listens at all addresses of the configuration.
+    /// Starts listening on all configured addresses.
     pub(super) fn listen(&mut self) -> Result<(), Error> {
-        let mut awaited = self.listen_on(self.config.listen.clone())?;
-        awaited.retain(|address| !self.config.listen.contains(&any_of(address))); // it listens there already
-        for address in &awaited {
-            let (address, any) = (address.to_string(), any_of(address).to_string());
-            self.warn(Warning::AddressMissing { address, any });
+        let mut missing = self.listen_on(self.config.listen.clone())?;
+        // There is no need to wait for an address that a wildcard listener already covers.
+        missing.retain(|address| !self.config.listen.contains(&to_wildcard(address)));
+
+        for address in &missing {
+            self.warn(Warning::AddressMissing { address: address.to_string(), any: to_wildcard(address).to_string() });
         }
-        self.awaited = Awaited::of(awaited);
+        self.missing_addresses = MissingAddresses::new(missing);
         Ok(())
     }
 
-    /// Tries the addresses again that this machine did not have. If one cannot be used, the node runs on without it.
-    pub(super) fn listen_again(&mut self) {
-        let mut left = Vec::new();
-        for address in std::mem::take(&mut self.awaited.addresses) {
+    /// Retries the missing addresses. An address that fails for any other reason is dropped with a warning.
+    pub(super) fn retry_missing_addresses(&mut self) {
+        let mut still_missing = Vec::new();
+        for address in std::mem::take(&mut self.missing_addresses.addresses) {
             match self.listen_on(vec![address]) {
-                Ok(awaited) => left.extend(awaited),
+                Ok(missing) => still_missing.extend(missing),
                 Err(error) => self.warn(Warning::Recorded(error.to_string())),
             }
         }
-        self.awaited = Awaited::of(left);
+        self.missing_addresses = MissingAddresses::new(still_missing);
     }
 
-    /// Listens at these addresses. Returns those that this machine does not have yet, if the node waits for them.
+    /// Starts listening on `addresses`. If the policy allows waiting, missing addresses are skipped and returned.
     fn listen_on(&mut self, addresses: Vec<Multiaddr>) -> Result<Vec<Multiaddr>, Error> {
         if let Some(address) = addresses.iter().find(|address| transport::is_taken(address)) {
             return Err(Error::Listen { address: address.clone(), reason: CannotListen::Taken });
         }
-        let is_awaited = |address: &Multiaddr| self.config.policy.awaits_addresses && transport::is_absent(address);
-        let (awaited, present): (Vec<_>, Vec<_>) = addresses.into_iter().partition(is_awaited);
+
+        let is_missing = |address: &Multiaddr| self.config.policy.awaits_addresses && transport::is_absent(address);
+        let (missing, present): (Vec<_>, Vec<_>) = addresses.into_iter().partition(is_missing);
         for address in present {
-            let listening = self.swarm.listen_on(address.clone());
-            listening.map_err(|error| Error::Listen { reason: translate::listen_error(&error), address })?;
+            self.swarm
+                .listen_on(address.clone())
+                .map_err(|error| Error::Listen { reason: translate::listen_error(&error), address })?;
         }
-        Ok(awaited)
+        Ok(missing)
     }
 
     /// Warns if no listener has an address.
     pub(super) fn check_listeners(&mut self) {
-        self.is_about_to_listen = false;
-        if self.swarm.listeners().next().is_none() && self.awaited.addresses.is_empty() {
+        self.is_listener_check_pending = false;
+        if self.swarm.listeners().next().is_none() && self.missing_addresses.addresses.is_empty() {
             self.warn(Warning::NoInterface);
         }
     }
 }
 
-/// Returns the address with which a node listens on all addresses of the machine, at the same port.
-fn any_of(address: &Multiaddr) -> Multiaddr {
-    let any = address.iter().map(|part| match part {
-        Protocol::Ip4(_) => Protocol::Ip4([0, 0, 0, 0].into()),
-        Protocol::Ip6(_) => Protocol::Ip6([0; 8].into()),
-        part => part,
-    });
-    any.collect()
+/// Replaces the IP address in `address` with the unspecified address, and keeps the port.
+fn to_wildcard(address: &Multiaddr) -> Multiaddr {
+    address
+        .iter()
+        .map(|protocol| match protocol {
+            Protocol::Ip4(_) => Protocol::Ip4(Ipv4Addr::UNSPECIFIED),
+            Protocol::Ip6(_) => Protocol::Ip6(Ipv6Addr::UNSPECIFIED),
+            other => other,
+        })
+        .collect()
 }

@@ -1,55 +1,65 @@
-//! The size of Kademlia messages, from the layout of their protobuf fields (libp2p kad-dht specification; rust-libp2p
-//! adds two fields to a record: publisher, 666, and TTL, 777).
+//! Computes the encoded size of Kademlia messages, in bytes.
+//!
+//! The protobuf layout follows the libp2p kad-dht specification. rust-libp2p adds two fields to each record: the
+//! publisher (field 666) and the TTL (field 777).
 
 use libp2p::kad::{KadPeer, Record};
 
 use crate::dht::Key;
 
-/// The largest Kademlia message that is sent, in bytes: the default read limit of libp2p-kad.
+/// The size limit for outgoing messages, which is libp2p-kad's default limit for reading.
 pub const MAX_MESSAGE: usize = 16 * 1024;
-/// The largest response that is read: go, js and py programs send up to 4 MiB.
+/// The size limit for incoming responses. The Go, JavaScript and Python implementations send up to 4 MiB.
 pub(super) const MAX_READ: usize = 4 * 1024 * 1024;
-/// The largest request that is read. A peer may leave 32 unfinished on each connection, and no store here keeps more
-/// than 65 KiB.
+/// The size limit for incoming requests. It is lower because a peer can leave 32 requests unfinished on each
+/// connection, and the store does not accept values above 65 KiB anyway.
 pub(super) const MAX_REQUEST: usize = 1024 * 1024;
-/// A field with two bytes of tag, and the id of a peer with an Ed25519 key.
-const PUBLISHER: usize = 2 + 1 + 38;
-/// A provider with all the addresses of a node.
-const PROVIDER: usize = 512;
-/// A one-byte number with its tag.
-const SMALL: usize = 2;
 
-/// Returns the size of a `PUT_VALUE` with this record; `ttl` is in seconds.
-pub(super) fn of_put(key: &Key, value: &[u8], ttl: u64) -> usize {
-    let key = field(key.bytes().len());
-    key + field(key + field(value.len()) + PUBLISHER + 2 + varint(ttl))
+/// The tags of fields 666 and 777 take two bytes.
+const LONG_TAG_SIZE: usize = 2;
+/// The tag, one length byte, and an Ed25519 peer ID.
+const PUBLISHER_FIELD_SIZE: usize = LONG_TAG_SIZE + 1 + 38;
+/// The space reserved for a provider entry with all of a node's addresses.
+const MAX_PROVIDER_SIZE: usize = 512;
+/// A one-byte tag and a one-byte value.
+const ENUM_FIELD_SIZE: usize = 2;
+
+/// Returns the size of a `PUT_VALUE` request for the given record.
+pub(super) fn put_value_size(key: &Key, value: &[u8], ttl_secs: u64) -> usize {
+    let key_size = field_size(key.bytes().len());
+    let ttl_size = LONG_TAG_SIZE + varint_size(ttl_secs);
+    let record_size = key_size + field_size(value.len()) + PUBLISHER_FIELD_SIZE + ttl_size;
+    key_size + field_size(record_size)
 }
 
-/// Returns the largest size of a request for this key: an `ADD_PROVIDER` includes a provider with its addresses.
-pub(super) fn of_request(key: &Key) -> usize {
-    SMALL + field(key.bytes().len()) + PROVIDER
+/// Returns the size of the largest request for `key` that carries no value. That is `ADD_PROVIDER`, which includes the
+/// provider's addresses.
+pub(super) fn max_request_size(key: &Key) -> usize {
+    ENUM_FIELD_SIZE + field_size(key.bytes().len()) + MAX_PROVIDER_SIZE
 }
 
-/// Returns the size of the response to a `GET_VALUE` with this record and these closer peers. (It is smaller if the
-/// sender leaves the peer's id out of its addresses.)
-pub(super) fn of_answer(record: &Record, closer: &[KadPeer]) -> usize {
-    let publisher = record.publisher.map_or(0, |_| PUBLISHER);
-    let ttl = record.expires.map_or(0, |_| 2 + varint(u64::from(u32::MAX)));
-    let record = field(record.key.as_ref().len()) + field(record.value.len()) + publisher + ttl;
-    2 * SMALL + field(record) + closer.iter().map(|peer| field(of_peer(peer))).sum::<usize>()
+/// Returns the size of a `GET_VALUE` response. The actual response is smaller if the sender omits the peer IDs from
+/// the addresses of the closer peers.
+pub(super) fn of_answer(record: &Record, closer_peers: &[KadPeer]) -> usize {
+    let publisher_size = if record.publisher.is_some() { PUBLISHER_FIELD_SIZE } else { 0 };
+    let ttl_size = if record.expires.is_some() { LONG_TAG_SIZE + varint_size(u64::from(u32::MAX)) } else { 0 };
+    let record_size =
+        field_size(record.key.as_ref().len()) + field_size(record.value.len()) + publisher_size + ttl_size;
+    let peers_size: usize = closer_peers.iter().map(|peer| field_size(peer_size(peer))).sum();
+    2 * ENUM_FIELD_SIZE + field_size(record_size) + peers_size
 }
 
-fn of_peer(peer: &KadPeer) -> usize {
-    let addresses: usize = peer.multiaddrs.iter().map(|address| field(address.len())).sum();
-    field(peer.node_id.to_bytes().len()) + addresses + SMALL
+fn peer_size(peer: &KadPeer) -> usize {
+    let addresses: usize = peer.multiaddrs.iter().map(|address| field_size(address.len())).sum();
+    field_size(peer.node_id.to_bytes().len()) + addresses + ENUM_FIELD_SIZE
 }
 
-/// Returns the size of a field with `bytes` bytes, including its tag and length.
-fn field(bytes: usize) -> usize {
-    if bytes == 0 { 0 } else { 1 + varint(bytes as u64) + bytes }
+/// Returns the size of a length-delimited field, including its tag and length prefix. Empty fields are not encoded.
+fn field_size(len: usize) -> usize {
+    if len == 0 { 0 } else { 1 + varint_size(len as u64) + len }
 }
 
-fn varint(value: u64) -> usize {
+fn varint_size(value: u64) -> usize {
     let bits = usize::try_from(u64::BITS - value.leading_zeros()).unwrap_or(64);
     bits.div_ceil(7).max(1)
 }

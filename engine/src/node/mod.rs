@@ -1,7 +1,7 @@
-//! The only place that knows a `Swarm`: one node's event loop, commands in, events out.
+//! The event loop of a single node, which receives commands and emits events. No other module uses a `Swarm`.
 //!
 //! ```text
-//!   GivenCommand ──► perform ──► Swarm ──► translate, discovery ──► Event
+//!   GivenCommand ──► run_command ──► Swarm ──► on_swarm_event ──► Event
 //! ```
 
 mod behaviour;
@@ -60,6 +60,7 @@ pub use statistics::{Statistic, StatisticsSink};
 use std::{
     collections::{HashMap, HashSet},
     io,
+    ops::ControlFlow,
     pin::pin,
     sync::Arc,
     time::Duration,
@@ -78,30 +79,31 @@ use crate::{
 };
 use behaviour::Behaviour;
 use connections::Connections;
-use copies::AskedCopies;
+use copies::CopyChecks;
 use crawl::Crawls;
 use direct::{DirectQueries, lending::Loans};
 use interfaces::Interfaces;
 use kept_peers::DialedPeers;
 use lies::Lies;
-use listening::Awaited;
+use listening::MissingAddresses;
 use mdns::Mdns;
-use overdue::Overdue;
+use observe::UnreportedQuery;
+use overdue::RepublishQueue;
 use pending_dials::PendingDials;
 use reached::Reached;
 use redial::Redials;
-use stopped::Stopped;
-use table::TableWatch;
-use timing::{or_never, until};
+use stopped::LivenessTracker;
+use table::TableTracker;
+use timing::{await_if_some, until};
 use unsent::UnsentQueue;
-use warnings::Warned;
+use warnings::WarningState;
 
 /// The shortest time between two reports of the routing table.
-const TABLE_REST: Duration = Duration::from_millis(500);
+const MIN_TABLE_REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Receives a node's events.
 pub trait Observer: Send {
-    /// Handles an event. The node waits until this returns.
+    /// Handles an event. The node's event loop is blocked until this returns.
     fn observe(&mut self, event: Event);
 }
 
@@ -111,36 +113,41 @@ impl<F: FnMut(Event) + Send> Observer for F {
     }
 }
 
-/// An order to a node.
+/// A control message for a running node.
+///
+/// If the receiver of a reply channel has been dropped, the reply is discarded.
 pub enum NodeOrder {
+    /// Runs a user command.
     Perform(GivenCommand),
-    /// Report events to this observer from now on, starting with a snapshot.
+    /// Sends all further events to this observer, starting with a snapshot.
     Observe(Box<dyn Observer>),
-    /// Stop reporting events, then confirm it here.
+    /// Detaches the observer, and replies when that is done.
     Unobserve(oneshot::Sender<()>),
-    /// Return the peers in the routing table.
+    /// Replies with the peers in the routing table.
     ReadTable(oneshot::Sender<Vec<PeerId>>),
-    /// Change the routing table, as if much time had passed. Then return the peers in it.
+    /// Edits the routing table to simulate the passing of time.
     Reroute {
-        /// These leave it.
+        /// The peers to remove.
         without: Arc<HashSet<PeerId>>,
-        /// These enter it, where buckets have room.
+        /// The peers to insert if their buckets have room.
         with: Arc<[(PeerId, Multiaddr)]>,
+        /// Receives the peers that are in the table afterwards.
         table: oneshot::Sender<Vec<PeerId>>,
     },
-    /// Answer requests from now on, or only send them.
+    /// Switches between server and client mode.
     BecomeMode(ModeChoice),
-    /// Return a snapshot of the node, as the events that lead to it.
+    /// Replies with a sequence of events that reproduces the node's current state.
     Describe(oneshot::Sender<Vec<Event>>),
-    /// End if nobody needs this node now, and return what it must start with again.
+    /// Stops the node if it is idle, and replies with the state needed to restart it. A busy node replies with `None`.
     Sleep(oneshot::Sender<Option<Slept>>),
 }
 
+/// A parsed command that has been submitted to a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct GivenCommand {
-    /// The command's number in the session.
+    /// The ID of the command, which is unique within the session.
     pub n: u64,
-    /// The line as typed.
+    /// The command line as the user typed it.
     pub line: String,
     pub command: NodeCommand,
 }
@@ -162,16 +169,15 @@ pub enum CannotListen {
          /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs --certificate, with a private key"
     )]
     NotSpoken,
-    /// The system's message.
+    /// Any other error, with the message from the operating system.
     #[error("{0}")]
     Other(String),
 }
 
-/// Runs a node until `orders` is closed. Events go to `observer`; without one they are dropped until an observer is
-/// set.
+/// Runs a node until `orders` is closed. Events are sent to `observer`, or discarded while no observer is attached.
 ///
 /// # Errors
-/// Returns why the node could not start.
+/// Returns an error if the node cannot be set up or cannot listen on its addresses.
 pub async fn run(
     config: Config,
     orders: mpsc::Receiver<NodeOrder>,
@@ -180,112 +186,112 @@ pub async fn run(
     Box::pin(Node::new(config, observer)?.run(orders)).await
 }
 
-/// Runs a node of a demo network. While it is in the plot, it lies; but only if it can reach nobody outside this process.
+/// Runs a demo node that lies whenever it is a member of `plot`. A node that can communicate with other processes
+/// never lies.
 pub(crate) async fn run_with_plot(config: Config, orders: mpsc::Receiver<NodeOrder>, plot: Plot) -> Result<(), Error> {
-    let lies = Lies::of(&config, plot);
+    let lies = Lies::new(&config, plot);
     let mut node = Node::new(config, None)?;
     node.swarm.behaviour_mut().kad.lies = lies;
     Box::pin(node.run(orders)).await
 }
 
-/// A node: its swarm, and the state needed to translate the swarm's events.
+/// A swarm, together with the state needed to run commands and translate the swarm's events.
 struct Node {
     config: Config,
     me: PeerId,
     swarm: Swarm<Behaviour>,
     observer: Option<Box<dyn Observer>>,
-    numbers: kadscope_tap::QueryIds,
+    /// Maps kad's query IDs to the IDs used in events.
+    query_ids: kadscope_tap::QueryIds,
     follow_ups: HashMap<kad::QueryId, queries::FollowUp>,
-    /// The regions that are searched, by the `put` that they follow.
-    regions: HashMap<QueryId, region::Region>,
-    /// The commands whose queries have not been reported yet.
-    causes: HashMap<kad::QueryId, u64>,
-    /// Queries that were reported as started but ended while no observer was set, with kad's counts.
-    ended_unseen: Vec<(QueryId, [u32; 3])>,
+    /// The running `put --region` operations, keyed by their initial `put` query.
+    regions: HashMap<QueryId, region::RegionPut>,
+    /// The command that started each query, kept until the start of the query has been reported.
+    command_ids: HashMap<kad::QueryId, u64>,
+    unreported_queries: Vec<UnreportedQuery>,
     dials: PendingDials,
     dialed_peers: DialedPeers,
     redials: Redials,
-    stopped: Stopped,
-    /// Open connections to other machines.
+    liveness: LivenessTracker,
     connections: Connections,
-    /// This machine's addresses; none if this node does not watch them.
+    /// The local network interfaces, or `None` if this node does not monitor them.
     interfaces: Option<Interfaces>,
-    /// How each connected peer was reached, which shows which of its addresses can be of use.
+    /// The connected peers. The way a peer is connected determines which of its addresses are usable.
     reached: HashMap<PeerId, Reached>,
-    /// Where peers listen, according to identify.
+    /// The listen addresses that peers have reported through identify.
     listening_at: HashMap<PeerId, Vec<Multiaddr>>,
-    /// Requests sent and received, counted with or without an observer.
+    /// Counters of sent and received requests, which are updated even without an observer.
     requests: Requests<Instant>,
-    /// Peers that announce themselves; none if mDNS is off.
+    /// The mDNS listener, or `None` if mDNS is disabled.
     mdns: Option<Box<Mdns>>,
-    warned: Warned,
+    warnings: WarningState,
     direct_queries: DirectQueries,
     loans: Loans,
     crawls: Crawls,
-    /// Keys whose closest peers are queried for copies, once or repeatedly.
-    copies: AskedCopies,
-    overdue: Overdue,
+    copies: CopyChecks,
+    republish_queue: RepublishQueue,
     unsent: UnsentQueue,
-    awaited: Awaited,
-    /// Whether its listeners may still find their addresses.
-    is_about_to_listen: bool,
-    table_due: Option<Instant>,
-    table_seen: Option<Instant>,
-    table_watch: TableWatch,
-    since: Instant,
-    /// The sum of the peers in the routing table that it was given.
-    settled_with: Option<u64>,
+    missing_addresses: MissingAddresses,
+    /// Whether the node has yet to check that its listeners have obtained an address.
+    is_listener_check_pending: bool,
+    table_report_due: Option<Instant>,
+    last_table_report: Option<Instant>,
+    table_tracker: TableTracker,
+    started_at: Instant,
+    /// A checksum of the initial routing table, used to detect changes before the node sleeps.
+    initial_table_checksum: Option<u64>,
     mode: Mode,
 }
 
 impl Node {
     fn new(mut config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
-        let slept = config.slept.take().unwrap_or_default();
+        let saved = config.slept.take().unwrap_or_default();
         let me = config.identity.public().to_peer_id();
+
         let transport = transport::new(&config.identity, &config.listen, config.link.as_ref(), config.tls.as_ref())?;
-        let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle);
-        let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, me, settings);
+        let swarm_config =
+            libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle);
+        let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, me, swarm_config);
         let mode = kadscope_tap::mode(swarm.behaviour_mut().kad.kad().mode());
-        let (causes, dials, reached, listening_at, redials, connections) = Default::default();
-        let numbers = kadscope_tap::QueryIds::new(config.numbers.clone());
-        let is_about_to_listen = config.listen.iter().any(|address| !transport::is_memory(address));
-        let interfaces = (config.policy.recovers && (is_about_to_listen || config.listen.is_empty()))
-            .then(Interfaces::new)
-            .flatten();
+
+        let listens_on_ip = config.listen.iter().any(|address| !transport::is_memory(address));
+        let uses_network = listens_on_ip || config.listen.is_empty();
+        let interfaces = if config.policy.recovers && uses_network { Interfaces::new() } else { None };
+
         Ok(Self {
-            overdue: Overdue::of(&config),
-            since: slept.since,
-            requests: slept.requests,
-            awaited: Awaited::default(),
+            query_ids: kadscope_tap::QueryIds::new(config.numbers.clone()),
+            republish_queue: RepublishQueue::new(&config),
             config,
             me,
             swarm,
             observer,
-            numbers,
             follow_ups: HashMap::new(),
             regions: HashMap::new(),
-            causes,
-            ended_unseen: Vec::new(),
-            dials,
+            command_ids: HashMap::new(),
+            unreported_queries: Vec::new(),
+            dials: PendingDials::default(),
             dialed_peers: DialedPeers::default(),
-            unsent: UnsentQueue::default(),
-            redials,
-            stopped: Stopped::default(),
-            connections,
+            redials: Redials::default(),
+            liveness: LivenessTracker::default(),
+            connections: Connections::default(),
             interfaces,
-            reached,
-            listening_at,
+            reached: HashMap::new(),
+            listening_at: HashMap::new(),
+            requests: saved.requests,
             mdns: None,
-            warned: Warned::default(),
+            warnings: WarningState::default(),
             direct_queries: DirectQueries::default(),
             loans: Loans::new(),
             crawls: Crawls::default(),
-            copies: AskedCopies::default(),
-            is_about_to_listen,
-            table_due: None,
-            table_seen: None,
-            table_watch: TableWatch::default(),
-            settled_with: None,
+            copies: CopyChecks::default(),
+            unsent: UnsentQueue::default(),
+            missing_addresses: MissingAddresses::default(),
+            is_listener_check_pending: listens_on_ip,
+            table_report_due: None,
+            last_table_report: None,
+            table_tracker: TableTracker::default(),
+            started_at: saved.since,
+            initial_table_checksum: None,
             mode,
         })
     }
@@ -296,65 +302,92 @@ impl Node {
         if self.mode == Mode::Client {
             self.statistic(|| Statistic::Mode(Mode::Client));
         }
-        let mut look = pin!(sleep_until(Instant::now()));
-        let mut listens = pin!(sleep_until(Instant::now() + LISTEN_TIMEOUT));
+
+        let mut table_report_timer = pin!(sleep_until(Instant::now()));
+        let mut listen_timeout = pin!(sleep_until(Instant::now() + LISTEN_TIMEOUT));
         loop {
-            if let Some(due) = self.table_due.filter(|due| *due != look.deadline()) {
-                look.as_mut().reset(due);
+            if let Some(due) = self.table_report_due
+                && due != table_report_timer.deadline()
+            {
+                table_report_timer.as_mut().reset(due);
             }
+
             tokio::select! {
-                order = orders.recv() => match order {
-                    Some(NodeOrder::Perform(request)) => self.perform(request),
-                    Some(NodeOrder::Observe(observer)) => self.observe(observer),
-                    Some(NodeOrder::ReadTable(table)) => _ = table.send(self.known()), // the requester may be gone
-                    Some(NodeOrder::Reroute { without, with, table }) => {
-                        self.reroute(&without, &with);
-                        let _ = table.send(self.known()); // the requester may be gone
+                order = orders.recv() => {
+                    let Some(order) = order else { return Ok(()) };
+                    if self.on_order(order).is_break() {
+                        return Ok(());
                     }
-                    Some(NodeOrder::BecomeMode(mode)) => _ = self.become_mode(mode),
-                    Some(NodeOrder::Describe(described)) => {
-                        let mut events = self.describe();
-                        events.push(self.table().into());
-                        let _ = described.send(events); // the requester may be gone
-                    }
-                    Some(NodeOrder::Sleep(slept)) => {
-                        let kept = self.fall_asleep();
-                        let sleeps = kept.is_some();
-                        let _ = slept.send(kept); // the requester may be gone
-                        if sleeps {
-                            return Ok(());
-                        }
-                    }
-                    Some(NodeOrder::Unobserve(left)) => {
-                        self.leave();
-                        let _ = left.send(()); // the requester may be gone
-                    }
-                    None => return Ok(()),
-                },
+                }
                 event = self.swarm.select_next_some() => self.on_swarm_event(event),
-                news = or_never(self.mdns.as_deref_mut().map(Mdns::next)) => self.on_news(news),
+                event = await_if_some(self.mdns.as_deref_mut().map(Mdns::next)) => self.on_news(event),
                 Some(event) = self.direct_queries.events.recv() => self.on_report(event),
                 Some((peer, loan)) = self.loans.wanted.recv() => self.lend(peer, loan),
-                () = &mut look, if self.table_due.is_some() => self.look_at_table(),
-                again = self.copies.next() => self.look_for_copies(again),
-                () = until(self.table_watch.due) => self.look_at_waiting(),
-                changes = or_never(self.interfaces.as_mut().map(Interfaces::next)) => self.on_interfaces(changes),
-                () = self.redials.is_due() => self.dial_again(),
-                _ = or_never(self.overdue.look.as_mut().map(Interval::tick)) => self.send_overdue(),
+                () = &mut table_report_timer, if self.table_report_due.is_some() => self.report_routing_table(),
+                target = self.copies.next_due() => self.repeat_copy_check(target),
+                () = until(self.table_tracker.next_check) => self.check_pending_peers(),
+                changes = await_if_some(self.interfaces.as_mut().map(Interfaces::next_changes)) => {
+                    self.on_interface_changes(changes);
+                }
+                () = self.redials.wait_until_due() => self.dial_due_peers(),
+                _ = await_if_some(self.republish_queue.timer.as_mut().map(Interval::tick)) => {
+                    self.republish_due_records();
+                }
                 () = until(self.unsent.backoff_until()) => self.unsent.end_backoff(),
-                () = until(self.awaited.due) => self.listen_again(),
-                () = &mut listens, if self.is_about_to_listen => self.check_listeners(),
+                () = until(self.missing_addresses.retry_at) => self.retry_missing_addresses(),
+                () = &mut listen_timeout, if self.is_listener_check_pending => self.check_listeners(),
             }
-            self.tell_stored();
+
+            self.emit_store_events();
             self.send_unsent();
         }
     }
 
-    /// Reports the session, listens, and joins: with the given routing table, if any, and through the bootstrap peers.
+    /// Handles a control message. Returns `Break` if the node should stop.
+    fn on_order(&mut self, order: NodeOrder) -> ControlFlow<()> {
+        match order {
+            NodeOrder::Perform(command) => self.run_command(command),
+            NodeOrder::Observe(observer) => self.attach_observer(observer),
+            NodeOrder::Unobserve(reply) => {
+                self.detach_observer();
+                let _ = reply.send(());
+            }
+            NodeOrder::ReadTable(reply) => {
+                let _ = reply.send(self.routing_table_peers());
+            }
+            NodeOrder::Reroute { without, with, table } => {
+                self.edit_routing_table(&without, &with);
+                let _ = table.send(self.routing_table_peers());
+            }
+            NodeOrder::BecomeMode(mode) => {
+                self.apply_mode(mode);
+            }
+            NodeOrder::Describe(reply) => {
+                let mut events = self.snapshot();
+                events.push(self.routing_table_event().into());
+                let _ = reply.send(events);
+            }
+            NodeOrder::Sleep(reply) => {
+                let saved = self.try_sleep();
+                let is_asleep = saved.is_some();
+                let _ = reply.send(saved);
+                if is_asleep {
+                    return ControlFlow::Break(());
+                }
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    /// Emits the initial events, starts listening, and joins the network through the initial routing table (if any)
+    /// and the bootstrap peers.
     async fn start(&mut self) -> Result<(), Error> {
         self.say(NodeEvent::Session(self.session()));
+
         let mut warnings = std::mem::take(&mut self.config.warnings);
-        warnings.extend(self.config.data.iter().flat_map(|data| data.lock().take_warnings()));
+        if let Some(data) = &self.config.data {
+            warnings.extend(data.lock().take_warnings());
+        }
         for warning in warnings {
             self.warn(warning);
         }
@@ -363,30 +396,35 @@ impl Node {
         }
         if self.config.mdns {
             self.listen_to_mdns();
-            if interfaces::is_in_wsl() {
+            if interfaces::is_wsl() {
                 self.warn(Warning::InWsl);
             }
         }
+
         self.listen()?;
-        self.declare(); // external addresses count even if it listens nowhere
+        // Configured external addresses must be announced even if the node has no listener.
+        self.update_external_addresses();
+
         if let Some(table) = self.config.table.take() {
-            self.settle(table).await;
+            self.load_initial_table(table).await;
         }
         self.restore_unsent();
-        self.call_all();
+        self.dial_bootstrap_peers();
         Ok(())
     }
 
     fn session(&self) -> SessionInfo {
-        SessionInfo { mode: self.mode, up: Some(self.since.elapsed()), ..self.config.session() }
+        SessionInfo { mode: self.mode, up: Some(self.started_at.elapsed()), ..self.config.session() }
     }
 
     fn kad(&mut self) -> &mut kad::Behaviour<store::Store> {
         self.swarm.behaviour_mut().kad.kad()
     }
 
-    /// Schedules a report of the routing table.
-    fn table_changed(&mut self) {
-        self.table_due.get_or_insert(self.table_seen.map_or_else(Instant::now, |seen| seen + TABLE_REST));
+    /// Schedules a report of the routing table, unless one is already scheduled.
+    fn schedule_table_report(&mut self) {
+        let earliest =
+            self.last_table_report.map_or_else(Instant::now, |last_report| last_report + MIN_TABLE_REPORT_INTERVAL);
+        self.table_report_due.get_or_insert(earliest);
     }
 }

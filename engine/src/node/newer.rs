@@ -1,5 +1,7 @@
-//! Looks for a newer record of an IPNS name before this node sends one. Not all peers compare records, so an old one would
-//! replace the newer: whoever republishes the name of a friend would do harm.
+//! Checks for a newer IPNS record before this node publishes one.
+//!
+//! Not all peers compare records before storing them. Without this check, republishing someone else's name could
+//! overwrite a newer record with an outdated one.
 
 use libp2p::kad::store::RecordStore as _;
 
@@ -14,68 +16,92 @@ use crate::{
     time_of_day,
 };
 
-pub(super) struct Comparison {
+/// The state of a lookup for a newer version of an IPNS record.
+pub(super) struct IpnsCheck {
     key: Key,
     ours: Vec<u8>,
-    /// The command that stores it, and whether in the whole region; none if it is republished.
-    command: Option<(u64, bool)>,
-    /// The newest record so far, if it is newer than ours.
+    trigger: CheckTrigger,
+    /// The newest record found so far, if it is newer than `ours`.
     theirs: Option<Vec<u8>>,
 }
 
-impl Comparison {
-    pub(super) fn note(&mut self, found: Vec<u8>) {
+/// The reason why an IPNS record is about to be published.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum CheckTrigger {
+    Put { command_id: u64, in_region: bool },
+    Republish,
+}
+
+impl IpnsCheck {
+    pub(super) fn on_record_found(&mut self, found: Vec<u8>) {
         if is_newer(&self.key, &found, self.theirs.as_ref().unwrap_or(&self.ours)) {
             self.theirs = Some(found);
         }
     }
 }
 
-fn is_newer(key: &Key, one: &[u8], other: &[u8]) -> bool {
+fn is_newer(key: &Key, candidate: &[u8], current: &[u8]) -> bool {
     let rank = |value| SignedValue::of(key, value).map(|signed| signed.rank(Some(time_of_day::now())));
-    rank(one) > rank(other)
+    rank(candidate) > rank(current)
 }
 
 impl RecordRules {
-    /// Returns whether the records of this key are compared before one is sent.
-    pub(super) fn compares(self, key: &[u8]) -> bool {
+    /// Returns whether a record for `key` may only be published after a check for newer versions.
+    pub(super) fn requires_ipns_check(self, key: &[u8]) -> bool {
         self != Self::Any && key.starts_with(Namespace::Ipns.prefix().as_bytes())
     }
 }
 
 impl Node {
-    /// Looks for a newer record. If there is none, ours is sent.
-    pub(super) fn compare(&mut self, key: Key, ours: Vec<u8>, command: Option<(u64, bool)>) {
-        let at = record_key(&key);
-        self.start_for(FollowUp::Comparison(Comparison { key, ours, command, theirs: None }), |kad| kad.get_record(at));
+    /// Starts a lookup for a newer record. `ours` is published afterwards if none is found.
+    pub(super) fn start_ipns_check(&mut self, key: Key, ours: Vec<u8>, trigger: CheckTrigger) {
+        let kad_key = record_key(&key);
+        let check = IpnsCheck { key, ours, trigger, theirs: None };
+        self.start_internal_query(FollowUp::IpnsCheck(check), |kad| kad.get_record(kad_key));
     }
 
-    /// Handles the end of a query that looked for a newer record.
-    pub(super) fn end_comparison(&mut self, Comparison { key, ours, command, theirs }: Comparison) {
+    /// Publishes the checked record, or reports why it must not be published.
+    pub(super) fn finish_ipns_check(&mut self, check: IpnsCheck) {
+        let IpnsCheck { key, ours, trigger, theirs } = check;
         let now = Some(time_of_day::now());
-        let held = self.kad().store_mut().get(&record_key(&key)).map(|record| record.value.clone());
-        let held = held.filter(|held| is_newer(&key, held, &ours)); // it may have come during the query
-        if held.is_some() && command.is_none() {
-            return; // ours was replaced
+
+        // A peer may have stored a newer record on this node while the lookup was running.
+        let newer_local = self
+            .kad()
+            .store_mut()
+            .get(&record_key(&key))
+            .map(|record| record.value.clone())
+            .filter(|stored| is_newer(&key, stored, &ours));
+        if newer_local.is_some() && trigger == CheckTrigger::Republish {
+            // The record has been replaced, so there is nothing left to republish.
+            return;
         }
-        let newer = held.map(|held| ("this node holds", held)).or(theirs.map(|theirs| ("peers hold", theirs)));
-        let newer = newer.map(|(who, value)| format!("{who} a newer record: {}", value_in_words(&key, &value, now)));
-        match (newer.or_else(|| self.why_peers_refuse(&key, &ours)), command) {
-            (None, Some((n, in_region))) => self.store(n, &key, ours, in_region),
-            (None, None) => self.republish_compared(key),
-            (Some(why), Some((n, _))) => {
-                self.done(n, Answer::new(Code::Refused, format!("put {}: nothing sent: {why}", spoken(&key))));
+
+        let rejection = if let Some(value) = newer_local {
+            Some(format!("this node holds a newer record: {}", value_in_words(&key, &value, now)))
+        } else if let Some(value) = theirs {
+            Some(format!("peers hold a newer record: {}", value_in_words(&key, &value, now)))
+        } else {
+            self.rejection_reason(&key, &ours)
+        };
+
+        match (trigger, rejection) {
+            (CheckTrigger::Put { command_id, in_region }, None) => self.put_record(command_id, &key, ours, in_region),
+            (CheckTrigger::Put { command_id, .. }, Some(reason)) => {
+                let text = format!("put {}: nothing sent: {reason}", spoken(&key));
+                self.done(command_id, Answer::new(Code::Refused, text));
             }
-            (Some(why), None) => {
-                self.kad().store_mut().note_outdated(&record_key(&key));
+            (CheckTrigger::Republish, None) => self.republish_ipns_record(key),
+            (CheckTrigger::Republish, Some(reason)) => {
+                self.kad().store_mut().mark_outdated(&record_key(&key));
                 self.cancel_unsent(CopyKind::Value, &key);
-                self.warn(Warning::NotRepublished { key, why });
+                self.warn(Warning::NotRepublished { key, why: reason });
             }
         }
     }
 
-    /// Returns why the peers of this network refuse a record, if they do.
-    pub(super) fn why_peers_refuse(&self, key: &Key, value: &[u8]) -> Option<String> {
+    /// Returns the reason why peers on this network would reject a record, or `None` if they would accept it.
+    pub(super) fn rejection_reason(&self, key: &Key, value: &[u8]) -> Option<String> {
         let now = Some(time_of_day::now());
         match (self.config.records, SignedValue::of(key, value)) {
             (RecordRules::Signed | RecordRules::Ipfs, Some(signed)) if signed.flaw(now).is_some() => {

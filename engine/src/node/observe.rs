@@ -1,97 +1,113 @@
-//! Reports events to the observer, if there is one. A new observer first gets a snapshot.
+//! Delivers events to the node's observer. A newly attached observer first receives a snapshot.
 
 use tokio::time::Instant;
 
 use super::{Node, Observer, statistics::Statistic};
-use crate::dht::{Answer, Event, NodeEvent, Outcome, Via};
+use crate::dht::{Answer, Event, NodeEvent, Outcome, QueryId, Via};
+
+/// A query whose start was reported, but which finished while no observer was attached. The counts are kad's.
+pub(super) struct UnreportedQuery {
+    pub(super) query: QueryId,
+    pub(super) asked: u32,
+    pub(super) answered: u32,
+    pub(super) failed: u32,
+}
 
 impl Node {
-    /// Reports to this observer from now on, starting with a snapshot.
-    pub(super) fn observe(&mut self, observer: Box<dyn Observer>) {
+    /// Attaches an observer and brings it up to date.
+    pub(super) fn attach_observer(&mut self, observer: Box<dyn Observer>) {
         self.observer = Some(observer);
-        for event in self.describe() {
+        for event in self.snapshot() {
             self.say(event);
         }
         self.retell_mdns();
-        self.look_at_table();
-        let paused = self.swarm.behaviour().kad.is_paused();
-        self.say(if paused { Event::Paused } else { Event::Resumed });
-        let ended = std::mem::take(&mut self.ended_unseen);
-        for (query, [asked, answered, failed]) in ended {
+        self.report_routing_table();
+
+        let is_paused = self.swarm.behaviour().kad.is_paused();
+        self.say(if is_paused { Event::Paused } else { Event::Resumed });
+
+        for UnreportedQuery { query, asked, answered, failed } in std::mem::take(&mut self.unreported_queries) {
             let outcome = Outcome { unseen: true, ..Outcome::default() };
             self.say(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
         }
     }
 
-    /// Stops reporting. Queries that end from now on are reported to the next observer. Commands that have not become
-    /// queries, or never will, are finished now.
-    pub(super) fn leave(&mut self) {
-        self.leave_regions();
-        let mut pending = self.end_direct_queries();
-        pending.extend(self.dials.drain().chain(self.causes.drain().map(|(_, n)| n)));
-        for n in pending {
-            self.done(n, Answer::failed("you switched to another node before this finished"));
+    /// Detaches the observer.
+    ///
+    /// Queries that finish later are reported to the next observer. Running commands that are not represented by a
+    /// reported query fail immediately.
+    pub(super) fn detach_observer(&mut self) {
+        self.abort_region_puts();
+
+        let mut unfinished = self.end_direct_queries();
+        unfinished.extend(self.dials.drain());
+        unfinished.extend(self.command_ids.drain().map(|(_, command_id)| command_id));
+        for command_id in unfinished {
+            self.done(command_id, Answer::failed("you switched to another node before this finished"));
         }
         self.observer = None;
     }
 
-    /// Returns a snapshot as the events that lead to it: the session, peers, records and requests. The routing table is
-    /// reported separately.
-    pub(super) fn describe(&mut self) -> Vec<Event> {
+    /// Returns events that reproduce the node's session, peers, records and request counters. The routing table is not
+    /// included.
+    pub(super) fn snapshot(&mut self) -> Vec<Event> {
         let mut events = vec![NodeEvent::Session(self.session())];
         events.extend(self.swarm.listeners().cloned().map(|address| NodeEvent::Listening { address }));
+
         let via = if self.config.is_demo() { Via::SameProcess } else { Via::Kad };
         let entries = kadscope_tap::table::entries(self.kad()).into_iter();
         events.extend(entries.map(|(peer, addresses)| NodeEvent::PeerDiscovered { peer, via, addresses }));
         for (&peer, reached) in &self.reached {
             events.push(NodeEvent::Connected { peer, direction: reached.direction, address: reached.address.clone() });
         }
-        events.extend(self.kad().store_mut().kept());
+
+        events.extend(self.kad().store_mut().snapshot());
+
         let now = Instant::now();
-        let requests = self.requests.with_time(|at| now.saturating_duration_since(*at));
+        let requests = self.requests.with_time(|time| now.saturating_duration_since(*time));
         events.push(NodeEvent::Requests(Box::new(requests)));
         events.into_iter().map(Event::Node).collect()
     }
 
-    /// Reports what the store has added, removed and refused.
-    pub(super) fn tell_stored(&mut self) {
-        for event in self.kad().store_mut().news() {
+    /// Emits an event for each record that the store has added, removed or rejected since the last call.
+    pub(super) fn emit_store_events(&mut self) {
+        for event in self.kad().store_mut().take_events() {
             self.statistic(|| Statistic::Store(event.clone()));
             self.cancel_unsent_if_removed(&event);
             self.say(event);
         }
     }
 
-    pub(super) fn statistic(&self, statistic: impl FnOnce() -> Statistic) {
-        if let Some(statistics) = &self.config.statistics {
-            statistics.tell(statistic());
+    /// Reports a statistic. `build` is only called if the node has a statistics sink.
+    pub(super) fn statistic(&self, build: impl FnOnce() -> Statistic) {
+        if let Some(sink) = &self.config.statistics {
+            sink.send(build());
         }
     }
 
-    pub(super) fn look_at_table(&mut self) {
-        self.table_due = None;
-        self.table_seen = Some(Instant::now());
+    pub(super) fn report_routing_table(&mut self) {
+        self.table_report_due = None;
+        self.last_table_report = Some(Instant::now());
         if self.config.statistics.is_some() {
-            let entries = self.entries();
+            let entries = self.routing_table_len();
             self.statistic(|| Statistic::Table(entries));
         }
         if self.observer.is_some() {
-            let table = self.table();
+            let table = self.routing_table_event();
             self.say(table);
         }
     }
 
-    /// Returns the event with the current routing table.
-    pub(super) fn table(&mut self) -> NodeEvent {
+    pub(super) fn routing_table_event(&mut self) -> NodeEvent {
         let me = self.me;
         NodeEvent::RoutingTable { buckets: kadscope_tap::table::routing_table(self.kad(), &me) }
     }
 
-    /// Returns the number of peers in the routing table.
-    pub(super) fn entries(&mut self) -> usize {
+    pub(super) fn routing_table_len(&mut self) -> usize {
         self.kad().kbuckets().map(|bucket| bucket.num_entries()).sum()
     }
 
+    /// Sends an event to the observer, or discards it if there is none.
     pub(super) fn say(&mut self, event: impl Into<Event>) {
         if let Some(observer) = &mut self.observer {
             observer.observe(event.into());

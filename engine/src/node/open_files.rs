@@ -1,31 +1,34 @@
-//! The limit of open files; each TCP connection is one. macOS allows 256 unless a program asks for more, many services
-//! on Linux 1,024.
+//! The process's limit on open files, which also limits TCP connections.
+//!
+//! The default is 256 on macOS, and 1,024 for many services on Linux.
 
-/// As many files as are of use: those of a demo network that forms over TCP.
+/// Enough for the most demanding case, which is a demo network that forms over TCP.
 #[cfg(unix)]
-const MOST: u64 = 65_536;
-/// The most that macOS grants, even if its hard limit is higher.
+const DESIRED_LIMIT: u64 = 65_536;
+/// macOS does not grant more than this, even if the hard limit is higher.
 #[cfg(unix)]
-const MOST_ON_MACOS: u64 = 10_240;
+const MAX_LIMIT_ON_MACOS: u64 = 10_240;
 
-/// Files that the program opens for itself: the terminal, its history, a recording, listeners.
-const OWN: u64 = 16;
+/// The files needed for other purposes than connections: the terminal, the history, a recording and listeners.
+const RESERVED_FILES: u64 = 16;
 
-/// Raises this program's limit as far as the system allows.
+/// Raises the soft limit as far as is useful and allowed.
 #[cfg(unix)]
 pub fn raise_limit() {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    for most in [MOST, MOST_ON_MACOS] {
-        let wanted = maximum.map_or(most, |maximum| maximum.min(most));
-        let raised = Rlimit { current: Some(wanted), maximum };
-        if current.is_none_or(|current| current >= wanted) || setrlimit(Resource::Nofile, raised).is_ok() {
+    for cap in [DESIRED_LIMIT, MAX_LIMIT_ON_MACOS] {
+        let wanted = maximum.map_or(cap, |maximum| maximum.min(cap));
+        if current.is_none_or(|current| current >= wanted) {
+            return;
+        }
+        if setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum }).is_ok() {
             return;
         }
     }
 }
 
-/// Returns how many files this program may open.
+/// Returns the number of files that this process may open.
 #[cfg(unix)]
 pub fn limit() -> u64 {
     use rustix::process::{Resource, getrlimit};
@@ -40,7 +43,8 @@ pub fn limit() -> u64 {
     u64::MAX
 }
 
-/// Returns how many connections may use one of so many equal `parts` of the files: at most `most`, at least one.
-pub(super) fn share(parts: u64, most: usize) -> usize {
-    usize::try_from(limit().saturating_sub(OWN) / parts).unwrap_or(usize::MAX).clamp(1, most)
+/// Returns the number of available files divided by `divisor`, clamped to `1..=max`.
+pub(super) fn share(divisor: u64, max: usize) -> usize {
+    let available = limit().saturating_sub(RESERVED_FILES);
+    usize::try_from(available / divisor).unwrap_or(usize::MAX).clamp(1, max)
 }

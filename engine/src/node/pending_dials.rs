@@ -11,26 +11,26 @@ pub(super) enum AwaitedDial {
     InProgress(PeerId),
 }
 
-/// The waiting commands by their numbers, oldest first.
+/// The ID of each waiting command with its dial, oldest first.
 #[derive(Default)]
 pub(super) struct PendingDials(Vec<(u64, AwaitedDial)>);
 
 impl PendingDials {
-    pub(super) fn insert(&mut self, command: u64, dial: AwaitedDial) {
-        self.0.push((command, dial));
+    pub(super) fn insert(&mut self, command_id: u64, dial: AwaitedDial) {
+        self.0.push((command_id, dial));
     }
 
     /// Removes and returns the commands that were waiting for this connection, or for any connection to its peer.
     pub(super) fn resolve(&mut self, id: ConnectionId, peer: Option<PeerId>) -> Vec<u64> {
-        let resolved = self.0.extract_if(.., |(_, dial)| match *dial {
+        let is_resolved = |dial: AwaitedDial| match dial {
             AwaitedDial::Own(own) => own == id,
             AwaitedDial::InProgress(awaited) => Some(awaited) == peer,
-        });
-        resolved.map(|(command, _)| command).collect()
+        };
+        self.0.extract_if(.., |(_, dial)| is_resolved(*dial)).map(|(command_id, _)| command_id).collect()
     }
 
     /// Removes and returns all waiting commands.
     pub(super) fn drain(&mut self) -> impl Iterator<Item = u64> {
-        self.0.drain(..).map(|(command, _)| command)
+        self.0.drain(..).map(|(command_id, _)| command_id)
     }
 }

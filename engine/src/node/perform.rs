@@ -1,4 +1,4 @@
-//! Runs a node's commands.
+//! Executes user commands on a node.
 
 use std::num::NonZeroUsize;
 
@@ -7,6 +7,7 @@ use libp2p::kad::{self, QueryId, Quorum as KadQuorum, Record, RoutingUpdate, sto
 use super::{
     GivenCommand, Node, behaviour,
     message_size::{self, MAX_MESSAGE},
+    newer::CheckTrigger,
     queries::{FollowUp, StoredValue},
     store::Store,
 };
@@ -19,164 +20,185 @@ use crate::{
     time_of_day,
 };
 
-/// The most queries in flight, as a limit for faulty scripts.
+/// The limit on concurrent queries, which protects against runaway scripts.
 const MAX_QUERIES: usize = 1_000;
 
 impl Node {
-    /// Runs a command. Queries, dials and steps finish later.
-    pub(super) fn perform(&mut self, request: GivenCommand) {
-        let n = request.n;
-        self.say(Event::Command { n, line: request.line });
-        match request.command {
+    /// Executes a command. Commands that start a query, dial or step finish asynchronously.
+    pub(super) fn run_command(&mut self, submitted: GivenCommand) {
+        let command_id = submitted.n;
+        self.say(Event::Command { n: command_id, line: submitted.line });
+        match submitted.command {
             NodeCommand::Get { key }
             | NodeCommand::Provide { key }
             | NodeCommand::Providers { key }
             | NodeCommand::Closest { key }
             | NodeCommand::Copies { key, .. }
-                if message_size::of_request(&key) > MAX_MESSAGE =>
+                if message_size::max_request_size(&key) > MAX_MESSAGE =>
             {
-                self.done(n, key_too_long(&key));
+                self.done(command_id, key_too_long_answer(&key));
             }
-            NodeCommand::Get { key } => _ = self.query(n, |kad| Ok(kad.get_record(record_key(&key)))),
-            NodeCommand::Put { key, value, in_region } => self.put(n, &key, value, in_region),
-            NodeCommand::Provide { key } => self.provide(n, &key),
-            NodeCommand::Providers { key } => _ = self.query(n, |kad| Ok(kad.get_providers(record_key(&key)))),
-            NodeCommand::Closest { key } => self.closest(n, &key),
-            NodeCommand::Bootstrap => self.bootstrap(n),
-            NodeCommand::Dial(target) => self.dial(n, target),
-            NodeCommand::Add { peer, address } => self.add(n, peer, address),
-            NodeCommand::Forget { peer } => self.forget(n, peer),
-            NodeCommand::Remove { key } => self.remove(n, &key),
-            NodeCommand::Unprovide { key } => self.unprovide(n, &key),
-            NodeCommand::Mode(choice) => self.set_mode(n, choice),
-            NodeCommand::Pause => self.pause(n),
-            NodeCommand::Step { steps } => self.step(n, steps),
-            NodeCommand::Ask { target, query } => self.ask(n, query, target),
-            NodeCommand::Copies { key, what, every } => self.copies(n, key, what, every),
-            NodeCommand::EndCopies => self.end_copies(n),
-            NodeCommand::Crawl(plan) => self.crawl(n, plan),
-            NodeCommand::EndCrawl => self.end_crawl(n),
-            NodeCommand::Resume => self.resume(n),
-            NodeCommand::Quorum(quorum) => self.set_quorum(n, quorum),
+            NodeCommand::Get { key } => {
+                self.start_command_query(command_id, |kad| Ok(kad.get_record(record_key(&key))));
+            }
+            NodeCommand::Put { key, value, in_region } => self.put(command_id, &key, value, in_region),
+            NodeCommand::Provide { key } => self.provide(command_id, &key),
+            NodeCommand::Providers { key } => {
+                self.start_command_query(command_id, |kad| Ok(kad.get_providers(record_key(&key))));
+            }
+            NodeCommand::Closest { key } => self.find_closest(command_id, &key),
+            NodeCommand::Bootstrap => self.bootstrap(command_id),
+            NodeCommand::Dial(target) => self.dial(command_id, target),
+            NodeCommand::Add { peer, address } => self.add_peer(command_id, peer, address),
+            NodeCommand::Forget { peer } => self.forget(command_id, peer),
+            NodeCommand::Remove { key } => self.remove(command_id, &key),
+            NodeCommand::Unprovide { key } => self.unprovide(command_id, &key),
+            NodeCommand::Mode(choice) => self.set_mode(command_id, choice),
+            NodeCommand::Pause => self.pause(command_id),
+            NodeCommand::Step { steps } => self.step(command_id, steps),
+            NodeCommand::Ask { target, query } => self.ask(command_id, query, target),
+            NodeCommand::Copies { key, what, every } => self.start_copy_check(command_id, key, what, every),
+            NodeCommand::EndCopies => self.stop_copy_checks(command_id),
+            NodeCommand::Crawl(plan) => self.crawl(command_id, plan),
+            NodeCommand::EndCrawl => self.end_crawl(command_id),
+            NodeCommand::Resume => self.resume(command_id),
+            NodeCommand::Quorum(quorum) => self.set_quorum(command_id, quorum),
         }
     }
 
-    pub(super) fn done(&mut self, n: u64, answer: Answer) {
-        self.say(Event::CommandFinished { n, answer });
+    /// Reports the result of a command.
+    pub(super) fn done(&mut self, command_id: u64, answer: Answer) {
+        self.say(Event::CommandFinished { n: command_id, answer });
     }
 
-    /// Starts a query, or reports why it cannot.
-    pub(super) fn query(
+    /// Starts the query for a command. If that fails, the command is finished with an error and `None` is returned.
+    pub(super) fn start_command_query(
         &mut self,
-        n: u64,
+        command_id: u64,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, Box<Answer>>,
     ) -> Option<QueryId> {
-        let tap = &mut self.swarm.behaviour_mut().kad;
-        if tap.in_flight() >= MAX_QUERIES {
+        let kademlia = &mut self.swarm.behaviour_mut().kad;
+        if kademlia.in_flight() >= MAX_QUERIES {
             let text = format!("{MAX_QUERIES} queries are already running: wait until some finish");
-            self.done(n, Answer::failed(text));
+            self.done(command_id, Answer::failed(text));
             return None;
         }
-        match tap.start(start) {
+
+        match kademlia.start(start) {
             Ok(id) => {
-                self.causes.insert(id, n);
+                self.command_ids.insert(id, command_id);
                 Some(id)
             }
             Err(answer) => {
-                self.done(n, *answer);
+                self.done(command_id, *answer);
                 None
             }
         }
     }
 
-    fn put(&mut self, n: u64, key: &Key, value: Vec<u8>, in_region: bool) {
-        let has_room = self.swarm.behaviour().kad.in_flight() < MAX_QUERIES; // else `store` refuses it
-        match self.refusal(key, &value) {
-            Some(answer) => self.done(n, answer),
-            None if has_room && self.config.records.compares(key.bytes()) => {
-                self.compare(key.clone(), value, Some((n, in_region)));
-            }
-            None => {
-                if let Some(signed) = SignedValue::of(key, &value).filter(|_| self.config.is_demo()) {
-                    self.warn(Warning::UncheckedRecord(signed.in_words(Some(time_of_day::now()))));
-                }
-                self.store(n, key, value, in_region);
-            }
+    fn put(&mut self, command_id: u64, key: &Key, value: Vec<u8>, in_region: bool) {
+        if let Some(rejection) = self.check_put(key, &value) {
+            self.done(command_id, rejection);
+            return;
         }
+
+        // At the query limit, the check is skipped so that `put_record` reports the error.
+        let can_start_query = self.swarm.behaviour().kad.in_flight() < MAX_QUERIES;
+        if can_start_query && self.config.records.requires_ipns_check(key.bytes()) {
+            self.start_ipns_check(key.clone(), value, CheckTrigger::Put { command_id, in_region });
+            return;
+        }
+
+        if self.config.is_demo()
+            && let Some(signed) = SignedValue::of(key, &value)
+        {
+            self.warn(Warning::UncheckedRecord(signed.in_words(Some(time_of_day::now()))));
+        }
+        self.put_record(command_id, key, value, in_region);
     }
 
-    /// Stores a value here and at the closest peers.
-    pub(super) fn store(&mut self, n: u64, key: &Key, value: Vec<u8>, in_region: bool) {
+    /// Stores a value locally and on the closest peers.
+    pub(super) fn put_record(&mut self, command_id: u64, key: &Key, value: Vec<u8>, in_region: bool) {
         let record = Record::new(record_key(key), value.clone());
-        // The store would also refuse a value that is too large, but no value that can be sent is.
-        let most = self.config.max_records;
-        let limit = format!("at most {most} values. `remove` one, or start with a larger --max-records");
-        // Always `All`: with a smaller quorum kad ends at the first acknowledgements and forgets the rest.
-        let put = self.query(n, |kad| {
-            let put = kad.put_record(record, KadQuorum::All);
-            put.map_err(|_| not_stored(kad, "put", key, &limit))
+        // The store also limits the size of values, but any value that fits into a message is below that limit.
+        let max_records = self.config.max_records;
+        let limit = format!("at most {max_records} values. `remove` one, or start with a larger --max-records");
+        // With a quorum smaller than `All`, kad would finish after the first acknowledgments and ignore the rest.
+        let started = self.start_command_query(command_id, |kad| {
+            kad.put_record(record, KadQuorum::All).map_err(|_| store_error_answer(kad, "put", key, &limit))
         });
-        if let Some(id) = put {
-            if self.config.records.compares(key.bytes()) {
-                self.kad().store_mut().hold_back(&record_key(key));
-                self.overdue.republish_after(self.config.republish, key.clone()); // also if no peer gets it now
-            }
-            let region = in_region.then(|| Box::new(self.region_of(key, value.clone())));
-            let stored = StoredValue { key: key.clone(), value, unconfirmed: Vec::new(), region };
-            self.follow_ups.insert(id, FollowUp::Store(stored));
+        let Some(id) = started else { return };
+
+        if self.config.records.requires_ipns_check(key.bytes()) {
+            self.kad().store_mut().suspend_republish(&record_key(key));
+            // This is scheduled now because the query may not reach any peer.
+            self.republish_queue.republish_after(self.config.republish, key.clone());
         }
+
+        let region = in_region.then(|| Box::new(self.new_region_put(key, value.clone())));
+        let stored = StoredValue { key: key.clone(), value, unconfirmed: Vec::new(), region };
+        self.follow_ups.insert(id, FollowUp::Store(stored));
     }
 
-    fn provide(&mut self, n: u64, key: &Key) {
+    fn provide(&mut self, command_id: u64, key: &Key) {
         if self.swarm.external_addresses().next().is_none() {
             self.warn(Warning::NoAddress);
         }
-        let most = self.config.max_records;
+
+        let max_records = self.config.max_records;
         let limit =
-            format!("providers of at most {most} keys, this node's included. Start with a larger --max-records");
-        self.query(n, |kad| kad.start_providing(record_key(key)).map_err(|_| not_stored(kad, "provide", key, &limit)));
+            format!("providers of at most {max_records} keys, this node's included. Start with a larger --max-records");
+        self.start_command_query(command_id, |kad| {
+            kad.start_providing(record_key(key)).map_err(|_| store_error_answer(kad, "provide", key, &limit))
+        });
     }
 
-    /// Returns why a value is not sent: every peer would refuse it.
-    fn refusal(&self, key: &Key, value: &[u8]) -> Option<Answer> {
+    /// Returns the error to report if every peer would reject this record.
+    fn check_put(&self, key: &Key, value: &[u8]) -> Option<Answer> {
         let ttl = self.config.record_ttl.as_secs();
-        let message = message_size::of_put(key, value, ttl);
-        if message_size::of_put(key, &[], ttl) > MAX_MESSAGE {
-            return Some(key_too_long(key));
+        let message_len = message_size::put_value_size(key, value, ttl);
+        if message_size::put_value_size(key, &[], ttl) > MAX_MESSAGE {
+            return Some(key_too_long_answer(key));
         }
-        if message > MAX_MESSAGE {
+        if message_len > MAX_MESSAGE {
             let text = format!(
                 "put {}: nothing stored or sent: the value is too large. Its {} bytes make a PUT_VALUE message of \
-                 {message} bytes, and peers accept at most {MAX_MESSAGE}",
+                 {message_len} bytes, and peers accept at most {MAX_MESSAGE}",
                 spoken(key),
                 value.len()
             );
             return Some(Answer::new(Code::Refused, text));
         }
-        let reason = self.why_peers_refuse(key, value)?;
+        let reason = self.rejection_reason(key, value)?;
         Some(Answer::new(Code::Refused, format!("put {}: nothing sent: {reason}", spoken(key))))
     }
 
-    fn bootstrap(&mut self, n: u64) {
-        self.query(n, |kad| kad.bootstrap().map_err(|_| Answer::no_peers("bootstrap", None).into()));
+    fn bootstrap(&mut self, command_id: u64) {
+        self.start_command_query(command_id, |kad| {
+            kad.bootstrap().map_err(|_| Answer::no_peers("bootstrap", None).into())
+        });
     }
 
-    fn closest(&mut self, n: u64, key: &Key) {
-        let (key, k) = (key.bytes().to_vec(), self.k());
-        self.query(n, |kad| Ok(kad.get_n_closest_peers(key, k)));
+    fn find_closest(&mut self, command_id: u64, key: &Key) {
+        let key = key.bytes().to_vec();
+        let k = self.k();
+        self.start_command_query(command_id, |kad| Ok(kad.get_n_closest_peers(key, k)));
     }
 
     pub(super) fn k(&self) -> NonZeroUsize {
         NonZeroUsize::new(self.config.k).unwrap_or(kad::K_VALUE)
     }
 
-    fn add(&mut self, n: u64, peer: PeerId, address: Multiaddr) {
+    fn add_peer(&mut self, command_id: u64, peer: PeerId, address: Multiaddr) {
         if peer == self.me {
-            return self.done(n, Answer::failed("a node is never in its own routing table"));
+            self.done(command_id, Answer::failed("a node is never in its own routing table"));
+            return;
         }
+
         let update = self.add_address(&peer, address.clone(), ChangeCause::Added);
         self.say(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address] });
-        self.table_changed();
+        self.schedule_table_report();
+
         let peer = tail(&peer);
         let answer = match update {
             RoutingUpdate::Success => Answer::ok(format!("{peer} is in the routing table")),
@@ -187,117 +209,128 @@ impl Node {
                 "{peer} was not added: its bucket is full, and only connected peers can be pending"
             )),
         };
-        self.done(n, answer);
+        self.done(command_id, answer);
     }
 
-    fn forget(&mut self, n: u64, peer: PeerId) {
+    fn forget(&mut self, command_id: u64, peer: PeerId) {
         if self.kad().remove_peer(&peer).is_none() {
-            return self.done(n, Answer::failed(format!("{} is not in the routing table", tail(&peer))));
+            self.done(command_id, Answer::failed(format!("{} is not in the routing table", tail(&peer))));
+            return;
         }
+
         self.clear_pending(peer);
         self.redials.forget(peer);
         self.forget_kept_peer(peer);
-        self.routing(peer, Change::Removed, Some(ChangeCause::Forgotten));
-        self.done(n, Answer::ok(format!("removed {} from the routing table", tail(&peer))));
+        self.emit_routing_change(peer, Change::Removed, Some(ChangeCause::Forgotten));
+        self.done(command_id, Answer::ok(format!("removed {} from the routing table", tail(&peer))));
     }
 
-    fn remove(&mut self, n: u64, key: &Key) {
+    fn remove(&mut self, command_id: u64, key: &Key) {
         let store = self.kad().store_mut();
-        let at = record_key(key);
-        if store.get(&at).is_none() {
-            return self.done(n, Answer::no_key(key, format!("remove {}: not in this node's store", spoken(key))));
+        let kad_key = record_key(key);
+        if store.get(&kad_key).is_none() {
+            self.done(command_id, Answer::no_key(key, format!("remove {}: not in this node's store", spoken(key))));
+            return;
         }
-        store.remove(&at);
-        let refused = not_written(self.kad(), "remove");
+
+        store.remove(&kad_key);
+        let write_error = write_error_answer(self.kad(), "remove");
         let text = format!(
             "remove {}: removed from this node's store; copies at other peers remain until they expire",
             spoken(key)
         );
-        self.done(n, refused.unwrap_or_else(|| Answer::ok(text)));
+        self.done(command_id, write_error.unwrap_or_else(|| Answer::ok(text)));
     }
 
-    fn unprovide(&mut self, n: u64, key: &Key) {
-        let at = record_key(key);
-        if !self.kad().store_mut().is_provided(&at) {
+    fn unprovide(&mut self, command_id: u64, key: &Key) {
+        let kad_key = record_key(key);
+        if !self.kad().store_mut().is_provided(&kad_key) {
             let text = format!("unprovide {}: this node does not provide it", spoken(key));
-            return self.done(n, Answer::no_key(key, text));
+            self.done(command_id, Answer::no_key(key, text));
+            return;
         }
-        self.kad().stop_providing(&at);
-        let refused = not_written(self.kad(), "unprovide");
+
+        self.kad().stop_providing(&kad_key);
+        let write_error = write_error_answer(self.kad(), "unprovide");
         let text = format!(
             "unprovide {}: no longer announced; other peers keep the announcement until it expires",
             spoken(key)
         );
-        self.done(n, refused.unwrap_or_else(|| Answer::ok(text)));
+        self.done(command_id, write_error.unwrap_or_else(|| Answer::ok(text)));
     }
 
-    fn pause(&mut self, n: u64) {
+    fn pause(&mut self, command_id: u64) {
         if self.swarm.behaviour().kad.is_paused() {
-            return self.done(n, Answer::failed("already paused: `step` makes one step, `resume` continues"));
+            self.done(command_id, Answer::failed("already paused: `step` makes one step, `resume` continues"));
+            return;
         }
         self.swarm.behaviour_mut().kad.pause();
         self.say(Event::Paused);
         let text = "paused: this node's queries wait, but it still responds to other peers";
-        self.done(n, Answer::ok(text));
+        self.done(command_id, Answer::ok(text));
     }
 
-    fn step(&mut self, n: u64, steps: u64) {
+    fn step(&mut self, command_id: u64, steps: u64) {
         if !self.swarm.behaviour().kad.is_paused() {
-            return self.done(n, Answer::failed("not paused: run `pause` first, then `step` for each step"));
+            self.done(command_id, Answer::failed("not paused: run `pause` first, then `step` for each step"));
+            return;
         }
         if self.swarm.behaviour().kad.in_flight() == 0 {
             let text = "no query is running: start one, e.g. `get greeting`, then `step`";
-            return self.done(n, Answer::failed(text));
+            self.done(command_id, Answer::failed(text));
+            return;
         }
         self.swarm.behaviour_mut().kad.ask_for_steps(steps);
     }
 
-    fn resume(&mut self, n: u64) {
+    fn resume(&mut self, command_id: u64) {
         if !self.swarm.behaviour().kad.is_paused() {
-            return self.done(n, Answer::failed("not paused"));
+            self.done(command_id, Answer::failed("not paused"));
+            return;
         }
         self.swarm.behaviour_mut().kad.resume();
         self.say(Event::Resumed);
         let text = "resumed: this node's queries continue";
-        self.done(n, Answer::ok(text));
+        self.done(command_id, Answer::ok(text));
     }
 
-    fn set_quorum(&mut self, n: u64, quorum: Quorum) {
+    fn set_quorum(&mut self, command_id: u64, quorum: Quorum) {
         let k = self.config.k;
-        if let Quorum::N(more) = quorum
-            && more.get() > k
+        if let Quorum::N(required) = quorum
+            && required.get() > k
         {
             let text = format!("quorum {quorum} cannot be reached: a value is stored at k = {k} peers at most");
-            return self.done(n, Answer::failed(text));
+            self.done(command_id, Answer::failed(text));
+            return;
         }
         self.say(Event::QuorumChanged { quorum });
-        self.done(n, Answer::ok(format!("quorum is now {quorum}")));
+        self.done(command_id, Answer::ok(format!("quorum is now {quorum}")));
     }
 
-    /// Sets whether this node answers requests. Returns its mode now.
-    pub(super) fn become_mode(&mut self, choice: ModeChoice) -> Mode {
+    /// Switches to the chosen mode. Returns the effective mode, which for `Auto` depends on the external addresses.
+    pub(super) fn apply_mode(&mut self, choice: ModeChoice) -> Mode {
         self.config.mode = choice;
-        self.declare();
-        self.kad().set_mode(behaviour::mode(choice));
+        self.update_external_addresses();
+        self.kad().set_mode(behaviour::to_kad_mode(choice));
         let mode = kadscope_tap::mode(self.kad().mode());
-        self.mode_is(mode);
+        self.update_mode(mode);
         mode
     }
 
-    fn set_mode(&mut self, n: u64, choice: ModeChoice) {
-        let mode = self.become_mode(choice);
+    fn set_mode(&mut self, command_id: u64, choice: ModeChoice) {
+        let mode = self.apply_mode(choice);
         let text = match choice {
             ModeChoice::Auto => format!(
                 "mode auto: currently {mode}. A node is a server only if it has an external address (--external ADDR)"
             ),
             _ => format!("mode is {mode}"),
         };
-        self.done(n, Answer::ok(text));
+        self.done(command_id, Answer::ok(text));
     }
 }
 
-/// Returns the answer for a key that makes every message too large.
-fn key_too_long(key: &Key) -> Answer {
+/// Builds the error for a key that is too long to fit into a message.
+fn key_too_long_answer(key: &Key) -> Answer {
     let text = format!(
         "nothing sent: the key is too long. It has {} bytes, and peers accept messages of at most {MAX_MESSAGE} bytes. \
          Use a shorter key, or its hash (hash:TEXT)",
@@ -306,14 +339,14 @@ fn key_too_long(key: &Key) -> Answer {
     Answer::new(Code::Refused, text)
 }
 
-/// Returns the answer to a command whose record this node's store has refused. `limit` says what it keeps.
-fn not_stored(kad: &mut kad::Behaviour<Store>, command: &str, key: &Key, limit: &str) -> Box<Answer> {
+/// Builds the error for a record that the local store has rejected. `limit` describes the store's capacity.
+fn store_error_answer(kad: &mut kad::Behaviour<Store>, command: &str, key: &Key, limit: &str) -> Box<Answer> {
     let full = format!("{command} {}: nothing sent, since this node's store is full: it keeps {limit}", spoken(key));
-    Box::new(not_written(kad, command).unwrap_or_else(|| Answer::new(Code::Refused, full)))
+    Box::new(write_error_answer(kad, command).unwrap_or_else(|| Answer::new(Code::Refused, full)))
 }
 
-/// Returns the answer to a command whose change could not be written to the data folder.
-fn not_written(kad: &mut kad::Behaviour<Store>, command: &str) -> Option<Answer> {
+/// Builds the error for a command if its change could not be written to the data directory.
+fn write_error_answer(kad: &mut kad::Behaviour<Store>, command: &str) -> Option<Answer> {
     let (file, error) = kad.store_mut().take_write_error()?;
     Some(Answer::failed(format!("{command}: cannot write {file}: {}", in_words(&error))))
 }

@@ -1,39 +1,42 @@
-//! All differences between demo nodes and normal nodes, as one value that is chosen when a node starts. Observing a
-//! node does not change its behavior.
+//! The differences between demo nodes and regular nodes, collected in one value that is chosen at startup.
+//!
+//! Attaching an observer to a node does not change its behavior.
 
 use std::time::Duration;
 
+/// The settings in which demo nodes differ from regular nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a difference of its own")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Policy {
-    /// Whether a demo network starts with the routing tables that its nodes would have after a while, instead of
-    /// forming by bootstrap.
+    /// Whether the nodes of a demo network start with converged routing tables instead of bootstrapping.
     pub starts_settled: bool,
-    /// How often a node bootstraps without any event; none for never.
+    /// The interval between periodic bootstraps, or `None` to disable them.
     pub bootstraps_every: Option<Duration>,
-    /// Whether a node that has joined, and knows 20 peers or more, skips the second bootstrap that kad scheduled when
-    /// it knew fewer.
+    /// Whether a node that knows at least 20 peers after joining skips the second bootstrap, which kad scheduled while
+    /// the node knew fewer.
     pub joins_once: bool,
-    /// Whether automatic bootstraps also refresh full buckets. That adds no peers; it only makes kad dial the oldest
-    /// entry for each newcomer.
+    /// Whether automatic bootstraps also refresh full buckets. Such a refresh adds no peers, and only makes kad dial
+    /// the oldest entry for each new peer.
     pub refreshes_full_buckets: bool,
-    /// Whether peers from identify or mDNS are offered to full buckets. kad then dials the oldest entry, which sees
-    /// this node as a newcomer and dials its own oldest entry. Among nodes that all start with full buckets, one lookup
-    /// would set off a storm of dials. (kad itself always offers the peers that this node has dialed.)
+    /// Whether peers discovered through identify or mDNS are offered to full buckets.
+    ///
+    /// kad then dials the oldest entry, which sees this node as a new peer and dials its own oldest entry. If all nodes
+    /// start with full buckets, a single lookup would trigger a storm of dials. Regardless of this flag, kad always
+    /// offers the peers that this node has dialed.
     pub offers_to_full_buckets: bool,
-    /// How long a peer stays pending for a full bucket, while the least recently connected entry is dialed.
+    /// How long a peer stays pending for a full bucket while the least recently connected entry is dialed.
     pub pending_timeout: Duration,
-    /// How long a connection without traffic is kept.
+    /// How long a connection without traffic stays open.
     pub idle: Duration,
-    /// Whether connections that no longer work are closed, and lost peers are dialed again.
+    /// Whether broken connections are closed and lost peers are redialed.
     pub recovers: bool,
-    /// Whether it waits for listening addresses that this machine does not have yet, instead of ending.
+    /// Whether the node waits for listen addresses that are not assigned to this machine yet, instead of failing.
     pub awaits_addresses: bool,
-    /// The number of peers whose addresses from identify are kept, for dials by peer id alone.
+    /// The number of peers whose addresses from identify are cached, so that they can be dialed by peer ID alone.
     pub remembered: usize,
-    /// Whether connections are limited, in total and per peer.
+    /// Whether the number of connections is limited, in total and per peer.
     pub limits_connections: bool,
-    /// Limit on the peers whose idle connections stay open, because they were named by the user or found by mDNS.
+    /// The limit on peers whose idle connections stay open because they were named by the user or found by mDNS.
     /// Demo nodes keep none, even with the policy of a normal node.
     pub max_kept_peers: usize,
     /// Whether a record that reached no peer is sent as soon as a server is connected. Demo nodes never do this.
@@ -41,8 +44,8 @@ pub struct Policy {
 }
 
 impl Policy {
-    /// A node among strangers: the defaults of kad and identify, limits against floods, and idle connections that last
-    /// until the user has typed the next command.
+    /// The policy for a regular node on an untrusted network. It uses the defaults of kad and identify, adds limits
+    /// against floods, and keeps idle connections open long enough for the user to type the next command.
     pub const PLAIN: Self = Self {
         starts_settled: false,
         bootstraps_every: Some(Duration::from_secs(5 * 60)),
@@ -59,7 +62,7 @@ impl Policy {
         retries_unsent: true,
     };
 
-    /// A node of a demo network. Idle connections have libp2p's default timeout.
+    /// The policy for a node in a demo network. It uses libp2p's default timeout for idle connections.
     pub const DEMO: Self = Self {
         starts_settled: true,
         bootstraps_every: None,
@@ -76,7 +79,7 @@ impl Policy {
         retries_unsent: false,
     };
 
-    /// Returns the policy for a node that can be reached from outside its process.
+    /// Adapts the policy for a node that is reachable from outside its process.
     #[must_use]
     pub const fn exposed(self) -> Self {
         Self { remembered: Self::PLAIN.remembered, limits_connections: Self::PLAIN.limits_connections, ..self }

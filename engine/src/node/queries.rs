@@ -1,86 +1,99 @@
-//! A query of kad from its start to its end, and what follows it: each query has at most one [`FollowUp`].
+//! Tracks kad queries from start to finish, and runs the [`FollowUp`] that a query may have.
 
 use kadscope_tap::{QueryEnd, closest, found};
 use libp2p::kad::{self, GetRecordOk, QueryResult};
 
 use super::{
-    MAX_MESSAGE, Node, copies::CopyRound, newer::Comparison, perform::record_key, region::Region, store::Store,
-    transport,
+    MAX_MESSAGE, Node, copies::CopyRound, newer::IpnsCheck, observe::UnreportedQuery, perform::record_key,
+    region::RegionPut, store::Store, transport,
 };
 use crate::dht::{Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind};
 
-/// The size in bytes above which a value is fetched again. With 20 closer peers of some six addresses each, a response
-/// has room for about nine kilobytes of value.
+/// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about
+/// six addresses each has room for a value of roughly 9 KB.
 pub const LARGE: usize = 8 * 1024;
 
-/// What is gathered while a query runs, and used at its end.
+/// State that is collected while a query runs and acted on when it finishes.
 pub(super) enum FollowUp {
-    /// A command stores a value. js-libp2p acknowledges values that its validator refuses, py-libp2p closes the stream if
-    /// it keeps an earlier one, and an acknowledgment can be lost. Such peers are asked for the value.
+    /// The query stores a value. Afterwards, peers with an inconclusive result are queried for the value.
+    ///
+    /// js-libp2p acknowledges values that its validator rejects, py-libp2p closes the stream if it keeps an earlier
+    /// value, and any acknowledgment can be lost.
     Store(StoredValue),
-    /// It fetches the large value that this query stored. A response has the value *and* up to 20 peers, so it can be too
-    /// large for programs with libp2p-kad's default limit, although every peer acknowledged the value.
+    /// The query reads back the large value that `query` has stored.
+    ///
+    /// A response contains the value *and* up to 20 peers, so it can exceed libp2p-kad's default message limit even
+    /// though every peer has acknowledged the value.
     ReadBack { query: QueryId, holders: usize },
-    /// It announces this node as a provider, which has no acknowledgment. Go, JavaScript and Python programs silently drop
-    /// an announcement without an address, and the first two keep providers of some keys only.
-    Announcement { is_of_use: bool },
-    /// It looks for a newer record, before this node sends its own.
-    Comparison(Comparison),
-    /// It finds the peers that are then asked for their copies.
+    /// The query announces this node as a provider, which peers do not acknowledge.
+    ///
+    /// `is_effective` is set if at least one peer is expected to store the announcement. The Go, JavaScript and Python
+    /// implementations silently drop announcements without an address, and the first two only accept certain keys.
+    Announcement { is_effective: bool },
+    /// The query looks for a newer IPNS record before this node publishes its own.
+    IpnsCheck(IpnsCheck),
+    /// The query finds the peers that a `copies` round then sends its requests to.
     Copies(CopyRound),
-    /// It finds more peers for the value of this `put --region`, or stores it there.
+    /// The query finds further peers for the given `put --region`, or stores the value on them.
     Region(QueryId),
 }
 
+/// The value that a `put` query is storing.
 pub(super) struct StoredValue {
     pub(super) key: Key,
     pub(super) value: Vec<u8>,
-    /// Peers that may or may not hold it.
+    /// The peers for which it is unclear whether they have stored the value.
     pub(super) unconfirmed: Vec<PeerId>,
-    pub(super) region: Option<Box<Region>>,
+    pub(super) region: Option<Box<RegionPut>>,
 }
 
 impl Node {
-    /// Starts a query that is no command's own, if there is one to start.
-    pub(super) fn start_own(
+    /// Starts a query that does not belong to a command. `start` may return `None` to start nothing.
+    pub(super) fn try_start_internal_query(
         &mut self,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Option<kad::QueryId>,
     ) -> Option<kad::QueryId> {
         self.swarm.behaviour_mut().kad.start(|kad| start(kad).ok_or(())).ok()
     }
 
-    /// Starts such a query, for what follows it.
-    pub(super) fn start_for(
+    /// Starts a query that does not belong to a command, and registers its follow-up.
+    pub(super) fn start_internal_query(
         &mut self,
         follow_up: FollowUp,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> kad::QueryId,
     ) {
-        let id = self.start_own(|kad| Some(start(kad)));
-        self.follow_ups.extend(id.map(|id| (id, follow_up)));
+        if let Some(id) = self.try_start_internal_query(|kad| Some(start(kad))) {
+            self.follow_ups.insert(id, follow_up);
+        }
     }
 
     pub(super) fn on_query_started(&mut self, id: kad::QueryId, kind: Kind, key: Key, known: Vec<PeerId>) {
         self.track_publication(id, kind, &key);
         if self.observer.is_none() {
-            return; // no observer will ever see it
+            // A query that starts without an observer is never reported, so it needs no ID.
+            return;
         }
+
         let kind = match self.follow_ups.get(&id) {
-            Some(FollowUp::Copies(round)) => round.kind(),
-            _ => self.overdue.kind(id).unwrap_or(kind),
+            Some(FollowUp::Copies(round)) => round.query_kind(),
+            _ => self.republish_queue.query_kind(id).unwrap_or(kind),
         };
-        let query = self.numbers.give(id);
-        let cause = self.causes.remove(&id).map_or(Cause::Automatic, Cause::Command);
+        let query = self.query_ids.give(id);
+        let cause = self.command_ids.remove(&id).map_or(Cause::Automatic, Cause::Command);
         self.say(NodeEvent::QueryStarted { query, kind, key, cause, known });
     }
 
-    /// Handles a request of a query, or its outcome.
-    pub(super) fn on_query_message(&mut self, id: kad::QueryId, rpc: &Rpc) {
+    /// Updates a query's follow-up when one of its requests is sent, succeeds or fails.
+    pub(super) fn on_query_rpc(&mut self, id: kad::QueryId, rpc: &Rpc) {
         self.unsent.on_rpc(id, rpc);
         let program = self.reached.get(&rpc.peer).map(|reached| reached.program).unwrap_or_default();
+
         match (self.follow_ups.get_mut(&id), rpc.kind, &rpc.phase) {
-            (Some(FollowUp::Copies(round)), ..) => round.note(rpc),
+            (Some(FollowUp::Copies(round)), ..) => round.on_rpc(rpc),
             (Some(FollowUp::Region(put)), ..) => {
-                self.regions.get_mut(put).into_iter().for_each(|region| region.note(rpc));
+                if let Some(region) = self.regions.get_mut(put) {
+                    region.on_rpc(rpc);
+                }
             }
             (Some(FollowUp::Store(stored)), kind, phase) => {
                 let is_unconfirmed = match phase {
@@ -88,85 +101,114 @@ impl Node {
                     Phase::Failed { failure } => failure.is_inconclusive(),
                     _ => false,
                 };
-                stored.unconfirmed.extend((kind == RpcKind::PutValue && is_unconfirmed).then_some(rpc.peer));
-                stored.region.iter_mut().for_each(|region| region.note(rpc));
+                if kind == RpcKind::PutValue && is_unconfirmed {
+                    stored.unconfirmed.push(rpc.peer);
+                }
+                if let Some(region) = &mut stored.region {
+                    region.on_rpc(rpc);
+                }
             }
-            (None | Some(FollowUp::Announcement { is_of_use: false }), RpcKind::AddProvider, Phase::Asked { .. }) => {
-                let is_kept = rpc.key.as_ref().is_some_and(|key| program.keeps_providers_of(key.bytes()));
-                let is_far = self.swarm.behaviour().kad.is_elsewhere(&rpc.peer);
-                let has_address = self.swarm.external_addresses().any(|at| !is_far || !transport::is_loopback(at));
-                self.follow_ups.insert(id, FollowUp::Announcement { is_of_use: is_kept && has_address });
+            (
+                None | Some(FollowUp::Announcement { is_effective: false }),
+                RpcKind::AddProvider,
+                Phase::Asked { .. },
+            ) => {
+                let accepts_key = rpc.key.as_ref().is_some_and(|key| program.keeps_providers_of(key.bytes()));
+                let is_remote = self.swarm.behaviour().kad.is_elsewhere(&rpc.peer);
+                let has_address =
+                    self.swarm.external_addresses().any(|address| !is_remote || !transport::is_loopback(address));
+                self.follow_ups.insert(id, FollowUp::Announcement { is_effective: accepts_key && has_address });
             }
             _ => {}
         }
     }
 
-    /// Handles a response of this many bytes that has a value.
-    pub(super) fn on_value_returned(&mut self, id: kad::QueryId, bytes: usize) {
-        if let Some(FollowUp::ReadBack { holders, .. }) = self.follow_ups.get_mut(&id) {
-            *holders += usize::from(bytes <= MAX_MESSAGE);
-        }
-    }
-
-    /// Handles what a query has found before its end.
-    pub(super) fn on_query_progressed(&mut self, id: kad::QueryId, result: &QueryResult) {
-        self.leave_out_full_buckets();
-        self.note_own_value(id, result);
-        if let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result
-            && let Some(FollowUp::Comparison(comparison)) = self.follow_ups.get_mut(&id)
+    /// Counts a peer as a holder of a value that is being read back, if its response is within the default limit.
+    pub(super) fn on_value_returned(&mut self, id: kad::QueryId, response_size: usize) {
+        if response_size <= MAX_MESSAGE
+            && let Some(FollowUp::ReadBack { holders, .. }) = self.follow_ups.get_mut(&id)
         {
-            comparison.note(found.record.value.clone());
-        }
-        for event in self.numbers.of(id).into_iter().flat_map(|query| found(query, result)) {
-            self.say(event);
+            *holders += 1;
         }
     }
 
-    /// Starts what follows a query, and reports its end. What follows reports its own result later.
+    /// Handles an intermediate result of a query.
+    pub(super) fn on_query_progressed(&mut self, id: kad::QueryId, result: &QueryResult) {
+        self.skip_full_bucket_refreshes();
+        self.on_own_value_found(id, result);
+        if let QueryResult::GetRecord(Ok(GetRecordOk::FoundRecord(found))) = result
+            && let Some(FollowUp::IpnsCheck(check)) = self.follow_ups.get_mut(&id)
+        {
+            check.on_record_found(found.record.value.clone());
+        }
+
+        if let Some(query) = self.query_ids.of(id) {
+            for event in found(query, result) {
+                self.say(event);
+            }
+        }
+    }
+
+    /// Runs a query's follow-up and reports that the query has finished. Any further queries that the follow-up starts
+    /// report their results separately.
     pub(super) fn on_query_finished(&mut self, end: QueryEnd, timed_out: bool) {
         let QueryEnd { id, counts: [asked, answered, failed], result } = end;
         let is_bootstrap = matches!(result, Some(QueryResult::Bootstrap(_)));
         if is_bootstrap && !timed_out {
             self.on_bootstrapped();
         }
-        self.note_sent(id, result.as_ref(), answered);
+        self.update_republish_queue(id, result.as_ref(), answered);
         self.finish_publication(id);
-        let (query, found) = (self.numbers.of(id), result.as_ref().map(closest).unwrap_or_default());
-        let closest = found.iter().map(|found| found.peer_id).collect();
-        let (mut outcome, mut then) = (Outcome { timed_out, closest, ..Outcome::default() }, None);
-        match (self.follow_ups.remove(&id), query.filter(|_| self.observer.is_some())) {
-            (Some(FollowUp::Comparison(comparison)), _) => self.end_comparison(comparison),
-            (Some(FollowUp::Announcement { is_of_use }), _) => outcome.is_unused = !is_of_use,
-            (Some(FollowUp::ReadBack { query, holders }), _) => then = Some(Event::ReadBack { query, holders }),
+
+        let query = self.query_ids.of(id);
+        let observed_query = if self.observer.is_some() { query } else { None };
+        let found = result.as_ref().map(closest).unwrap_or_default();
+        let closest = found.iter().map(|info| info.peer_id).collect();
+        let mut outcome = Outcome { timed_out, closest, ..Outcome::default() };
+        let mut follow_up_event = None;
+
+        match (self.follow_ups.remove(&id), observed_query) {
+            (Some(FollowUp::IpnsCheck(check)), _) => self.finish_ipns_check(check),
+            (Some(FollowUp::Announcement { is_effective }), _) => outcome.is_unused = !is_effective,
+            (Some(FollowUp::ReadBack { query, holders }), _) => {
+                follow_up_event = Some(Event::ReadBack { query, holders })
+            }
             (Some(FollowUp::Copies(round)), Some(query)) => {
-                outcome.unconfirmed = self.ask_for_copies(query, round, found);
+                outcome.unconfirmed = self.request_copies(query, round, found);
             }
-            (Some(FollowUp::Region(put)), _) => then = self.continue_region(put),
-            (Some(FollowUp::Store(mut stored)), Some(query)) => {
-                if let Some(region) = stored.region.take() {
-                    self.search_region(query, *region);
-                }
-                if stored.value.len() > LARGE {
-                    self.start_for(FollowUp::ReadBack { query, holders: 0 }, |kad| {
-                        kad.get_record(record_key(&stored.key))
-                    });
-                }
-                outcome.unconfirmed = self.check(query, stored);
+            (Some(FollowUp::Region(put)), _) => follow_up_event = self.on_region_query_finished(put),
+            (Some(FollowUp::Store(stored)), Some(query)) => {
+                outcome.unconfirmed = self.follow_up_on_put(query, stored);
             }
-            (None, _) | (_, None) => {} // nothing follows, or no observer would see it
+            // There is no follow-up, or no observer would see its result.
+            (None, _) | (_, None) => {}
         }
+
         let Some(query) = query else { return };
         if asked == 0 || is_bootstrap {
-            self.look_at_table(); // the verdict depends on the number of peers
+            // The summary of these queries depends on the current size of the routing table.
+            self.report_routing_table();
         }
         if self.observer.is_none() {
-            self.ended_unseen.push((query, [asked, answered, failed]));
+            self.unreported_queries.push(UnreportedQuery { query, asked, answered, failed });
         }
         self.say(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
-        if let Some(event) = then {
+        if let Some(event) = follow_up_event {
             self.say(event);
         }
-        self.table_changed();
+        self.schedule_table_report();
+    }
+
+    /// Starts the queries that follow a `put`. Returns the peers that are being checked for the value.
+    fn follow_up_on_put(&mut self, query: QueryId, mut stored: StoredValue) -> Vec<PeerId> {
+        if let Some(region) = stored.region.take() {
+            self.start_region_lookups(query, *region);
+        }
+        if stored.value.len() > LARGE {
+            let key = record_key(&stored.key);
+            self.start_internal_query(FollowUp::ReadBack { query, holders: 0 }, |kad| kad.get_record(key));
+        }
+        self.check(query, stored)
     }
 }
 
@@ -181,16 +223,26 @@ mod tests {
     };
 
     #[tokio::test]
-    async fn unseen_announcement_is_forgotten_at_its_end() {
+    async fn unobserved_announcement_drops_its_follow_up_when_finished() {
         let mut node = Node::new(Config::new(Keypair::generate_ed25519()), None).expect("a node");
-        let (peer, key) = (PeerId::random(), Some(Key::new("a")));
+        let peer = PeerId::random();
         let id = node.kad().get_closest_peers(peer);
-        let (direction, kind, phase) = (Direction::Out, RpcKind::AddProvider, Phase::Asked { after_dial: false });
-        let rpc = Rpc { direction, kind, phase, peer, key, query: None, late: false, reply: None };
+        let rpc = Rpc {
+            direction: Direction::Out,
+            kind: RpcKind::AddProvider,
+            phase: Phase::Asked { after_dial: false },
+            peer,
+            key: Some(Key::new("a")),
+            query: None,
+            late: false,
+            reply: None,
+        };
         let end = QueryEnd { id, counts: [1, 0, 0], result: None };
-        let mut hear = |event| node.on_swarm_event(SwarmEvent::Behaviour(BehaviourEvent::Kad(event)));
-        hear(kademlia::Event::Rpc { id: Some(id), rpc });
-        hear(kademlia::Event::Finished { end, timed_out: false });
+
+        let mut deliver = |event| node.on_swarm_event(SwarmEvent::Behaviour(BehaviourEvent::Kad(event)));
+        deliver(kademlia::Event::Rpc { id: Some(id), rpc });
+        deliver(kademlia::Event::Finished { end, timed_out: false });
+
         assert!(node.follow_ups.is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! How a peer is connected, and whether it still responds.
+//! Information about a connected peer: how it is connected, and whether it still responds.
 
 use std::time::Duration;
 
@@ -7,47 +7,64 @@ use tokio::time::Instant;
 use super::direct::client::Identified;
 use crate::dht::{Direction, Failure, Multiaddr, ProgramTraits};
 
-/// A peer without a ping response for this long does not respond. libp2p sends a ping 15 s after each response, and the
-/// next response takes a while on a slow link.
-const SILENT_AFTER: Duration = Duration::from_secs(20);
+/// A peer counts as unresponsive if it has not responded to a ping for this long. libp2p sends the next ping 15 seconds
+/// after each response, and the remainder allows for a slow link.
+const PING_SILENCE_LIMIT: Duration = Duration::from_secs(20);
 
-/// The open connection to a peer that could not be dialed again.
+/// The state of the existing connection to a peer after an attempt to open a second one has failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum OpenLink {
-    /// It dialed this node, and responds.
+    /// The peer dialed this node and still responds.
     Incoming,
-    /// It does not respond: its machine may be asleep or switched off.
+    /// The peer does not respond. Its machine may be asleep or switched off.
     Silent,
-    /// This node dialed it, and it responds.
+    /// This node dialed the peer, which still responds.
     Outgoing,
 }
 
-/// How a connected peer was reached, by its first connection.
+/// A connected peer. The direction, address and time refer to its first connection.
 #[derive(Clone)]
 pub(super) struct Reached {
     pub(super) direction: Direction,
     pub(super) address: Multiaddr,
-    /// What is known about its program.
+    /// The known quirks of the peer's libp2p implementation.
     pub(super) program: ProgramTraits,
-    /// When the connection opened.
+    /// When the connection was established.
     pub(super) since: Instant,
-    /// When it last responded to a ping, if ever.
-    pub(super) heard: Option<Instant>,
-    /// Whether it does not support identify.
+    /// When the peer last responded to a ping.
+    pub(super) last_pong: Option<Instant>,
+    /// Whether the peer has turned out not to support identify.
     pub(super) has_no_identify: bool,
-    /// What it has reported of itself, for clients that borrow this connection.
+    /// What the peer has reported through identify, stored for clients that borrow the connection.
     pub(super) identified: Option<Identified>,
-    /// Where it listens, if it is a server with this node's protocol.
-    pub(super) serves_at: Vec<Multiaddr>,
+    /// The peer's listen addresses if it serves this node's protocol, and empty otherwise.
+    pub(super) server_addresses: Vec<Multiaddr>,
 }
 
 impl Reached {
-    /// Describes the open connection to a peer, after opening another one failed for this reason.
+    /// Creates the entry for a peer that has just connected.
+    pub(super) fn new(direction: Direction, address: Multiaddr) -> Self {
+        Self {
+            direction,
+            address,
+            program: ProgramTraits::default(),
+            since: Instant::now(),
+            last_pong: None,
+            has_no_identify: false,
+            identified: None,
+            server_addresses: Vec::new(),
+        }
+    }
+
+    /// Classifies the existing connection, given the failure of an attempt to open another one.
     pub(super) fn link(&self, failure: &Failure) -> OpenLink {
-        let is_unheard = matches!(failure, Failure::TimedOut | Failure::Unreachable);
+        if self.last_pong.is_some_and(|time| time.elapsed() > PING_SILENCE_LIMIT) {
+            return OpenLink::Silent;
+        }
+
         match self.direction {
-            _ if self.heard.is_some_and(|heard| heard.elapsed() > SILENT_AFTER) => OpenLink::Silent,
-            Direction::Out if is_unheard => OpenLink::Silent, // it could be dialed before
+            // An earlier dial succeeded, so a firewall does not explain the missing response.
+            Direction::Out if matches!(failure, Failure::TimedOut | Failure::Unreachable) => OpenLink::Silent,
             Direction::Out => OpenLink::Outgoing,
             Direction::In => OpenLink::Incoming,
         }
@@ -59,30 +76,21 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn connected_peer_that_answers_nothing_is_silent() {
-        let (since, program, has_no_identify) = (Instant::now(), ProgramTraits::default(), false);
-        let reached = |direction| {
-            let (address, heard) = (Multiaddr::empty(), Some(since));
-            Reached {
-                direction,
-                address,
-                program,
-                since,
-                heard,
-                has_no_identify,
-                identified: None,
-                serves_at: Vec::new(),
-            }
-        };
-        let (came, dialed) = (reached(Direction::In), reached(Direction::Out));
-        assert_eq!(came.link(&Failure::TimedOut), OpenLink::Incoming);
-        assert_eq!(dialed.link(&Failure::Refused), OpenLink::Outgoing);
+    async fn unresponsive_peer_is_classified_as_silent() {
+        let connect =
+            |direction| Reached { last_pong: Some(Instant::now()), ..Reached::new(direction, Multiaddr::empty()) };
+        let inbound = connect(Direction::In);
+        let outbound = connect(Direction::Out);
+
+        assert_eq!(inbound.link(&Failure::TimedOut), OpenLink::Incoming);
+        assert_eq!(outbound.link(&Failure::Refused), OpenLink::Outgoing);
         assert_eq!(
-            dialed.link(&Failure::TimedOut),
+            outbound.link(&Failure::TimedOut),
             OpenLink::Silent,
             "the peer was dialed before, so it should respond"
         );
-        tokio::time::advance(SILENT_AFTER + Duration::from_secs(1)).await;
-        assert_eq!(came.link(&Failure::TimedOut), OpenLink::Silent, "no ping came back");
+
+        tokio::time::advance(PING_SILENCE_LIMIT + Duration::from_secs(1)).await;
+        assert_eq!(inbound.link(&Failure::TimedOut), OpenLink::Silent, "no ping came back");
     }
 }

@@ -1,12 +1,14 @@
-//! Dials peers again: bootstrap peers and peers that announce themselves by mDNS until they are reached, and peers of
-//! the routing table whose connection broke.
+//! Schedules repeated dials.
 //!
-//! ```text
-//!   the dial fails ─► again after a quarter of the time since the peer was lost
-//!   the connection breaks ─► after a second, to see whether the peer still runs
-//!   it runs, but soon closes again ─► after four times as long: it only closes idle connections
-//!   a peer that is kept connected closes an idle connection ─► at once
-//! ```
+//! Bootstrap peers and peers announced by mDNS are dialed until they are reached. Peers in the routing table are
+//! redialed when their connection breaks. The delay depends on what happened:
+//!
+//! | Event                                            | Next dial                                           |
+//! |--------------------------------------------------|-----------------------------------------------------|
+//! | A dial fails                                     | After a quarter of the time since the peer was lost |
+//! | A connection breaks                              | After one second, to see if the peer is still up    |
+//! | The peer is up, but soon closes again (as idle)  | After four times the previous delay                 |
+//! | A kept peer closes an idle connection            | Immediately                                         |
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -18,34 +20,31 @@ use tokio::time::Instant;
 
 use super::{
     Node, Reached,
-    dial::{dial_options, is_final},
+    dial::{dial_options, is_permanent_failure},
     interfaces::Interfaces,
     timing::until,
     transport,
 };
 use crate::dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_of};
 
-/// The shortest and the longest pause before a peer is dialed again.
-const SHORTEST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_secs(5 * 60);
+const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
+const MAX_REDIAL_DELAY: Duration = Duration::from_secs(5 * 60);
 /// A connection that lasted this long was not closed for being idle.
-const LASTING: Duration = Duration::from_secs(5 * 60);
+const STABLE_CONNECTION_AGE: Duration = Duration::from_secs(5 * 60);
 /// A peer that closes a connection sooner than this is rejecting it. rust-libp2p closes idle ones after 10 seconds.
 const MIN_IDLE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The most simultaneous dials; further ones wait.
-const AT_ONCE: usize = 64;
-/// The most peers of the routing table that are dialed again. The others are dialed when a query needs them.
+const MAX_CONCURRENT_DIALS: usize = 64;
+/// The limit on routing table peers that are redialed. The others are only dialed when a query needs them.
 const MAX_PEERS: usize = 64;
-/// How long a peer of the routing table is dialed without success. Bootstrap peers are dialed as long as this node
-/// runs.
-const GIVEN_UP: Duration = Duration::from_secs(60 * 60);
+/// How long a routing table peer is redialed without success. Bootstrap peers are never given up.
+const GIVE_UP_AFTER: Duration = Duration::from_secs(60 * 60);
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Target {
     Bootstrap(Multiaddr),
-    /// A peer that announced itself by mDNS, and was not reached since.
+    /// A peer that was announced by mDNS and has not been reached since.
     Announced(PeerId),
-    /// A peer of the routing table.
+    /// A peer in the routing table.
     Peer(PeerId),
 }
 
@@ -53,176 +52,213 @@ enum Target {
 enum Stage {
     Due(Instant),
     Dialing,
-    /// It was connected when last heard of.
-    Met,
+    /// The last known state is that the peer was connected, so no dial is scheduled.
+    Connected,
 }
 
+/// The redial state of a single target.
 struct Redial {
     stage: Stage,
-    /// When it was lost, or first dialed.
+    /// When the target was lost or first dialed.
     since: Instant,
-    /// The peer that last responded there.
-    met: Option<PeerId>,
-    /// How often in a row its connection soon broke, though it was still running.
-    breaks: u32,
-    /// The last reported reason why it was not reached.
-    reported: Option<Failure>,
-    /// Its addresses when its connection broke: kad forgets most addresses that fail.
+    /// The peer that was last reached through this target.
+    last_peer: Option<PeerId>,
+    /// The number of consecutive connections that broke early although the peer was still up.
+    quick_disconnects: u32,
+    /// The most recently reported failure, used to avoid repeating a warning.
+    reported_failure: Option<Failure>,
+    /// The peer's addresses at the time its connection broke. They are saved here because kad drops most addresses
+    /// that fail.
     addresses: Vec<Multiaddr>,
 }
 
-/// Peers that are dialed again, and when.
+/// The schedule of all redials.
 #[derive(Default)]
 pub(super) struct Redials {
-    all: BTreeMap<Target, Redial>,
+    entries: BTreeMap<Target, Redial>,
     dialing: HashMap<ConnectionId, Target>,
 }
 
 impl Redials {
-    /// Returns the peers that wait for a dial, and when they are due.
+    /// Returns the targets that have a dial scheduled, with their due times.
     fn waiting(&self) -> impl Iterator<Item = (Instant, &Target)> {
-        self.all.iter().filter_map(|(target, redial)| match redial.stage {
-            Stage::Due(at) => Some((at, target)),
-            Stage::Dialing | Stage::Met => None,
+        self.entries.iter().filter_map(|(target, redial)| match redial.stage {
+            Stage::Due(due) => Some((due, target)),
+            Stage::Dialing | Stage::Connected => None,
         })
     }
 
-    /// Waits until a peer is due.
-    pub(super) async fn is_due(&self) {
-        until(self.waiting().map(|(at, _)| at).min().filter(|_| self.dialing.len() < AT_ONCE)).await;
+    /// Waits until the next dial is due. Never completes while the limit on concurrent dials is reached.
+    pub(super) async fn wait_until_due(&self) {
+        let next_due =
+            if self.dialing.len() < MAX_CONCURRENT_DIALS { self.waiting().map(|(due, _)| due).min() } else { None };
+        until(next_due).await;
     }
 
-    /// Makes all lost peers due, because this machine has a new address.
-    pub(super) fn hurry(&mut self) {
+    /// Makes all scheduled dials due immediately. Called when this machine gains an address.
+    pub(super) fn make_all_due(&mut self) {
         let now = Instant::now();
-        for redial in self.all.values_mut() {
-            if let Stage::Due(at) = &mut redial.stage {
-                *at = now.min(*at);
+        for redial in self.entries.values_mut() {
+            if let Stage::Due(due) = &mut redial.stage {
+                *due = now.min(*due);
             }
         }
     }
 
+    /// Returns the targets to dial now, and marks them as being dialed.
     fn take_due(&mut self) -> Vec<Target> {
-        let (now, room) = (Instant::now(), AT_ONCE.saturating_sub(self.dialing.len()));
-        let mut due: Vec<_> = self.waiting().filter(|(at, _)| *at <= now).collect();
-        due.sort(); // peers that were never dialed come before those that did not respond
-        let due: Vec<Target> = due.into_iter().take(room).map(|(_, target)| target.clone()).collect();
+        let now = Instant::now();
+        let capacity = MAX_CONCURRENT_DIALS.saturating_sub(self.dialing.len());
+
+        let mut due: Vec<_> = self.waiting().filter(|(due, _)| *due <= now).collect();
+        // Sorting by due time puts peers that were never dialed before those that have already failed.
+        due.sort();
+        let due: Vec<Target> = due.into_iter().take(capacity).map(|(_, target)| target.clone()).collect();
+
         for target in &due {
-            if let Some(redial) = self.all.get_mut(target) {
+            if let Some(redial) = self.entries.get_mut(target) {
                 redial.stage = Stage::Dialing;
             }
         }
         due
     }
 
-    /// Schedules dials to a peer, starting after a pause.
-    fn begin(&mut self, target: Target, pause: Duration, addresses: Vec<Multiaddr>) {
-        let since = Instant::now();
-        let met = if let Target::Peer(peer) = &target { Some(*peer) } else { None };
-        let new = Redial { stage: Stage::Met, since, met, breaks: 0, reported: None, addresses: Vec::new() };
-        let redial = self.all.entry(target).or_insert(new);
-        (redial.stage, redial.since, redial.addresses) = (Stage::Due(since + pause), since, addresses);
+    /// Schedules the first of a series of dials to `target`.
+    fn schedule(&mut self, target: Target, delay: Duration, addresses: Vec<Multiaddr>) {
+        let now = Instant::now();
+        let last_peer = match target {
+            Target::Peer(peer) => Some(peer),
+            Target::Bootstrap(_) | Target::Announced(_) => None,
+        };
+        let redial = self.entries.entry(target).or_insert(Redial {
+            stage: Stage::Connected,
+            since: now,
+            last_peer,
+            quick_disconnects: 0,
+            reported_failure: None,
+            addresses: Vec::new(),
+        });
+
+        redial.stage = Stage::Due(now + delay);
+        redial.since = now;
+        redial.addresses = addresses;
     }
 
     /// Schedules dials to a peer that announced these addresses.
     pub(super) fn announced(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
         if !addresses.is_empty() {
-            self.begin(Target::Announced(peer), Duration::ZERO, addresses);
+            self.schedule(Target::Announced(peer), Duration::ZERO, addresses);
         }
     }
 
-    /// Gives up a peer whose announcement has expired.
+    /// Stops dialing a peer whose announcement has expired.
     pub(super) fn lapsed(&mut self, peer: PeerId) {
-        self.all.remove(&Target::Announced(peer));
+        self.entries.remove(&Target::Announced(peer));
     }
 
-    /// Schedules a dial after a broken connection. `is_lasting` tells whether it had lasted long.
-    fn broke(&mut self, target: &Target, is_lasting: bool, addresses: Vec<Multiaddr>) {
-        let breaks = self.all.get(target).map_or(0, |redial| redial.breaks);
-        let breaks = if is_lasting { 0 } else { breaks };
-        let pause = SHORTEST.saturating_mul(4_u32.saturating_pow(breaks)).min(LONGEST);
-        self.begin(target.clone(), pause, addresses);
-        if let Some(redial) = self.all.get_mut(target) {
-            redial.breaks = breaks + 1;
+    /// Schedules a dial after a connection has broken. The delay grows with each short-lived connection in a row.
+    fn on_disconnected(&mut self, target: &Target, connection_age: Duration, addresses: Vec<Multiaddr>) {
+        let quick_disconnects = match self.entries.get(target) {
+            Some(redial) if connection_age < STABLE_CONNECTION_AGE => redial.quick_disconnects,
+            _ => 0,
+        };
+        let delay = MIN_REDIAL_DELAY.saturating_mul(4_u32.saturating_pow(quick_disconnects)).min(MAX_REDIAL_DELAY);
+        self.schedule(target.clone(), delay, addresses);
+        if let Some(redial) = self.entries.get_mut(target) {
+            redial.quick_disconnects = quick_disconnects + 1;
         }
     }
 
     /// Schedules the next dial after a failed one.
-    fn failed(&mut self, target: &Target) {
-        let Some(redial) = self.all.get_mut(target).filter(|redial| redial.stage == Stage::Dialing) else { return };
-        let away = redial.since.elapsed();
-        redial.stage = Stage::Due(Instant::now() + (away / 4).clamp(SHORTEST, LONGEST));
-        redial.breaks = 0; // the peer was not running
-        if matches!(target, Target::Peer(_)) && away > GIVEN_UP {
-            self.all.remove(target);
+    fn on_dial_failed(&mut self, target: &Target) {
+        let Some(redial) = self.entries.get_mut(target) else { return };
+        if redial.stage != Stage::Dialing {
+            return;
+        }
+
+        let downtime = redial.since.elapsed();
+        redial.stage = Stage::Due(Instant::now() + (downtime / 4).clamp(MIN_REDIAL_DELAY, MAX_REDIAL_DELAY));
+        // The peer is down, so the last disconnect was not an idle timeout.
+        redial.quick_disconnects = 0;
+        if matches!(target, Target::Peer(_)) && downtime > GIVE_UP_AFTER {
+            self.entries.remove(target);
         }
     }
 
-    /// Notes a new connection.
-    pub(super) fn connected(&mut self, id: ConnectionId, peer: PeerId) {
+    /// Marks all targets that lead to `peer` as connected.
+    pub(super) fn on_connected(&mut self, id: ConnectionId, peer: PeerId) {
         let dialed = self.dialing.remove(&id);
-        self.all.remove(&Target::Announced(peer));
-        for (target, redial) in &mut self.all {
-            let is_it = match target {
-                Target::Bootstrap(address) => peer_of(address) == Some(peer) || redial.met == Some(peer),
+        self.entries.remove(&Target::Announced(peer));
+        for (target, redial) in &mut self.entries {
+            let leads_to_peer = match target {
+                Target::Bootstrap(address) => peer_of(address) == Some(peer) || redial.last_peer == Some(peer),
                 Target::Peer(other) | Target::Announced(other) => *other == peer,
             };
-            if is_it || dialed.as_ref() == Some(target) {
-                (redial.stage, redial.met, redial.reported) = (Stage::Met, Some(peer), None);
+            if leads_to_peer || dialed.as_ref() == Some(target) {
+                redial.stage = Stage::Connected;
+                redial.last_peer = Some(peer);
+                redial.reported_failure = None;
             }
         }
     }
 
-    /// Returns the targets that led to a peer, if it was connected when last heard of.
-    fn known_as(&self, peer: PeerId) -> Vec<Target> {
-        let is_it = |redial: &Redial| redial.stage == Stage::Met && redial.met == Some(peer);
-        self.all.iter().filter(|(_, redial)| is_it(redial)).map(|(target, _)| target.clone()).collect()
+    /// Returns the targets that are marked as connected to `peer`.
+    fn connected_targets(&self, peer: PeerId) -> Vec<Target> {
+        self.entries
+            .iter()
+            .filter(|(_, redial)| redial.stage == Stage::Connected && redial.last_peer == Some(peer))
+            .map(|(target, _)| target.clone())
+            .collect()
     }
 
-    /// Returns whether a peer responded at the address of a bootstrap peer.
+    /// Returns whether `peer` was last reached through any bootstrap address.
     pub(super) fn is_bootstrap(&self, peer: PeerId) -> bool {
-        self.all.iter().any(|(target, redial)| matches!(target, Target::Bootstrap(_)) && redial.met == Some(peer))
+        self.entries
+            .iter()
+            .any(|(target, redial)| matches!(target, Target::Bootstrap(_)) && redial.last_peer == Some(peer))
     }
 
-    /// Returns whether this peer last responded at the given address of a bootstrap peer.
+    /// Returns whether `peer` was last reached through the given bootstrap address.
     pub(super) fn was_met_at(&self, peer: PeerId, address: &Multiaddr) -> bool {
-        self.all.get(&Target::Bootstrap(address.clone())).is_some_and(|redial| redial.met == Some(peer))
+        self.entries.get(&Target::Bootstrap(address.clone())).is_some_and(|redial| redial.last_peer == Some(peer))
     }
 
-    /// Makes room for one more peer of the routing table. If necessary, a connected one gives up its place, or else the
-    /// one that was lost first: it will hardly come back.
+    /// Makes room for one more routing table peer. A connected peer is evicted first. Otherwise it is the peer that
+    /// has been lost the longest, which is the least likely to return.
     fn make_room(&mut self) {
-        let peers = || self.all.iter().filter(|(target, _)| matches!(target, Target::Peer(_)));
+        let peers = || self.entries.iter().filter(|(target, _)| matches!(target, Target::Peer(_)));
         if peers().count() >= MAX_PEERS
-            && let Some((target, _)) = peers().min_by_key(|(_, redial)| (redial.stage != Stage::Met, redial.since))
+            && let Some((target, _)) =
+                peers().min_by_key(|(_, redial)| (redial.stage != Stage::Connected, redial.since))
         {
             let target = target.clone();
-            self.all.remove(&target);
+            self.entries.remove(&target);
         }
     }
 
-    /// Gives up a peer that must not come back to the routing table.
+    /// Stops dialing a peer that must not return to the routing table.
     pub(super) fn forget(&mut self, peer: PeerId) {
-        self.all.remove(&Target::Peer(peer));
+        self.entries.remove(&Target::Peer(peer));
     }
 }
 
 impl Node {
-    /// Dials the bootstrap peers, and continues until they are reached.
-    pub(super) fn call_all(&mut self) {
+    /// Starts dialing the bootstrap peers. Each of them is retried until it is reached.
+    pub(super) fn dial_bootstrap_peers(&mut self) {
         for address in self.config.peers.clone() {
-            if let Some(peer) = peer_of(&address).filter(|peer| *peer != self.me) {
+            if let Some(peer) = peer_of(&address)
+                && peer != self.me
+            {
                 self.say(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
                 self.add_address(&peer, address.clone(), ChangeCause::Added);
-                self.table_changed();
+                self.schedule_table_report();
             }
-            self.redials.begin(Target::Bootstrap(address), Duration::ZERO, Vec::new());
+            self.redials.schedule(Target::Bootstrap(address), Duration::ZERO, Vec::new());
         }
-        self.dial_again();
+        self.dial_due_peers();
     }
 
-    /// Dials the peers that are due.
-    pub(super) fn dial_again(&mut self) {
+    pub(super) fn dial_due_peers(&mut self) {
         for target in self.redials.take_due() {
             match &target {
                 Target::Bootstrap(address) => self.dial_bootstrap_peer(&target, address),
@@ -232,122 +268,149 @@ impl Node {
     }
 
     fn dial_bootstrap_peer(&mut self, target: &Target, address: &Multiaddr) {
-        if let Some(failure) = self.leads_to_ourselves(address) {
-            return self.on_bootstrap_failed(target, address, &failure);
+        if let Some(failure) = self.self_dial_failure(address) {
+            self.on_bootstrap_failed(target, address, &failure);
+            return;
         }
-        let is_first = self.redials.all.get(target).is_some_and(|redial| redial.reported.is_none());
-        if !is_first && self.is_cut_off(address) {
-            return self.redials.failed(target);
+        let is_first_attempt = self.redials.entries.get(target).is_some_and(|redial| redial.reported_failure.is_none());
+        if !is_first_attempt && self.is_unreachable_offline(address) {
+            self.redials.on_dial_failed(target);
+            return;
         }
+
         let opts = dial_options(address.clone());
         let id = opts.connection_id();
         match self.swarm.dial(opts) {
-            Ok(()) => _ = self.redials.dialing.insert(id, target.clone()),
+            Ok(()) => {
+                self.redials.dialing.insert(id, target.clone());
+            }
+            // The peer is already connected, or another dial to it is in progress.
             Err(DialError::DialPeerConditionFalse(_)) => {
-                if let Some(redial) = self.redials.all.get_mut(target) {
-                    (redial.stage, redial.met) = (Stage::Met, peer_of(address)); // or about to be
+                if let Some(redial) = self.redials.entries.get_mut(target) {
+                    redial.stage = Stage::Connected;
+                    redial.last_peer = peer_of(address);
                 }
             }
-            Err(error) => self.on_bootstrap_failed(target, address, &self.dial_failure(&error)),
+            Err(error) => self.on_bootstrap_failed(target, address, &self.classify_dial_error(&error)),
         }
     }
 
     /// Reports that a bootstrap peer was not reached, unless the last dial failed for the same reason.
     fn on_bootstrap_failed(&mut self, target: &Target, address: &Multiaddr, failure: &Failure) {
-        let redial = self.redials.all.get_mut(target);
-        let met = redial.as_ref().and_then(|redial| redial.met);
-        let reported = redial.and_then(|redial| redial.reported.replace(failure.clone()));
-        self.redials.failed(target);
-        if is_final(failure) {
-            self.redials.all.remove(target);
+        let mut last_peer = None;
+        let mut reported_failure = None;
+        if let Some(redial) = self.redials.entries.get_mut(target) {
+            last_peer = redial.last_peer;
+            reported_failure = redial.reported_failure.replace(failure.clone());
         }
-        match met {
+
+        self.redials.on_dial_failed(target);
+        if is_permanent_failure(failure) {
+            self.redials.entries.remove(target);
+        }
+
+        match last_peer {
             Some(peer) if peer_of(address).is_none() && !self.swarm.is_connected(&peer) => {
                 self.say(NodeEvent::DialFailed { peer, failure: failure.clone() });
             }
-            None if reported.as_ref() != Some(failure) => {
-                let (address, failure) = (address.clone(), failure.clone());
-                self.warn(Warning::PeerNotReached { address, failure });
+            None if reported_failure.as_ref() != Some(failure) => {
+                self.warn(Warning::PeerNotReached { address: address.clone(), failure: failure.clone() });
             }
-            _ => {} // a peer that was reached before is reported by its id
+            // The failure is a repeat, or it is already reported under the ID of the peer that was reached before.
+            _ => {}
         }
     }
 
-    /// Dials a peer of the routing table whose connection broke, or one that announced itself. It uses a new port: two
-    /// nodes that dial each other at once from their listening ports would end up with a single TCP connection that
-    /// both have opened.
+    /// Dials a routing table peer whose connection broke, or a peer announced by mDNS.
     fn dial_lost_peer(&mut self, target: &Target, peer: PeerId) {
-        let addresses = self.redials.all.get(target).map(|redial| redial.addresses.clone()).unwrap_or_default();
-        if addresses.iter().all(|address| self.is_cut_off(address)) {
-            self.redials.failed(target);
-        } else {
-            let opts = DialOpts::peer_id(peer).addresses(addresses).extend_addresses_through_behaviour();
-            let opts = opts.allocate_new_port().build();
-            let id = opts.connection_id();
-            match self.swarm.dial(opts) {
-                Ok(()) => _ = self.redials.dialing.insert(id, target.clone()),
-                Err(_) => self.redials.failed(target), // it is being dialed already
+        let addresses = self.redials.entries.get(target).map(|redial| redial.addresses.clone()).unwrap_or_default();
+        if addresses.iter().all(|address| self.is_unreachable_offline(address)) {
+            self.redials.on_dial_failed(target);
+            return;
+        }
+
+        // Use a new port. If two nodes dialed each other from their listening ports at the same time, they would end up
+        // with a single TCP connection that both consider outbound.
+        let opts = DialOpts::peer_id(peer)
+            .addresses(addresses)
+            .extend_addresses_through_behaviour()
+            .allocate_new_port()
+            .build();
+        let id = opts.connection_id();
+        match self.swarm.dial(opts) {
+            Ok(()) => {
+                self.redials.dialing.insert(id, target.clone());
             }
+            // The peer is already being dialed.
+            Err(_) => self.redials.on_dial_failed(target),
         }
     }
 
-    /// Returns whether an address is on another machine while no interface of this one is up. Dials would fail, and kad
-    /// would forget the peers' addresses.
-    fn is_cut_off(&self, address: &Multiaddr) -> bool {
+    /// Returns whether `address` is on another machine while all local interfaces are down. A dial would fail, and kad
+    /// would drop the address as a result.
+    fn is_unreachable_offline(&self, address: &Multiaddr) -> bool {
         let is_offline = self.interfaces.as_ref().is_some_and(Interfaces::is_offline);
         is_offline && !transport::is_loopback(address) && !transport::is_memory(address)
     }
 
-    /// Handles a failed dial, including those by queries and commands.
-    pub(super) fn redial_failed(&mut self, id: ConnectionId, peer: Option<PeerId>, failure: &Failure) {
+    /// Updates the schedule after any failed dial, including dials started by queries and commands.
+    pub(super) fn schedule_redial_after_failure(&mut self, id: ConnectionId, peer: Option<PeerId>, failure: &Failure) {
         if let Some(target) = self.redials.dialing.remove(&id) {
-            return match &target {
+            match &target {
                 Target::Bootstrap(address) => self.on_bootstrap_failed(&target, address, failure),
-                Target::Peer(_) | Target::Announced(_) => self.redials.failed(&target),
-            };
+                Target::Peer(_) | Target::Announced(_) => self.redials.on_dial_failed(&target),
+            }
+            return;
         }
-        let Some(peer) = peer.filter(|peer| !self.swarm.is_connected(peer)) else { return };
-        for target in self.redials.known_as(peer) {
+
+        let Some(peer) = peer else { return };
+        if self.swarm.is_connected(&peer) {
+            return;
+        }
+        for target in self.redials.connected_targets(peer) {
             let addresses = self.addresses_of(peer);
-            self.redials.begin(target, SHORTEST, addresses);
+            self.redials.schedule(target, MIN_REDIAL_DELAY, addresses);
         }
     }
 
-    /// Handles the close of the last connection to a peer that is kept connected. If the peer closed it as idle, it is
-    /// dialed again at once, because it may be unable to dial this node.
+    /// Schedules a redial after the last connection to a kept peer has closed. If the peer closed it as idle, the
+    /// dial is due immediately, because the peer may be unable to dial this node.
     pub(super) fn redial_kept_peer(&mut self, peer: PeerId, reached: &Reached, failure: &Failure) {
         if *failure != Failure::ClosedThere || reached.since.elapsed() < MIN_IDLE_TIMEOUT {
-            self.on_broken(peer, reached, failure);
+            self.schedule_redial_after_disconnect(peer, reached, failure);
             return;
         }
+
         let mut addresses = self.addresses_of(peer);
         if reached.direction == Direction::Out {
             addresses.insert(0, reached.address.clone());
         }
-        let mut targets = self.redials.known_as(peer);
+
+        let mut targets = self.redials.connected_targets(peer);
         if targets.is_empty() {
             self.redials.make_room();
             targets.push(Target::Peer(peer));
         }
         for target in targets {
-            self.redials.begin(target, Duration::ZERO, addresses.clone());
+            self.redials.schedule(target, Duration::ZERO, addresses.clone());
         }
     }
 
-    /// Handles the close of the last connection to a peer. Unless it was closed for being idle, the peer is dialed to
-    /// see whether it still runs.
-    pub(super) fn on_broken(&mut self, peer: PeerId, reached: &Reached, failure: &Failure) {
+    /// Schedules a dial to see whether a peer is still up after its last connection has closed. Nothing is scheduled
+    /// if this node closed the connection as idle.
+    pub(super) fn schedule_redial_after_disconnect(&mut self, peer: PeerId, reached: &Reached, failure: &Failure) {
         if !matches!(failure, Failure::ClosedThere | Failure::TimedOut | Failure::Unreachable) {
             return;
         }
-        let mut known = self.redials.known_as(peer);
-        if known.is_empty() && self.config.policy.recovers && self.is_in_table(&peer) {
+
+        let mut targets = self.redials.connected_targets(peer);
+        if targets.is_empty() && self.config.policy.recovers && self.is_in_table(&peer) {
             self.redials.make_room();
-            known.push(Target::Peer(peer));
+            targets.push(Target::Peer(peer));
         }
-        for target in known {
+        for target in targets {
             let addresses = self.addresses_of(peer);
-            self.redials.broke(&target, reached.since.elapsed() >= LASTING, addresses);
+            self.redials.on_disconnected(&target, reached.since.elapsed(), addresses);
         }
     }
 }
@@ -356,31 +419,34 @@ impl Node {
 mod tests {
     use super::*;
 
-    fn begun(target: &Target) -> Redials {
+    fn redials_with(target: &Target) -> Redials {
         let mut redials = Redials::default();
-        redials.begin(target.clone(), Duration::ZERO, Vec::new());
+        redials.schedule(target.clone(), Duration::ZERO, Vec::new());
         redials
     }
 
-    fn pause(redials: &Redials, target: &Target) -> Duration {
-        match redials.all[target].stage {
-            Stage::Due(at) => at.saturating_duration_since(Instant::now()),
-            other => panic!("{other:?}"),
+    fn current_delay(redials: &Redials, target: &Target) -> Duration {
+        match redials.entries[target].stage {
+            Stage::Due(due) => due.saturating_duration_since(Instant::now()),
+            other => panic!("expected a scheduled dial, found {other:?}"),
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn pauses_grow_with_the_time_away() {
+    async fn delay_grows_with_downtime() {
         let target = Target::Bootstrap(Multiaddr::empty());
-        let mut redials = begun(&target);
+        let mut redials = redials_with(&target);
         let mut dials = 0;
-        while redials.all[&target].since.elapsed() < Duration::from_secs(60) {
-            redials.is_due().await;
+        while redials.entries[&target].since.elapsed() < Duration::from_secs(60) {
+            redials.wait_until_due().await;
             assert_eq!(redials.take_due(), std::slice::from_ref(&target));
-            redials.failed(&target);
+            redials.on_dial_failed(&target);
             dials += 1;
-            let away = redials.all[&target].since.elapsed();
-            assert!(pause(&redials, &target) <= (away / 4).max(SHORTEST), "a long pause would find the peer too late");
+            let downtime = redials.entries[&target].since.elapsed();
+            assert!(
+                current_delay(&redials, &target) <= (downtime / 4).max(MIN_REDIAL_DELAY),
+                "a long pause would find the peer too late"
+            );
         }
         assert!((10..30).contains(&dials), "{dials} dials in a minute");
     }
@@ -388,61 +454,62 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn lost_peer_is_given_up_after_an_hour() {
         let target = Target::Peer(PeerId::random());
-        let mut redials = begun(&target);
-        while let Some(since) = redials.all.get(&target).map(|redial| redial.since) {
-            assert!(since.elapsed() <= GIVEN_UP + LONGEST);
-            redials.is_due().await;
+        let mut redials = redials_with(&target);
+        while let Some(since) = redials.entries.get(&target).map(|redial| redial.since) {
+            assert!(since.elapsed() <= GIVE_UP_AFTER + MAX_REDIAL_DELAY);
+            redials.wait_until_due().await;
             redials.take_due();
-            redials.failed(&target);
+            redials.on_dial_failed(&target);
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn announced_peer_is_dialed_until_reached_or_lapsed() {
-        let [reached, lapsed] = [(); 2].map(|()| PeerId::random());
+    async fn announced_peer_is_dialed_until_connected_or_expired() {
+        let reached = PeerId::random();
+        let expired = PeerId::random();
         let mut redials = Redials::default();
-        for peer in [reached, lapsed] {
+        for peer in [reached, expired] {
             redials.announced(peer, vec![Multiaddr::empty()]);
         }
         for _ in 0..3 {
-            redials.is_due().await;
+            redials.wait_until_due().await;
             let due = redials.take_due();
             assert_eq!(due.len(), 2);
             for target in &due {
-                redials.failed(target);
+                redials.on_dial_failed(target);
             }
         }
-        redials.connected(ConnectionId::new_unchecked(1), reached);
-        assert_eq!(redials.all.keys().collect::<Vec<_>>(), [&Target::Announced(lapsed)]);
-        redials.lapsed(lapsed);
-        assert!(redials.all.is_empty());
+        redials.on_connected(ConnectionId::new_unchecked(1), reached);
+        assert_eq!(redials.entries.keys().collect::<Vec<_>>(), [&Target::Announced(expired)]);
+        redials.lapsed(expired);
+        assert!(redials.entries.is_empty());
     }
 
     #[tokio::test(start_paused = true)]
-    async fn peer_that_closes_idle_connections_is_left_alone() {
+    async fn delay_grows_while_peer_keeps_closing_connections() {
         let peer = PeerId::random();
         let target = Target::Peer(peer);
         let mut redials = Redials::default();
-        let mut pauses = Vec::new();
+        let mut delays = Vec::new();
         for _ in 0..6 {
-            redials.broke(&target, false, Vec::new());
-            pauses.push(pause(&redials, &target).as_secs());
-            redials.is_due().await;
+            redials.on_disconnected(&target, Duration::ZERO, Vec::new());
+            delays.push(current_delay(&redials, &target).as_secs());
+            redials.wait_until_due().await;
             redials.take_due();
-            redials.connected(ConnectionId::new_unchecked(1), peer);
+            redials.on_connected(ConnectionId::new_unchecked(1), peer);
         }
-        assert_eq!(pauses, [1, 4, 16, 64, 256, 300]);
-        redials.broke(&target, true, Vec::new());
-        assert_eq!(pause(&redials, &target), SHORTEST, "a lasting connection resets the pause");
+        assert_eq!(delays, [1, 4, 16, 64, 256, 300]);
+        redials.on_disconnected(&target, STABLE_CONNECTION_AGE, Vec::new());
+        assert_eq!(current_delay(&redials, &target), MIN_REDIAL_DELAY, "a lasting connection resets the pause");
     }
 
     #[tokio::test(start_paused = true)]
     async fn new_address_makes_all_due() {
         let target = Target::Peer(PeerId::random());
         let mut redials = Redials::default();
-        redials.begin(target.clone(), LONGEST, Vec::new());
+        redials.schedule(target.clone(), MAX_REDIAL_DELAY, Vec::new());
         assert!(redials.take_due().is_empty());
-        redials.hurry();
+        redials.make_all_due();
         assert_eq!(redials.take_due(), [target]);
     }
 }

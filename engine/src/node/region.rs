@@ -1,8 +1,8 @@
-//! `put --region`: after a normal `put`, stores the value at all other peers near its key. Sybils can take the k closest
-//! places, but cannot push the honest nodes out of the region.
+//! The `put --region` command, which follows a normal `put` by storing the value on all other peers near its key.
 //!
-//! No response has more than 20 peers, so three more lookups find them: in the other half of the region, in the next quarter,
-//! and in the next eighth.
+//! Sybils can occupy the k closest positions, but they cannot push honest nodes out of the region. A response lists at
+//! most 20 peers, so three more lookups are needed to find the rest. They target the other half of the region, the next
+//! quarter, and the next eighth.
 
 use std::collections::HashSet;
 
@@ -13,26 +13,30 @@ use crate::dht::{
     Event, Key, PeerId, Phase, Position, QueryId, RegionStored, Rpc, RpcKind, estimate_nodes, region_bits,
 };
 
-const LOOKUPS: u16 = 3;
+const EXTRA_LOOKUPS: u16 = 3;
 
-pub(super) struct Region {
+/// The progress of a `put --region` command.
+pub(super) struct RegionPut {
     record: Record,
     position: Position,
     result: RegionStored,
-    /// Peers in it that have responded, and those that were sent the value.
+    /// The peers in the region that have responded to a lookup.
     found: HashSet<PeerId>,
-    served: HashSet<PeerId>,
-    /// Its queries that have not ended.
-    running: u16,
+    /// The peers that the value has been sent to.
+    sent_to: HashSet<PeerId>,
+    running_queries: u16,
 }
 
-impl Region {
-    /// Notes a message of the `put`, or of a further query.
-    pub(super) fn note(&mut self, rpc: &Rpc) {
+impl RegionPut {
+    /// Records a request of the initial `put` or of one of the queries that follow it.
+    pub(super) fn on_rpc(&mut self, rpc: &Rpc) {
         let has_responded = matches!(rpc.phase, Phase::Answered { .. });
         if rpc.kind == RpcKind::PutValue {
-            self.served.insert(rpc.peer);
-            self.result.acknowledged += u32::from(has_responded && self.result.found > 0);
+            self.sent_to.insert(rpc.peer);
+            // `found` is zero during the initial `put`, whose acknowledgments are not counted here.
+            if has_responded && self.result.found > 0 {
+                self.result.acknowledged += 1;
+            }
         } else if has_responded && Position::of_peer(&rpc.peer).common_prefix(&self.position) >= self.result.bits {
             self.found.insert(rpc.peer);
         }
@@ -40,46 +44,68 @@ impl Region {
 }
 
 impl Node {
-    pub(super) fn region_of(&mut self, key: &Key, value: Vec<u8>) -> Region {
-        let (me, k, (found, served)) = (self.me, self.config.k, Default::default());
-        let bits = region_bits(estimate_nodes(kadscope_tap::table::routing_table(self.kad(), &me).iter(), k), k);
-        let record = Record { key: record_key(key), value, publisher: Some(me), expires: None };
-        let result = RegionStored { bits, found: 0, acknowledged: 0 };
-        Region { record, position: key.position(), result, found, served, running: LOOKUPS }
+    /// Prepares a `put --region`. The size of the region is derived from the estimated size of the network.
+    pub(super) fn new_region_put(&mut self, key: &Key, value: Vec<u8>) -> RegionPut {
+        let me = self.me;
+        let k = self.config.k;
+        let buckets = kadscope_tap::table::routing_table(self.kad(), &me);
+        let bits = region_bits(estimate_nodes(buckets.iter(), k), k);
+
+        RegionPut {
+            record: Record { key: record_key(key), value, publisher: Some(me), expires: None },
+            position: key.position(),
+            result: RegionStored { bits, found: 0, acknowledged: 0 },
+            found: HashSet::new(),
+            sent_to: HashSet::new(),
+            running_queries: EXTRA_LOOKUPS,
+        }
     }
 
-    /// Starts the lookups that follow this `put`.
-    pub(super) fn search_region(&mut self, put: QueryId, region: Region) {
-        for bit in (region.result.bits..).take(LOOKUPS.into()) {
-            let mut keys = (0..=u64::MAX).map(u64::to_be_bytes);
-            let key = keys.find(|key| Position::of(key).common_prefix(&region.position) == bit).unwrap_or_default();
-            let k = self.k();
-            self.start_for(FollowUp::Region(put), |kad| kad.get_n_closest_peers(key.to_vec(), k));
+    /// Starts the additional lookups after the initial `put` has finished.
+    pub(super) fn start_region_lookups(&mut self, put: QueryId, region: RegionPut) {
+        let k = self.k();
+        for cpl in (region.result.bits..).take(EXTRA_LOOKUPS.into()) {
+            let key = find_key_with_cpl(&region.position, cpl);
+            self.start_internal_query(FollowUp::Region(put), |kad| kad.get_n_closest_peers(key.to_vec(), k));
         }
         self.regions.insert(put, region);
     }
 
-    /// Handles the end of a query that follows this `put`. After the last lookup, stores; after that, returns the result.
-    pub(super) fn continue_region(&mut self, put: QueryId) -> Option<Event> {
+    /// Advances a `put --region` when one of its queries has finished.
+    ///
+    /// After the last lookup, the value is sent to the newly found peers. When nothing is left to do, the event with
+    /// the final result is returned.
+    pub(super) fn on_region_query_finished(&mut self, put: QueryId) -> Option<Event> {
         let region = self.regions.get_mut(&put)?;
-        region.running -= 1;
-        if region.running > 0 {
+        region.running_queries -= 1;
+        if region.running_queries > 0 {
             return None;
         }
-        let peers: Vec<PeerId> = region.found.drain().filter(|peer| !region.served.contains(peer)).collect();
+
+        let peers: Vec<PeerId> = region.found.drain().filter(|peer| !region.sent_to.contains(peer)).collect();
         if peers.is_empty() {
-            return Some(Event::RegionStored { query: put, region: self.regions.remove(&put)?.result });
+            let region = self.regions.remove(&put)?;
+            return Some(Event::RegionStored { query: put, region: region.result });
         }
-        (region.running, region.result.found) = (1, u32::try_from(peers.len()).unwrap_or(u32::MAX));
+
+        region.running_queries = 1;
+        region.result.found = u32::try_from(peers.len()).unwrap_or(u32::MAX);
         let record = region.record.clone();
-        self.start_for(FollowUp::Region(put), |kad| kad.put_record_to(record, peers.into_iter(), Quorum::All));
+        self.start_internal_query(FollowUp::Region(put), |kad| {
+            kad.put_record_to(record, peers.into_iter(), Quorum::All)
+        });
         None
     }
 
-    /// Reports how far they have come, because no observer is left.
-    pub(super) fn leave_regions(&mut self) {
+    /// Reports the partial results of all running `put --region` commands. Called when the observer detaches.
+    pub(super) fn abort_region_puts(&mut self) {
         for (query, region) in std::mem::take(&mut self.regions) {
             self.say(Event::RegionStored { query, region: region.result });
         }
     }
+}
+
+/// Searches by brute force for a key whose position has a common prefix of exactly `cpl` bits with `target`.
+fn find_key_with_cpl(target: &Position, cpl: u16) -> [u8; 8] {
+    (0..=u64::MAX).map(u64::to_be_bytes).find(|key| Position::of(key).common_prefix(target) == cpl).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! A demo node that nobody needs sleeps: it ends, and later starts again with what it knew.
+//! Lets idle demo nodes sleep. A sleeping node's task ends, and the node is later restarted from its saved state.
 
 use futures::{FutureExt as _, StreamExt as _};
 use tokio::time::Instant;
@@ -6,31 +6,33 @@ use tokio::time::Instant;
 use super::Node;
 use crate::dht::{Multiaddr, PeerId, Requests};
 
-/// What a node keeps while it sleeps.
+/// The state that is saved while a node sleeps.
 #[derive(Clone, Debug)]
 pub struct Slept {
-    /// Since when it has been up, as others see it.
+    /// When the node first started. Sleep is invisible to other nodes, so it counts as uptime.
     pub since: Instant,
     pub requests: Requests<Instant>,
-    /// The entries of its routing table; none if they are those that it started with.
+    /// The entries of the routing table, or `None` if it still holds the peers that the node started with.
     pub table: Option<Vec<(PeerId, Multiaddr)>>,
 }
 
 impl Default for Slept {
-    /// Returns what a node begins with that never slept.
+    /// Returns the state of a node that is starting for the first time.
     fn default() -> Self {
         Self { since: Instant::now(), requests: Requests::default(), table: None }
     }
 }
 
 impl Node {
-    /// Returns what this node keeps while it sleeps, or none if it is needed: it has connections, queries or records, or
-    /// is observed.
-    pub(super) fn fall_asleep(&mut self) -> Option<Slept> {
+    /// Returns the state to save if the node can sleep. A node with an observer, connections, queries or records
+    /// cannot.
+    pub(super) fn try_sleep(&mut self) -> Option<Slept> {
+        // Process pending events first, because a connection may have just arrived.
         while let Some(Some(event)) = self.swarm.next().now_or_never() {
-            self.on_swarm_event(event); // a connection may just have arrived
+            self.on_swarm_event(event);
         }
-        self.tell_stored();
+        self.emit_store_events();
+
         let is_needed = self.observer.is_some()
             || self.swarm.network_info().connection_counters().num_connections() > 0
             || self.kad().iter_queries().next().is_some()
@@ -38,17 +40,23 @@ impl Node {
         if is_needed {
             return None;
         }
+
         let entries = kadscope_tap::table::entries(self.kad());
-        let has_learned = Some(sum_of(entries.iter().map(|(peer, _)| peer))) != self.settled_with;
-        let table = entries.into_iter();
-        let table = table.flat_map(|(peer, addresses)| addresses.into_iter().map(move |address| (peer, address)));
-        let table = has_learned.then(|| table.collect());
-        Some(Slept { since: self.since, requests: std::mem::take(&mut self.requests), table })
+        let checksum = peer_checksum(entries.iter().map(|(peer, _)| peer));
+        let has_table_changed = self.initial_table_checksum != Some(checksum);
+        let table = has_table_changed.then(|| {
+            entries
+                .into_iter()
+                .flat_map(|(peer, addresses)| addresses.into_iter().map(move |address| (peer, address)))
+                .collect()
+        });
+        Some(Slept { since: self.started_at, requests: std::mem::take(&mut self.requests), table })
     }
 }
 
-/// Returns a number that differs for other peers, whatever their order.
-pub(super) fn sum_of<'a>(peers: impl Iterator<Item = &'a PeerId>) -> u64 {
-    let last = |peer: &PeerId| peer.as_ref().digest().last_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));
-    peers.map(last).fold(0, u64::wrapping_add)
+/// Computes a checksum of a set of peers that does not depend on their order.
+pub(super) fn peer_checksum<'a>(peers: impl Iterator<Item = &'a PeerId>) -> u64 {
+    let last_eight_bytes =
+        |peer: &PeerId| peer.as_ref().digest().last_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes));
+    peers.map(last_eight_bytes).fold(0, u64::wrapping_add)
 }

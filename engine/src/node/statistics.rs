@@ -1,54 +1,56 @@
-//! What a demo node reports to its network even if it is not observed: a few numbers, and the keys it holds. Unobserved
-//! nodes report nothing else.
+//! The statistics that a demo node reports to its network: a few counters, and the keys that it stores.
+//!
+//! A node without an observer reports nothing else.
 
 use std::{fmt, sync::Arc};
 
 use crate::dht::{Failure, Mode, Multiaddr, NodeEvent, PeerId};
 
+/// A change in a node's state that the demo network keeps track of.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Statistic {
-    /// It has settled with the table it was given, or listens and is joining.
+    /// The node has loaded its initial routing table, or is listening and has started to join.
     Ready,
-    /// It is now a server or a client. Nodes start as servers, unless they report this.
+    /// The node's mode has changed. A node is a server until it reports otherwise.
     Mode(Mode),
     /// The number of connected peers.
     Connections(usize),
-    /// The number of entries in its routing table.
+    /// The number of entries in the routing table.
     Table(usize),
-    /// It received a request.
+    /// The node has received a request.
     Served,
-    /// It connected to a peer at this address; not reported for peers within the process.
+    /// An external peer has connected. Peers on the in-process memory transport are not reported.
     Met { peer: PeerId, address: Multiaddr },
-    /// Such a peer identified itself.
+    /// An external peer has identified itself.
     Identified {
         peer: PeerId,
         agent: String,
-        /// Where it listens, if it reports that.
+        /// The first listen address that the peer has reported.
         address: Option<Multiaddr>,
-        /// Whether it is a server of this network's protocol.
+        /// Whether the peer serves this network's protocol.
         is_server: bool,
     },
-    /// It is no longer connected to such a peer.
+    /// An external peer has disconnected.
     Parted(PeerId),
-    /// It queries a peer directly, with this id. The id is not a guest's.
+    /// The node uses this peer ID for a direct request, so the ID must not be mistaken for a guest.
     Asks(PeerId),
     /// A peer could not be reached.
     Unreached { peer: PeerId, failure: Failure },
-    /// Its store has added, removed or refused a record.
+    /// The store has added, removed or rejected a record.
     Store(NodeEvent),
 }
 
-/// Where a node sends its statistics.
+/// A callback that receives a node's statistics.
 #[derive(Clone)]
 pub struct StatisticsSink(Arc<dyn Fn(Statistic) + Send + Sync>);
 
 impl StatisticsSink {
-    /// Returns a sink that calls `note`, which must not block.
-    pub fn new(note: impl Fn(Statistic) + Send + Sync + 'static) -> Self {
-        Self(Arc::new(note))
+    /// Creates a sink from a callback, which must not block.
+    pub fn new(callback: impl Fn(Statistic) + Send + Sync + 'static) -> Self {
+        Self(Arc::new(callback))
     }
 
-    pub(super) fn tell(&self, statistic: Statistic) {
+    pub(super) fn send(&self, statistic: Statistic) {
         (self.0)(statistic);
     }
 }

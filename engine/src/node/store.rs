@@ -1,5 +1,7 @@
-//! kad's memory store, which also notes what is added, removed and refused, and why: kad itself does not report that.
-//! With a data folder, it also keeps this node's own records there, before their commands go on.
+//! A wrapper around kad's `MemoryStore` that emits an event whenever a record is added, removed or rejected. kad does
+//! not report these changes itself.
+//!
+//! If the node has a data directory, changes to its own records are written there before the command continues.
 
 use std::{
     borrow::Cow,
@@ -23,101 +25,111 @@ use crate::{
     dht::{CopyKind, Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord},
 };
 
-/// Why an own value of an earlier run is not republished.
+/// The reason why kad must not republish one of this node's values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum HeldBack {
-    /// Other peers may have a newer one.
+enum RepublishHold {
+    /// Other peers may hold a newer value.
     Unchecked,
-    /// Other peers have a newer one. They do not get this one.
+    /// Other peers are known to hold a newer value, so this one is not served to them either.
     Outdated,
 }
 
 pub(super) struct Store {
     me: PeerId,
-    /// The most providers per key, not counting this node.
-    most_others: usize,
-    /// Copies of records that must be compared are not replicated: kad would not look for a newer one first.
+    /// The limit on providers per key, not counting this node.
+    max_remote_providers: usize,
+    /// Determines which records need an IPNS check. Those are not replicated, because kad would skip the check.
     rules: RecordRules,
     memory: MemoryStore,
-    news: Vec<NodeEvent>,
-    /// The sender of the message that kad is processing.
+    /// The events that have not been taken yet.
+    events: Vec<NodeEvent>,
+    /// The sender of the request that kad is currently processing, or `None` for a local operation.
     pub(super) sender: Option<PeerId>,
-    /// The senders of values that other peers stored.
+    /// The peer that each remotely stored value came from.
     senders: HashMap<RecordKey, PeerId>,
-    /// The keys with provider records: `MemoryStore` lists only this node's own.
-    provided: HashSet<RecordKey>,
+    /// All keys that have provider records. `MemoryStore` can only list the keys that this node provides.
+    provider_keys: HashSet<RecordKey>,
     data: Option<SharedData>,
-    /// This node's own values of earlier runs that kad must not republish yet, or not at all.
-    held_back: HashMap<RecordKey, HeldBack>,
-    /// Why the data folder refused the last change.
-    not_written: Option<io::Error>,
+    republish_holds: HashMap<RecordKey, RepublishHold>,
+    /// The error from the last write to the data directory, if that write failed.
+    write_error: Option<io::Error>,
 }
 
 impl Store {
-    /// Returns an empty store. It keeps up to `most_others` providers per key, and this node in addition.
-    pub(super) fn new(me: PeerId, most_others: usize, rules: RecordRules, mut config: MemoryStoreConfig) -> Self {
-        config.max_providers_per_key = most_others + 1;
-        let (news, sender, senders, provided, held_back) = Default::default();
-        let memory = MemoryStore::with_config(me, config);
+    /// Creates an empty store that holds up to `max_remote_providers` providers per key in addition to this node.
+    pub(super) fn new(
+        me: PeerId,
+        max_remote_providers: usize,
+        rules: RecordRules,
+        mut config: MemoryStoreConfig,
+    ) -> Self {
+        config.max_providers_per_key = max_remote_providers + 1;
         Self {
             me,
-            most_others,
+            max_remote_providers,
             rules,
-            memory,
-            news,
-            sender,
-            senders,
-            provided,
-            held_back,
+            memory: MemoryStore::with_config(me, config),
+            events: Vec::new(),
+            sender: None,
+            senders: HashMap::new(),
+            provider_keys: HashSet::new(),
+            republish_holds: HashMap::new(),
             data: None,
-            not_written: None,
+            write_error: None,
         }
     }
 
-    /// Adds this node's own records from its data folder, and keeps them there from now on. Values that were sent earlier
-    /// are republished only after [`confirm`](Self::confirm).
-    pub(super) fn keep_in(&mut self, data: &SharedData) -> Result<()> {
-        let kept = data.lock();
-        for (kind, own, value) in kept.records() {
-            let key = RecordKey::new(&own.bytes());
+    /// Loads this node's records from the data directory, and persists all later changes there.
+    ///
+    /// Values that were published in an earlier run are not republished until [`Self::allow_republish`] is called.
+    pub(super) fn attach_data_dir(&mut self, shared_data: &SharedData) -> Result<()> {
+        let data = shared_data.lock();
+        for (kind, key, value) in data.records() {
+            let kad_key = RecordKey::new(&key.bytes());
             match kind {
                 CopyKind::Value => {
-                    let (value, publisher) = (value.to_owned(), Some(self.me));
-                    self.put(Record { key: key.clone(), value, publisher, expires: None })?;
-                    if kept.was_sent(kind, own, &self.me) {
-                        self.held_back.insert(key, HeldBack::Unchecked);
+                    self.put(Record {
+                        key: kad_key.clone(),
+                        value: value.to_owned(),
+                        publisher: Some(self.me),
+                        expires: None,
+                    })?;
+                    if data.was_sent(kind, key, &self.me) {
+                        self.republish_holds.insert(kad_key, RepublishHold::Unchecked);
                     }
                 }
-                CopyKind::Provider => self.add_provider(ProviderRecord::new(key, self.me, Vec::new()))?,
+                CopyKind::Provider => self.add_provider(ProviderRecord::new(kad_key, self.me, Vec::new()))?,
             }
         }
-        drop(kept);
-        self.data = Some(data.clone());
+        drop(data);
+
+        self.data = Some(shared_data.clone());
         Ok(())
     }
 
-    /// Keeps a value from being republished by kad, which would not look for a newer one first.
-    pub(super) fn hold_back(&mut self, key: &RecordKey) {
-        self.held_back.insert(key.clone(), HeldBack::Unchecked);
+    /// Stops kad from republishing a value, because kad would not check for a newer one first.
+    pub(super) fn suspend_republish(&mut self, key: &RecordKey) {
+        self.republish_holds.insert(key.clone(), RepublishHold::Unchecked);
     }
 
-    /// Notes that no peer has a newer value of this node.
-    pub(super) fn confirm(&mut self, key: &RecordKey) {
-        self.held_back.remove(key);
+    /// Lets kad republish a value again, once it is known that no peer holds a newer one.
+    pub(super) fn allow_republish(&mut self, key: &RecordKey) {
+        self.republish_holds.remove(key);
     }
 
-    /// Notes that peers have a newer value of this node. Its own is kept for itself until `put` or `remove`.
-    pub(super) fn note_outdated(&mut self, key: &RecordKey) {
-        self.held_back.insert(key.clone(), HeldBack::Outdated);
+    /// Records that peers hold a newer value from this node. The local value stays visible to this node alone until
+    /// the next `put` or `remove`.
+    pub(super) fn mark_outdated(&mut self, key: &RecordKey) {
+        self.republish_holds.insert(key.clone(), RepublishHold::Outdated);
     }
 
-    /// Returns the file that refused the last change, and why; none if it was kept.
+    /// Returns the file path and the error if the last write to the data directory failed.
     pub(super) fn take_write_error(&mut self) -> Option<(String, io::Error)> {
         let file = self.data.as_ref()?.lock().file().display().to_string();
-        self.not_written.take().map(|error| (file, error))
+        self.write_error.take().map(|error| (file, error))
     }
 
-    /// Returns this node's own value of a key.
+    /// Returns the value for `key` if this node is its publisher.
     pub(super) fn own_value(&self, key: &RecordKey) -> Option<Vec<u8>> {
         let record = self.memory.get(key).filter(|record| record.publisher == Some(self.me))?;
         Some(record.into_owned().value)
@@ -125,85 +137,97 @@ impl Store {
 
     /// Returns whether this node provides a key.
     pub(super) fn is_provided(&self, key: &RecordKey) -> bool {
-        self.provides(key, &self.me).is_some()
+        self.find_provider(key, &self.me).is_some()
     }
 
-    /// Writes a change of this node's own records to its data folder, if it has one. Returns whether that succeeded.
-    fn is_kept(&mut self, change: impl FnOnce(&mut Data) -> io::Result<()>) -> bool {
-        self.not_written = self.data.as_ref().and_then(|data| change(&mut data.lock()).err());
-        self.not_written.is_none()
+    /// Applies a change to the data directory, if there is one. Returns `false` if the write failed.
+    fn persist(&mut self, change: impl FnOnce(&mut Data) -> io::Result<()>) -> bool {
+        self.write_error = self.data.as_ref().and_then(|data| change(&mut data.lock()).err());
+        self.write_error.is_none()
     }
 
-    /// Keeps a value in the data folder if it is this node's own. Returns whether that succeeded.
-    fn is_value_kept(&mut self, record: &Record) -> bool {
-        let (key, is_own) = (our(&record.key), record.publisher == Some(self.me));
-        self.is_kept(|data| {
+    /// Updates the data directory for a newly stored value. Returns `false` if this node's own value could not be
+    /// written.
+    fn persist_value(&mut self, record: &Record) -> bool {
+        let key = to_key(&record.key);
+        let is_own = record.publisher == Some(self.me);
+        self.persist(|data| {
             if is_own {
                 return data.put(&key, &record.value);
             }
+            // A different value from another peer replaces this node's own. An equal one is just a copy of it.
             if data.value(&key).is_some_and(|own| own != record.value) {
-                let _ = data.remove(CopyKind::Value, &key); // replaced; the same value would be a copy of it
+                let _ = data.remove(CopyKind::Value, &key);
             }
             Ok(())
         })
     }
 
-    /// Returns the changes since the last call.
-    pub(super) fn news(&mut self) -> Vec<NodeEvent> {
-        std::mem::take(&mut self.news)
+    /// Returns the events since the last call.
+    pub(super) fn take_events(&mut self) -> Vec<NodeEvent> {
+        std::mem::take(&mut self.events)
     }
 
-    /// Returns the contents as if they had just been added: values sorted by key, then provider records sorted by key.
-    pub(super) fn kept(&self) -> Vec<NodeEvent> {
-        let how = Some(RecordOrigin::Held);
-        let mut values: Vec<_> = self.memory.records().collect();
-        values.sort_unstable_by(|one, other| one.key.as_ref().cmp(other.key.as_ref()));
-        let values = values.into_iter().map(|record| {
-            let from = self.senders.get(&record.key).copied();
-            NodeEvent::RecordStored(Box::new(StoredRecord { how, ..stored::record(&record, from) }))
-        });
-        let mut keys: Vec<_> = self.provided.iter().collect();
-        keys.sort_unstable_by(|one, other| one.as_ref().cmp(other.as_ref()));
-        let providers = keys.into_iter().flat_map(|key| self.memory.providers(key)).map(|record| {
-            let from = (record.provider != self.me).then_some(record.provider); // kad accepts it from no other
-            NodeEvent::ProviderAdded(Box::new(StoredProvider { how, ..stored::provider(&record, from) }))
-        });
-        values.chain(providers).collect()
+    /// Describes the store's contents as events: first the values, then the provider records, each sorted by key.
+    pub(super) fn snapshot(&self) -> Vec<NodeEvent> {
+        let origin = Some(RecordOrigin::Held);
+        let mut events = Vec::new();
+
+        let mut records: Vec<_> = self.memory.records().collect();
+        records.sort_unstable_by(|a, b| a.key.as_ref().cmp(b.key.as_ref()));
+        for record in records {
+            let sender = self.senders.get(&record.key).copied();
+            let stored = StoredRecord { how: origin, ..stored::record(&record, sender) };
+            events.push(NodeEvent::RecordStored(Box::new(stored)));
+        }
+
+        let mut keys: Vec<_> = self.provider_keys.iter().collect();
+        keys.sort_unstable_by(|a, b| a.as_ref().cmp(b.as_ref()));
+        for record in keys.into_iter().flat_map(|key| self.memory.providers(key)) {
+            // kad only accepts a provider record from the provider itself.
+            let sender = (record.provider != self.me).then_some(record.provider);
+            let stored = StoredProvider { how: origin, ..stored::provider(&record, sender) };
+            events.push(NodeEvent::ProviderAdded(Box::new(stored)));
+        }
+        events
     }
 
-    /// Returns whether all records have expired. kad drops a provider record only when it is requested.
+    /// Returns whether the store holds no unexpired record. Expired records may still be present, because kad only
+    /// drops a provider record when it is requested.
     pub(super) fn is_empty(&self) -> bool {
-        let mut providers = self.provided.iter().flat_map(|key| self.memory.providers(key));
+        let mut providers = self.provider_keys.iter().flat_map(|key| self.memory.providers(key));
         let now = Instant::now();
         self.memory.records().all(|record| record.is_expired(now)) && providers.all(|record| record.is_expired(now))
     }
 
-    fn note_refusal(&mut self, kind: CopyKind, key: &RecordKey, failure: Failure) {
-        let Some(from) = self.sender else { return }; // commands report theirs
-        self.news.push(match kind {
-            CopyKind::Value => NodeEvent::RecordRefused { key: our(key), from, failure },
-            CopyKind::Provider => NodeEvent::ProviderRefused { key: our(key), from, failure },
+    fn record_rejection(&mut self, kind: CopyKind, key: &RecordKey, failure: Failure) {
+        // A rejected local record is reported by the command that tried to store it.
+        let Some(from) = self.sender else { return };
+        self.events.push(match kind {
+            CopyKind::Value => NodeEvent::RecordRefused { key: to_key(key), from, failure },
+            CopyKind::Provider => NodeEvent::ProviderRefused { key: to_key(key), from, failure },
         });
     }
 
-    fn provides(&self, key: &RecordKey, peer: &PeerId) -> Option<ProviderRecord> {
+    fn find_provider(&self, key: &RecordKey, peer: &PeerId) -> Option<ProviderRecord> {
         self.memory.providers(key).into_iter().find(|record| record.provider == *peer)
     }
 
-    /// Returns whether a provider of a key can be stored: always this node, and any that is stored already.
-    fn has_place_for(&self, key: &RecordKey, peer: &PeerId) -> bool {
-        let known = self.memory.providers(key);
-        let others = known.iter().filter(|record| record.provider != self.me).count();
-        *peer == self.me || others < self.most_others || known.iter().any(|record| record.provider == *peer)
+    /// Returns whether `peer` can be stored as a provider of `key`. This node and existing providers always can.
+    fn has_room_for_provider(&self, key: &RecordKey, peer: &PeerId) -> bool {
+        let providers = self.memory.providers(key);
+        let remote_count = providers.iter().filter(|record| record.provider != self.me).count();
+        *peer == self.me
+            || remote_count < self.max_remote_providers
+            || providers.iter().any(|record| record.provider == *peer)
     }
 }
 
-fn our(key: &RecordKey) -> Key {
+fn to_key(key: &RecordKey) -> Key {
     Key::new(key.to_vec())
 }
 
-/// Returns why a record is being removed.
-fn why(is_expired: bool) -> RemovalReason {
+fn removal_reason(is_expired: bool) -> RemovalReason {
     if is_expired { RemovalReason::Expired } else { RemovalReason::Removed }
 }
 
@@ -212,91 +236,99 @@ impl RecordStore for Store {
     type ProvidedIter<'a> = <MemoryStore as RecordStore>::ProvidedIter<'a>;
 
     fn get(&self, key: &RecordKey) -> Option<Cow<'_, Record>> {
-        let is_for_others = self.sender.is_some();
-        self.memory.get(key).filter(|_| !is_for_others || self.held_back.get(key) != Some(&HeldBack::Outdated))
+        let is_remote_request = self.sender.is_some();
+        if is_remote_request && self.republish_holds.get(key) == Some(&RepublishHold::Outdated) {
+            return None;
+        }
+        self.memory.get(key)
     }
 
     fn put(&mut self, record: Record) -> Result<()> {
-        let before = self.memory.get(&record.key);
-        let is_other = |old: &Cow<'_, Record>| old.value != record.value || old.publisher != record.publisher;
-        let replaces = before.as_ref().is_some_and(is_other);
-        let before = before.filter(|_| self.data.is_some()).map(Cow::into_owned);
         let key = record.key.clone();
+        let previous = self.memory.get(&key);
+        let replaces =
+            previous.as_ref().is_some_and(|old| old.value != record.value || old.publisher != record.publisher);
+        // Only a failed write to the data directory requires a rollback.
+        let rollback = if self.data.is_some() { previous.map(Cow::into_owned) } else { None };
+
         if let Err(error) = self.memory.put(record.clone()) {
             let failure = if matches!(error, Error::ValueTooLarge) { Failure::TooLarge } else { Failure::StoreFull };
-            self.note_refusal(CopyKind::Value, &key, failure);
+            self.record_rejection(CopyKind::Value, &key, failure);
             return Err(error);
         }
-        if !self.is_value_kept(&record) {
+        if !self.persist_value(&record) {
             self.memory.remove(&key);
-            if let Some(before) = before {
-                self.memory.put(before)?;
+            if let Some(previous) = rollback {
+                self.memory.put(previous)?;
             }
             return Err(Error::MaxRecords);
         }
-        self.held_back.remove(&key);
+
+        self.republish_holds.remove(&key);
         match self.sender {
             Some(sender) => self.senders.insert(key.clone(), sender),
             None => self.senders.remove(&key),
         };
         if replaces {
-            self.news.push(NodeEvent::RecordExpired { key: our(&key), why: Some(RemovalReason::Replaced) });
+            self.events.push(NodeEvent::RecordExpired { key: to_key(&key), why: Some(RemovalReason::Replaced) });
         }
-        self.news.push(NodeEvent::RecordStored(Box::new(stored::record(&record, self.sender))));
+        self.events.push(NodeEvent::RecordStored(Box::new(stored::record(&record, self.sender))));
         Ok(())
     }
 
     fn remove(&mut self, key: &RecordKey) {
         let Some(record) = self.memory.get(key) else { return };
-        let why = why(record.is_expired(Instant::now()));
-        // An expired copy from another peer says nothing about this node's own value.
-        if why == RemovalReason::Removed && !self.is_kept(|data| data.remove(CopyKind::Value, &our(key))) {
+        let reason = removal_reason(record.is_expired(Instant::now()));
+        // The expiry of a copy from another peer must not delete this node's own value from the data directory.
+        if reason == RemovalReason::Removed && !self.persist(|data| data.remove(CopyKind::Value, &to_key(key))) {
             return;
         }
+
         self.memory.remove(key);
-        self.held_back.remove(key);
+        self.republish_holds.remove(key);
         self.senders.remove(key);
-        self.news.push(NodeEvent::RecordExpired { key: our(key), why: Some(why) });
+        self.events.push(NodeEvent::RecordExpired { key: to_key(key), why: Some(reason) });
     }
 
-    /// Returns what kad may send to other peers, and what it drops because it has expired.
+    /// Returns the records for kad's periodic job, which republishes them or drops them if they have expired.
     fn records(&self) -> Self::RecordsIter<'_> {
-        let may_be_older = |record: &Record| {
-            let is_copy = record.publisher != Some(self.me) && !record.is_expired(Instant::now());
-            is_copy && self.rules.compares(record.key.as_ref())
-        };
-        let is_sent =
-            move |record: &Cow<'_, Record>| !self.held_back.contains_key(&record.key) && !may_be_older(record);
-        Box::new(self.memory.records().filter(is_sent))
+        Box::new(self.memory.records().filter(|record| {
+            let is_live_copy = record.publisher != Some(self.me) && !record.is_expired(Instant::now());
+            let may_be_outdated = is_live_copy && self.rules.requires_ipns_check(record.key.as_ref());
+            !may_be_outdated && !self.republish_holds.contains_key(&record.key)
+        }))
     }
 
     fn add_provider(&mut self, record: ProviderRecord) -> Result<()> {
         let key = record.key.clone();
-        if !self.has_place_for(&key, &record.provider) {
-            self.note_refusal(CopyKind::Provider, &key, Failure::TooManyProviders);
-            return Ok(()); // as `MemoryStore` does
+        if !self.has_room_for_provider(&key, &record.provider) {
+            self.record_rejection(CopyKind::Provider, &key, Failure::TooManyProviders);
+            // `MemoryStore` does not treat this as an error either.
+            return Ok(());
         }
-        let is_known = self.provides(&key, &record.provider).is_some();
+
+        let is_known = self.find_provider(&key, &record.provider).is_some();
         if let Err(error) = self.memory.add_provider(record.clone()) {
-            self.note_refusal(CopyKind::Provider, &key, Failure::StoreFull);
+            self.record_rejection(CopyKind::Provider, &key, Failure::StoreFull);
             return Err(error);
         }
-        if record.provider == self.me && !self.is_kept(|data| data.provide(&our(&key))) {
+        if record.provider == self.me && !self.persist(|data| data.provide(&to_key(&key))) {
             if !is_known {
                 self.memory.remove_provider(&key, &record.provider);
             }
             return Err(Error::MaxProvidedKeys);
         }
-        self.provided.insert(key);
-        self.news.push(NodeEvent::ProviderAdded(Box::new(stored::provider(&record, self.sender))));
+
+        self.provider_keys.insert(key);
+        self.events.push(NodeEvent::ProviderAdded(Box::new(stored::provider(&record, self.sender))));
         Ok(())
     }
 
-    /// Returns this node first, because kad's response has only the first k.
+    /// Lists this node first, because kad only includes the first k providers in a response.
     fn providers(&self, key: &RecordKey) -> Vec<ProviderRecord> {
-        let mut all = self.memory.providers(key);
-        all.sort_by_key(|record| record.provider != self.me);
-        all
+        let mut providers = self.memory.providers(key);
+        providers.sort_by_key(|record| record.provider != self.me);
+        providers
     }
 
     fn provided(&self) -> Self::ProvidedIter<'_> {
@@ -304,15 +336,16 @@ impl RecordStore for Store {
     }
 
     fn remove_provider(&mut self, key: &RecordKey, provider: &PeerId) {
-        let Some(record) = self.provides(key, provider) else { return };
-        if *provider == self.me && !self.is_kept(|data| data.remove(CopyKind::Provider, &our(key))) {
+        let Some(record) = self.find_provider(key, provider) else { return };
+        if *provider == self.me && !self.persist(|data| data.remove(CopyKind::Provider, &to_key(key))) {
             return;
         }
+
         self.memory.remove_provider(key, provider);
         if self.memory.providers(key).is_empty() {
-            self.provided.remove(key);
+            self.provider_keys.remove(key);
         }
-        let why = why(record.is_expired(Instant::now()));
-        self.news.push(NodeEvent::ProviderExpired { key: our(key), peer: *provider, why: Some(why) });
+        let reason = removal_reason(record.is_expired(Instant::now()));
+        self.events.push(NodeEvent::ProviderExpired { key: to_key(key), peer: *provider, why: Some(reason) });
     }
 }

@@ -1,4 +1,4 @@
-//! Waiting for a time, or for at most a time.
+//! Helpers for optional deadlines, intervals and timeouts.
 
 use std::{future::pending, time::Duration};
 
@@ -7,43 +7,43 @@ use tokio::{
     time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until},
 };
 
-/// The number of steps in which a limit is waited for. Each step starts only when this program runs again.
-const PARTS: u32 = 50;
+/// The number of sleeps that a timeout is divided into. A stall of the process uses up at most one of them.
+const TIMEOUT_STEPS: u32 = 50;
 
-/// Waits for something; forever if there is nothing to wait for.
-pub(super) async fn or_never<T>(awaited: Option<impl Future<Output = T>>) -> T {
-    match awaited {
-        Some(awaited) => awaited.await,
+/// Awaits `future`, or never completes if it is `None`.
+pub(super) async fn await_if_some<T>(future: Option<impl Future<Output = T>>) -> T {
+    match future {
+        Some(future) => future.await,
         None => pending().await,
     }
 }
 
-/// Waits until something is due; forever if nothing is.
-pub(super) async fn until(due: Option<Instant>) {
-    or_never(due.map(sleep_until)).await;
+/// Sleeps until `deadline`, or forever if it is `None`.
+pub(super) async fn until(deadline: Option<Instant>) {
+    await_if_some(deadline.map(sleep_until)).await;
 }
 
 /// Returns a timer that does not catch up on missed ticks.
 pub(super) fn every(period: Duration) -> Interval {
-    let mut ticks = interval(period);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    ticks
+    let mut timer = interval(period);
+    timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    timer
 }
 
-/// Returns the result of `work`; none if it takes longer than `limit`.
+/// Runs `future` with a timeout, and returns `None` if it takes longer than `limit`.
 ///
-/// The time in which this program did not run is left out. On a busy machine, or after sleep, a response that arrived in
-/// time may still wait to be read when the clock says that it is late.
-pub(super) async fn within<T>(limit: Duration, work: impl Future<Output = T>) -> Option<T> {
-    let is_over = async {
-        for _ in 0..PARTS {
-            sleep(limit / PARTS).await;
+/// Unlike [`tokio::time::timeout`], this does not count time during which the process was not running. On a busy
+/// machine or after a suspend, a response that arrived in time may still be unread when the deadline has passed.
+pub(super) async fn within<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
+    let timeout = async {
+        for _ in 0..TIMEOUT_STEPS {
+            sleep(limit / TIMEOUT_STEPS).await;
         }
     };
     select! {
         biased;
-        done = work => Some(done),
-        () = is_over => None,
+        output = future => Some(output),
+        () = timeout => None,
     }
 }
 
@@ -54,19 +54,19 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn silence_is_over_when_the_limit_is() {
-        let begun = tokio::time::Instant::now();
+    async fn times_out_exactly_at_the_limit() {
+        let start = tokio::time::Instant::now();
         assert_eq!(within(Duration::from_secs(10), std::future::pending::<()>()).await, None);
-        assert_eq!(begun.elapsed(), Duration::from_secs(10));
+        assert_eq!(start.elapsed(), Duration::from_secs(10));
     }
 
     #[tokio::test]
-    async fn answer_after_a_standstill_is_in_time() {
+    async fn stalled_runtime_does_not_cause_a_timeout() {
         let limit = Duration::from_millis(100);
-        let answer = async {
-            thread::sleep(2 * limit); // nothing else runs meanwhile
-            sleep(limit / PARTS).await;
+        let response = async {
+            thread::sleep(2 * limit); // blocks the whole runtime
+            sleep(limit / TIMEOUT_STEPS).await;
         };
-        assert_eq!(within(limit, answer).await, Some(()));
+        assert_eq!(within(limit, response).await, Some(()));
     }
 }

@@ -1,6 +1,6 @@
-//! Converts the swarm's events.
+//! Dispatches swarm events to their handlers, and translates them into kadscope's events.
 
-use std::io;
+use std::{io, num::NonZeroU32};
 
 use kadscope_tap::reason;
 use libp2p::{
@@ -21,102 +21,118 @@ impl Node {
     pub(super) fn on_swarm_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour_event(event),
-            SwarmEvent::NewListenAddr { address, .. } => self.listening(address),
-            SwarmEvent::ExpiredListenAddr { address, .. } => self.not_listening(vec![address]),
+            SwarmEvent::NewListenAddr { address, .. } => self.on_new_listen_address(address),
+            SwarmEvent::ExpiredListenAddr { address, .. } => self.on_listen_addresses_expired(vec![address]),
             SwarmEvent::ListenerClosed { addresses, reason, .. } => {
-                self.not_listening(addresses);
+                self.on_listen_addresses_expired(addresses);
                 if let Err(error) = reason {
                     self.warn(Warning::ListenerClosed(in_words(&error)));
                 }
             }
             SwarmEvent::ListenerError { error, .. } => self.on_listener_error(&error),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, num_established, .. } => {
-                self.connected(peer_id, connection_id, &endpoint, num_established.get() == 1);
+                self.on_connection_established(peer_id, connection_id, &endpoint, num_established);
             }
             SwarmEvent::ConnectionClosed { peer_id, connection_id, num_established, cause, .. } => {
-                let closed_here = self.connections.closed(connection_id);
+                let local_reason = self.connections.on_closed(connection_id);
                 if num_established == 0 {
-                    let failure = || reason::of_closing(cause.as_ref(), Some(self.config.policy.idle));
-                    self.parted(peer_id, closed_here.unwrap_or_else(failure));
+                    let failure = local_reason
+                        .unwrap_or_else(|| reason::of_closing(cause.as_ref(), Some(self.config.policy.idle)));
+                    self.on_peer_disconnected(peer_id, failure);
                 }
             }
             SwarmEvent::IncomingConnectionError { send_back_addr, error: ListenError::LocalPeerId { .. }, .. } => {
                 self.on_incoming_refused(&send_back_addr);
             }
             SwarmEvent::OutgoingConnectionError { connection_id, peer_id, error } => {
-                self.dial_failed(connection_id, peer_id, &error);
+                self.on_dial_failed(connection_id, peer_id, &error);
             }
-            _ => {} // pending connections, inbound failures, candidates for external addresses: not shown
+            // Pending connections, other inbound failures and external address candidates are not reported.
+            _ => {}
         }
     }
 
     fn on_behaviour_event(&mut self, event: BehaviourEvent) {
         match event {
             BehaviourEvent::Kad(event) => self.on_kademlia_event(event),
-            BehaviourEvent::Identify(event) => self.identified(event),
-            BehaviourEvent::Mdns(_) => {} // what it finds is also received in mdns.rs
-            BehaviourEvent::Ping(ping::Event { peer, connection, result }) => match result {
-                Ok(rtt) => {
-                    if let Some(reached) = self.reached.get_mut(&peer) {
-                        reached.heard = Some(Instant::now());
-                    }
-                    self.heard_from(peer);
-                    self.say(NodeEvent::Rtt { peer, rtt });
-                }
-                Err(error) if is_silence(&error) => self.on_silence(peer, connection),
-                Err(_) => {} // it does not support ping, or its connection broke, which is reported separately
-            },
+            BehaviourEvent::Identify(event) => self.on_identify_event(event),
+            // The `mdns` module receives the same announcements on its own socket.
+            BehaviourEvent::Mdns(_) => {}
+            BehaviourEvent::Ping(event) => self.on_ping_event(event),
             BehaviourEvent::Lent(event) => self.loans.on_event(event),
             BehaviourEvent::Limits(never) | BehaviourEvent::KeepAlive(never) => match never {},
         }
     }
 
-    fn connected(&mut self, peer: PeerId, id: ConnectionId, endpoint: &ConnectedPoint, first: bool) {
+    fn on_ping_event(&mut self, ping::Event { peer, connection, result }: ping::Event) {
+        match result {
+            Ok(rtt) => {
+                if let Some(reached) = self.reached.get_mut(&peer) {
+                    reached.last_pong = Some(Instant::now());
+                }
+                self.on_peer_responded(peer);
+                self.say(NodeEvent::Rtt { peer, rtt });
+            }
+            Err(error) if is_ping_timeout(&error) => self.on_ping_timeout(peer, connection),
+            // The peer does not support ping, or the connection broke, which is reported separately.
+            Err(_) => {}
+        }
+    }
+
+    fn on_connection_established(
+        &mut self,
+        peer: PeerId,
+        id: ConnectionId,
+        endpoint: &ConnectedPoint,
+        num_established: NonZeroU32,
+    ) {
         let address = endpoint.get_remote_address().clone();
-        if self.connections.opened(peer, id, endpoint) {
+        let replaces_older = self.connections.on_opened(peer, id, endpoint);
+        if replaces_older {
             self.swarm.behaviour_mut().kad.replace_older(peer);
         }
-        self.redials.connected(id, peer);
+        self.redials.on_connected(id, peer);
         self.keep_if_wanted(peer);
-        self.heard_from(peer);
-        self.close_idle();
-        if first {
+        self.on_peer_responded(peer);
+        self.close_excess_idle_connections();
+
+        if num_established.get() == 1 {
             let direction = if endpoint.is_dialer() { Direction::Out } else { Direction::In };
-            let (program, heard, has_no_identify, identified, serves_at) = Default::default();
-            let (at, since) = (address.clone(), Instant::now());
-            let reached =
-                Reached { direction, address: at, program, since, heard, has_no_identify, identified, serves_at };
-            self.reached.insert(peer, reached);
+            self.reached.insert(peer, Reached::new(direction, address.clone()));
             self.statistic(|| Statistic::Connections(self.reached.len()));
             if !transport::is_memory(&address) {
                 self.statistic(|| Statistic::Met { peer, address: address.clone() });
             }
             self.say(NodeEvent::Connected { peer, direction, address: address.clone() });
-            self.table_changed();
+            self.schedule_table_report();
         }
-        for n in self.dials.resolve(id, Some(peer)) {
+
+        // `dial` commands must finish after the `Connected` event, because a script may use the peer right away.
+        for command_id in self.dials.resolve(id, Some(peer)) {
             self.keep_dialed_peer(peer);
             let text = format!("connected to {} at {address}", tail(&peer));
-            self.done(n, Answer::ok(text)); // after `Connected`, since a script then looks for the peer
+            self.done(command_id, Answer::ok(text));
         }
     }
 
-    fn parted(&mut self, peer: PeerId, failure: Failure) {
+    fn on_peer_disconnected(&mut self, peer: PeerId, failure: Failure) {
         let reached = self.reached.remove(&peer);
         self.statistic(|| Statistic::Connections(self.reached.len()));
         if reached.as_ref().is_some_and(|reached| !transport::is_memory(&reached.address)) {
             self.statistic(|| Statistic::Parted(peer));
         }
+
         let was_kept = self.release_peer(peer);
         if let Some(reached) = reached {
             if was_kept {
                 self.redial_kept_peer(peer, &reached, &failure);
             } else {
-                self.on_broken(peer, &reached, &failure);
+                self.schedule_redial_after_disconnect(peer, &reached, &failure);
             }
         }
+
         self.say(NodeEvent::Disconnected { peer, failure });
-        self.table_changed();
+        self.schedule_table_report();
     }
 
     fn on_kademlia_event(&mut self, event: kademlia::Event) {
@@ -125,7 +141,7 @@ impl Node {
             kademlia::Event::Started { id, kind, key, known } => self.on_query_started(id, kind, key, known),
             kademlia::Event::Given { id, answer } => self.on_value_returned(id, answer),
             kademlia::Event::Found { id, result } => self.on_query_progressed(id, &result),
-            kademlia::Event::Rpc { id, rpc } => self.message(id, rpc),
+            kademlia::Event::Rpc { id, rpc } => self.on_rpc(id, rpc),
             kademlia::Event::Stepped { step, asks } => self.say(Event::Stepped { step, asks }),
             kademlia::Event::Finished { end, timed_out } => self.on_query_finished(end, timed_out),
         }
@@ -134,36 +150,35 @@ impl Node {
     fn on_kad_event(&mut self, event: &kad::Event) {
         match *event {
             kad::Event::RoutingUpdated { peer, is_new_peer, old_peer, .. } => match (old_peer, is_new_peer) {
-                (Some(old), _) => {
+                (Some(evicted), _) => {
                     self.clear_pending(peer);
-                    self.routing(peer, Change::Evicted(old), Some(ChangeCause::NoAnswer));
+                    self.emit_routing_change(peer, Change::Evicted(evicted), Some(ChangeCause::NoAnswer));
                 }
                 (None, true) => {
-                    let cause = self.why_inserted(peer);
-                    self.routing(peer, Change::Inserted, Some(cause));
-                    self.leave_out_full_buckets();
+                    let cause = self.insertion_cause(peer);
+                    self.emit_routing_change(peer, Change::Inserted, Some(cause));
+                    self.skip_full_bucket_refreshes();
                     self.unsent.on_new_server();
                 }
-                (None, false) => self.routing(peer, Change::Updated, None),
+                (None, false) => self.emit_routing_change(peer, Change::Updated, None),
             },
             kad::Event::RoutablePeer { peer, .. } => self.on_unroutable(peer),
-            kad::Event::PendingRoutablePeer { peer, .. } => self.note_pending(peer),
-            kad::Event::ModeChanged { new_mode } => self.mode_is(kadscope_tap::mode(new_mode)),
+            kad::Event::PendingRoutablePeer { peer, .. } => self.on_peer_pending(peer),
+            kad::Event::ModeChanged { new_mode } => self.update_mode(kadscope_tap::mode(new_mode)),
             kad::Event::UnroutablePeer { .. }
             | kad::Event::InboundRequest { .. }
             | kad::Event::OutboundQueryProgressed { .. } => {}
         }
     }
 
-    /// Reports a change in the routing table.
-    pub(super) fn routing(&mut self, peer: PeerId, change: Change, cause: Option<ChangeCause>) {
+    pub(super) fn emit_routing_change(&mut self, peer: PeerId, change: Change, cause: Option<ChangeCause>) {
         let cpl = self.cpl(&peer);
         self.say(NodeEvent::RoutingChanged(Box::new(RoutingChange { peer, cpl, change, cause })));
-        self.table_changed();
+        self.schedule_table_report();
     }
 
-    /// Reports the mode, if it has changed.
-    pub(super) fn mode_is(&mut self, mode: Mode) {
+    /// Stores the current mode, and reports it if it has changed.
+    pub(super) fn update_mode(&mut self, mode: Mode) {
         if self.mode != mode {
             self.mode = mode;
             self.statistic(|| Statistic::Mode(mode));
@@ -171,25 +186,30 @@ impl Node {
         }
     }
 
-    fn message(&mut self, id: Option<kad::QueryId>, mut rpc: Rpc) {
-        rpc.query = id.and_then(|id| self.numbers.of(id));
+    fn on_rpc(&mut self, id: Option<kad::QueryId>, mut rpc: Rpc) {
+        rpc.query = id.and_then(|id| self.query_ids.of(id));
         self.requests.note(&rpc, Instant::now());
         if rpc.direction == Direction::In {
-            self.statistic(|| Statistic::Served); // only requests are incoming
-            self.note_check(&rpc);
+            // Only requests are reported as inbound, never responses.
+            self.statistic(|| Statistic::Served);
+            self.on_inbound_request(&rpc);
         }
         if let Some(id) = id {
-            self.on_query_message(id, &rpc);
+            self.on_query_rpc(id, &rpc);
         }
+
+        // A query that started without an observer has no ID, and its requests are not reported.
         if id.is_none() || rpc.query.is_some() {
-            self.say(NodeEvent::Rpc(rpc)); // queries that started without an observer are not reported
+            self.say(NodeEvent::Rpc(rpc));
         }
     }
 }
 
-/// Returns whether a ping failed because nothing was received. libp2p hides the first failure in a row. From the second
-/// on it opens a new stream, which then times out.
-fn is_silence(failure: &ping::Failure) -> bool {
+/// Returns whether a ping failed because there was no response.
+///
+/// libp2p does not report the first of several consecutive failures. For later pings it opens a new stream, so the
+/// timeout shows up as an error from opening that stream.
+fn is_ping_timeout(failure: &ping::Failure) -> bool {
     match failure {
         ping::Failure::Timeout => true,
         ping::Failure::Unsupported => false,
@@ -197,7 +217,8 @@ fn is_silence(failure: &ping::Failure) -> bool {
     }
 }
 
-/// Returns why listening failed. Only the innermost error gives the reason; the outer ones name a transport's layers.
+/// Converts an error from starting a listener. The innermost error describes the cause, while the outer ones only name
+/// the layers of the transport.
 pub(super) fn listen_error(error: &TransportError<io::Error>) -> CannotListen {
     let error = match error {
         TransportError::Other(error) => error,

@@ -16,9 +16,9 @@ use super::{
 };
 use crate::dht::{CopyKind, Event, Failure, Key, Kind, NodeEvent, OwnRecord, Phase, Rpc, RpcKind};
 
-/// Limit on simultaneous retries, so that a full store does not flood the first server.
+/// The limit on concurrent retries, so that a full store does not flood the first server.
 const MAX_PARALLEL_RETRIES: usize = 10;
-/// The pause after a retry that failed although a server was connected. It doubles with each further failure.
+/// The delay after a retry that failed although a server was connected. It doubles with each further failure.
 const MIN_BACKOFF: Duration = Duration::from_secs(2);
 const MAX_BACKOFF: Duration = Duration::from_secs(5 * 60);
 
@@ -38,8 +38,8 @@ enum Stage {
     Waiting,
     /// A query is sending the record.
     Sending,
-    /// The code that republishes records is responsible for sending it, and this queue only reports the result.
-    /// This applies to records from the data folder, and to IPNS records, which need a check for newer ones.
+    /// The republish queue is responsible for sending the record, and this queue only reports the result. This applies
+    /// to records from the data directory, and to IPNS records, which need a check for newer versions.
     Delegated,
 }
 
@@ -72,18 +72,17 @@ impl UnsentQueue {
         self.backoff_until = None;
     }
 
-    /// Notes whether a request has delivered its record. A peer that refuses a value has been reached, too: sending
-    /// the value again would not change its decision.
+    /// Records whether a request has delivered its record. A peer that rejects a value also counts as reached, because
+    /// sending the value again would not change its decision.
     pub(super) fn on_rpc(&mut self, id: kad::QueryId, rpc: &Rpc) {
         let Some(attempt) = self.attempts.get_mut(&id) else { return };
-        attempt.has_reached_peer |= matches!(
-            (rpc.kind, &rpc.phase),
-            (RpcKind::AddProvider, Phase::Asked { .. })
-                | (
-                    RpcKind::PutValue,
-                    Phase::Answered { .. } | Phase::Failed { failure: Failure::Reset | Failure::WrongMessage }
-                )
-        );
+        let is_delivered = match (rpc.kind, &rpc.phase) {
+            // `ADD_PROVIDER` has no response, so sending it is all that can be observed.
+            (RpcKind::AddProvider, Phase::Asked { .. }) | (RpcKind::PutValue, Phase::Answered { .. }) => true,
+            (RpcKind::PutValue, Phase::Failed { failure }) => matches!(failure, Failure::Reset | Failure::WrongMessage),
+            _ => false,
+        };
+        attempt.has_reached_peer |= is_delivered;
     }
 
     fn start_backoff(&mut self) {
@@ -97,15 +96,21 @@ impl UnsentQueue {
     /// Returns the waiting records for which there is room among the running retries.
     fn next_batch(&self) -> Vec<OwnRecord> {
         let running = self.attempts.values().filter(|attempt| attempt.origin == Origin::Retry).count();
-        let waiting = self.records.iter().filter(|(_, stage)| **stage == Stage::Waiting);
-        waiting.map(|(record, _)| record.clone()).take(MAX_PARALLEL_RETRIES.saturating_sub(running)).collect()
+        let capacity = MAX_PARALLEL_RETRIES.saturating_sub(running);
+        self.records
+            .iter()
+            .filter(|(_, stage)| **stage == Stage::Waiting)
+            .map(|(record, _)| record.clone())
+            .take(capacity)
+            .collect()
     }
 
     /// Stops tracking the retries of a record, and returns their queries.
     fn take_retries(&mut self, record: &OwnRecord) -> Vec<kad::QueryId> {
-        let retries =
-            self.attempts.extract_if(|_, attempt| attempt.origin == Origin::Retry && attempt.record == *record);
-        retries.map(|(id, _)| id).collect()
+        self.attempts
+            .extract_if(|_, attempt| attempt.origin == Origin::Retry && attempt.record == *record)
+            .map(|(id, _)| id)
+            .collect()
     }
 }
 
@@ -114,11 +119,12 @@ impl Node {
         self.config.policy.retries_unsent && !self.config.is_demo()
     }
 
-    /// Reports the records in the data folder that no earlier run has sent.
+    /// Reports the records in the data directory that no earlier run has sent.
     pub(super) fn restore_unsent(&mut self) {
         if !self.retries_unsent() {
             return;
         }
+
         let Some(data) = &self.config.data else { return };
         let data = data.lock();
         let never_sent: Vec<OwnRecord> = data
@@ -127,6 +133,7 @@ impl Node {
             .map(|(kind, key, _)| OwnRecord { kind, key: key.clone() })
             .collect();
         drop(data);
+
         for record in never_sent {
             self.say(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query: None });
             self.unsent.records.insert(record, Stage::Delegated);
@@ -143,7 +150,8 @@ impl Node {
         if !self.retries_unsent() {
             return;
         }
-        let origin = if self.causes.contains_key(&id) { Origin::Command } else { Origin::Republication };
+
+        let origin = if self.command_ids.contains_key(&id) { Origin::Command } else { Origin::Republication };
         let record = OwnRecord { kind, key: key.clone() };
         self.unsent.attempts.entry(id).or_insert(Attempt { record, origin, has_reached_peer: false });
     }
@@ -152,16 +160,17 @@ impl Node {
     /// query's result mentions both, so this must run before the end of the query is reported.
     pub(super) fn finish_publication(&mut self, id: kad::QueryId) {
         let Some(Attempt { record, origin, has_reached_peer }) = self.unsent.attempts.remove(&id) else { return };
-        let query = self.numbers.of(id);
+        let query = self.query_ids.of(id);
         if has_reached_peer {
             if self.unsent.records.remove(&record).is_some() {
                 self.say(Event::RecordSent { key: record.key, what: record.kind, query });
             }
             return;
         }
+
         if origin == Origin::Command {
             // The record may have been removed or replaced while the query was running.
-            if self.publishes(&record) {
+            if self.is_publisher_of(&record) {
                 self.say(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query });
                 let stage = self.unsent.records.entry(record).or_insert(Stage::Waiting);
                 if *stage == Stage::Delegated {
@@ -174,7 +183,7 @@ impl Node {
         }
     }
 
-    /// Cancels the send of a record that has left the store, or has been replaced.
+    /// Stops trying to send a record that has been removed from the store or replaced.
     pub(super) fn cancel_unsent_if_removed(&mut self, event: &NodeEvent) {
         match event {
             NodeEvent::RecordExpired { key, .. } => self.cancel_unsent(CopyKind::Value, key),
@@ -185,12 +194,13 @@ impl Node {
         }
     }
 
-    /// Cancels the send of a record if it is in the queue.
+    /// Removes a record from the queue, and ends any retries that are sending it.
     pub(super) fn cancel_unsent(&mut self, kind: CopyKind, key: &Key) {
         let record = OwnRecord { kind, key: key.clone() };
         if self.unsent.records.remove(&record).is_none() {
             return;
         }
+
         self.say(Event::SendCanceled { key: key.clone(), what: kind });
         for retry in self.unsent.take_retries(&record) {
             // kad cannot abort a query. Ending the lookup limits the record to the peers that have already responded,
@@ -205,6 +215,7 @@ impl Node {
         if is_blocked || self.unsent.records.is_empty() {
             return;
         }
+
         let batch = self.unsent.next_batch();
         if batch.is_empty() || !self.is_connected_to_server() {
             return;
@@ -224,7 +235,7 @@ impl Node {
         connected.iter().any(|peer| self.is_in_table(peer))
     }
 
-    fn publishes(&mut self, record: &OwnRecord) -> bool {
+    fn is_publisher_of(&mut self, record: &OwnRecord) -> bool {
         let key = record_key(&record.key);
         let store = self.kad().store_mut();
         match record.kind {
@@ -239,16 +250,17 @@ impl Node {
         let started = match record.kind {
             CopyKind::Value => {
                 let value = self.kad().store_mut().own_value(&key)?;
-                if self.config.records.compares(record.key.bytes()) {
-                    self.overdue.republish_after(Duration::ZERO, record.key.clone());
+                if self.config.records.requires_ipns_check(record.key.bytes()) {
+                    self.republish_queue.republish_after(Duration::ZERO, record.key.clone());
                     return Some(Stage::Delegated);
                 }
                 self.start_put(record.key.clone(), value)
             }
-            CopyKind::Provider => self.start_own(|kad| kad.start_providing(key).ok()),
+            CopyKind::Provider => self.try_start_internal_query(|kad| kad.start_providing(key).ok()),
         };
+
         let Some(id) = started else {
-            // The store has refused the record, because the data folder cannot be written.
+            // The store has refused the record, because the data directory cannot be written.
             self.unsent.start_backoff();
             return Some(Stage::Waiting);
         };
@@ -260,7 +272,7 @@ impl Node {
     /// Sends a value with the same checks of the acknowledgments as the `put` command.
     fn start_put(&mut self, key: Key, value: Vec<u8>) -> Option<kad::QueryId> {
         let record = Record::new(record_key(&key), value.clone());
-        let id = self.start_own(|kad| kad.put_record(record, Quorum::All).ok())?;
+        let id = self.try_start_internal_query(|kad| kad.put_record(record, Quorum::All).ok())?;
         let stored = StoredValue { key, value, unconfirmed: Vec::new(), region: None };
         self.follow_ups.insert(id, FollowUp::Store(stored));
         Some(id)
