@@ -1,4 +1,4 @@
-//! Tables: what each column shows, which columns fit, how wide each is, and the drawing itself.
+//! Lays out and draws tables, hiding the least important columns when space runs out.
 
 use ratatui::{
     layout::{Alignment, Constraint, Layout, Rect},
@@ -7,7 +7,11 @@ use ratatui::{
     widgets::{self, Table},
 };
 
-use super::{Scene, canvas::Canvas, line, pane, text};
+use super::{
+    Scene,
+    canvas::{Canvas, to_u16},
+    line, pane, text,
+};
 use crate::ui::{ClickTarget, Pane, Row};
 
 /// Marks the selected row.
@@ -16,94 +20,99 @@ const POINTER: &str = "›";
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Column {
     pub(super) title: &'static str,
-    /// Minimum width: with less room, the column is left out.
-    pub(super) least: u16,
-    /// Maximum width; `u16::MAX` takes all remaining room.
-    pub(super) most: u16,
-    /// The column with priority 0 is left out last.
+    /// The column is hidden if less than this width is available.
+    pub(super) min_width: u16,
+    /// With `u16::MAX`, the column takes all remaining space.
+    pub(super) max_width: u16,
+    /// The column with the highest number is hidden first.
     pub(super) priority: u8,
-    /// Whether cells are aligned at the right, as numbers are.
-    pub(super) right: bool,
+    pub(super) alignment: Alignment,
 }
 
-/// Returns the width of each column, 0 if it is left out. Columns get their minimum widths in order of priority, and
-/// then the remaining room in the same order.
-pub(super) fn fit(columns: &[Column], room: u16) -> Vec<u16> {
-    let mut order: Vec<usize> = (0..columns.len()).filter(|at| columns[*at].most > 0).collect();
-    order.sort_by_key(|at| columns[*at].priority);
+/// Returns the width of each column, or 0 for a column that is hidden.
+///
+/// Columns first get their minimum widths in order of priority, and then share the remaining space in the same order.
+pub(super) fn fit(columns: &[Column], total_width: u16) -> Vec<u16> {
+    let mut by_priority: Vec<usize> = (0..columns.len()).filter(|&index| columns[index].max_width > 0).collect();
+    by_priority.sort_by_key(|&index| columns[index].priority);
+
     let mut widths = vec![0; columns.len()];
-    let mut left = room.saturating_add(1); // the last column has no blank after it
-    for (nth, &at) in order.iter().enumerate() {
-        let least = if nth == 0 { columns[at].least.min(room) } else { columns[at].least };
-        if least >= left {
-            break; // a less important column must not take the room of a more important one
+    // Every column is counted with a gap after it, but the last column needs none.
+    let mut remaining = total_width.saturating_add(1);
+    for (rank, &index) in by_priority.iter().enumerate() {
+        let min_width = if rank == 0 { columns[index].min_width.min(total_width) } else { columns[index].min_width };
+        if min_width >= remaining {
+            // A less important column must not take the space of a more important one.
+            break;
         }
-        widths[at] = least;
-        left -= least + u16::from(least > 0);
+        widths[index] = min_width;
+        remaining -= min_width + u16::from(min_width > 0);
     }
-    for at in order.into_iter().filter(|at| columns[*at].least > 0) {
-        if widths[at] > 0 {
-            let more = left.min(columns[at].most.saturating_sub(widths[at]));
-            widths[at] += more;
-            left -= more;
+
+    for index in by_priority {
+        if columns[index].min_width > 0 && widths[index] > 0 {
+            let extra = remaining.min(columns[index].max_width.saturating_sub(widths[index]));
+            widths[index] += extra;
+            remaining -= extra;
         }
     }
     widths
 }
 
-/// What a row shows in a column: words in the style of the row, or a line with its own. Words are made harmless, and cut
-/// to the width.
+/// The content of a table cell.
+///
+/// Plain text takes the style of its row, and is truncated; a `String` is also escaped.
+/// Styled text is used as it is.
 pub(super) trait Cell {
-    fn in_row(self, style: Style, width: usize) -> Text<'static>;
+    fn into_text(self, style: Style, width: usize) -> Text<'static>;
 }
 
 impl Cell for String {
-    fn in_row(self, style: Style, width: usize) -> Text<'static> {
+    fn into_text(self, style: Style, width: usize) -> Text<'static> {
         Text::styled(text::clean_cut(&self, width), style)
     }
 }
 
 impl Cell for &'static str {
-    fn in_row(self, style: Style, width: usize) -> Text<'static> {
+    fn into_text(self, style: Style, width: usize) -> Text<'static> {
         Text::styled(text::cut(self, width), style)
     }
 }
 
 impl Cell for Line<'static> {
-    fn in_row(self, _: Style, _: usize) -> Text<'static> {
+    fn into_text(self, _: Style, _: usize) -> Text<'static> {
         self.into()
     }
 }
 
-/// Several lines.
 impl Cell for Text<'static> {
-    fn in_row(self, _: Style, _: usize) -> Text<'static> {
+    fn into_text(self, _: Style, _: usize) -> Text<'static> {
         self
     }
 }
 
 impl<C: Cell> Cell for Option<C> {
-    fn in_row(self, style: Style, width: usize) -> Text<'static> {
-        self.map_or_else(Text::default, |cell| cell.in_row(style, width))
+    fn into_text(self, style: Style, width: usize) -> Text<'static> {
+        self.map_or_else(Text::default, |cell| cell.into_text(style, width))
     }
 }
 
-/// A key, of which the beginning and the end are shown if it is long.
+/// A key, which is truncated in the middle if it does not fit.
 pub(super) struct KeyText(pub(super) String);
 
 impl Cell for KeyText {
-    fn in_row(self, style: Style, width: usize) -> Text<'static> {
+    fn into_text(self, style: Style, width: usize) -> Text<'static> {
         Text::styled(text::clean_key(&self.0, width), style)
     }
 }
 
-type CellOf<'a, T> = Box<dyn Fn(&T, usize, Style) -> Text<'static> + 'a>;
+type CellRenderer<'a, T> = Box<dyn Fn(&T, usize, Style) -> Text<'static> + 'a>;
 
 /// The columns of a table from left to right, each with what it shows of a row `T`.
 pub(super) struct Columns<'a, T> {
     style: Box<dyn Fn(&T) -> Style + 'a>,
-    list: Vec<Column>,
-    cells: Vec<CellOf<'a, T>>,
+    specs: Vec<Column>,
+    cells: Vec<CellRenderer<'a, T>>,
 }
 
 impl<'a, T> Columns<'a, T> {
@@ -113,10 +122,12 @@ impl<'a, T> Columns<'a, T> {
 
     /// Starts a table whose rows have styles.
     pub(super) fn styled(style: impl Fn(&T) -> Style + 'a) -> Self {
-        Self { style: Box::new(style), list: Vec::new(), cells: Vec::new() }
+        Self { style: Box::new(style), specs: Vec::new(), cells: Vec::new() }
     }
 
-    /// Adds a column with its minimum and maximum width; with 0, it is left out. `cell` gets a row and the width.
+    /// Adds a column with its minimum and maximum width. A width of 0 hides the column.
+    ///
+    /// `cell` is called with a row and the actual width of the column.
     pub(super) fn text<C: Cell>(
         mut self,
         title: &'static str,
@@ -124,13 +135,13 @@ impl<'a, T> Columns<'a, T> {
         priority: u8,
         cell: impl Fn(&T, usize) -> C + 'a,
     ) -> Self {
-        let [least, most] = widths.map(|width| u16::try_from(width).unwrap_or(u16::MAX));
-        self.list.push(Column { title, least, most, priority, right: false });
-        self.cells.push(Box::new(move |row, width, style| cell(row, width).in_row(style, width)));
+        let [min_width, max_width] = widths.map(to_u16);
+        self.specs.push(Column { title, min_width, max_width, priority, alignment: Alignment::Left });
+        self.cells.push(Box::new(move |row, width, style| cell(row, width).into_text(style, width)));
         self
     }
 
-    /// Adds a column that is aligned at the right, as numbers are.
+    /// Adds a right-aligned column. See [`Self::text`] for the parameters.
     pub(super) fn number<C: Cell>(
         self,
         title: &'static str,
@@ -139,43 +150,49 @@ impl<'a, T> Columns<'a, T> {
         cell: impl Fn(&T, usize) -> C + 'a,
     ) -> Self {
         let mut columns = self.text(title, widths, priority, cell);
-        columns.list.last_mut().expect("just added").right = true;
+        columns.specs.last_mut().expect("just added").alignment = Alignment::Right;
         columns
     }
 
     /// Returns the width of a column in an area, 0 if it is left out.
     pub(super) fn width(&self, title: &str, area: Rect) -> usize {
-        let widths = fit(&self.list, area.width.saturating_sub(2));
-        self.list.iter().zip(widths).find(|(column, _)| column.title == title).map_or(0, |(_, width)| width.into())
+        let widths = fit(&self.specs, area.width.saturating_sub(2));
+        self.specs.iter().zip(widths).find(|(column, _)| column.title == title).map_or(0, |(_, width)| width.into())
     }
 
     /// Returns the titles as a line. `replace` gets each title and its width, and may return another text for it.
     pub(super) fn titles(
         &self,
-        room: u16,
+        total_width: u16,
         style: Style,
         replace: impl Fn(&str, usize) -> Option<String>,
     ) -> Line<'static> {
-        self.joined(room, |index, width| {
-            let title = self.list[index].title;
-            replace(title, width).unwrap_or_else(|| title.to_owned()).in_row(style, width)
+        self.join_cells(total_width, |index, width| {
+            let title = self.specs[index].title;
+            replace(title, width).unwrap_or_else(|| title.to_owned()).into_text(style, width)
         })
     }
 
     /// Returns a row as a line.
-    pub(super) fn line(&self, room: u16, item: &T) -> Line<'static> {
+    pub(super) fn line(&self, total_width: u16, item: &T) -> Line<'static> {
         let style = (self.style)(item);
-        self.joined(room, |at, width| self.cells[at](item, width, style))
+        self.join_cells(total_width, |index, width| self.cells[index](item, width, style))
     }
 
     /// Joins cells to a line, each as wide as its column.
-    fn joined(&self, room: u16, cell: impl Fn(usize, usize) -> Text<'static>) -> Line<'static> {
+    fn join_cells(&self, total_width: u16, cell: impl Fn(usize, usize) -> Text<'static>) -> Line<'static> {
         let mut spans: Vec<Span> = Vec::new();
-        for (at, width) in fit(&self.list, room).into_iter().enumerate().filter(|(_, width)| *width > 0) {
-            let Text { style, lines, .. } = cell(at, width.into());
+        for (index, width) in fit(&self.specs, total_width).into_iter().enumerate() {
+            if width == 0 {
+                continue;
+            }
+            let Text { style, lines, .. } = cell(index, width.into());
             let line = line::truncate(lines.into_iter().next().unwrap_or_default(), width.into());
-            let (style, gap) = (style.patch(line.style), usize::from(width).saturating_sub(line.width()));
-            let (before, after) = if self.list[at].right { (gap, 0) } else { (0, gap) };
+            let style = style.patch(line.style);
+
+            let padding = usize::from(width).saturating_sub(line.width());
+            let before = if self.specs[index].alignment == Alignment::Right { padding } else { 0 };
+            let after = padding - before;
             spans.push(Span::raw(" ".repeat(before + usize::from(!spans.is_empty()))));
             spans.extend(line.spans.into_iter().map(|span| Span::styled(span.content, style.patch(span.style))));
             spans.push(Span::raw(" ".repeat(after)));
@@ -186,36 +203,40 @@ impl<'a, T> Columns<'a, T> {
     /// Draws rows of a pane below the column titles, with a pointer at the selected one.
     pub(super) fn draw(&self, canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, rows: Vec<(Row, T)>) {
         let theme = scene.theme;
-        let widths = fit(&self.list, area.width.saturating_sub(2));
-        let [pointers, table] = Layout::horizontal([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
-        let shown = || (0..widths.len()).filter(|at| widths[*at] > 0);
-        let aligned = |cell: Text<'static>, at: usize| {
-            cell.alignment(if self.list[at].right { Alignment::Right } else { Alignment::Left })
-        };
-        let title = |at: usize| aligned(text::cut(self.list[at].title, widths[at].into()).into(), at);
-        let header = widgets::Row::new(shown().map(title)).style(theme.quiet);
-        let mut pointer = vec![Line::default()];
-        let rows = rows.into_iter().map(|(row, item)| {
+        let widths = fit(&self.specs, area.width.saturating_sub(2));
+        let [pointer_area, table_area] = Layout::horizontal([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
+        let visible_columns = || (0..widths.len()).filter(|index| widths[*index] > 0);
+        let aligned = |cell: Text<'static>, index: usize| cell.alignment(self.specs[index].alignment);
+        let title = |index: usize| aligned(text::cut(self.specs[index].title, widths[index].into()).into(), index);
+        let header = widgets::Row::new(visible_columns().map(title)).style(theme.quiet);
+
+        // The first line of the pointer column is beside the header.
+        let mut pointer_lines = vec![Line::default()];
+        let mut table_rows = Vec::with_capacity(rows.len());
+        for (row, item) in rows {
             let style = (self.style)(&item);
-            let cell = |at: usize| aligned(self.cells[at](&item, widths[at].into(), style), at);
-            let cells: Vec<Text> = shown().map(cell).collect();
-            let height = cells.iter().map(Text::height).max().unwrap_or(1).max(1);
-            let height = u16::try_from(height).unwrap_or(u16::MAX);
-            let line = u16::try_from(pointer.len() - 1).unwrap_or(u16::MAX);
-            let spot = Rect { y: area.y.saturating_add(1).saturating_add(line), height, ..area }.intersection(area);
-            canvas.on_click(spot, ClickTarget::Row(pane, row, Some(line)));
+            let cell = |index: usize| aligned(self.cells[index](&item, widths[index].into(), style), index);
+            let mut cells: Vec<Text> = visible_columns().map(cell).collect();
+            let height = to_u16(cells.iter().map(Text::height).max().unwrap_or(1).max(1));
+
+            let offset = to_u16(pointer_lines.len() - 1);
+            let y = area.y.saturating_add(1).saturating_add(offset);
+            let row_area = Rect { y, height, ..area }.intersection(area);
+            canvas.on_click(row_area, ClickTarget::Row(pane, row, Some(offset)));
 
             let selection = pane::selection_style(scene, pane, row);
-            pointer.push(Line::styled(if selection.is_some() { POINTER } else { " " }, theme.strong_accent));
-            pointer.extend((1..height).map(|_| Line::default()));
-            let is_uniform = selection == Some(theme.selected); // reversed colors would make stripes
-            let cells = cells.into_iter().map(|cell| if is_uniform { without_colors(cell) } else { cell });
-            widgets::Row::new(cells).height(height).style(selection.unwrap_or_default())
-        });
-        let rows: Vec<_> = rows.collect();
-        canvas.write(pointers, pointer);
-        let constraints = shown().map(|at| Constraint::Length(widths[at]));
-        canvas.render_widget(Table::new(rows, constraints).column_spacing(1).header(header), table);
+            pointer_lines.push(Line::styled(if selection.is_some() { POINTER } else { " " }, theme.strong_accent));
+            pointer_lines.extend((1..height).map(|_| Line::default()));
+            if selection == Some(theme.selected) {
+                // Reversing cells of different colors would produce stripes.
+                cells = cells.into_iter().map(without_colors).collect();
+            }
+            table_rows.push(widgets::Row::new(cells).height(height).style(selection.unwrap_or_default()));
+        }
+
+        canvas.write(pointer_area, pointer_lines);
+        let constraints = visible_columns().map(|index| Constraint::Length(widths[index]));
+        canvas.render_widget(Table::new(table_rows, constraints).column_spacing(1).header(header), table_area);
     }
 }
 
@@ -223,7 +244,9 @@ fn without_colors(mut cell: Text<'static>) -> Text<'static> {
     cell.style = Style::new();
     for line in &mut cell.lines {
         line.style = Style::new();
-        line.spans.iter_mut().for_each(|span| span.style = Style::new());
+        for span in &mut line.spans {
+            span.style = Style::new();
+        }
     }
     cell
 }
@@ -245,9 +268,9 @@ mod tests {
     use super::*;
 
     const COLUMNS: [Column; 3] = [
-        Column { title: "status", least: 9, most: 9, priority: 1, right: false },
-        Column { title: "peer", least: 6, most: 10, priority: 0, right: false },
-        Column { title: "agent", least: 8, most: u16::MAX, priority: 2, right: false },
+        Column { title: "status", min_width: 9, max_width: 9, priority: 1, alignment: Alignment::Left },
+        Column { title: "peer", min_width: 6, max_width: 10, priority: 0, alignment: Alignment::Left },
+        Column { title: "agent", min_width: 8, max_width: u16::MAX, priority: 2, alignment: Alignment::Left },
     ];
 
     #[test]
@@ -261,11 +284,12 @@ mod tests {
 
     #[test]
     fn columns_with_blanks_never_exceed_width() {
-        for room in 0..100 {
-            let widths = fit(&COLUMNS, room);
-            let shown = widths.iter().filter(|width| **width > 0).count();
-            let used = widths.iter().sum::<u16>() + u16::try_from(shown.saturating_sub(1)).expect("three at most");
-            assert!(used <= room, "{used} of {room}");
+        for total_width in 0..100 {
+            let widths = fit(&COLUMNS, total_width);
+            let visible_columns = widths.iter().filter(|width| **width > 0).count();
+            let used =
+                widths.iter().sum::<u16>() + u16::try_from(visible_columns.saturating_sub(1)).expect("three at most");
+            assert!(used <= total_width, "{used} of {total_width}");
         }
     }
 }

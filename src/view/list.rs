@@ -1,5 +1,6 @@
-//! Finds the visible rows of a long list: a window around the selected row, taken from both sides of it, so that a list
-//! of 100,000 rows costs no more than a screenful.
+//! Finds the visible rows of a long list.
+//!
+//! The window grows outward from the selected row, so a list of 100,000 rows costs no more than one screenful.
 
 use std::collections::VecDeque;
 
@@ -8,7 +9,7 @@ use kadscope_engine::dht::times;
 /// The visible rows.
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct RowWindow<T> {
-    /// From top to bottom.
+    /// The rows, ordered from top to bottom.
     pub(super) rows: Vec<T>,
     pub(super) overflow: Overflow,
 }
@@ -44,10 +45,13 @@ impl Overflow {
     }
 }
 
-/// Returns the visible rows. Up to `lead` lines come from before the selected row, by default half the height, and the
-/// rest from after it; if one side is short, the other fills in. `before` starts next to the selected row and moves
-/// away from it. `height_of` returns the lines of a row. Rows that do not fit completely are left out, except for the
-/// selected one and the first.
+/// Returns the rows that fit into `height` lines.
+///
+/// Up to `lead` lines (by default half the height) come from before the selected row, and the rest from after it. If
+/// one side is too short, the other side fills the gap. A row that does not fit completely is omitted, unless it is
+/// the selected row or the first one.
+///
+/// `before` must start next to the selected row and move away from it. `height_of` returns a row's number of lines.
 pub(super) fn window<T>(
     before: impl Iterator<Item = T>,
     selected: Option<T>,
@@ -55,27 +59,33 @@ pub(super) fn window<T>(
     (height, lead): (usize, Option<u16>),
     height_of: impl Fn(&T) -> usize,
 ) -> RowWindow<T> {
-    let (mut before, mut after) = (before.peekable(), after.peekable());
-    let lines = |row: &T| height_of(row).max(1);
+    let mut before = before.peekable();
+    let mut after = after.peekable();
+    let row_height = |row: &T| height_of(row).max(1);
     let mut rows = VecDeque::new();
-    let mut left = height;
-    if let Some(row) = selected.or_else(|| after.next_if(|row| lines(row) > height && height > 0)) {
-        left = left.saturating_sub(lines(&row));
+    let mut remaining = height;
+
+    if let Some(row) = selected.or_else(|| after.next_if(|row| row_height(row) > height && height > 0)) {
+        remaining = remaining.saturating_sub(row_height(&row));
         rows.push_back(row);
     }
-    let half = left - left.min(lead.map_or(height.saturating_sub(1) / 2, usize::from));
-    while let Some(row) = before.next_if(|row| left >= half + lines(row)) {
-        left -= lines(&row);
+
+    let max_above = lead.map_or(height.saturating_sub(1) / 2, usize::from);
+    let reserved_below = remaining.saturating_sub(max_above);
+    while let Some(row) = before.next_if(|row| remaining >= reserved_below + row_height(row)) {
+        remaining -= row_height(&row);
         rows.push_front(row);
     }
-    while let Some(row) = after.next_if(|row| left >= lines(row)) {
-        left -= lines(&row);
+    while let Some(row) = after.next_if(|row| remaining >= row_height(row)) {
+        remaining -= row_height(&row);
         rows.push_back(row);
     }
-    while let Some(row) = before.next_if(|row| left >= lines(row)) {
-        left -= lines(&row);
+    // Earlier rows fill the lines that the later rows did not use.
+    while let Some(row) = before.next_if(|row| remaining >= row_height(row)) {
+        remaining -= row_height(&row);
         rows.push_front(row);
     }
+
     let overflow = Overflow { above: before.peek().is_some(), below: after.peek().is_some(), hidden: None };
     RowWindow { rows: rows.into(), overflow }
 }
@@ -84,37 +94,37 @@ pub(super) fn window<T>(
 mod tests {
     use super::*;
 
-    /// Returns the window of a list 0..n around a selected row; all rows have one line.
-    fn of(n: i32, selected: Option<i32>, height: usize) -> (Vec<i32>, bool, bool) {
-        let at = selected.unwrap_or(-1);
-        let window = window((0..at.max(0)).rev(), selected, at + 1..n, (height, None), |_| 1);
+    /// Returns the visible rows of the list `0..len`, and whether rows are hidden above and below them.
+    fn visible_rows(len: i32, selected: Option<i32>, height: usize) -> (Vec<i32>, bool, bool) {
+        let index = selected.unwrap_or(-1);
+        let window = window((0..index.max(0)).rev(), selected, index + 1..len, (height, None), |_| 1);
         (window.rows, window.overflow.above, window.overflow.below)
     }
 
     #[test]
     fn list_without_selection_starts_at_top() {
-        assert_eq!(of(10, None, 4), (vec![0, 1, 2, 3], false, true));
-        assert_eq!(of(2, None, 4), (vec![0, 1], false, false));
-        assert_eq!(of(2, None, 0), (vec![], false, true));
+        assert_eq!(visible_rows(10, None, 4), (vec![0, 1, 2, 3], false, true));
+        assert_eq!(visible_rows(2, None, 4), (vec![0, 1], false, false));
+        assert_eq!(visible_rows(2, None, 0), (vec![], false, true));
     }
 
     #[test]
     fn selected_row_is_in_middle_if_possible() {
-        assert_eq!(of(10, Some(5), 4), (vec![4, 5, 6, 7], true, true));
-        assert_eq!(of(10, Some(5), 5), (vec![3, 4, 5, 6, 7], true, true));
+        assert_eq!(visible_rows(10, Some(5), 4), (vec![4, 5, 6, 7], true, true));
+        assert_eq!(visible_rows(10, Some(5), 5), (vec![3, 4, 5, 6, 7], true, true));
     }
 
     #[test]
     fn window_is_full_at_both_ends() {
-        assert_eq!(of(10, Some(0), 4), (vec![0, 1, 2, 3], false, true));
-        assert_eq!(of(10, Some(9), 4), (vec![6, 7, 8, 9], true, false));
+        assert_eq!(visible_rows(10, Some(0), 4), (vec![0, 1, 2, 3], false, true));
+        assert_eq!(visible_rows(10, Some(9), 4), (vec![6, 7, 8, 9], true, false));
     }
 
     #[test]
     fn selected_row_is_visible_at_any_height() {
         for height in 1..20 {
             for selected in 0..10 {
-                let (rows, ..) = of(10, Some(selected), height);
+                let (rows, ..) = visible_rows(10, Some(selected), height);
                 assert!(rows.contains(&selected), "{selected} at height {height}");
                 assert_eq!(rows.len(), height.min(10));
             }

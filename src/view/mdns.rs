@@ -9,40 +9,44 @@ use kadscope_engine::{
     state::mdns::{Heard, INACTIVE, OFF},
 };
 
-pub(super) fn write(to: &mut PageWriter, scene: &Scene) {
+pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     let Scene { state, now, .. } = *scene;
     if !state.session.mdns {
-        return to.text(OFF);
+        page.text(OFF);
+        return;
     }
-    to.text(
+
+    page.text(
         "libp2p programs find each other on a local network by mDNS. About every 15 s, one of them sends a query for \
          _p2p._udp.local, and the others respond with their addresses. All libp2p messages are counted, on each \
          interface. Queries from this machine may come from another program on it.",
     );
-    to.blank();
+    page.blank();
     if state.mdns.interfaces.is_empty() {
-        to.text(INACTIVE);
+        page.text(INACTIVE);
     }
     for interface in &state.mdns.interfaces {
         let name = format!("{}/{}", interface.address, interface.prefix);
-        to.fact(&name, &mdns_interface(interface));
+        page.fact(&name, &mdns_interface(interface));
     }
-    to.title("Announced peers");
+
+    page.title("Announced peers");
     if state.mdns.peers.is_empty() {
-        to.text("None yet.");
+        page.text("None yet.");
     }
     for (peer, heard) in &state.mdns.peers {
-        let lines = announced(to, scene, peer, heard);
-        to.row(Row::Peer(*peer), lines);
+        let lines = announcement_lines(page, scene, peer, heard);
+        page.row(Row::Peer(*peer), lines);
     }
-    to.title("Ignored messages");
+
+    page.title("Ignored messages");
     if state.mdns.ignored.is_empty() {
-        to.text("None.");
+        page.text("None.");
     }
     for (ignored, at) in &state.mdns.ignored {
         let ago = text::ago(*at, now);
-        let who = ignored.peer.map(|peer| format!(" ({})", names::full(scene, &peer))).unwrap_or_default();
-        to.fact(&format!("{}{who}", ignored.from), &format!("{}, {ago}", ignored.reason));
+        let peer_name = ignored.peer.map(|peer| format!(" ({})", names::full(scene, &peer))).unwrap_or_default();
+        page.fact(&format!("{}{peer_name}", ignored.from), &format!("{}, {ago}", ignored.reason));
     }
 }
 
@@ -58,16 +62,17 @@ pub(super) fn announcement(scene: &Scene, heard: &Heard) -> String {
 /// Returns the time until an announcement expires, in at most six columns.
 pub(super) fn left(scene: &Scene, heard: &Heard) -> String {
     match text::age(scene.now, heard.lapses) {
-        Some(rest) => rest,
+        Some(remaining) => remaining,
         None if heard.lapses > scene.now => "now".to_owned(),
         None => "stale".to_owned(),
     }
 }
 
-fn announced(to: &PageWriter, scene: &Scene, peer: &PeerId, heard: &Heard) -> Vec<Line<'static>> {
+fn announcement_lines(page: &PageWriter, scene: &Scene, peer: &PeerId, heard: &Heard) -> Vec<Line<'static>> {
     let glyph = if heard.lapses > scene.now { "◆" } else { "◇" };
-    let agent = scene.state.peers.get(peer).filter(|_| !scene.ui.presents).and_then(|peer| peer.agent.as_deref());
-    let agent = agent.unwrap_or_default();
-    let words = format!("{}  {}  {agent}", names::full(scene, peer), announcement(scene, heard));
-    line::hanging(&format!("  {glyph} "), 4, scene.theme.active, text::lines(&words, to.width.saturating_sub(4)))
+    let known_agent = scene.state.peers.get(peer).and_then(|peer| peer.agent.as_deref());
+    let agent = if scene.ui.presents { "" } else { known_agent.unwrap_or_default() };
+    let description = format!("{}  {}  {agent}", names::full(scene, peer), announcement(scene, heard));
+    let lines = text::lines(&description, page.width.saturating_sub(4));
+    line::hanging(&format!("  {glyph} "), 4, scene.theme.active, lines)
 }

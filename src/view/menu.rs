@@ -4,57 +4,68 @@ use ratatui::{
     layout::Rect,
     style::Style,
     text::{Line, Span},
-    widgets::{Block, BorderType, Clear, Paragraph},
+    widgets::{Block, BorderType, Clear, Padding, Paragraph},
 };
 
-use super::{Scene, canvas::Canvas, prompt, text};
+use super::{
+    Scene,
+    canvas::{Canvas, to_u16},
+    prompt, text,
+};
 use crate::ui::ClickTarget;
 use kadscope_engine::command::Candidate;
 
-/// Candidates visible at once.
-const SEEN: usize = 10;
-/// Columns of a candidate at most.
-const MAX_WORD: usize = 30;
+const MAX_VISIBLE_CANDIDATES: usize = 10;
+const MAX_CANDIDATE_WIDTH: usize = 30;
 
 /// Draws the menu above the typed line, over whatever is there.
-pub(super) fn draw(canvas: &mut Canvas, line: Rect, scene: &Scene) {
-    let all = &scene.ui.prompt.candidates;
-    let high = usize::from(line.y.saturating_sub(canvas.frame.area().y)).saturating_sub(2);
-    let seen = all.len().min(SEEN).min(high);
-    if all.len() < 2 || seen == 0 || line.height == 0 {
+pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
+    let candidates = &scene.ui.prompt.candidates;
+    let available_height = usize::from(prompt_area.y.saturating_sub(canvas.frame.area().y)).saturating_sub(2);
+    let visible_count = candidates.len().min(MAX_VISIBLE_CANDIDATES).min(available_height);
+    if candidates.len() < 2 || visible_count == 0 || prompt_area.height == 0 {
         return;
     }
-    let chosen = scene.ui.prompt.candidate;
-    let from = chosen.unwrap_or(0).saturating_sub(seen / 2).min(all.len() - seen);
-    let word = |candidate: &Candidate| text::clean_cut(&candidate.word, MAX_WORD);
-    let names = all.iter().map(|candidate| text::width(&word(candidate))).max().unwrap_or(0);
-    let rows = all.iter().enumerate().skip(from).take(seen).map(|(nth, candidate)| {
-        let word = word(candidate);
-        let gap = " ".repeat(names - text::width(&word) + 2);
-        let about = candidate.what.about();
-        if chosen == Some(nth) {
-            Line::styled(format!("{word}{gap}{about}"), scene.theme.selected)
+
+    let selected = scene.ui.prompt.candidate;
+    let first_visible = selected.unwrap_or(0).saturating_sub(visible_count / 2).min(candidates.len() - visible_count);
+    let label = |candidate: &Candidate| text::clean_cut(&candidate.word, MAX_CANDIDATE_WIDTH);
+    let word_width = candidates.iter().map(|candidate| text::width(&label(candidate))).max().unwrap_or(0);
+    let rows = candidates.iter().enumerate().skip(first_visible).take(visible_count).map(|(index, candidate)| {
+        let word = label(candidate);
+        let padding = " ".repeat(word_width - text::width(&word) + 2);
+        let description = candidate.what.about();
+        if selected == Some(index) {
+            Line::styled(format!("{word}{padding}{description}"), scene.theme.selected)
         } else {
-            Line::from(vec![Span::raw(word), Span::raw(gap), Span::styled(about, scene.theme.quiet)])
+            Line::from(vec![Span::raw(word), Span::raw(padding), Span::styled(description, scene.theme.quiet)])
         }
     });
     let rows: Vec<Line> = rows.collect();
+
     let width = rows.iter().map(Line::width).max().unwrap_or(0) + 4;
-    let width = u16::try_from(width).unwrap_or(u16::MAX).min(line.width);
-    let height = u16::try_from(seen + 2).unwrap_or(u16::MAX);
-    let x = prompt::column_of(scene, line, scene.ui.prompt.completing.start).saturating_sub(2);
-    let x = x.max(line.x).min(line.right().saturating_sub(width));
-    let area = Rect { x, y: line.y - height, width, height };
-    let count = format!(" {} of {} ", chosen.map_or(0, |nth| nth + 1), all.len());
-    let count = if all.len() > seen { count } else { String::new() };
-    let block =
-        Block::bordered().border_type(BorderType::Rounded).border_style(scene.theme.accent).style(Style::reset());
-    let block = block.title_bottom(Line::raw(count).right_aligned());
+    let width = to_u16(width).min(prompt_area.width);
+    let height = to_u16(visible_count + 2);
+    let x = prompt::column_of(scene, prompt_area, scene.ui.prompt.completing.start).saturating_sub(2);
+    let x = x.max(prompt_area.x).min(prompt_area.right().saturating_sub(width));
+    let area = Rect { x, y: prompt_area.y - height, width, height };
+
+    let counter = if candidates.len() > visible_count {
+        format!(" {} of {} ", selected.map_or(0, |index| index + 1), candidates.len())
+    } else {
+        String::new()
+    };
+    let block = Block::bordered()
+        .border_type(BorderType::Rounded)
+        .border_style(scene.theme.accent)
+        .style(Style::reset())
+        .title_bottom(Line::raw(counter).right_aligned())
+        .padding(Padding::horizontal(1));
+
     canvas.render_widget(Clear, area);
     canvas.on_click(area, ClickTarget::Menu);
-    for (nth, line) in (from..from + seen).zip(1..) {
-        canvas.on_click(Rect { y: area.y + line, height: 1, ..area }, ClickTarget::Candidate(nth));
+    for (index, offset) in (first_visible..first_visible + visible_count).zip(1..) {
+        canvas.on_click(Rect { y: area.y + offset, height: 1, ..area }, ClickTarget::Candidate(index));
     }
-    let block = block.padding(ratatui::widgets::Padding::horizontal(1));
     canvas.render_widget(Paragraph::new(rows).block(block), area);
 }

@@ -3,13 +3,13 @@
 use super::Scene;
 use kadscope_engine::dht::{PeerId, some_names, tail};
 
-/// Returns the name of a peer: that of its demo node, if any, and the end of its peer ID. Marks this node.
+/// Returns a peer's demo node name, if any, and the end of its peer ID. The local node is marked as such.
 pub(super) fn full(scene: &Scene, peer: &PeerId) -> String {
-    let called = called(scene, peer);
-    if *peer == scene.state.session.peer { format!("{called} (this node)") } else { called }
+    let name = called(scene, peer);
+    if *peer == scene.state.session.peer { format!("{name} (this node)") } else { name }
 }
 
-/// Returns the same without marking this node.
+/// Returns a peer's demo node name, if any, and the end of its peer ID.
 pub(super) fn called(scene: &Scene, peer: &PeerId) -> String {
     match scene.demo.name(peer) {
         Some(name) => format!("{name} {}", tail(peer)),
@@ -22,7 +22,7 @@ pub(super) fn short(scene: &Scene, peer: &PeerId) -> String {
     scene.demo.name(peer).unwrap_or_else(|| tail(peer))
 }
 
-/// Returns the short names of up to `most` peers, and the number of the others.
-pub(super) fn several(scene: &Scene, peers: &[PeerId], most: usize) -> String {
-    some_names(peers.iter().map(|peer| short(scene, peer)), most, 0)
+/// Returns the short names of up to `limit` peers, and the number of the others.
+pub(super) fn several(scene: &Scene, peers: &[PeerId], limit: usize) -> String {
+    some_names(peers.iter().map(|peer| short(scene, peer)), limit, 0)
 }

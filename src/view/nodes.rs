@@ -32,7 +32,8 @@ const MIN_WIDTH_FOR_BOTH: u16 = 140;
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
     if let Some(crawl) = ui.crawl_shown(state, demo) {
-        return crawl::draw(canvas, area, scene, crawl);
+        crawl::draw(canvas, area, scene, crawl);
+        return;
     }
     let node_list = NodeList::new(ui, state, demo);
     let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list));
@@ -99,14 +100,18 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
         title.push(part(2, times(guests, "guest"), theme.active));
     }
 
-    if let Some(target) = target.filter(|_| !scene.hides_holders()) {
+    if let Some(target) = target
+        && !scene.hides_holders()
+    {
         let expired = format_expired(scene, node_list, target);
         if are_holders_known(scene, target) {
             // The expired copies already imply how many are left.
             let priority = if expired.is_some() { 3 } else { 1 };
             title.push(part(priority, format_holders(scene, node_list, target), theme.mark));
         }
-        title.extend(expired.map(|expired| part(1, expired, theme.active)));
+        if let Some(expired) = expired {
+            title.push(part(1, expired, theme.active));
+        }
     }
     title
 }
@@ -139,7 +144,7 @@ fn are_stats_known(scene: &Scene) -> bool {
     scene.ui.replay.is_none()
 }
 
-fn holds_it_here(scene: &Scene, node_list: &NodeList) -> bool {
+fn is_held_locally(scene: &Scene, node_list: &NodeList) -> bool {
     scene.demo.number(&scene.state.session.peer).is_some_and(|index| node_list.holds(index))
 }
 
@@ -148,7 +153,7 @@ fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> S
         Holding::Value => "held",
         Holding::Provider => "provider record held",
     };
-    match (node_list.holders.len(), holds_it_here(scene, node_list)) {
+    match (node_list.holders.len(), is_held_locally(scene, node_list)) {
         (0, _) => format!("{subject} by no node"),
         (1, true) => format!("{subject} only by you"),
         (count, true) => format!("{subject} by you and {}", times(count - 1, "other")),
@@ -161,7 +166,7 @@ fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> S
 /// If more nodes hold the value than this node knows of, another node has stored it again, and the result is `None`.
 fn format_expired(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> Option<String> {
     let copies = scene.state.known_copies(&target.key);
-    let other_holders = node_list.holders.len() - usize::from(holds_it_here(scene, node_list));
+    let other_holders = node_list.holders.len() - usize::from(is_held_locally(scene, node_list));
     if target.what == Holding::Value && other_holders <= copies.unexpired(scene.now) {
         copies.expired(scene.now)
     } else {

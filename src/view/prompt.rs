@@ -5,52 +5,62 @@ use std::{borrow::Cow, collections::VecDeque};
 
 use ratatui::{
     layout::{Position, Rect},
+    style::Style,
     text::{Line, Span},
 };
 use unicode_segmentation::UnicodeSegmentation;
 
-use super::{Scene, canvas::Canvas, card, text};
+use super::{
+    Scene,
+    canvas::{Canvas, to_u16},
+    card, text,
+};
 use crate::ui::{Focus, Script};
 use kadscope_engine::{command, dht::Mode};
 
-/// Draws the line, and places the terminal's cursor where the next letter appears, whatever has the focus: input methods
-/// open their candidates there.
+/// Draws the input line.
+///
+/// The terminal's cursor is placed at the insertion point even if a pane has the focus, because input methods show
+/// their candidates there.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     if area.height == 0 {
         return;
     }
+
     let area = Rect { x: area.x + 1, width: area.width.saturating_sub(1), ..area };
     let Scene { ui, theme, .. } = scene;
     let input = &ui.prompt.input;
-    let (start, line, cursor) = match ui.focus {
+    let (prefix, line, cursor) = match ui.focus {
         Focus::Filter => ("/".to_owned(), ui.typed_filter(), ui.typed_filter().chars().count()),
         Focus::Search => {
-            let sought = &ui.prompt.search.sought;
-            ("history: ".to_owned(), sought.as_str(), sought.chars().count())
+            let pattern = &ui.prompt.search.sought;
+            ("history: ".to_owned(), pattern.as_str(), pattern.chars().count())
         }
         Focus::Prompt | Focus::Pane => (prompt_text(scene), input.value(), input.cursor()),
     };
-    let room = usize::from(area.width).saturating_sub(text::width(&start));
-    let (typed, at) = typed(scene, line, cursor, room);
-    let mut left = room.saturating_sub(typed.iter().map(Span::width).sum::<usize>());
-    let suggested = matches!(ui.focus, Focus::Prompt | Focus::Pane).then(|| ui.prompt.suggestion()).flatten();
-    let suggested = suggested.map(|rest| text::clean_cut(text::beginning(&rest, left, 1), left));
-    left -= suggested.as_deref().map_or(0, text::width).min(left);
+    let input_width = usize::from(area.width).saturating_sub(text::width(&prefix));
+    let VisibleInput { spans: input_spans, cursor_column } = visible_input(scene, line, cursor, input_width);
+    let mut remaining = input_width.saturating_sub(input_spans.iter().map(Span::width).sum::<usize>());
+
+    let suggestion = if is_command_input(scene) { ui.prompt.suggestion() } else { None };
+    let suggestion = suggestion.map(|rest| text::clean_cut(text::beginning(&rest, remaining, 1), remaining));
+    remaining = remaining.saturating_sub(suggestion.as_deref().map_or(0, text::width));
+
     let style = if ui.focus == Focus::Pane { theme.quiet } else { theme.strong_accent };
-    let x = area.x.saturating_add(u16::try_from(text::width(&start) + at).unwrap_or(u16::MAX));
-    let mut spans = vec![Span::styled(start, style)];
-    spans.extend(typed);
-    spans.extend(suggested.map(|rest| Span::styled(rest, theme.quiet)));
-    spans.extend(hint(scene, line, left));
+    let cursor_x = area.x.saturating_add(to_u16(text::width(&prefix) + cursor_column));
+    let mut spans = vec![Span::styled(prefix, style)];
+    spans.extend(input_spans);
+    spans.extend(suggestion.map(|rest| Span::styled(rest, theme.quiet)));
+    spans.extend(hint(scene, line, remaining));
     canvas.render_widget(Line::from(spans), area);
-    canvas.frame.set_cursor_position(Position::new(x.min(area.right().saturating_sub(1)), area.y));
+    canvas.frame.set_cursor_position(Position::new(cursor_x.min(area.right().saturating_sub(1)), area.y));
 }
 
 /// Returns the screen column of a byte of the line, or the left edge if the line is scrolled.
-pub(super) fn column_of(scene: &Scene, area: Rect, at: usize) -> u16 {
-    let start = text::width(&prompt_text(scene)) + 1;
-    let before = scene.ui.prompt.line().get(..at).map_or(0, |before| text::width(&text::clean(before)));
-    let column = start + before;
+pub(super) fn column_of(scene: &Scene, area: Rect, byte_offset: usize) -> u16 {
+    let prefix_width = text::width(&prompt_text(scene)) + 1;
+    let before = scene.ui.prompt.line().get(..byte_offset).map_or(0, |before| text::width(&text::clean(before)));
+    let column = prefix_width + before;
     if column < usize::from(area.width) { area.x.saturating_add(u16::try_from(column).unwrap_or(0)) } else { area.x }
 }
 
@@ -59,65 +69,89 @@ fn prompt_text(scene: &Scene) -> String {
     format!("{}> ", scene.demo.name(&scene.state.session.peer).unwrap_or_default())
 }
 
-/// Characters that one column may hold, including combining marks. Text farther from the cursor is not examined.
-const DENSE: usize = 8;
-
-/// One grapheme, as it is shown.
-struct Shown<'a> {
-    text: Cow<'a, str>,
-    width: usize,
-    wrong: bool,
+/// Returns whether the input line holds a command, rather than a filter or a history search.
+fn is_command_input(scene: &Scene) -> bool {
+    matches!(scene.ui.focus, Focus::Prompt | Focus::Pane)
 }
 
-/// Returns the visible part of the line, and the cursor's column in it.
-fn typed<'a>(scene: &Scene, line: &'a str, cursor: usize, room: usize) -> (Vec<Span<'a>>, usize) {
-    let wrong = scene.ui.prompt.error.as_ref().filter(|_| matches!(scene.ui.focus, Focus::Prompt | Focus::Pane));
-    let cursor = line.char_indices().nth(cursor).map_or(line.len(), |(at, _)| at);
-    let near = (room + 1) * DENSE;
-    let first = line[..cursor].char_indices().rev().nth(near).map_or(0, |(at, _)| at);
-    let mut all = line[first..].grapheme_indices(true).map(|(at, grapheme)| {
-        let text = text::clean(grapheme);
-        let wrong = wrong.is_some_and(|error| error.at.contains(&(first + at)));
-        (first + at, Shown { width: text::width(&text), text, wrong })
-    });
-    let (mut before, mut shown) = (0, VecDeque::new());
-    let mut after = None;
-    for (at, grapheme) in all.by_ref() {
-        if at >= cursor {
-            after = Some(grapheme);
+/// The assumed maximum of characters per column, including combining marks. It limits how much text around the cursor
+/// is examined.
+const MAX_CHARS_PER_COLUMN: usize = 8;
+
+/// A grapheme of the input, escaped for display.
+struct InputGrapheme<'a> {
+    text: Cow<'a, str>,
+    width: usize,
+    is_in_error: bool,
+}
+
+/// The part of the input that fits on the screen.
+struct VisibleInput<'a> {
+    spans: Vec<Span<'a>>,
+    cursor_column: usize,
+}
+
+/// Scrolls `line` so that the cursor is within `width` columns. `cursor` counts characters.
+fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) -> VisibleInput<'a> {
+    let error = if is_command_input(scene) { scene.ui.prompt.error.as_ref() } else { None };
+    let cursor_offset = line.char_indices().nth(cursor).map_or(line.len(), |(offset, _)| offset);
+    let max_chars = (width + 1) * MAX_CHARS_PER_COLUMN;
+    let start = line[..cursor_offset].char_indices().rev().nth(max_chars).map_or(0, |(offset, _)| offset);
+    let mut graphemes = line[start..]
+        .grapheme_indices(true)
+        .map(|(offset, grapheme)| {
+            let offset = start + offset;
+            let text = text::clean(grapheme);
+            let is_in_error = error.is_some_and(|error| error.at.contains(&offset));
+            (offset, InputGrapheme { width: text::width(&text), text, is_in_error })
+        })
+        .peekable();
+
+    // Keep as much text before the cursor as fits, leaving one column for the cursor itself.
+    let mut visible = VecDeque::new();
+    let mut cursor_column = 0;
+    while let Some((_, grapheme)) = graphemes.next_if(|(offset, _)| *offset < cursor_offset) {
+        cursor_column += grapheme.width;
+        visible.push_back(grapheme);
+        while cursor_column >= width.max(1)
+            && let Some(first) = visible.pop_front()
+        {
+            cursor_column -= first.width;
+        }
+    }
+
+    let mut used = cursor_column;
+    for (_, grapheme) in graphemes.take(max_chars) {
+        used += grapheme.width;
+        if used > width {
             break;
         }
-        before += grapheme.width;
-        shown.push_back(grapheme);
-        while before >= room.max(1)
-            && let Some(first) = shown.pop_front()
-        {
-            before -= first.width;
-        }
+        visible.push_back(grapheme);
     }
-    let mut used = before;
-    let rest = after.into_iter().chain(all.map(|(_, grapheme)| grapheme)).take_while(|grapheme| {
-        used += grapheme.width;
-        used <= room
-    });
-    let style = |wrong| if wrong { scene.theme.badge } else { ratatui::style::Style::new() };
-    let shown = shown.into_iter().chain(rest.take(near));
-    let mut spans: Vec<Span> = shown.map(|shown| Span::styled(shown.text, style(shown.wrong))).collect();
-    if wrong.is_some_and(|error| error.at.is_empty() && error.at.start >= line.len()) {
-        spans.push(Span::styled(" ", scene.theme.badge)); // a word is missing here
+
+    let mut spans: Vec<Span> = visible
+        .into_iter()
+        .map(|grapheme| {
+            let style = if grapheme.is_in_error { scene.theme.badge } else { Style::new() };
+            Span::styled(grapheme.text, style)
+        })
+        .collect();
+    let is_word_missing = error.is_some_and(|error| error.at.is_empty() && error.at.start >= line.len());
+    if is_word_missing {
+        spans.push(Span::styled(" ", scene.theme.badge));
     }
-    (spans, before)
+    VisibleInput { spans, cursor_column }
 }
 
 /// Returns what the typed command expects, or what can be typed, as far as it fits.
-fn hint(scene: &Scene, line: &str, room: usize) -> Option<Span<'static>> {
-    let words = match (scene.ui.focus, line.is_empty()) {
+fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
+    let message = match (scene.ui.focus, line.is_empty()) {
         (Focus::Filter, true) if scene.ui.page().is_some() => "text to find".to_owned(),
         (Focus::Filter, true) => "text that rows must contain".to_owned(),
         (Focus::Filter, false) => return None,
         (Focus::Search, true) => "text in an earlier line".to_owned(),
         (Focus::Search, false) => match scene.ui.prompt.search.found(&scene.ui.prompt.history) {
-            Some(found) => format!("  {}", text::clean(text::beginning(found, room, 1))),
+            Some(found) => format!("  {}", text::clean(text::beginning(found, width, 1))),
             None => "  no earlier line matches".to_owned(),
         },
         (Focus::Prompt, true) if scene.ui.caption().is_some_and(Script::is_waiting_for_viewer) => {
@@ -132,6 +166,6 @@ fn hint(scene: &Scene, line: &str, room: usize) -> Option<Span<'static>> {
             None => command::hint(line).map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, spec.about))?,
         },
     };
-    let room = room.checked_sub(2).filter(|room| *room >= 8)?;
-    Some(Span::styled(format!(" {}", text::cut(&words, room)), scene.theme.quiet))
+    let width = width.checked_sub(2).filter(|width| *width >= 8)?;
+    Some(Span::styled(format!(" {}", text::cut(&message, width)), scene.theme.quiet))
 }

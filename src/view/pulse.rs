@@ -1,5 +1,4 @@
-//! Charts of the last minutes, one column per five seconds: requests, failures, lost peers, round trips, table,
-//! records.
+//! Sparklines of recent activity, with one column per five seconds.
 
 use ratatui::{
     layout::{Constraint, Layout, Rect},
@@ -11,87 +10,99 @@ use ratatui::{
 use super::{Scene, canvas::Canvas, text};
 use kadscope_engine::state::requests::Pulse;
 
-/// Minimum and maximum columns of a chart.
-const LEAST: u16 = 12;
-const MOST: u16 = 36;
-/// Columns of the number next to it.
-const NUMBER: u16 = 7;
+const MIN_CHART_WIDTH: u16 = 12;
+const MAX_CHART_WIDTH: u16 = 36;
+/// The width of the latest value, which is shown next to its chart.
+const VALUE_WIDTH: u16 = 7;
 
-/// One chart. `of` returns its value for a column.
 struct Chart {
     name: &'static str,
-    of: fn(&Pulse) -> Option<u64>,
-    value: Value,
+    /// Extracts the chart's value from one interval.
+    sample: fn(&Pulse) -> Option<u64>,
+    kind: MetricKind,
     style: Style,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Value {
-    /// Without one, nothing was counted.
-    Count,
+enum MetricKind {
+    /// A number of events. An interval without a sample counts as zero.
+    Counter,
+    /// A duration in microseconds. An interval without a sample is left blank.
     Micros,
-    /// It holds until the next one.
-    Level,
+    /// A level that stays the same until the next sample.
+    Gauge,
 }
 
 /// Draws as many charts as fit next to each other, in one line.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
-    let chart = |name, value, style, of| Chart { name, of, value, style };
+    let chart = |name, kind, style, sample| Chart { name, sample, kind, style };
     let charts = [
-        chart("out", Value::Count, theme.good, |pulse| Some(sum(&pulse.asked))),
-        chart("in", Value::Count, theme.accent, |pulse| Some(sum(&pulse.served))),
-        chart("failed", Value::Count, theme.bad, |pulse| Some(pulse.failed.into())),
-        chart("lost", Value::Count, theme.bad, |pulse| Some(pulse.lost.into())),
-        chart("rtt", Value::Micros, Style::new(), |pulse| pulse.rtt.map(|rtt| rtt.as_micros().try_into().unwrap_or(0))),
-        chart("table", Value::Level, Style::new(), |pulse| pulse.table.map(u64::from)),
-        chart("records", Value::Level, Style::new(), |pulse| pulse.records.map(u64::from)),
+        chart("out", MetricKind::Counter, theme.good, |pulse| Some(sum(&pulse.asked))),
+        chart("in", MetricKind::Counter, theme.accent, |pulse| Some(sum(&pulse.served))),
+        chart("failed", MetricKind::Counter, theme.bad, |pulse| Some(pulse.failed.into())),
+        chart("lost", MetricKind::Counter, theme.bad, |pulse| Some(pulse.lost.into())),
+        chart("rtt", MetricKind::Micros, Style::new(), |pulse| {
+            pulse.rtt.map(|rtt| rtt.as_micros().try_into().unwrap_or(0))
+        }),
+        chart("table", MetricKind::Gauge, Style::new(), |pulse| pulse.table.map(u64::from)),
+        chart("records", MetricKind::Gauge, Style::new(), |pulse| pulse.records.map(u64::from)),
     ];
-    let fixed = |chart: &Chart| u16::try_from(chart.name.len()).unwrap_or(0) + NUMBER + 3;
-    let mut shown = charts.len();
-    let needed = |shown: usize| charts[..shown].iter().map(|chart| fixed(chart) + LEAST).sum::<u16>();
-    while shown > 1 && needed(shown) > area.width {
-        shown -= 1;
+
+    let text_width = |chart: &Chart| u16::try_from(chart.name.len()).unwrap_or(0) + VALUE_WIDTH + 3;
+    let mut visible_count = charts.len();
+    let min_width = |visible_count: usize| {
+        charts[..visible_count].iter().map(|chart| text_width(chart) + MIN_CHART_WIDTH).sum::<u16>()
+    };
+    while visible_count > 1 && min_width(visible_count) > area.width {
+        visible_count -= 1;
     }
-    let rest = area.width.saturating_sub(charts[..shown].iter().map(fixed).sum());
-    let width = (rest / u16::try_from(shown).unwrap_or(1)).min(MOST);
-    let rooms = Layout::horizontal(charts[..shown].iter().map(|chart| Constraint::Length(fixed(chart) + width)));
-    for (chart, room) in charts.iter().zip(rooms.split(area).iter()) {
-        draw_chart(canvas, *room, scene, chart, width);
+
+    let spare_width = area.width.saturating_sub(charts[..visible_count].iter().map(text_width).sum());
+    let width = (spare_width / u16::try_from(visible_count).unwrap_or(1)).min(MAX_CHART_WIDTH);
+    let layout =
+        Layout::horizontal(charts[..visible_count].iter().map(|chart| Constraint::Length(text_width(chart) + width)));
+    for (chart, chart_area) in charts.iter().zip(layout.split(area).iter()) {
+        draw_chart(canvas, *chart_area, scene, chart, width);
     }
 }
 
 fn draw_chart(canvas: &mut Canvas, area: Rect, scene: &Scene, chart: &Chart, width: u16) {
-    let name = u16::try_from(chart.name.len() + 2).unwrap_or(0);
-    let [label, bars, number] =
-        Layout::horizontal([Constraint::Length(name), Constraint::Length(width), Constraint::Fill(1)]).areas(area);
-    let values = values(scene, chart, width.into());
-    let last = values.last().copied().flatten();
-    let shown = match last {
-        Some(micros) if chart.value == Value::Micros => text::duration(std::time::Duration::from_micros(micros)),
+    let label_width = u16::try_from(chart.name.len() + 2).unwrap_or(0);
+    let [label_area, bars_area, value_area] =
+        Layout::horizontal([Constraint::Length(label_width), Constraint::Length(width), Constraint::Fill(1)])
+            .areas(area);
+    let values = chart_values(scene, chart, width.into());
+    let latest = values.last().copied().flatten();
+    let latest_text = match latest {
+        Some(micros) if chart.kind == MetricKind::Micros => text::duration(std::time::Duration::from_micros(micros)),
         Some(value) => value.to_string(),
         None => String::new(),
     };
-    canvas.render_widget(Line::styled(format!(" {} ", chart.name), scene.theme.quiet), label);
-    canvas.render_widget(Sparkline::default().data(values).style(chart.style), bars);
-    canvas.render_widget(Line::raw(format!(" {shown}")), number);
+
+    canvas.render_widget(Line::styled(format!(" {} ", chart.name), scene.theme.quiet), label_area);
+    canvas.render_widget(Sparkline::default().data(values).style(chart.style), bars_area);
+    canvas.render_widget(Line::raw(format!(" {latest_text}")), value_area);
 }
 
 /// Returns a chart's values for the last columns.
-fn values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>> {
+fn chart_values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>> {
     let pulse = &scene.state.requests.pulse;
-    let mut last = pulse.before(scene.now, columns).and_then(chart.of);
-    let value = |column: Option<&Pulse>| {
-        last = column.and_then(chart.of).or(match chart.value {
-            Value::Count => Some(0),
-            Value::Micros => None,
-            Value::Level => last,
-        });
-        last
-    };
-    let shown: Vec<_> = pulse.last(scene.now, columns).map(value).collect();
-    let mut values = vec![None; columns.saturating_sub(shown.len())]; // a new session starts at the right
-    values.extend(shown);
+    let mut last = pulse.before(scene.now, columns).and_then(chart.sample);
+    let mut samples = Vec::with_capacity(columns);
+    for interval in pulse.last(scene.now, columns) {
+        let fallback = match chart.kind {
+            MetricKind::Counter => Some(0),
+            MetricKind::Micros => None,
+            MetricKind::Gauge => last,
+        };
+        last = interval.and_then(chart.sample).or(fallback);
+        samples.push(last);
+    }
+
+    // The chart of a new session starts at the right edge.
+    let mut values = vec![None; columns.saturating_sub(samples.len())];
+    values.extend(samples);
     values
 }
 

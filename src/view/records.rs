@@ -4,7 +4,7 @@ mod page;
 
 pub(super) use page::{write, write_of};
 
-use std::time::Duration;
+use std::{cmp::Reverse, time::Duration};
 
 use ratatui::{
     layout::{Constraint, Layout, Rect},
@@ -14,7 +14,7 @@ use ratatui::{
 
 use super::{
     Scene,
-    canvas::Canvas,
+    canvas::{Canvas, to_u16},
     columns::{Columns, KeyText},
     line::{Part, part},
     names,
@@ -23,7 +23,7 @@ use super::{
 };
 use crate::ui::{MAX_FILTERED, Pane, Row};
 use kadscope_engine::{
-    dht::{Key, PeerId, Position, RemovalReason, SignedValue, approximately, as_text, hex, name},
+    dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, approximately, as_text, hex, name},
     state::{
         State,
         copy_expiry::KnownCopies,
@@ -31,35 +31,35 @@ use kadscope_engine::{
     },
 };
 
-const EXPIRED: [&str; 2] = ["expired, not yet dropped", "expired"];
-/// Replaces the expiry of an own record that is waiting for a server. That column is shown at every width.
+const EXPIRED_LABEL: &str = "expired, not yet dropped";
+const SHORT_EXPIRED_LABEL: &str = "expired";
+/// Shown for a local record that is waiting for a server. It replaces the expiry, since that column is always visible.
 const NOT_SENT: &str = "not sent";
 
-/// Minimum height within the frame for removed and refused records.
-const TALL: u16 = 9;
-/// They take at most the height divided by this.
-const SHARE: u16 = 4;
-/// Width of the column with the remaining time: for a time, and for the words if it has expired.
-const TIME: usize = 8;
-const OVER: usize = 24;
-/// Minimum width for showing those words in full.
-const WIDE: u16 = 110;
-/// Width of that column if copies of an own value have expired, and the minimum width for showing that.
-const COPIES: usize = 34;
-const ROOM: u16 = 70;
-/// Above a minute, the remaining time is shown in steps of this many seconds.
-const MINUTE: Duration = Duration::from_secs(60);
-const STEP: u64 = 5;
-/// The full and the empty part of a bar.
-const FULL: &str = "━";
-const GONE: &str = "·";
+/// Removed and refused records are only shown if the inside of the pane is at least this high.
+const MIN_HEIGHT_FOR_HISTORY: u16 = 9;
+/// Removed and refused records take at most a quarter of the pane.
+const HISTORY_HEIGHT_DIVISOR: u16 = 4;
+/// The width of the expiry column if it only shows times.
+const TIME_WIDTH: usize = 8;
+/// The width of the expiry column if a record has expired.
+const EXPIRED_LABEL_WIDTH: usize = 24;
+const MIN_WIDTH_FOR_EXPIRED_LABEL: u16 = 110;
+/// The width of the expiry column if copies of a local value have expired at other peers.
+const EXPIRED_COPIES_WIDTH: usize = 34;
+const MIN_WIDTH_FOR_EXPIRED_COPIES: u16 = 70;
+/// Remaining times above this threshold are rounded up to a multiple of [`COARSE_STEP_SECS`].
+const COARSE_STEP_THRESHOLD: Duration = Duration::from_secs(60);
+const COARSE_STEP_SECS: u64 = 5;
+const BAR_FILLED: &str = "━";
+const BAR_EMPTY: &str = "·";
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
     let inside = pane::draw(canvas, area, scene, Pane::Records, title(scene));
-    let list = draw_past(canvas, inside, scene);
+    let list_area = draw_history(canvas, inside, scene);
     if state.records.is_empty() {
-        let words = if state.program.is_store_closed {
+        let message = if state.program.is_store_closed {
             "The program has a store of its own, which is not read. `Tap::read_store` allows it, if the store's `records` \
              and `provided` work."
         } else if state.session.program.is_some() {
@@ -70,71 +70,77 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             "The store is empty. `put KEY VALUE` and `provide KEY` store a record here. Other peers send records when \
              this node is among the closest to their keys."
         };
-        pane::draw_message(canvas, list, Style::new(), words);
+        pane::draw_message(canvas, list_area, Style::new(), message);
         return;
     }
+
     let rows = ui.records(ui.place_in(Pane::Records), state, scene.demo);
-    let window = pane::visible_rows(scene, Pane::Records, list, rows);
+    let window = pane::visible_rows(scene, Pane::Records, list_area, rows);
     if window.rows.is_empty() {
-        return pane::draw_no_match(canvas, list, scene, "record", Searched::new(state.records.len(), MAX_FILTERED));
+        pane::draw_no_match(canvas, list_area, scene, "record", Searched::new(state.records.len(), MAX_FILTERED));
+        return;
     }
-    draw_rows(canvas, list, scene, window.rows);
-    let legend = Legend::default().with(FULL, theme.good, "TTL left").with(GONE, theme.quiet, "elapsed").with(
-        "~",
-        theme.quiet,
-        "estimated",
-    );
+    draw_rows(canvas, list_area, scene, window.rows);
+    let legend = Legend::default()
+        .with(BAR_FILLED, theme.good, "TTL left")
+        .with(BAR_EMPTY, theme.quiet, "elapsed")
+        .with("~", theme.quiet, "estimated");
     pane::draw_legend(canvas, area, scene, &legend, window.overflow);
 }
 
-/// Draws the store of the node in `scene` within the frame of a page. Returns how many lines it can be scrolled.
+/// Draws the store of the node in `scene` within the frame of a page. Also sets how far the page can be scrolled.
 pub(super) fn draw_of(canvas: &mut Canvas, inside: Rect, scene: &Scene) {
     let records = &scene.state.records;
-    let above = draw_past(canvas, inside, scene);
+    let list_area = draw_history(canvas, inside, scene);
     if records.is_empty() {
-        pane::draw_message(canvas, above, Style::new(), "Its store is empty.");
+        pane::draw_message(canvas, list_area, Style::new(), "Its store is empty.");
         return;
     }
-    let height = usize::from(above.height.saturating_sub(1));
-    let last = records.len().saturating_sub(height);
-    let from = usize::from(scene.ui.scroll()).min(last);
-    let rows = records.iter().skip(from).take(height).map(|(id, record)| (Row::Record(id), record));
-    draw_rows(canvas, above, scene, rows.collect());
-    canvas.drawn.max_scroll = u16::try_from(last).unwrap_or(u16::MAX);
+
+    let height = usize::from(list_area.height.saturating_sub(1));
+    let max_scroll = records.len().saturating_sub(height);
+    let first_visible = usize::from(scene.ui.scroll()).min(max_scroll);
+    let rows = records.iter().skip(first_visible).take(height).map(|(id, record)| (Row::Record(id), record));
+    draw_rows(canvas, list_area, scene, rows.collect());
+    canvas.drawn.max_scroll = to_u16(max_scroll);
 }
 
 /// Draws removed and refused records at the bottom of an area. Returns the rest of it.
-fn draw_past(canvas: &mut Canvas, room: Rect, scene: &Scene) -> Rect {
-    let past = if room.height >= TALL { past(scene, room) } else { Vec::new() };
-    let height = u16::try_from(past.len()).unwrap_or(0);
-    let [list, below] = Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(room);
-    canvas.write(below, past);
-    list
+fn draw_history(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
+    let lines = if area.height >= MIN_HEIGHT_FOR_HISTORY { history_lines(scene, area) } else { Vec::new() };
+    let height = u16::try_from(lines.len()).unwrap_or(0);
+    let [list_area, history_area] = Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(area);
+    canvas.write(history_area, lines);
+    list_area
 }
 
 fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &KeptRecord)>) {
-    let is_over = rows.iter().any(|(_, record)| record.is_expired(scene.now));
-    let are_copies_over = rows.iter().any(|(_, record)| expired_copies(scene, record).is_some());
-    let expires = match (are_copies_over, is_over) {
-        (true, _) if area.width >= ROOM => [COPIES, COPIES],
-        (_, true) => [if area.width >= WIDE { OVER } else { TIME }, OVER],
-        (_, false) => [TIME, TIME],
+    let has_expired_record = rows.iter().any(|(_, record)| record.is_expired(scene.now));
+    let has_expired_copies = rows.iter().any(|(_, record)| expired_copies(scene, record).is_some());
+    let expiry_widths = match (has_expired_copies, has_expired_record) {
+        (true, _) if area.width >= MIN_WIDTH_FOR_EXPIRED_COPIES => [EXPIRED_COPIES_WIDTH, EXPIRED_COPIES_WIDTH],
+        (_, true) => [
+            if area.width >= MIN_WIDTH_FOR_EXPIRED_LABEL { EXPIRED_LABEL_WIDTH } else { TIME_WIDTH },
+            EXPIRED_LABEL_WIDTH,
+        ],
+        (_, false) => [TIME_WIDTH, TIME_WIDTH],
     };
+
     let Scene { state, now, .. } = *scene;
-    let neighbors = Neighbors::of(state);
-    let short = |peer: PeerId| names::short(scene, &peer);
-    Columns::<&KeptRecord>::styled(|record| style(scene, record))
+    let neighbors = Neighbors::new(state);
+    let short_name = |peer: PeerId| names::short(scene, &peer);
+    Columns::<&KeptRecord>::styled(|record| record_style(scene, record))
         .text("key", [10, usize::from(area.width / 6).max(12)], 0, |record, _| KeyText(name::spoken(&record.item.key)))
         .text("kind", [8, 8], 3, |record, _| if record.item.provider().is_some() { "provider" } else { "value" })
         .text("value or provider", [10, usize::MAX], 2, |record, _| {
-            record.item.provider().map_or_else(|| look_at(record), short)
+            record.item.provider().map_or_else(|| format_value(record), short_name)
         })
         .number("size", [6, 6], 8, |record, _| record.item.provider().is_none().then(|| record.size.to_string()))
-        .text("origin", [17, 22], 4, |record, _| record_came(record.how(), record.from().map(short).as_deref()))
-        .text("publisher", [9, 12], 7, |record, _| record.publisher.map(short))
-        .text("rank", [9, 9], 6, |record, _| neighbors.said(&record.item.key))
-        .text("TTL left", [8, 8], 5, |record, width| life(scene, record, width))
-        .number("expires", expires, 1, |record, width| left(scene, record, width))
+        .text("origin", [17, 22], 4, |record, _| record_came(record.how(), record.from().map(short_name).as_deref()))
+        .text("publisher", [9, 12], 7, |record, _| record.publisher.map(short_name))
+        .text("rank", [9, 9], 6, |record, _| neighbors.format_rank(&record.item.key))
+        .text("TTL left", [8, 8], 5, |record, width| ttl_bar(scene, record, width))
+        .number("expires", expiry_widths, 1, |record, width| format_expiry(scene, record, width))
         .number("resend", [8, 8], 9, |record, _| match state.records.stores.again(record, &state.session, now) {
             Again::At(at) => format!("~{}", clock(at.since(now))),
             Again::Never => "–".to_owned(),
@@ -142,12 +148,15 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Ke
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 
-fn style(scene: &Scene, record: &KeptRecord) -> Style {
-    match record {
-        lit if lit.is_lit(scene.now) => scene.theme.good.patch(scene.theme.strong),
-        unsent if scene.state.is_unsent(unsent) => scene.theme.mark,
-        over if over.is_expired(scene.now) => scene.theme.quiet,
-        _ => Style::new(),
+fn record_style(scene: &Scene, record: &KeptRecord) -> Style {
+    if record.is_lit(scene.now) {
+        scene.theme.good.patch(scene.theme.strong)
+    } else if scene.state.is_unsent(record) {
+        scene.theme.mark
+    } else if record.is_expired(scene.now) {
+        scene.theme.quiet
+    } else {
+        Style::new()
     }
 }
 
@@ -169,7 +178,7 @@ fn title(scene: &Scene) -> Vec<Part> {
 }
 
 /// Returns a value as text, or in hex.
-fn look_at(record: &KeptRecord) -> String {
+fn format_value(record: &KeptRecord) -> String {
     let Some(value) = record.value.as_deref() else { return "…".to_owned() };
     let signed = SignedValue::of(&record.item.key, value).map(|signed| signed.to_string());
     signed.or_else(|| as_text(value)).unwrap_or_else(|| hex(value))
@@ -177,27 +186,27 @@ fn look_at(record: &KeptRecord) -> String {
 
 /// The positions of this node and of the peers in its table, computed once per frame.
 struct Neighbors {
-    us: Position,
+    local: Position,
     others: Vec<Position>,
     k: usize,
 }
 
 impl Neighbors {
-    fn of(state: &State) -> Self {
+    fn new(state: &State) -> Self {
         let entries = state.buckets.iter().flat_map(|bucket| &bucket.entries);
         let others = entries.map(|entry| state.peers.position(&entry.peer)).collect();
-        Self { us: state.position, others, k: state.session.k }
+        Self { local: state.position, others, k: state.session.k }
     }
 
-    /// Returns the rank of this node among them, the closest to a key first.
+    /// Returns this node's rank by distance to `key`, where 1 is the closest.
     fn rank(&self, key: &Key) -> usize {
         let key = key.position();
-        let ours = self.us.distance(&key);
-        1 + self.others.iter().filter(|other| other.distance(&key) < ours).count()
+        let local_distance = self.local.distance(&key);
+        1 + self.others.iter().filter(|other| other.distance(&key) < local_distance).count()
     }
 
-    /// Returns that rank as text, if it is within the k closest.
-    fn said(&self, key: &Key) -> String {
+    /// Formats this node's rank. The number is only shown if the node is among the k closest.
+    fn format_rank(&self, key: &Key) -> String {
         match self.rank(key) {
             rank if rank <= self.k => format!("#{rank} of {}", self.k),
             _ => "beyond k".to_owned(),
@@ -206,29 +215,35 @@ impl Neighbors {
 }
 
 /// Returns the remaining part of the TTL as a bar.
-fn life(scene: &Scene, record: &KeptRecord, width: usize) -> Line<'static> {
+fn ttl_bar(scene: &Scene, record: &KeptRecord, width: usize) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
     let Some(expires) = record.expires else {
-        let are_copies_over = copies(scene, record).is_some_and(|copies| copies.are_all_expired(now));
-        return Line::styled(if are_copies_over { GONE } else { FULL }.repeat(width), theme.quiet);
+        let are_copies_expired = remote_copies(scene, record).is_some_and(|copies| copies.are_all_expired(now));
+        let glyph = if are_copies_expired { BAR_EMPTY } else { BAR_FILLED };
+        return Line::styled(glyph.repeat(width), theme.quiet);
     };
-    let whole = state.session.record_ttl.as_secs_f64().max(1.0);
-    let share = stepped(expires.since(now)).as_secs_f64() / whole;
-    let full = text::bar_columns((share * approximately(width)).ceil()).min(width);
+
+    let ttl_secs = state.session.record_ttl.as_secs_f64().max(1.0);
+    let fraction = round_up_remaining(expires.since(now)).as_secs_f64() / ttl_secs;
+    let filled = text::bar_columns((fraction * approximately(width)).ceil()).min(width);
     let style = if record.is_lit(now) { theme.good.patch(theme.strong) } else { theme.good };
-    Line::from(vec![Span::styled(FULL.repeat(full), style), Span::styled(GONE.repeat(width - full), theme.quiet)])
+    Line::from(vec![
+        Span::styled(BAR_FILLED.repeat(filled), style),
+        Span::styled(BAR_EMPTY.repeat(width - filled), theme.quiet),
+    ])
 }
 
-/// Returns the time until a record expires, in at most `room` columns.
-fn left(scene: &Scene, record: &KeptRecord, room: usize) -> String {
+/// Returns the time until a record expires, in at most `max_width` columns.
+fn format_expiry(scene: &Scene, record: &KeptRecord, max_width: usize) -> String {
     match record.expires {
         _ if scene.state.is_unsent(record) => NOT_SENT.to_owned(),
         None => {
-            let copies = expired_copies(scene, record).filter(|words| text::width(words) <= room);
+            let copies = expired_copies(scene, record).filter(|label| text::width(label) <= max_width);
             copies.unwrap_or_else(|| "never".to_owned())
         }
         Some(at) if at <= scene.now => {
-            EXPIRED.iter().find(|words| text::width(words) <= room).unwrap_or(&"").to_string()
+            let labels = [EXPIRED_LABEL, SHORT_EXPIRED_LABEL];
+            labels.into_iter().find(|label| text::width(label) <= max_width).unwrap_or_default().to_owned()
         }
         Some(at) => clock(at.since(scene.now)),
     }
@@ -236,72 +251,84 @@ fn left(scene: &Scene, record: &KeptRecord, room: usize) -> String {
 
 /// Returns how many copies of this node's own value have expired at other peers; `None` if none has.
 fn expired_copies(scene: &Scene, record: &KeptRecord) -> Option<String> {
-    copies(scene, record)?.expired(scene.now)
+    remote_copies(scene, record)?.expired(scene.now)
 }
 
 /// Returns the copies of this node's own value at other peers.
-fn copies(scene: &Scene, record: &KeptRecord) -> Option<KnownCopies> {
+fn remote_copies(scene: &Scene, record: &KeptRecord) -> Option<KnownCopies> {
     let is_own_value = record.expires.is_none() && record.item.provider().is_none();
     is_own_value.then(|| scene.state.known_copies(&record.item.key))
 }
 
 /// Rounds a remaining time up: to seconds below a minute, then to larger steps, so that an idle screen rarely changes.
-fn stepped(left: Duration) -> Duration {
-    let seconds = left.as_secs() + u64::from(left.subsec_nanos() > 0);
-    let step = if left <= MINUTE { 1 } else { STEP };
+fn round_up_remaining(remaining: Duration) -> Duration {
+    let seconds = remaining.as_secs() + u64::from(remaining.subsec_nanos() > 0);
+    let step = if remaining <= COARSE_STEP_THRESHOLD { 1 } else { COARSE_STEP_SECS };
     Duration::from_secs(seconds.div_ceil(step) * step)
 }
 
 /// Returns a remaining time as `0:42` or `1:25`, and from an hour on as `47 h`.
-pub(super) fn clock(left: Duration) -> String {
-    let seconds = stepped(left).as_secs();
+pub(super) fn clock(remaining: Duration) -> String {
+    let seconds = round_up_remaining(remaining).as_secs();
     if seconds >= 3_600 { text::long(seconds) } else { format!("{}:{:02}", seconds / 60, seconds % 60) }
 }
 
-/// Returns the records removed or refused within the last minute, the newest first, as far as there is room.
-fn past(scene: &Scene, room: Rect) -> Vec<Line<'static>> {
+/// A record that was recently removed or refused.
+struct HistoryEntry {
+    at: Timestamp,
+    marker: Span<'static>,
+    description: String,
+}
+
+/// Returns one line for each record that was removed or refused within the last minute, newest first, as far as they fit.
+fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     let Scene { state, theme, now, .. } = *scene;
-    let ago = |at| text::ago(at, now);
-    let gone = state.records.just_gone(now).map(|past| {
-        let mut what = called(scene, &past.record.item);
-        let mut by = None;
-        if past.why == Some(RemovalReason::Replaced) {
-            what = format!("{what} “{}”", text::clean_cut(&look_at(&past.record), 20));
-            by = state.records.after(past).map(|coming| coming.from.unwrap_or(state.session.peer));
+    let mut entries = Vec::new();
+    for removed in state.records.just_gone(now) {
+        let mut subject = item_name(scene, &removed.record.item);
+        let mut replaced_by = None;
+        if removed.why == Some(RemovalReason::Replaced) {
+            subject = format!("{subject} “{}”", text::clean_cut(&format_value(&removed.record), 20));
+            replaced_by = state.records.after(removed).map(|arrival| arrival.from.unwrap_or(state.session.peer));
         }
-        let by = by.map(|by| names::short(scene, &by));
-        let words = record_gone(&what, past.why, by.as_deref(), &ago(past.at));
-        (past.at, "×", theme.quiet, words)
-    });
-    let refused = state.records.just_refused(now).map(|refused| {
-        let from = names::short(scene, &refused.from);
-        let (what, ago) = (called(scene, &refused.item), ago(refused.at));
-        (refused.at, "✗", theme.bad, format!("{what} from {from} was refused {ago}: {}", refused.failure))
-    });
-    let mut all: Vec<_> = gone.chain(refused).collect();
-    all.sort_by_key(|(at, ..)| std::cmp::Reverse(*at));
-    let width = usize::from(room.width).saturating_sub(4);
-    let line = |(_, glyph, style, words): (_, &'static str, Style, String)| {
-        let words = text::clean_cut(&words, width);
-        Line::from(vec![Span::styled(format!(" {glyph} "), style), Span::styled(words, theme.quiet)])
-    };
-    all.into_iter().take((room.height / SHARE).into()).map(line).collect()
+        let replaced_by = replaced_by.map(|peer| names::short(scene, &peer));
+        let description = format_removal(&subject, removed.why, replaced_by.as_deref(), &text::ago(removed.at, now));
+        entries.push(HistoryEntry { at: removed.at, marker: Span::styled(" × ", theme.quiet), description });
+    }
+    for refused in state.records.just_refused(now) {
+        let sender = names::short(scene, &refused.from);
+        let subject = item_name(scene, &refused.item);
+        let ago = text::ago(refused.at, now);
+        let description = format!("{subject} from {sender} was refused {ago}: {}", refused.failure);
+        entries.push(HistoryEntry { at: refused.at, marker: Span::styled(" ✗ ", theme.bad), description });
+    }
+    entries.sort_by_key(|entry| Reverse(entry.at));
+    entries.truncate(usize::from(area.height / HISTORY_HEIGHT_DIVISOR));
+
+    let width = usize::from(area.width).saturating_sub(4);
+    entries
+        .into_iter()
+        .map(|entry| {
+            let description = text::clean_cut(&entry.description, width);
+            Line::from(vec![entry.marker, Span::styled(description, theme.quiet)])
+        })
+        .collect()
 }
 
 /// Returns the name of a value or a provider record.
-fn called(scene: &Scene, item: &Item) -> String {
+fn item_name(scene: &Scene, item: &Item) -> String {
     let provider = item.provider().map(|peer| names::short(scene, &peer));
     let key = name::spoken(&item.key);
     record_called(&text::clean_key(&key, 40), provider.as_deref())
 }
 
-fn record_gone(what: &str, why: Option<RemovalReason>, by: Option<&str>, ago: &str) -> String {
-    let did = match why {
+fn format_removal(subject: &str, reason: Option<RemovalReason>, replaced_by: Option<&str>, ago: &str) -> String {
+    let verb = match reason {
         Some(RemovalReason::Expired | RemovalReason::Removed) => "was removed",
         Some(RemovalReason::Replaced) => "was replaced",
         None => "disappeared",
     };
-    let by = by.map(|by| format!(" by {by}")).unwrap_or_default();
-    let reason = if why == Some(RemovalReason::Expired) { ": expired" } else { "" };
-    format!("{what} {did}{by} {ago}{reason}")
+    let replaced_by = replaced_by.map(|replaced_by| format!(" by {replaced_by}")).unwrap_or_default();
+    let suffix = if reason == Some(RemovalReason::Expired) { ": expired" } else { "" };
+    format!("{subject} {verb}{replaced_by} {ago}{suffix}")
 }

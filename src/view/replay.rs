@@ -13,8 +13,8 @@ use kadscope_engine::{
     session::playback::Replay,
 };
 
-/// Minimum columns of a useful timeline.
-const LEAST: usize = 8;
+/// A timeline narrower than this is not useful, and is omitted.
+const MIN_TIMELINE_WIDTH: usize = 8;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &Replay) {
     let Scene { theme, .. } = scene;
@@ -22,32 +22,39 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &Repl
         speed @ 0.. => format!("{}×", 1_u32 << speed.min(30)),
         speed => format!("1/{}×", 1_u32 << (-speed).min(30)),
     };
-    let state = if replay.playing { "▶" } else { "■" };
-    let reading = if replay.is_whole { "" } else { "+" };
-    let time = if replay.place.is_some() { clock } else { precise };
-    let now = format!("{state} {speed}  {}", time(replay.now));
-    let words = format!("{now} of {}{reading}", time(replay.end));
-    let events = format!("event {} of {}{reading}", replay.event, replay.events);
-    let room = usize::from(area.width);
-    let mut spans = vec![Span::styled(if text::width(&words) <= room { words } else { now }, theme.strong)];
+    let glyph = if replay.playing { "▶" } else { "■" };
+    // A plus sign marks totals that may still grow.
+    let suffix = if replay.is_whole { "" } else { "+" };
+    let format_time = if replay.place.is_some() { clock } else { format_precise_time };
+    let short_status = format!("{glyph} {speed}  {}", format_time(replay.now));
+    let full_status = format!("{short_status} of {}{suffix}", format_time(replay.end));
+    let events = format!("event {} of {}{suffix}", replay.event, replay.events);
+
+    let width = usize::from(area.width);
+    let status = if text::width(&full_status) <= width { full_status } else { short_status };
+    let mut spans = vec![Span::styled(status, theme.strong)];
+
     let used = spans[0].width() + 2;
-    let columns = |after: usize| room.checked_sub(used + after).filter(|columns| *columns >= LEAST);
-    let beside_events = columns(2 + text::width(&events));
-    if let Some(columns) = beside_events.or_else(|| columns(0)) {
+    let timeline_width =
+        |reserved: usize| width.checked_sub(used + reserved).filter(|columns| *columns >= MIN_TIMELINE_WIDTH);
+    let width_beside_events = timeline_width(2 + text::width(&events));
+    if let Some(columns) = width_beside_events.or_else(|| timeline_width(0)) {
         let x = area.x.saturating_add(u16::try_from(used).unwrap_or(u16::MAX));
-        mark_timeline(canvas, Rect { x, ..area }, replay, columns);
+        add_timeline_click_targets(canvas, Rect { x, ..area }, replay, columns);
         spans.push(Span::raw("  "));
         spans.extend(timeline(scene, replay, columns));
     }
-    spans.extend(beside_events.map(|_| Span::styled(format!("  {events}"), theme.quiet)));
+    if width_beside_events.is_some() {
+        spans.push(Span::styled(format!("  {events}"), theme.quiet));
+    }
     canvas.render_widget(Line::from(spans), area);
 }
 
 /// Makes each column of the timeline a click target.
-fn mark_timeline(canvas: &mut Canvas, area: Rect, replay: &Replay, columns: usize) {
+fn add_timeline_click_targets(canvas: &mut Canvas, area: Rect, replay: &Replay, columns: usize) {
     let length = replay.end.0.saturating_sub(replay.begin.0);
-    for (nth, x) in (0..columns as u64).zip(area.x..) {
-        let at = length.saturating_mul(nth) / (columns as u64 - 1).max(1);
+    for (index, x) in (0..columns as u64).zip(area.x..) {
+        let at = length.saturating_mul(index) / (columns as u64 - 1).max(1);
         canvas.on_click(Rect { x, width: 1, ..area }, ClickTarget::Moment(Timestamp(replay.begin.0 + at)));
     }
 }
@@ -56,14 +63,16 @@ fn mark_timeline(canvas: &mut Canvas, area: Rect, replay: &Replay, columns: usiz
 fn timeline(scene: &Scene, replay: &Replay, columns: usize) -> Vec<Span<'static>> {
     let theme = scene.theme;
     let length = replay.end.0.saturating_sub(replay.begin.0).max(1);
-    let place =
+    let column_at =
         |at: u64| usize::try_from(u128::from(at.min(length)) * (columns as u128 - 1) / u128::from(length)).unwrap_or(0);
+
     let mut marks = vec![TimelineMark::Nothing; columns];
-    for (nth, mark) in (0..).zip(replay.marks.iter()) {
-        let column = place(replay.mark.saturating_mul(nth));
+    for (index, mark) in (0..).zip(replay.marks.iter()) {
+        let column = column_at(replay.mark.saturating_mul(index));
         marks[column] = marks[column].max(*mark);
     }
-    let now = place(replay.now.0.saturating_sub(replay.begin.0));
+
+    let now = column_at(replay.now.0.saturating_sub(replay.begin.0));
     let span = |(column, mark): (usize, TimelineMark)| match mark {
         _ if column == now => Span::styled("█", theme.strong_accent),
         TimelineMark::Failure => Span::styled("✗", theme.bad),
@@ -76,7 +85,7 @@ fn timeline(scene: &Scene, replay: &Replay, columns: usize) -> Vec<Span<'static>
 }
 
 /// Returns a time as minutes, seconds and milliseconds.
-fn precise(at: Timestamp) -> String {
+fn format_precise_time(at: Timestamp) -> String {
     let millis = at.0 / 1_000;
     format!("{}:{:02}.{:03}", millis / 60_000, millis / 1_000 % 60, millis % 1_000)
 }

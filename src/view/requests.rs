@@ -1,5 +1,5 @@
-//! The requests sent and received: by kind, with the last minutes and how long they took. Below are the latest received
-//! ones, and the peers and keys with the most.
+//! The Requests pane: statistics for each kind of request, the latest incoming requests, and the most active peers
+//! and keys.
 
 mod kinds;
 
@@ -25,38 +25,43 @@ use kadscope_engine::{
     dht::{Direction, Key, Mode, PeerId, Reply, RpcKind, name, times},
     state::requests::ServedRequest,
 };
-use kinds::ByKind;
+use kinds::RequestStatsTable;
 
-/// Lines of the upper table: its titles, one per kind, identify, and a blank one.
-const KINDS: u16 = 8;
-/// Minimum height within the frame for that table.
-const TALL: u16 = 14;
-/// Minimum width for the most active peers next to the list.
-const WIDE: u16 = 110;
-/// Number of most active peers, and of most requested keys.
-const TOP: usize = 8;
-/// Requests listed on a peer's page.
-const MAX_LISTED: usize = 12;
+/// The statistics table has a header, one line per kind, one line for identify, and a blank line.
+const STATS_HEIGHT: u16 = 8;
+/// The inner height that the pane needs to show the statistics above a list of requests.
+const MIN_HEIGHT_FOR_STATS: u16 = 14;
+/// The width that the pane needs to show the most active peers beside the list.
+const MIN_WIDTH_FOR_RANKINGS: u16 = 110;
+/// The number of entries in the rankings of peers and keys.
+const RANKING_LEN: usize = 8;
+/// The maximum number of requests on a peer's page.
+const MAX_LISTED_REQUESTS: usize = 12;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = pane::draw(canvas, area, scene, Pane::Requests, title(scene));
-    let is_listed = scene.state.requests.newest_first().len() > 0;
-    let above = if inside.height >= if is_listed { TALL } else { KINDS } { KINDS } else { 0 };
-    let [kinds, below] = Layout::vertical([Constraint::Length(above), Constraint::Fill(1)]).areas(inside);
-    canvas.write(kinds, ByKind::new(scene, kinds.width.into()).lines());
-    let right = if below.width >= WIDE { below.width / 3 } else { 0 };
-    let [list, top] = Layout::horizontal([Constraint::Fill(1), Constraint::Length(right)]).areas(below);
-    if right > 0 {
-        canvas.write(top, most(scene, top.width.into()));
+    let has_requests = scene.state.requests.newest_first().len() > 0;
+    let min_height = if has_requests { MIN_HEIGHT_FOR_STATS } else { STATS_HEIGHT };
+    let stats_height = if inside.height >= min_height { STATS_HEIGHT } else { 0 };
+    let [stats_area, lower_area] =
+        Layout::vertical([Constraint::Length(stats_height), Constraint::Fill(1)]).areas(inside);
+    canvas.write(stats_area, RequestStatsTable::new(scene, stats_area.width.into()).lines());
+
+    let rankings_width = if lower_area.width >= MIN_WIDTH_FOR_RANKINGS { lower_area.width / 3 } else { 0 };
+    let [list_area, rankings_area] =
+        Layout::horizontal([Constraint::Fill(1), Constraint::Length(rankings_width)]).areas(lower_area);
+    if rankings_width > 0 {
+        canvas.write(rankings_area, ranking_lines(scene, rankings_area.width.into()));
     }
-    let more = draw_list(canvas, list, scene);
+    let overflow = draw_list(canvas, list_area, scene);
+
     let mut legend = Legend::default();
-    if above > 0 {
+    if stats_height > 0 {
         legend.push("█", scene.theme.good, "request");
         legend.push("▒", Style::new(), "connect");
         legend.push("░", Style::new(), "identify (in parallel)");
     }
-    pane::draw_legend(canvas, area, scene, &legend, more);
+    pane::draw_legend(canvas, area, scene, &legend, overflow);
 }
 
 fn title(scene: &Scene) -> Vec<Part> {
@@ -78,21 +83,24 @@ fn title(scene: &Scene) -> Vec<Part> {
 }
 
 /// Returns the peers that sent most requests, and the keys requested most, among the listed requests.
-fn most(scene: &Scene, width: usize) -> Vec<Line<'static>> {
+fn ranking_lines(scene: &Scene, width: usize) -> Vec<Line<'static>> {
     let Scene { state, theme, .. } = *scene;
-    let line = |what: String, times: usize| {
-        let room = width.saturating_sub(8);
-        Line::from(vec![Span::raw(format!(" {times:>5} ")), Span::raw(text::clean_cut(&what, room))])
+    let line = |label: String, count: usize| {
+        let label_width = width.saturating_sub(8);
+        Line::from(vec![Span::raw(format!(" {count:>5} ")), Span::raw(text::clean_cut(&label, label_width))])
     };
-    let title = |words: &str| Line::styled(format!(" {words}"), theme.quiet);
+    let title = |heading: &str| Line::styled(format!(" {heading}"), theme.quiet);
+
     let mut lines = vec![title("most requests from")];
-    let askers = state.requests.top_askers(TOP);
-    if askers.is_empty() {
+    let top_peers = state.requests.top_askers(RANKING_LEN);
+    if top_peers.is_empty() {
         lines.push(title("none"));
     }
-    lines.extend(askers.into_iter().map(|(peer, times)| line(names::full(scene, &peer), times)));
+    lines.extend(top_peers.into_iter().map(|(peer, count)| line(names::full(scene, &peer), count)));
     lines.extend([Line::default(), title("most requested")]);
-    lines.extend(state.requests.top_keys(TOP).into_iter().map(|(key, times)| line(about(scene, &key), times)));
+    lines.extend(
+        state.requests.top_keys(RANKING_LEN).into_iter().map(|(key, count)| line(format_key(scene, &key), count)),
+    );
     lines
 }
 
@@ -100,7 +108,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let Scene { state, demo, ui, .. } = *scene;
     let log = &state.requests;
     if log.newest_first().len() == 0 {
-        let words = if ui.is_replay() {
+        let message = if ui.is_replay() {
             "No incoming requests up to this point of the recording."
         } else if state.is_tapped() && state.session.mode == Mode::Client {
             "No incoming requests: this node is a client. `set_mode(Some(Mode::Server))` makes it a server, and so does an \
@@ -111,9 +119,10 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
             "No incoming requests yet. Other peers send requests once this node is in their routing tables; clients \
              never receive any."
         };
-        pane::draw_message(canvas, area, Style::new(), words);
+        pane::draw_message(canvas, area, Style::new(), message);
         return Overflow::default();
     }
+
     let rows = ui.requests(ui.place_in(Pane::Requests), state, demo);
     let window = pane::visible_rows(scene, Pane::Requests, area, rows);
     if window.rows.is_empty() {
@@ -124,14 +133,14 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
         .number("when", [7, 7], 3, |request, _| text::clock(request.at))
         .text("from", [8, 20], 0, |request, _| names::full(scene, &request.peer))
         .text("request", [13, 13], 1, |request, _| request.kind.word())
-        .text("key", [12, usize::MAX], 2, |request, _| request.key.as_ref().map(|key| KeyText(about(scene, key))))
-        .text("response", [16, 20], 1, |request, _| request.reply.map(request_reply))
+        .text("key", [12, usize::MAX], 2, |request, _| request.key.as_ref().map(|key| KeyText(format_key(scene, key))))
+        .text("response", [16, 20], 1, |request, _| request.reply.map(format_reply))
         .draw(canvas, area, scene, Pane::Requests, window.rows);
     window.overflow
 }
 
 /// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
-fn about(scene: &Scene, key: &Key) -> String {
+fn format_key(scene: &Scene, key: &Key) -> String {
     let is_known = |peer: &PeerId| {
         *peer == scene.state.session.peer || scene.state.peers.get(peer).is_some() || scene.demo.number(peer).is_some()
     };
@@ -140,44 +149,46 @@ fn about(scene: &Scene, key: &Key) -> String {
 }
 
 /// Writes the latest requests of a peer, for its page.
-pub(super) fn write_from(to: &mut PageWriter, scene: &Scene, peer: &PeerId) {
-    let of = |request: &&ServedRequest| request.peer == *peer;
+pub(super) fn write_from(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
+    let is_from_peer = |request: &&ServedRequest| request.peer == *peer;
     let log = &scene.state.requests;
-    let count = log.newest_first().filter(of).count();
-    to.fact("Requests", &format!("{count} of the listed requests{}", scene.key_hint(" (F8)")));
-    for request in log.newest_first().filter(of).take(MAX_LISTED) {
-        to.line(served(to, scene, request));
+    let count = log.newest_first().filter(is_from_peer).count();
+    page.fact("Requests", &format!("{count} of the listed requests{}", scene.key_hint(" (F8)")));
+    for request in log.newest_first().filter(is_from_peer).take(MAX_LISTED_REQUESTS) {
+        page.line(request_line(page, scene, request));
     }
 }
 
 /// Writes the requests of the node in `scene`, for its page.
-pub(super) fn write_of(to: &mut PageWriter, scene: &Scene) {
+pub(super) fn write_of(page: &mut PageWriter, scene: &Scene) {
     let log = &scene.state.requests;
     for kind in RpcKind::ALL {
-        let (came, left) = (log.total(Direction::In, kind), log.total(Direction::Out, kind));
-        to.fact(kind.word(), &format!("{came} in, {left} out"));
+        let incoming = log.total(Direction::In, kind);
+        let outgoing = log.total(Direction::Out, kind);
+        page.fact(kind.word(), &format!("{incoming} in, {outgoing} out"));
     }
-    for request in log.newest_first().take(MAX_LISTED) {
-        to.line(served(to, scene, request));
+    for request in log.newest_first().take(MAX_LISTED_REQUESTS) {
+        page.line(request_line(page, scene, request));
     }
 }
 
-fn served(to: &PageWriter, scene: &Scene, request: &ServedRequest) -> Line<'static> {
-    let key = request.key.as_ref().map_or_else(String::new, |key| about(scene, key));
-    let reply = request.reply.map_or_else(String::new, request_reply);
+fn request_line(page: &PageWriter, scene: &Scene, request: &ServedRequest) -> Line<'static> {
+    let key = request.key.as_ref().map_or_else(String::new, |key| format_key(scene, key));
+    let reply = request.reply.map_or_else(String::new, format_reply);
     let ago = text::ago(request.at, scene.now);
-    let (who, kind) = (names::short(scene, &request.peer), request.kind.word());
+    let sender = names::short(scene, &request.peer);
+    let kind = request.kind.word();
     let key = text::clean_key(&key, 28);
-    let words = format!(" {ago:<10} {who:<8} {kind:<13} {key:<28} {reply}");
-    Line::raw(text::clean_cut(&words, to.width))
+    let line = format!(" {ago:<10} {sender:<8} {kind:<13} {key:<28} {reply}");
+    Line::raw(text::clean_cut(&line, page.width))
 }
 
-fn request_reply(reply: Reply) -> String {
+fn format_reply(reply: Reply) -> String {
     match reply {
         Reply::Value => "value".to_owned(),
-        Reply::Providers(n) => times(n, "provider"),
+        Reply::Providers(count) => times(count, "provider"),
         Reply::Closer(0) => "no closer peer".to_owned(),
-        Reply::Closer(n) => times(n, "closer peer"),
+        Reply::Closer(count) => times(count, "closer peer"),
         Reply::Stored => "stored".to_owned(),
         Reply::Refused => "refused".to_owned(),
         Reply::Ignored => "ignored".to_owned(),

@@ -1,5 +1,4 @@
-//! Prepares text for the terminal: makes it harmless, and cuts and wraps it between graphemes. Also formats times for
-//! people.
+//! Text helpers for the terminal: escaping, truncating and wrapping at grapheme boundaries, and formatting times.
 
 use std::{borrow::Cow, fmt::Write as _, time::Duration};
 
@@ -14,30 +13,30 @@ use kadscope_engine::{
 pub(super) use kadscope_engine::dht::{clock, duration, long};
 
 /// Returns the first of several sentences, without its period.
-pub(super) fn first_sentence(words: &str) -> &str {
-    let end = words.as_bytes().windows(2).position(|pair| pair == b". ");
-    &words[..end.unwrap_or(words.len())]
+pub(super) fn first_sentence(text: &str) -> &str {
+    let end = text.as_bytes().windows(2).position(|pair| pair == b". ");
+    &text[..end.unwrap_or(text.len())]
 }
 
 /// Escapes control, bidirectional and invisible characters (`\n`, `\u{202e}`): text from other peers must neither control
 /// the terminal nor hide anything.
 pub(super) fn clean(text: &str) -> Cow<'_, str> {
-    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) || !text.chars().any(is_hostile) {
+    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) || !text.chars().any(needs_escaping) {
         return Cow::Borrowed(text);
     }
-    let mut safe = String::with_capacity(text.len() + 16);
+    let mut escaped = String::with_capacity(text.len() + 16);
     for c in text.chars() {
-        if is_hostile(c) {
-            let _ = write!(safe, "{}", c.escape_default());
+        if needs_escaping(c) {
+            let _ = write!(escaped, "{}", c.escape_default());
         } else {
-            safe.push(c);
+            escaped.push(c);
         }
     }
-    Cow::Owned(safe)
+    Cow::Owned(escaped)
 }
 
-/// Returns whether a key may not contain a character, or whether it takes a column but shows nothing.
-fn is_hostile(c: char) -> bool {
+/// Returns whether a character must be escaped: it is not allowed in a key, or it takes a column but is invisible.
+fn needs_escaping(c: char) -> bool {
     if c.is_ascii() {
         return c.is_ascii_control();
     }
@@ -51,135 +50,152 @@ pub(super) fn width(text: &str) -> usize {
     if text.is_ascii() { text.len() } else { Span::raw(text).width() }
 }
 
-/// Returns the text if it fits, else its beginning and an ellipsis. Examines no more of it than that.
-pub(super) fn cut(text: &str, room: usize) -> Cow<'_, str> {
-    let end = prefix(text, room);
+/// Truncates a text to `max_width` columns, ending it with an ellipsis. The rest of the text is never examined.
+pub(super) fn cut(text: &str, max_width: usize) -> Cow<'_, str> {
+    let end = prefix_len(text, max_width);
     if end == text.len() {
         return Cow::Borrowed(text);
     }
-    let Some(room) = room.checked_sub(1) else { return Cow::Borrowed("") };
-    Cow::Owned(format!("{}…", &text[..prefix(&text[..end], room)]))
+    let Some(max_width) = max_width.checked_sub(1) else { return Cow::Borrowed("") };
+    Cow::Owned(format!("{}…", &text[..prefix_len(&text[..end], max_width)]))
 }
 
-/// Returns a text that is harmless, and cut to fit.
-pub(super) fn clean_cut(text: &str, room: usize) -> String {
-    cut(&clean(text), room).into_owned()
+/// Escapes a text and truncates it at the end.
+pub(super) fn clean_cut(text: &str, max_width: usize) -> String {
+    cut(&clean(text), max_width).into_owned()
 }
 
-/// Returns the same for a key, which is cut in the middle.
-pub(super) fn clean_key(key: &str, room: usize) -> String {
-    cut_middle(&clean(key), room).into_owned()
+/// Escapes a key and truncates it in the middle.
+pub(super) fn clean_key(key: &str, max_width: usize) -> String {
+    cut_middle(&clean(key), max_width).into_owned()
 }
 
-/// Returns the text if it fits, else its beginning and end around an ellipsis, so that keys with the same beginning
-/// differ.
-pub(super) fn cut_middle(text: &str, room: usize) -> Cow<'_, str> {
-    if room < 5 || prefix(text, room) == text.len() {
-        return cut(text, room);
+/// Replaces the middle of a long text with an ellipsis, so that keys with a common prefix remain distinguishable.
+pub(super) fn cut_middle(text: &str, max_width: usize) -> Cow<'_, str> {
+    if max_width < 5 || prefix_len(text, max_width) == text.len() {
+        return cut(text, max_width);
     }
-    let (mut end, mut after) = (text.len(), 0);
-    for (at, grapheme) in text.grapheme_indices(true).rev() {
-        after += width(grapheme);
-        if after > (room - 1) / 2 {
+
+    let mut suffix_start = text.len();
+    let mut suffix_width = 0;
+    for (offset, grapheme) in text.grapheme_indices(true).rev() {
+        suffix_width += width(grapheme);
+        if suffix_width > (max_width - 1) / 2 {
             break;
         }
-        end = at;
+        suffix_start = offset;
     }
-    let before = prefix(text, room - 1 - width(&text[end..]));
-    Cow::Owned(format!("{}…{}", &text[..before], &text[end..]))
+    let prefix_end = prefix_len(text, max_width - 1 - width(&text[suffix_start..]));
+    Cow::Owned(format!("{}…{}", &text[..prefix_end], &text[suffix_start..]))
 }
 
 /// Returns one bar per column, scaled to the greatest value, and a blank where there is none.
 pub(super) fn sparkline(columns: impl Iterator<Item = Option<u64>>) -> String {
     const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let columns: Vec<_> = columns.collect();
-    let greatest = columns.iter().flatten().max().copied().unwrap_or(0).max(1);
+    let max_value = columns.iter().flatten().max().copied().unwrap_or(0).max(1);
     let bar = |value: u64| {
-        let nth = (u128::from(value) * BARS.len() as u128).div_ceil(greatest.into()).clamp(1, BARS.len() as u128) - 1;
-        BARS[usize::try_from(nth).unwrap_or(0)]
+        let index =
+            (u128::from(value) * BARS.len() as u128).div_ceil(max_value.into()).clamp(1, BARS.len() as u128) - 1;
+        BARS[usize::try_from(index).unwrap_or(0)]
     };
     columns.into_iter().map(|value| value.map_or(' ', bar)).collect()
 }
 
-/// Returns the same for durations.
+/// Returns a [`sparkline`] of durations.
 pub(super) fn sparkline_of<'a>(times: impl Iterator<Item = Option<&'a Duration>>) -> String {
     sparkline(times.map(|time| time.map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX))))
 }
 
-/// Converts the rounded length of a bar.
+/// Converts the length of a bar, which is already rounded, to columns.
 #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a few columns")]
 pub(super) fn bar_columns(length: f64) -> usize {
     length as usize
 }
 
-/// Returns how many bytes of a text fit into `room` columns.
-fn prefix(text: &str, room: usize) -> usize {
-    fitting(text, room).0
+/// Returns how many bytes of a text fit into `max_width` columns.
+fn prefix_len(text: &str, max_width: usize) -> usize {
+    fitting_prefix(text, max_width).len
 }
 
-/// Returns how many bytes of a text fit into `room` columns, and how many columns they take.
-fn fitting(text: &str, room: usize) -> (usize, usize) {
-    let ascii = text.len().min(room + 1);
-    if text.as_bytes()[..ascii].is_ascii() {
-        let end = text.len().min(room); // no combining mark follows, since the next character is ASCII too
-        return (end, end);
+/// The size of the part of a text that fits into some width.
+struct FittingPrefix {
+    /// The length in bytes.
+    len: usize,
+    /// The width in columns.
+    width: usize,
+}
+
+/// Measures the longest prefix of a text that fits into `max_width` columns.
+fn fitting_prefix(text: &str, max_width: usize) -> FittingPrefix {
+    let probe_len = text.len().min(max_width + 1);
+    if text.as_bytes()[..probe_len].is_ascii() {
+        // No combining mark can follow the prefix, since the next character is ASCII too.
+        let end = text.len().min(max_width);
+        return FittingPrefix { len: end, width: end };
     }
     let mut used = 0;
-    for (at, grapheme) in text.grapheme_indices(true) {
+    for (offset, grapheme) in text.grapheme_indices(true) {
         let columns = width(grapheme);
-        if used + columns > room {
-            return (at, used);
+        if used + columns > max_width {
+            return FittingPrefix { len: offset, width: used };
         }
         used += columns;
     }
-    (text.len(), used)
+    FittingPrefix { len: text.len(), width: used }
 }
 
-/// Breaks a text into lines of at most `room` columns, between words; a word that is longer is broken too.
-pub(super) fn wrap(text: &str, room: usize) -> Vec<String> {
-    let room = room.max(1);
+/// Breaks a text into lines of at most `max_width` columns, between words; a word that is longer is broken too.
+pub(super) fn wrap(text: &str, max_width: usize) -> Vec<String> {
+    let max_width = max_width.max(1);
     let mut lines = Vec::new();
-    let (mut line, mut used) = (String::new(), 0);
+    let mut line = String::new();
+    let mut used = 0;
     for mut word in text.split(' ') {
         let gap = usize::from(!line.is_empty());
-        let (mut end, mut columns) = fitting(word, room);
-        if end == word.len() && used + gap + columns <= room {
-            line.extend((gap == 1).then_some(' '));
+        let mut head = fitting_prefix(word, max_width);
+        if head.len == word.len() && used + gap + head.width <= max_width {
+            if !line.is_empty() {
+                line.push(' ');
+            }
             line.push_str(word);
-            used += gap + columns;
+            used += gap + head.width;
             continue;
         }
-        if gap == 1 {
+
+        if !line.is_empty() {
             lines.push(std::mem::take(&mut line));
         }
-        while end < word.len() {
-            let first = word.graphemes(true).next().map_or(word.len(), str::len);
-            if first == word.len() {
-                break; // a single grapheme that is wider than the room
+        while head.len < word.len() {
+            let first_grapheme_len = word.graphemes(true).next().map_or(word.len(), str::len);
+            if first_grapheme_len == word.len() {
+                // A single grapheme cannot be split, even if it is too wide.
+                break;
             }
-            lines.push(word[..end.max(first)].to_owned());
-            word = &word[end.max(first)..];
-            (end, columns) = fitting(word, room);
+            let (chunk, rest) = word.split_at(head.len.max(first_grapheme_len));
+            lines.push(chunk.to_owned());
+            word = rest;
+            head = fitting_prefix(word, max_width);
         }
         word.clone_into(&mut line);
-        used = columns;
+        used = head.width;
     }
     lines.push(line);
     lines
 }
 
-/// Returns the same as lines for the screen, made harmless.
-pub(super) fn lines(text: &str, room: usize) -> Vec<Line<'static>> {
-    wrap(&clean(text), room).into_iter().map(Line::from).collect()
+/// Escapes a text and wraps it into lines of at most `max_width` columns.
+pub(super) fn lines(text: &str, max_width: usize) -> Vec<Line<'static>> {
+    wrap(&clean(text), max_width).into_iter().map(Line::from).collect()
 }
 
-/// Breaks a text into at most `most` lines, with an ellipsis if it is longer.
-pub(super) fn wrap_to(text: &str, room: usize, most: usize) -> Vec<String> {
-    let mut lines = wrap(text, room);
-    if lines.len() > most {
-        lines.truncate(most);
+/// Breaks a text into at most `max_lines` lines, with an ellipsis if it is longer.
+pub(super) fn wrap_to(text: &str, max_width: usize, max_lines: usize) -> Vec<String> {
+    let mut lines = wrap(text, max_width);
+    if lines.len() > max_lines {
+        lines.truncate(max_lines);
         if let Some(last) = lines.last_mut() {
-            *last = format!("{}…", cut(last, room.saturating_sub(1)).trim_end_matches('…'));
+            *last = format!("{}…", cut(last, max_width.saturating_sub(1)).trim_end_matches('…'));
         }
     }
     lines
@@ -187,9 +203,9 @@ pub(super) fn wrap_to(text: &str, room: usize, most: usize) -> Vec<String> {
 
 /// Returns at least as much of a text as fits into `lines` lines, with some reserve for combining marks, which take no
 /// column. A result that exceeds these lines shows that the text continues.
-pub(super) fn beginning(text: &str, room: usize, lines: usize) -> &str {
-    let most = (room + 1).saturating_mul(lines + 1).saturating_mul(2);
-    text.char_indices().nth(most).map_or(text, |(end, _)| &text[..end])
+pub(super) fn beginning(text: &str, max_width: usize, lines: usize) -> &str {
+    let max_chars = (max_width + 1).saturating_mul(lines + 1).saturating_mul(2);
+    text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
 }
 
 /// Returns how long ago something was, rounded, so that an idle screen rarely changes. `None` means just now.
@@ -201,7 +217,7 @@ pub(super) fn age(then: Timestamp, now: Timestamp) -> Option<String> {
     }
 }
 
-/// Returns the same in words.
+/// Formats an age as `40 s ago` or `just now`.
 pub(super) fn ago(then: Timestamp, now: Timestamp) -> String {
     age(then, now).map_or_else(|| "just now".to_owned(), |age| format!("{age} ago"))
 }
@@ -236,8 +252,8 @@ mod tests {
     fn long_key_is_cut_in_middle() {
         assert_eq!(cut_middle("greeting", 8), "greeting");
         assert_eq!(cut_middle("a-long-key-0001", 9), "a-lo…0001");
-        for room in 0..20 {
-            assert!(width(&cut_middle("漢字a漢字b漢字c漢字", room)) <= room, "{room}");
+        for max_width in 0..20 {
+            assert!(width(&cut_middle("漢字a漢字b漢字c漢字", max_width)) <= max_width, "{max_width}");
         }
     }
 
@@ -296,9 +312,10 @@ mod tests {
         let ages = [44, 60, 3_599, 3_600, 200_000].map(|seconds| age(at(0), at(seconds)).unwrap_or_default());
         assert_eq!(ages, ["40 s", "1 min", "59 min", "1 h", "2 d"]);
         assert_eq!(clock(at(3_725)), "1:02:05");
-        assert_eq!((uptime(at(59)), uptime(at(60))), (None, Some("1 min".to_owned())));
-        let lasted = [310, 4_200, 42_000, 4_200_000, 42_000_000, 130_000_000];
-        let lasted = lasted.map(|micros| duration(Duration::from_micros(micros)));
-        assert_eq!(lasted, ["0.3 ms", "4.2 ms", "42 ms", "4.2 s", "42 s", "2 min"]);
+        assert_eq!(uptime(at(59)), None);
+        assert_eq!(uptime(at(60)).as_deref(), Some("1 min"));
+        let durations = [310, 4_200, 42_000, 4_200_000, 42_000_000, 130_000_000];
+        let durations = durations.map(|micros| duration(Duration::from_micros(micros)));
+        assert_eq!(durations, ["0.3 ms", "4.2 ms", "42 ms", "4.2 s", "42 s", "2 min"]);
     }
 }

@@ -11,7 +11,7 @@ use super::{Scene, Theme, text};
 use crate::ui::Row;
 
 /// The width of the labels of facts, unless the page is very narrow.
-pub(super) const NAMES: usize = 22;
+pub(super) const LABEL_WIDTH: usize = 22;
 
 pub(super) struct PageWriter {
     pub(super) lines: Vec<Line<'static>>,
@@ -107,6 +107,6 @@ impl PageWriter {
     }
 
     fn value_width(&self) -> usize {
-        self.width - NAMES.min(self.width / 3)
+        self.width - LABEL_WIDTH.min(self.width / 3)
     }
 }

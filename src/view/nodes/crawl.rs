@@ -27,12 +27,16 @@ use kadscope_engine::{
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option<&Crawl>) {
     let Scene { state, demo, ui, theme, .. } = *scene;
-    let Some(crawl) = crawl else { return draw_known_peers(canvas, area, scene) };
+    let Some(crawl) = crawl else {
+        draw_known_peers(canvas, area, scene);
+        return;
+    };
     let crawl_list = CrawlList::new(crawl, ui, state, demo);
     let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, crawl, &crawl_list));
 
-    let (gauge, rest) = split_top(inside, crawl.finished.is_none().into());
-    progress(canvas, padded(gauge), scene, crawl);
+    let gauge_height = u16::from(crawl.finished.is_none());
+    let (gauge_area, rest) = split_top(inside, gauge_height);
+    draw_progress(canvas, padded(gauge_area), scene, crawl);
     let (mut legend, overflow) =
         draw_map_and_list(canvas, rest, scene, |canvas, area| draw_list(canvas, area, scene, crawl, &crawl_list));
     legend.push("census", theme.accent, "shows totals");
@@ -53,51 +57,57 @@ fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     }
 }
 
-fn draw_list(canvas: &mut Canvas, list: Rect, scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Overflow {
+fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Overflow {
     let Scene { state, demo, ui, .. } = *scene;
     if crawl_list.is_empty() && ui.filter.is_empty() {
-        pane::draw_message(canvas, list, scene.theme.quiet, "No responses yet.");
+        pane::draw_message(canvas, area, scene.theme.quiet, "No responses yet.");
         return Overflow::default();
     }
     if crawl_list.is_empty() {
-        pane::draw_no_match(canvas, list, scene, "node", Searched::All);
+        pane::draw_no_match(canvas, area, scene, "node", Searched::All);
         return Overflow::default();
     }
     let closest = crawl.closest(&crawl_list.to, state.session.k);
-    let window = pane::visible_rows(scene, Pane::Nodes, list, crawl_list.rows(ui.place_in(Pane::Nodes)));
+    let window = pane::visible_rows(scene, Pane::Nodes, area, crawl_list.rows(ui.place_in(Pane::Nodes)));
     let overflow = Overflow { hidden: Some(crawl_list.len() - window.rows.len()), ..window.overflow };
 
     let sort = ui.nodes.crawl_sort;
-    let name = TAIL + if demo.exists() { 9 } else { 0 };
-    let tables = |width| if crawl.plan.has_tables { [width, width] } else { [0, 0] };
-    let entries = |found: &CrawledPeer| {
-        let is_us = found.peer == state.session.peer;
-        found.table.as_ref().map(|table| table.len()).or(is_us.then(|| state.buckets.entries()))
+    let name_width = TAIL + if demo.exists() { 9 } else { 0 };
+    let width_if_tables_read = |width| if crawl.plan.has_tables { [width, width] } else { [0, 0] };
+    let table_size = |crawled: &CrawledPeer| {
+        let is_this_node = crawled.peer == state.session.peer;
+        crawled.table.as_ref().map(|table| table.len()).or(is_this_node.then(|| state.buckets.entries()))
     };
-    Columns::<&CrawledPeer>::styled(|found| if found.reach.is_reached() { Style::new() } else { scene.theme.quiet })
-        .text("peer", [name, name], 0, |found, _| names::called(scene, &found.peer))
-        .text(title!(sort, CrawlColumn::Reach, "reached"), [13, 13], 1, |found, _| reach(scene, crawl, found))
-        .number(title!(sort, CrawlColumn::Near, "shared"), [7, 7], 3, |found, _| {
-            found.position.common_prefix(&crawl_list.to).to_string()
+
+    let row_style = |crawled: &&CrawledPeer| if crawled.reach.is_reached() { Style::new() } else { scene.theme.quiet };
+
+    Columns::<&CrawledPeer>::styled(row_style)
+        .text("peer", [name_width; 2], 0, |crawled, _| names::called(scene, &crawled.peer))
+        .text(title!(sort, CrawlColumn::Reach, "reached"), [13, 13], 1, |crawled, _| reach(scene, crawl, crawled))
+        .number(title!(sort, CrawlColumn::Near, "shared"), [7, 7], 3, |crawled, _| {
+            crawled.position.common_prefix(&crawl_list.to).to_string()
         })
-        .number("rank", [4, 4], 6, |found, _| rank(&closest, &found.peer))
-        .number(title!(sort, CrawlColumn::Table, "table"), tables(7), 4, |found, _| {
-            entries(found).map_or_else(|| "–".to_owned(), |entries| entries.to_string())
+        .number("rank", [4, 4], 6, |crawled, _| rank(&closest, &crawled.peer))
+        .number(title!(sort, CrawlColumn::Table, "table"), width_if_tables_read(7), 4, |crawled, _| {
+            table_size(crawled).map_or_else(|| "–".to_owned(), |size| size.to_string())
         })
-        .number(title!(sort, CrawlColumn::NamedBy, "known by"), tables(8), 5, |found, _| found.named_by.to_string())
-        .text(title!(sort, CrawlColumn::Agent, "agent"), [10, usize::MAX], 2, |found, _| agent(scene, crawl, found))
-        .draw(canvas, list, scene, Pane::Nodes, window.rows);
+        .number(title!(sort, CrawlColumn::NamedBy, "known by"), width_if_tables_read(8), 5, |crawled, _| {
+            crawled.named_by.to_string()
+        })
+        .text(title!(sort, CrawlColumn::Agent, "agent"), [10, usize::MAX], 2, |crawled, _| agent(scene, crawl, crawled))
+        .draw(canvas, area, scene, Pane::Nodes, window.rows);
     overflow
 }
 
-fn progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) {
+fn draw_progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) {
     if area.height == 0 {
         return;
     }
-    let words = text::cut(&crawl_progress(crawl, scene.now), area.width.into()).into_owned();
+    let label = text::cut(&crawl_progress(crawl, scene.now), area.width.into()).into_owned();
+    let ratio = approximately(crawl.counts.done()) / approximately(crawl.counts.known.max(1));
     let gauge = LineGauge::default()
-        .ratio((approximately(crawl.counts.done()) / approximately(crawl.counts.known.max(1))).clamp(0.0, 1.0))
-        .label(words)
+        .ratio(ratio.clamp(0.0, 1.0))
+        .label(label)
         .filled_symbol("━")
         .unfilled_symbol("─")
         .filled_style(scene.theme.accent)
@@ -109,9 +119,9 @@ fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
     let Scene { state, theme, ui, .. } = *scene;
     let ended = crawl.finished.as_ref().map(|(at, _)| text::clock(*at));
     let listed = (crawl_list.len() < crawl.peers.len()).then_some(crawl_list.len());
-    let began = text::clock(crawl.started);
+    let started = text::clock(crawl.started);
     let mut title = vec![
-        part(0, crawl_title(&began, ended.as_deref(), listed, crawl.known()), theme.strong),
+        part(0, crawl_title(&started, ended.as_deref(), listed, crawl.known()), theme.strong),
         part(3, format!("{} reached", crawl.counts.reachable), theme.good),
     ];
     if crawl.counts.unreachable > 0 {
@@ -125,9 +135,9 @@ fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
 }
 
 /// Returns why a peer was not reached, or else its agent.
-fn agent(scene: &Scene, crawl: &Crawl, found: &CrawledPeer) -> Line<'static> {
-    let style = if found.reach.is_reached() { Style::new() } else { scene.theme.quiet };
-    match (&found.failure, found.agent) {
+fn agent(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
+    let style = if crawled.reach.is_reached() { Style::new() } else { scene.theme.quiet };
+    match (&crawled.failure, crawled.agent) {
         (Some(failure), _) => Line::styled(failure.to_string(), scene.theme.bad),
         (None, Some(agent)) => Line::styled(text::clean(crawl.agents.get(agent)).into_owned(), style),
         (None, None) => Line::default(),
@@ -135,11 +145,11 @@ fn agent(scene: &Scene, crawl: &Crawl, found: &CrawledPeer) -> Line<'static> {
 }
 
 /// Returns whether a peer was reached, as a glyph and a word.
-pub(in crate::view) fn reach(scene: &Scene, crawl: &Crawl, found: &CrawledPeer) -> Line<'static> {
+pub(in crate::view) fn reach(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
     let theme = scene.theme;
-    let (glyph, word, style) = match found.reach {
-        _ if found.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
-        _ if found.peer == crawl.me => ("@", "crawler", theme.strong),
+    let (glyph, word, style) = match crawled.reach {
+        _ if crawled.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
+        _ if crawled.peer == crawl.me => ("@", "crawler", theme.strong),
         PeerReach::Answered => ("●", "responded", theme.good),
         PeerReach::Reached => ("◌", "no response", theme.active),
         PeerReach::Unreached => ("×", "not reached", theme.bad),
@@ -150,9 +160,10 @@ pub(in crate::view) fn reach(scene: &Scene, crawl: &Crawl, found: &CrawledPeer) 
 
 pub(in crate::view) fn crawl_progress(crawl: &Crawl, now: Timestamp) -> String {
     let counts = crawl.counts;
-    let left = crawl.time_left(now).map_or_else(String::new, |left| format!(" · about {} left", duration(left)));
+    let time_left =
+        crawl.time_left(now).map_or_else(String::new, |time_left| format!(" · about {} left", duration(time_left)));
     format!(
-        "{} of {} asked · {} in progress · {} waiting · {} failed{left} ",
+        "{} of {} asked · {} in progress · {} waiting · {} failed{time_left} ",
         counts.done(),
         counts.known,
         counts.under_way,

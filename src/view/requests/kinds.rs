@@ -16,127 +16,161 @@ use kadscope_engine::{
     },
 };
 
-/// Columns for the last two minutes, five seconds each; with little room, two or three are merged.
-const MINUTES: usize = 24;
-/// Columns before the bars, and the minimum for the bars.
-const FIXED: usize = 54;
-const LEAST_BAR: usize = 20;
-/// Maximum columns of a bar, and columns of the number after it.
-const MOST_BAR: usize = 40;
-const NUMBER: usize = 8;
-/// Glyphs for the request, the connection, and identify.
-const GLYPHS: [&str; 3] = ["█", "▒", "░"];
+/// A chart covers the last two minutes in intervals of five seconds. Narrow charts merge two or three per column.
+const CHART_INTERVALS: usize = 24;
+/// The width of everything before the bars, excluding the charts.
+const FIXED_WIDTH: usize = 54;
+const MIN_BAR_WIDTH: usize = 20;
+const MAX_BAR_WIDTH: usize = 40;
+/// The width of the total duration after a bar.
+const TOTAL_WIDTH: usize = 8;
 
-/// The table: one line per kind, and one for identify.
-pub(super) struct ByKind<'a> {
+/// The durations that make up one stacked bar.
+#[derive(Clone, Copy, Default)]
+struct PhaseDurations {
+    connect: Duration,
+    request: Duration,
+    identify: Duration,
+}
+
+impl PhaseDurations {
+    fn total(self) -> Duration {
+        self.connect + self.request + self.identify
+    }
+}
+
+/// A table with one line per kind of request, and one for identify.
+pub(super) struct RequestStatsTable<'a> {
     scene: &'a Scene<'a>,
-    /// Columns for the last two minutes; 0 if there is no room.
-    minutes: usize,
-    /// Columns for the bars.
-    bars: usize,
+    /// The width of each chart, or 0 if the charts do not fit.
+    chart_width: usize,
+    /// The width of the longest bar.
+    bar_width: usize,
     /// The duration that the longest bar stands for.
     longest: Duration,
 }
 
-impl<'a> ByKind<'a> {
-    pub(super) fn new(scene: &'a Scene<'a>, room: usize) -> Self {
+impl<'a> RequestStatsTable<'a> {
+    pub(super) fn new(scene: &'a Scene<'a>, width: usize) -> Self {
         let log = &scene.state.requests;
-        let has_room = |minutes: &usize| room >= FIXED + 2 * (minutes + 1) + LEAST_BAR;
-        let minutes = [MINUTES, MINUTES / 2, MINUTES / 3].into_iter().find(has_room).unwrap_or(0);
-        let charts = if minutes > 0 { 2 * (minutes + 1) } else { 0 };
-        let averages = RpcKind::ALL.iter().map(|kind| average(log, *kind).iter().sum::<Duration>());
+        let fits = |chart_width: &usize| width >= FIXED_WIDTH + 2 * (chart_width + 1) + MIN_BAR_WIDTH;
+        let chart_width =
+            [CHART_INTERVALS, CHART_INTERVALS / 2, CHART_INTERVALS / 3].into_iter().find(fits).unwrap_or(0);
+        let charts_width = if chart_width > 0 { 2 * (chart_width + 1) } else { 0 };
+        let averages = RpcKind::ALL.iter().map(|kind| mean_durations(log, *kind).total());
         let longest = averages.chain(mean(log.identify())).max().unwrap_or_default();
-        Self { scene, minutes, bars: room.saturating_sub(FIXED + charts + NUMBER).min(MOST_BAR), longest }
+        Self {
+            scene,
+            chart_width,
+            bar_width: width.saturating_sub(FIXED_WIDTH + charts_width + TOTAL_WIDTH).min(MAX_BAR_WIDTH),
+            longest,
+        }
     }
 
     pub(super) fn lines(&self) -> Vec<Line<'static>> {
-        let kinds = RpcKind::ALL.into_iter().map(|kind| self.kind(kind));
-        std::iter::once(self.titles()).chain(kinds).chain([self.identify()]).collect()
+        let kinds = RpcKind::ALL.into_iter().map(|kind| self.kind_line(kind));
+        std::iter::once(self.header()).chain(kinds).chain([self.identify_line()]).collect()
     }
 
-    fn titles(&self) -> Line<'static> {
-        let minutes = self.column("last 2 min");
+    fn header(&self) -> Line<'static> {
+        let chart_title = self.chart_cell("last 2 min");
         let times = ["50 %", "90 %", "99 %"].map(|title| format!(" {title:>6}")).concat();
-        let titles = format!(" {:<13} {:>8}{minutes} {:>8}{minutes}{times}  average time", "kind", "in", "out");
+        let titles = format!(" {:<13} {:>8}{chart_title} {:>8}{chart_title}{times}  average time", "kind", "in", "out");
         Line::styled(titles, self.scene.theme.quiet)
     }
 
-    fn kind(&self, kind: RpcKind) -> Line<'static> {
-        let (log, theme) = (&self.scene.state.requests, self.scene.theme);
-        let (came, left) = (log.total(Direction::In, kind), log.total(Direction::Out, kind));
+    fn kind_line(&self, kind: RpcKind) -> Line<'static> {
+        let log = &self.scene.state.requests;
+        let theme = self.scene.theme;
+        let incoming = log.total(Direction::In, kind);
+        let outgoing = log.total(Direction::Out, kind);
+
         let mut spans = vec![
-            Span::raw(format!(" {:<13} {came:>8}", kind.word())),
+            Span::raw(format!(" {:<13} {incoming:>8}", kind.word())),
             Span::styled(self.chart(|pulse| pulse.served[kind as usize]), theme.accent),
-            Span::raw(format!(" {left:>8}")),
+            Span::raw(format!(" {outgoing:>8}")),
             Span::styled(self.chart(|pulse| pulse.asked[kind as usize]), theme.good),
-            Span::raw(times(log.quantiles(kind))),
+            Span::raw(format_quantiles(log.quantiles(kind))),
         ];
-        if kind == RpcKind::AddProvider && left > 0 {
+        if kind == RpcKind::AddProvider && outgoing > 0 {
             spans.push(Span::styled("no response", theme.quiet));
         }
-        let [connect, request] = average(log, kind);
-        spans.extend(self.stacked([request, connect, Duration::ZERO]));
+        spans.extend(self.stacked_bar(mean_durations(log, kind)));
         Line::from(spans)
     }
 
     /// Returns how long peers took to identify themselves. This has its own line, because requests do not wait for it.
-    fn identify(&self) -> Line<'static> {
+    fn identify_line(&self) -> Line<'static> {
         let log = &self.scene.state.requests;
-        let blank = self.column("");
+        let blank = self.chart_cell("");
         let name = format!(" {:<13} {:>8}{blank} {:>8}{blank}", "identify", "", "");
-        let mut spans = vec![Span::styled(name, self.scene.theme.quiet), Span::raw(times(quantiles(log.identify())))];
-        spans.extend(self.stacked([Duration::ZERO, Duration::ZERO, mean(log.identify()).unwrap_or_default()]));
+        let mut spans =
+            vec![Span::styled(name, self.scene.theme.quiet), Span::raw(format_quantiles(quantiles(log.identify())))];
+        let identify = mean(log.identify()).unwrap_or_default();
+        spans.extend(self.stacked_bar(PhaseDurations { identify, ..PhaseDurations::default() }));
         Line::from(spans)
     }
 
     /// Returns a chart of the last two minutes; empty if there is no room.
-    fn chart(&self, of: impl Fn(&Pulse) -> u32) -> String {
-        if self.minutes == 0 {
+    fn chart(&self, count_in: impl Fn(&Pulse) -> u32) -> String {
+        if self.chart_width == 0 {
             return String::new();
         }
-        let counts = self.scene.state.requests.pulse.last(self.scene.now, MINUTES);
-        let mut counts: Vec<u64> = counts.map(|pulse| pulse.map_or(0, &of).into()).collect();
-        counts.splice(..0, std::iter::repeat_n(0, MINUTES - counts.len())); // a new session starts at the right
-        let sums = counts.chunks(MINUTES / self.minutes).map(|columns| columns.iter().sum::<u64>());
-        self.column(&text::sparkline(sums.map(|sum| (sum > 0).then_some(sum))))
+        let counts = self.scene.state.requests.pulse.last(self.scene.now, CHART_INTERVALS);
+        let mut counts: Vec<u64> = counts.map(|pulse| pulse.map_or(0, &count_in).into()).collect();
+        // The chart of a new session starts at the right edge.
+        counts.splice(..0, std::iter::repeat_n(0, CHART_INTERVALS - counts.len()));
+        let sums = counts.chunks(CHART_INTERVALS / self.chart_width).map(|columns| columns.iter().sum::<u64>());
+        self.chart_cell(&text::sparkline(sums.map(|sum| (sum > 0).then_some(sum))))
     }
 
-    fn column(&self, words: &str) -> String {
-        let minutes = self.minutes;
-        let words = text::cut(words, minutes);
-        if minutes > 0 { format!(" {words:>minutes$}") } else { String::new() }
+    fn chart_cell(&self, content: &str) -> String {
+        let chart_width = self.chart_width;
+        let content = text::cut(content, chart_width);
+        if chart_width > 0 { format!(" {content:>chart_width$}") } else { String::new() }
     }
 
     /// Returns durations as parts of one bar, in proportion to the longest bar, followed by their sum.
-    fn stacked(&self, [request, connect, identify]: [Duration; 3]) -> Vec<Span<'static>> {
-        let all = request + connect + identify;
-        if all.is_zero() {
+    fn stacked_bar(&self, phases: PhaseDurations) -> Vec<Span<'static>> {
+        let total = phases.total();
+        if total.is_zero() {
             return Vec::new();
         }
-        let ([full, half, light], theme) = (GLYPHS, self.scene.theme);
-        let parts = [(connect, half, Style::new()), (request, full, theme.good), (identify, light, Style::new())];
-        let parts = parts.into_iter().filter(|(time, ..)| !time.is_zero());
-        let mut spans: Vec<Span> =
-            parts.map(|(time, glyph, style)| Span::styled(glyph.repeat(self.columns_of(time)), style)).collect();
-        spans.push(Span::raw(format!(" {}", text::duration(all))));
+
+        let segments = [
+            (phases.connect, "▒", Style::new()),
+            (phases.request, "█", self.scene.theme.good),
+            (phases.identify, "░", Style::new()),
+        ];
+        let mut spans = Vec::new();
+        for (time, glyph, style) in segments {
+            if !time.is_zero() {
+                spans.push(Span::styled(glyph.repeat(self.segment_width(time)), style));
+            }
+        }
+        spans.push(Span::raw(format!(" {}", text::duration(total))));
         spans
     }
 
-    fn columns_of(&self, time: Duration) -> usize {
-        let share = time.as_secs_f64() / self.longest.as_secs_f64();
-        text::bar_columns((share * approximately(self.bars)).round()).max(1)
+    fn segment_width(&self, time: Duration) -> usize {
+        let fraction = time.as_secs_f64() / self.longest.as_secs_f64();
+        text::bar_columns((fraction * approximately(self.bar_width)).round()).max(1)
     }
 }
 
 /// Returns how long this node's requests take on average: to connect, and from there to the response.
-fn average(log: &RequestLog, kind: RpcKind) -> [Duration; 2] {
+fn mean_durations(log: &RequestLog, kind: RpcKind) -> PhaseDurations {
     let connect = mean(log.took(kind).map(|took| took.connect.unwrap_or_default()));
     let request = mean(log.took(kind).map(|took| took.request));
-    [connect, request].map(Option::unwrap_or_default)
+    PhaseDurations {
+        connect: connect.unwrap_or_default(),
+        request: request.unwrap_or_default(),
+        identify: Duration::ZERO,
+    }
 }
 
-/// Returns durations in columns of seven, followed by a gap.
-fn times(times: [Option<Duration>; 3]) -> String {
+/// Formats the three quantiles, each seven columns wide, followed by a gap.
+fn format_quantiles(times: [Option<Duration>; 3]) -> String {
     let short = |time| text::duration(time).replace(' ', "");
     format!("{}  ", times.map(|time| format!(" {:>6}", time.map(short).unwrap_or_default())).concat())
 }
