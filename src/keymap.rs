@@ -1,4 +1,4 @@
-//! The key bindings: one table drives handling, footer and help.
+//! Key bindings. A single table drives input handling, the footer and the help page.
 
 mod table;
 
@@ -11,205 +11,240 @@ use tui_input::InputRequest;
 use crate::ui::{ClickTarget, Focus, Page, Pane, Row, Script, Ui, action::Action};
 use kadscope_engine::state::State;
 
-/// Where a key binding applies. Letters and digits are never bound: they are always typed, whatever has the focus.
+const ROWS_PER_WHEEL_NOTCH: i32 = 3;
+
+/// The maximum number of hints in the footer. The help page lists the remaining keys.
+const MAX_FOOTER_HINTS: usize = 6;
+
+/// Hints that control a script, a query or playback. They come first in the footer.
+const LEADING_HINTS: &[Does] =
+    &[Does::Unfreeze, Does::Next, Does::Step, Does::Play, Does::Stop, Does::Hold, Does::Connect];
+const REPLAY_HINTS: &[Does] = &[Does::Event, Does::Query, Does::StartOrNow, Does::StartOrEnd];
+const PROMPT_HINTS: &[Does] = &[Does::NextPane, Does::History, Does::Help, Does::Pause];
+const LIST_HINTS: &[Does] =
+    &[Does::Open, Does::SwitchTo, Does::Mark, Does::Filter, Does::Search, Does::Copy, Does::Sort, Does::View];
+/// Hints for leaving the current view. The footer ends with the first one that is available.
+const EXIT_HINTS: &[Does] = &[Does::Back, Does::ShowAll, Does::Close, Does::Quit];
+
+/// The input mode in which a key binding applies.
+///
+/// Letters and digits are never bound, so that the user can start typing a command regardless of the focus.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Scope {
-    /// Also while typing.
+    /// In every mode, even while typing.
     Everywhere,
-    /// While the input line is not empty, whatever has the focus: it receives all editing keys.
+    /// The command line is not empty. It then receives all editing keys, regardless of the focus.
     Line,
-    /// While the input line is empty, whatever has the focus.
+    /// The command line is empty, regardless of the focus.
     Idle,
-    /// While the input line is empty and the prompt has the focus.
+    /// The command line is empty and the prompt has the focus.
     Prompt,
-    /// While the input line is empty and a pane or page has the focus.
+    /// The command line is empty and a pane or page has the focus.
     Panes,
+    /// The user is typing a filter.
     Filter,
-    /// While searching the command history.
+    /// The user is searching the command history.
     Search,
 }
 
-/// An additional condition for a binding.
+/// A condition that must hold, in addition to the [`Scope`], for a binding to apply.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum When {
+pub enum Precondition {
     Always,
     /// A page covers the panes.
-    Page,
-    /// The page on top is a query's.
-    Query,
+    PageOpen,
+    /// The top page shows a query.
+    QueryPage,
     NoPage,
-    /// The page on top is the whole help, or a glossary.
-    Help,
+    /// The top page is the full help or a glossary.
+    HelpPage,
     /// No page is open, and the selected pane shares the screen with others.
-    Panes,
+    SharedScreen,
     /// No page is open, and the demo network or a crawl is shown.
-    Nodes,
-    /// The Queries pane or the page of a query is shown.
-    Timeline,
+    NodesPane,
+    /// The Queries pane or a query's page is shown.
+    TimelineShown,
     Replay,
-    /// A recording is shown to an audience.
+    /// A recording is being presented to an audience.
     Lecture,
     /// No recording is being played.
     Live,
-    /// Enter continues a script.
+    /// Pressing Enter continues a script.
     Script,
-    /// Enter continues neither a script nor a lecture.
+    /// Pressing Enter continues neither a script nor a lecture.
     NoScript,
 }
 
-impl When {
-    fn holds(self, ui: &Ui) -> bool {
+impl Precondition {
+    fn is_met(self, ui: &Ui) -> bool {
         match self {
             Self::Always => true,
-            Self::Page => !ui.pages.is_empty(),
-            Self::Query => matches!(ui.page(), Some(Page::Query(_))),
+            Self::PageOpen => !ui.pages.is_empty(),
+            Self::QueryPage => matches!(ui.page(), Some(Page::Query(_))),
             Self::NoPage => ui.pages.is_empty(),
-            Self::Help => matches!(ui.page(), Some(Page::Help { topic: None } | Page::Words(_))),
-            Self::Panes => ui.pages.is_empty() && !ui.pane.is_alone(),
-            Self::Nodes => ui.pages.is_empty() && ui.pane == Pane::Nodes,
-            Self::Timeline => ui.page().map_or(ui.pane == Pane::Queries, |page| matches!(page, Page::Query(_))),
+            Self::HelpPage => matches!(ui.page(), Some(Page::Help { topic: None } | Page::Words(_))),
+            Self::SharedScreen => ui.pages.is_empty() && !ui.pane.is_alone(),
+            Self::NodesPane => ui.pages.is_empty() && ui.pane == Pane::Nodes,
+            Self::TimelineShown => match ui.page() {
+                Some(page) => matches!(page, Page::Query(_)),
+                None => ui.pane == Pane::Queries,
+            },
             Self::Replay => ui.replay.is_some(),
             Self::Lecture => is_lecture(ui),
             Self::Live => ui.replay.is_none(),
-            Self::Script => has_script(ui),
-            Self::NoScript => !has_script(ui) && !is_lecture(ui),
+            Self::Script => script_handles_enter(ui),
+            Self::NoScript => !script_handles_enter(ui) && !is_lecture(ui),
         }
     }
 }
 
-/// Returns whether Enter on an empty line belongs to a script. In front of an audience, one Enter too many only says that
+/// Returns whether a script handles Enter on an empty line.
+///
+/// During a presentation, the script keeps the key after its last command, so that an extra press only reports that
 /// the script has ended.
-fn has_script(ui: &Ui) -> bool {
-    ui.script.as_ref().is_some_and(Script::takes_enter) || ui.presents && ui.caption().is_some()
+fn script_handles_enter(ui: &Ui) -> bool {
+    ui.script.as_ref().is_some_and(Script::takes_enter) || (ui.presents && ui.caption().is_some())
 }
 
-/// Returns whether a recording is shown to an audience.
+/// Returns whether a recording is being presented to an audience.
 fn is_lecture(ui: &Ui) -> bool {
     ui.replay.as_ref().is_some_and(|replay| replay.is_lecture)
 }
 
-/// Returns whether another process is shown.
-fn has_window(ui: &Ui) -> bool {
+/// Returns whether the UI is attached to a node in another process.
+fn is_attached(ui: &Ui) -> bool {
     ui.replay.as_ref().is_some_and(|replay| replay.place.is_some())
 }
 
-/// A key, its modifiers and its action. Shift is omitted if it only produces another character.
+/// A key, its modifiers and the action it triggers. Shift is omitted if it only produces a different character.
 pub type Chord = (KeyCode, KeyModifiers, Action);
 
-/// A row of [`BINDINGS`].
+/// An entry of [`BINDINGS`].
 pub struct Binding {
-    /// The keys as help shows them, e.g. `↑ ↓`.
+    /// The keys as the help page shows them, such as `↑ ↓`.
     pub keys: &'static str,
+    /// The description on the help page.
     pub about: &'static str,
     pub place: Scope,
-    pub when: When,
+    pub when: Precondition,
     /// The entry in the footer, if any.
     pub hint: Option<Hint>,
-    /// The keys as crossterm reports them; empty if any character is inserted.
+    /// The keys as crossterm reports them. This is empty for the entries that stand for "any character".
     pub chords: &'static [Chord],
 }
 
-/// An entry of the footer.
+/// An entry in the footer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Hint {
     pub key: &'static str,
     pub does: Does,
 }
 
-/// Rows scrolled per wheel notch.
-const NOTCH: i32 = 3;
+impl Hint {
+    const fn new(key: &'static str, label: Does) -> Self {
+        Self { key, does: label }
+    }
+}
 
-/// The footer has at most this many entries. Help lists all keys.
-const MAX_FOOTER_HINTS: usize = 6;
-
-/// Returns the few keys that matter most where the focus is.
+/// Returns the hints that are most relevant to the current focus.
 pub fn footer_hints(ui: &Ui, state: &State) -> Vec<Hint> {
-    const FIRST: &[Does] = &[Does::GoOn, Does::Next, Does::Step, Does::Play, Does::Stop, Does::Hold, Does::Connect];
-    const IN_RECORDING: &[Does] = &[Does::Event, Does::Query, Does::Now, Does::Ends];
-    const AT_PROMPT: &[Does] = &[Does::Panes, Does::History, Does::Help, Does::Pause];
-    const IN_LIST: &[Does] =
-        &[Does::Open, Does::SwitchTo, Does::Mark, Does::Filter, Does::Search, Does::Copy, Does::Sort, Does::Picture];
-    const LAST: &[Does] = &[Does::Back, Does::ShowAll, Does::Close, Does::Quit];
-
     let mut available = hints(ui, state);
-    if !matches!(ui.focus, Focus::Prompt | Focus::Pane) || !ui.prompt.is_empty() {
+    let is_typing = !matches!(ui.focus, Focus::Prompt | Focus::Pane) || !ui.prompt.is_empty();
+    if is_typing {
         available.truncate(MAX_FOOTER_HINTS);
         return available;
     }
-    let has_row_selected = ui.page().is_some() || ui.selected.contains_key(&ui.pane) || ui.pane.is_alone();
-    let middle: &[&[Does]] = match ui.focus {
-        Focus::Pane if has_row_selected => &[IN_LIST, &[Does::Select, Does::Scroll, Does::Words]],
-        _ if ui.replay.is_some() => &[IN_RECORDING, &[Does::Help, Does::Words]],
-        Focus::Pane => &[&[Does::Select], IN_LIST, &[Does::Words]],
-        _ => &[AT_PROMPT],
-    };
-    let has_views = ui.page().is_some() || matches!(ui.pane, Pane::Queries | Pane::Nodes);
-    let find = |does: &Does| {
-        available.iter().find(|hint| hint.does == *does && (*does != Does::Picture || has_views)).copied()
-    };
 
-    // The footer always ends with the way out.
-    let way_out = LAST
-        .iter()
-        .filter(|does| !(ui.focus == Focus::Prompt && ui.caption().is_some() && **does == Does::Back))
-        .find_map(find);
-    let mut chosen: Vec<Hint> = FIRST.iter().chain(middle.iter().copied().flatten()).filter_map(find).collect();
-    chosen.truncate(MAX_FOOTER_HINTS - 1);
-    chosen.extend(way_out);
-    chosen
+    let has_views = ui.page().is_some() || matches!(ui.pane, Pane::Queries | Pane::Nodes);
+    if !has_views {
+        available.retain(|hint| hint.does != Does::View);
+    }
+    // At the prompt, Esc would end the script, which the footer should not suggest.
+    if ui.focus == Focus::Prompt && ui.caption().is_some() {
+        available.retain(|hint| hint.does != Does::Back);
+    }
+
+    let find_hint = |label: &Does| available.iter().find(|hint| hint.does == *label).copied();
+    let labels = LEADING_HINTS.iter().chain(focus_hint_groups(ui).iter().copied().flatten());
+    let mut footer: Vec<Hint> = labels.filter_map(find_hint).take(MAX_FOOTER_HINTS - 1).collect();
+    footer.extend(EXIT_HINTS.iter().find_map(find_hint));
+    footer
 }
 
-/// Returns all keys that currently do something, in the order of the table.
+/// Returns the groups of hints for the middle of the footer, in order of priority.
+fn focus_hint_groups(ui: &Ui) -> &'static [&'static [Does]] {
+    let has_selection = ui.page().is_some() || ui.selected.contains_key(&ui.pane) || ui.pane.is_alone();
+    match ui.focus {
+        Focus::Pane if has_selection => &[LIST_HINTS, &[Does::Select, Does::Scroll, Does::Explain]],
+        _ if ui.replay.is_some() => &[REPLAY_HINTS, &[Does::Help, Does::Explain]],
+        Focus::Pane => &[&[Does::Select], LIST_HINTS, &[Does::Explain]],
+        _ => &[PROMPT_HINTS],
+    }
+}
+
+/// Returns the hints for all keys that currently have an effect, in table order.
 pub fn hints(ui: &Ui, state: &State) -> Vec<Hint> {
     let mut hints: Vec<Hint> = Vec::new();
-    let has_no_effect = |hint: &Hint| match hint.does {
-        Does::Step => state.paused.is_none() || has_script(ui),
-        Does::Back => !ui.has_way_back(),
-        Does::Suggested => ui.prompt.suggestion().is_none(),
-        Does::Open => !ui.has_something_to_open(state),
-        Does::Sort => ui.pane != Pane::Nodes && ui.followed(state).is_none() || ui.is_guessing(),
-        Does::Picture => ui.pane != Pane::Nodes && (ui.pane.is_alone() || ui.followed(state).is_none()),
-        _ => false,
-    };
-    for hint in active_bindings(ui).filter_map(|binding| binding.hint).filter(|hint| !has_no_effect(hint)) {
-        let does = current_label(hint.does, ui);
-        if !hints.iter().any(|other| other.does == does) {
-            hints.push(Hint { key: hint.key, does });
+    for hint in active_bindings(ui).filter_map(|binding| binding.hint) {
+        if !has_effect(hint.does, ui, state) {
+            continue;
+        }
+        let label = current_label(hint.does, ui);
+        if !hints.iter().any(|other| other.does == label) {
+            hints.push(Hint::new(hint.key, label));
         }
     }
     hints
 }
 
-/// Returns the action for a terminal event, if any. `spot` is the click target under the mouse.
-pub fn action(event: &Event, ui: &Ui, spot: Option<ClickTarget>) -> Option<Action> {
+/// Returns whether the key with this label would do anything in the current state.
+fn has_effect(label: Does, ui: &Ui, state: &State) -> bool {
+    match label {
+        Does::Step => state.paused.is_some() && !script_handles_enter(ui),
+        Does::Back => ui.has_way_back(),
+        Does::UseSuggestion => ui.prompt.suggestion().is_some(),
+        Does::Open => ui.can_open(state),
+        Does::Sort => (ui.pane == Pane::Nodes || ui.followed(state).is_some()) && !ui.is_guessing(),
+        Does::View => ui.pane == Pane::Nodes || (!ui.pane.is_alone() && ui.followed(state).is_some()),
+        _ => true,
+    }
+}
+
+/// Returns the action for a terminal event, if any. `target` is the element under the mouse pointer.
+pub fn action(event: &Event, ui: &Ui, target: Option<ClickTarget>) -> Option<Action> {
     match event {
         Event::Key(key) if key.kind != KeyEventKind::Release => key_action(key, ui),
         Event::Paste(text) => Some(Action::Paste(text.clone())),
-        Event::Mouse(mouse) => mouse_action(*mouse, ui, spot?),
+        Event::Mouse(mouse) => mouse_action(*mouse, ui, target?),
         Event::Key(_) | Event::Resize(..) | Event::FocusGained | Event::FocusLost => None,
     }
 }
 
-/// Returns an event as the keys that were pressed. If Esc and the next key arrive together, as in tmux and over slow lines,
-/// they look like that key with Alt. They are taken for it only where it is bound.
+/// Splits an unbound Alt combination into Esc and the plain key. Other events are returned unchanged.
+///
+/// When Esc and the next key arrive together, as they do in tmux and over slow connections, the terminal reports them
+/// as that key with Alt.
 pub fn apart(event: Event, ui: &Ui) -> Vec<Event> {
     match event {
-        Event::Key(key) if is_after_escape(&key) && bound_action(&key, ui).is_none() => {
-            let next = KeyEvent { modifiers: key.modifiers - KeyModifiers::ALT, ..key };
-            vec![Event::Key(KeyCode::Esc.into()), Event::Key(next)]
+        Event::Key(key) if may_follow_escape(&key) && bound_action(&key, ui).is_none() => {
+            let plain_key = KeyEvent { modifiers: key.modifiers - KeyModifiers::ALT, ..key };
+            vec![Event::Key(KeyCode::Esc.into()), Event::Key(plain_key)]
         }
         event => vec![event],
     }
 }
 
-/// Returns whether a key may have followed Esc. Arrows and function keys with Alt are reported in another way, and Windows
-/// reports each key for itself. Alt-Backspace cuts a word: held down, it reaches an empty line.
-fn is_after_escape(key: &KeyEvent) -> bool {
-    let is_sent_after_it = matches!(key.code, KeyCode::Char(_) | KeyCode::Enter | KeyCode::Tab);
-    cfg!(unix) && key.modifiers.contains(KeyModifiers::ALT) && is_sent_after_it
+/// Returns whether an Alt combination could really be Esc followed by another key.
+///
+/// Terminals encode Alt differently for arrow and function keys, and Windows reports every key separately.
+/// Alt-Backspace is excluded because it deletes a word: a user who holds it down ends up on an empty line, where it is
+/// unbound.
+fn may_follow_escape(key: &KeyEvent) -> bool {
+    let is_ambiguous = matches!(key.code, KeyCode::Char(_) | KeyCode::Enter | KeyCode::Tab);
+    cfg!(unix) && key.modifiers.contains(KeyModifiers::ALT) && is_ambiguous
 }
 
-/// Returns the scopes that apply now.
+/// Returns the scopes that currently apply.
 fn scopes(ui: &Ui) -> &'static [Scope] {
     match ui.focus {
         Focus::Filter => &[Scope::Filter, Scope::Everywhere],
@@ -220,101 +255,107 @@ fn scopes(ui: &Ui) -> &'static [Scope] {
     }
 }
 
-fn mouse_action(mouse: MouseEvent, ui: &Ui, spot: ClickTarget) -> Option<Action> {
-    match (mouse.kind, spot) {
+fn mouse_action(mouse: MouseEvent, ui: &Ui, target: ClickTarget) -> Option<Action> {
+    match (mouse.kind, target) {
         (MouseEventKind::Down(MouseButton::Left), ClickTarget::Key(key)) => {
-            let binding = active_bindings(ui).find(|binding| binding.hint.is_some_and(|hint| hint.key == key));
-            binding?.chords.first().map(|(_, _, action)| action.clone())
+            let binding = active_bindings(ui).find(|binding| binding.hint.is_some_and(|hint| hint.key == key))?;
+            binding.chords.first().map(|(_, _, action)| action.clone())
         }
-        (MouseEventKind::Down(MouseButton::Left), spot) => Some(Action::Click(spot)),
-        (MouseEventKind::ScrollDown, spot) => Some(Action::Wheel(spot, NOTCH)),
-        (MouseEventKind::ScrollUp, spot) => Some(Action::Wheel(spot, -NOTCH)),
+        (MouseEventKind::Down(MouseButton::Left), _) => Some(Action::Click(target)),
+        (MouseEventKind::ScrollDown, _) => Some(Action::Wheel(target, ROWS_PER_WHEEL_NOTCH)),
+        (MouseEventKind::ScrollUp, _) => Some(Action::Wheel(target, -ROWS_PER_WHEEL_NOTCH)),
         _ => None,
     }
 }
 
 fn key_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
-    bound_action(key, ui).or_else(|| match chord(key) {
-        (KeyCode::Char(c), held) if inserts_text(held) => Some(Action::Edit(InputRequest::InsertChar(c))),
+    if let Some(action) = bound_action(key, ui) {
+        return Some(action);
+    }
+    match chord(key) {
+        (KeyCode::Char(character), modifiers) if inserts_text(modifiers) => {
+            Some(Action::Edit(InputRequest::InsertChar(character)))
+        }
         _ => None,
-    })
+    }
 }
 
-/// Returns the action to which a key is bound now.
+/// Returns the action that a key is currently bound to.
 fn bound_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
-    let key = chord(key);
-    let mut bound = active_bindings(ui).flat_map(|binding| binding.chords);
-    bound.find(|bound| (bound.0, bound.1) == key).map(|(_, _, action)| action.clone())
+    let pressed = chord(key);
+    active_bindings(ui)
+        .flat_map(|binding| binding.chords)
+        .find(|(code, modifiers, _)| (*code, *modifiers) == pressed)
+        .map(|(_, _, action)| action.clone())
 }
 
-/// Returns the bindings that apply now.
 fn active_bindings(ui: &Ui) -> impl Iterator<Item = &'static Binding> {
-    BINDINGS.iter().filter(|binding| scopes(ui).contains(&binding.place) && binding.when.holds(ui))
+    BINDINGS.iter().filter(|binding| scopes(ui).contains(&binding.place) && binding.when.is_met(ui))
 }
 
-/// Returns whether a character is typed with these modifiers: Windows reports `AltGr` as Ctrl and Alt.
-fn inserts_text(held: KeyModifiers) -> bool {
-    held.is_empty() || (cfg!(windows) && held == KeyModifiers::CONTROL | KeyModifiers::ALT)
+/// Returns whether a character key with these modifiers inserts text. Windows reports `AltGr` as Ctrl and Alt.
+fn inserts_text(modifiers: KeyModifiers) -> bool {
+    modifiers.is_empty() || (cfg!(windows) && modifiers == KeyModifiers::CONTROL | KeyModifiers::ALT)
 }
 
-/// Converts a key to the table's notation. Terminals differ in whether they report Shift along with the shifted key.
+/// Normalizes a key to the form used in [`BINDINGS`]. Terminals differ in whether they report Shift along with the
+/// shifted key.
 fn chord(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
-    let unshifted = key.modifiers - KeyModifiers::SHIFT;
+    let without_shift = key.modifiers - KeyModifiers::SHIFT;
     match key.code {
-        KeyCode::Char(c) if unshifted.is_empty() => (KeyCode::Char(c), unshifted),
-        KeyCode::Char(c) => (KeyCode::Char(c.to_ascii_lowercase()), unshifted),
-        KeyCode::Tab if key.modifiers.contains(KeyModifiers::SHIFT) => (KeyCode::BackTab, unshifted),
-        KeyCode::BackTab => (KeyCode::BackTab, unshifted),
+        KeyCode::Char(_) if without_shift.is_empty() => (key.code, without_shift),
+        KeyCode::Char(character) => (KeyCode::Char(character.to_ascii_lowercase()), without_shift),
+        KeyCode::Tab if key.modifiers.contains(KeyModifiers::SHIFT) => (KeyCode::BackTab, without_shift),
+        KeyCode::BackTab => (KeyCode::BackTab, without_shift),
         code => (code, key.modifiers),
     }
 }
 
-/// Returns the label for keys whose effect depends on the current state, such as toggles.
-fn current_label(does: Does, ui: &Ui) -> Does {
-    match does {
-        Does::Freeze if ui.frozen => Does::GoOn,
+/// Adapts the label of a key whose effect depends on the current state, such as a toggle.
+fn current_label(label: Does, ui: &Ui) -> Does {
+    match label {
+        Does::Freeze if ui.frozen => Does::Unfreeze,
         Does::Play => match &ui.replay {
             Some(replay) if replay.has_lost_node() => Does::Connect,
-            Some(replay) if replay.playing && has_window(ui) => Does::Hold,
+            Some(replay) if replay.playing && is_attached(ui) => Does::Hold,
             Some(replay) if replay.playing => Does::Stop,
             _ => Does::Play,
         },
-        Does::Ends if has_window(ui) => Does::Now,
-        Does::Quit if has_window(ui) => Does::Close, // the node runs on
-        Does::Zoom if ui.zoomed => Does::AllPanes,
-        Does::Panes if ui.pane == Pane::Nodes && ui.focus == Focus::Prompt => Does::Network,
-        Does::Panes if ui.pane.is_alone() && ui.pages.is_empty() => Does::Prompt,
-        Does::Open if ui.has_guessed_in_script() => Does::Next,
+        Does::StartOrEnd if is_attached(ui) => Does::StartOrNow,
+        // Quitting a viewer leaves the node running.
+        Does::Quit if is_attached(ui) => Does::Close,
+        Does::Zoom if ui.zoomed => Does::Unzoom,
+        Does::NextPane if ui.pane == Pane::Nodes && ui.focus == Focus::Prompt => Does::Network,
+        Does::NextPane if ui.pane.is_alone() && ui.pages.is_empty() => Does::Prompt,
+        Does::Open if ui.is_script_guess_complete() => Does::Next,
         Does::Open if ui.is_guessing() => Does::Mark,
         Does::Open if matches!(ui.page_row(), Some(Row::SwitchTo(_))) => Does::SwitchTo,
         Does::Scroll if matches!(ui.page(), Some(Page::Query(_) | Page::Notices)) => Does::Select,
-        Does::Words if ui.topic().is_none() => Does::Help,
+        Does::Explain if ui.topic().is_none() => Does::Help,
         Does::Back if ui.focus == Focus::Filter => Does::ShowAll,
         Does::Back if !ui.pages.is_empty() && !ui.typed_filter().is_empty() => Does::ShowAll,
         Does::Back if !ui.pages.is_empty() => Does::Close,
-        does => does,
+        _ => label,
     }
 }
 
-/// What a key does, as the footer labels it. Of two keys that do the same, the footer shows one.
+/// The label of a key in the footer. If two keys have the same label, the footer shows only the first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum Does {
     Run,
     Complete,
     Help,
-    /// Opens the glossary of the focused pane or page.
-    #[strum(serialize = "explain")]
-    Words,
+    /// Opens the glossary for the focused pane or page.
+    Explain,
     /// Advances paused queries by one step.
     Step,
-    /// Shows another view of the lookup.
-    #[strum(serialize = "view")]
-    Picture,
+    /// Switches to another view of the lookup.
+    View,
     /// Continues a script.
     Next,
     #[strum(serialize = "next pane")]
-    Panes,
+    NextPane,
     Network,
     Prompt,
     History,
@@ -322,28 +363,28 @@ pub enum Does {
     Quit,
     Play,
     Stop,
-    /// Stops a window, while the other process runs on.
+    /// Pauses a viewer while the attached node keeps running.
     Hold,
-    /// To the start of a recording, or to its end.
+    /// Seeks to the start or the end of a recording.
     #[strum(serialize = "start, end")]
-    Ends,
-    /// To the start of what a window has received, or to the present.
+    StartOrEnd,
+    /// Seeks to the first event that a viewer received, or to the present.
     #[strum(serialize = "start, now")]
-    Now,
-    /// Connects again to the node in another process.
+    StartOrNow,
+    /// Reconnects to the node in another process.
     Connect,
-    /// One event of a recording back or forward.
+    /// Seeks to the previous or next event of a recording.
     Event,
-    /// One round of a lookup back or forward.
+    /// Seeks to the previous or next round of a lookup.
     Round,
-    /// To the previous or next query of a recording.
+    /// Seeks to the previous or next query of a recording.
     Query,
     Speed,
     Jump,
     Select,
     Scroll,
     Open,
-    /// Marks a peer as a guess.
+    /// Marks a peer as part of a guess.
     Mark,
     /// Switches to the selected node.
     #[strum(serialize = "switch to")]
@@ -351,26 +392,23 @@ pub enum Does {
     Sort,
     Close,
     Filter,
-    /// Keeps the typed filter.
+    /// Confirms the typed filter.
     Keep,
-    /// Uses the line found in the history.
+    /// Accepts the line that the history search found.
     #[strum(serialize = "use it")]
-    Take,
-    /// Takes the suggestion for the typed line.
+    UseMatch,
+    /// Accepts the suggested completion of the command line.
     #[strum(serialize = "use it")]
-    Suggested,
+    UseSuggestion,
     Search,
     /// Clears the filter.
     #[strum(serialize = "show all")]
     ShowAll,
     Zoom,
-    #[strum(serialize = "unzoom")]
-    AllPanes,
+    Unzoom,
     Copy,
     Freeze,
-    /// Unfreezes the screen.
-    #[strum(serialize = "unfreeze")]
-    GoOn,
+    Unfreeze,
     #[strum(serialize = "pause queries")]
     Pause,
     Back,

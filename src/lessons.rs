@@ -1,45 +1,56 @@
-//! The lessons of `kadscope learn`: scripts with captions, questions and guesses.
+//! The lessons of `kadscope learn`. Each is a script with captions, questions and guesses.
 
-/// Their names and texts, in the order in which they build on each other.
-const LESSONS: [(&str, &str); 7] = [
-    ("distance", include_str!("../assets/lessons/distance.txt")),
-    ("lookup", include_str!("../assets/lessons/lookup.txt")),
-    ("copies", include_str!("../assets/lessons/copies.txt")),
-    ("providers", include_str!("../assets/lessons/providers.txt")),
-    ("expiry", include_str!("../assets/lessons/expiry.txt")),
-    ("churn", include_str!("../assets/lessons/churn.txt")),
-    ("attack", include_str!("../assets/lessons/attack.txt")),
+struct Lesson {
+    name: &'static str,
+    script: &'static str,
+}
+
+impl Lesson {
+    /// Returns the lesson's duration and goal, which its script states in a comment on the second line.
+    fn summary(&self) -> &'static str {
+        self.script.lines().nth(1).unwrap_or_default().trim_start_matches(['#', ' '])
+    }
+}
+
+/// All lessons. Each builds on the ones before it.
+const LESSONS: [Lesson; 7] = [
+    Lesson { name: "distance", script: include_str!("../assets/lessons/distance.txt") },
+    Lesson { name: "lookup", script: include_str!("../assets/lessons/lookup.txt") },
+    Lesson { name: "copies", script: include_str!("../assets/lessons/copies.txt") },
+    Lesson { name: "providers", script: include_str!("../assets/lessons/providers.txt") },
+    Lesson { name: "expiry", script: include_str!("../assets/lessons/expiry.txt") },
+    Lesson { name: "churn", script: include_str!("../assets/lessons/churn.txt") },
+    Lesson { name: "attack", script: include_str!("../assets/lessons/attack.txt") },
 ];
 
-/// Returns the names of the lessons.
-pub fn names() -> [&'static str; 7] {
-    LESSONS.map(|(name, _)| name)
+/// Returns the names of all lessons, in order.
+pub fn names() -> [&'static str; LESSONS.len()] {
+    LESSONS.map(|lesson| lesson.name)
 }
 
-/// Returns the text of a lesson.
+/// Returns the script of the lesson with the given name, ignoring case.
 pub fn text(name: &str) -> Option<&'static str> {
-    LESSONS.iter().find(|(other, _)| other.eq_ignore_ascii_case(name)).map(|(_, text)| *text)
+    LESSONS.iter().find(|lesson| lesson.name.eq_ignore_ascii_case(name)).map(|lesson| lesson.script)
 }
 
-/// Returns the names of the lessons, each with its duration and aim: the comment in the second line of its file.
+/// Returns the name and the one-line summary of each lesson.
 pub fn aims() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let aim = |text: &'static str| text.lines().nth(1).unwrap_or_default().trim_start_matches(['#', ' ']);
-    LESSONS.iter().map(move |(name, text)| (*name, aim(text)))
+    LESSONS.iter().map(|lesson| (lesson.name, lesson.summary()))
 }
 
-/// Returns the name of the lesson with this text.
-pub fn name_of(text: &str) -> Option<&'static str> {
-    LESSONS.iter().find(|(_, other)| *other == text).map(|(name, _)| *name)
+/// Returns the name of the lesson with the given script.
+pub fn name_of(script: &str) -> Option<&'static str> {
+    LESSONS.iter().find(|lesson| lesson.script == script).map(|lesson| lesson.name)
 }
 
-/// Returns the name of the lesson after the one with this text.
-pub fn after(text: &str) -> Option<&'static str> {
-    let at = LESSONS.iter().position(|(_, other)| *other == text)?;
-    LESSONS.get(at + 1).map(|(name, _)| *name)
+/// Returns the name of the lesson that follows the one with the given script.
+pub fn after(script: &str) -> Option<&'static str> {
+    let index = LESSONS.iter().position(|lesson| lesson.script == script)?;
+    LESSONS.get(index + 1).map(|lesson| lesson.name)
 }
 
-/// Lists the lessons.
+/// Formats the list of lessons that `kadscope learn` prints.
 pub fn list() -> String {
-    let lines = aims().map(|(name, aim)| format!("{name:11}{aim}\n"));
-    format!("{}\nStart one with `kadscope learn NAME`, e.g. kadscope learn distance\n", lines.collect::<String>())
+    let lines: Vec<String> = aims().map(|(name, summary)| format!("{name:11}{summary}")).collect();
+    format!("{}\n\nStart one with `kadscope learn NAME`, e.g. kadscope learn distance\n", lines.join("\n"))
 }

@@ -1,11 +1,8 @@
-//! Reads scripts, and checks their commands before any of them runs.
+//! Reads script files and validates their commands before any of them runs.
 
-use std::{
-    fs::Metadata,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
-use crate::ui::{Script, figures::mistyped};
+use crate::ui::{Script, figures::find_misspelled_variable};
 use kadscope_engine::{
     command::{
         Command, DemoCommand, MIN_TAIL, NameMatch, ParseError, bare_line, has_command, hint, node_number, parse,
@@ -15,108 +12,126 @@ use kadscope_engine::{
     text::{LineError, Lines},
 };
 
-/// Bytes of the largest script that is played on the screen, which waits while it is read.
-const MAX_PLAYED: u64 = 1024 * 1024;
+/// The size limit for scripts that are played in the UI, which blocks while the file is read.
+const MAX_PLAYABLE_BYTES: u64 = 1024 * 1024;
 
-/// Why a script cannot run.
+/// The reason why a script cannot run.
 #[derive(Debug, thiserror::Error)]
 pub enum ScriptError {
-    /// With the place of the line.
+    /// A line is invalid. The string describes its location.
     #[error("{0}: {1}")]
-    Line(String, BadLine),
+    Line(String, InvalidLine),
     #[error("{}: {}", .0.display(), .1)]
     Unreadable(PathBuf, LineError),
     #[error("{}: this is a recording, not a script: `kadscope replay FILE` plays it", .0.display())]
-    Recording(PathBuf),
+    IsRecording(PathBuf),
     #[error("{}: only a file of at most 1 MiB can be played on the screen", .0.display())]
     NotPlayable(PathBuf),
 }
 
+impl ScriptError {
+    fn at_line(path: &Path, line_number: usize, error: InvalidLine) -> Self {
+        Self::Line(format!("{} line {line_number}", path.display()), error)
+    }
+}
+
+/// The reason why a line of a script was rejected.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum BadLine {
+pub enum InvalidLine {
     #[error("{0}")]
-    NoCommand(ParseError),
+    Parse(ParseError),
     #[error("{0}: needs a demo network: start one with --demo")]
     NeedsDemo(DemoCommand),
-    #[error("{{{}}} is not a number that can be shown: did you mean {{{meant}}}?", printable(.word))]
-    NoFigure { word: String, meant: &'static str },
+    #[error("{{{}}} is not a number that can be shown: did you mean {{{suggestion}}}?", printable(.name))]
+    UnknownVariable { name: String, suggestion: &'static str },
 }
 
-/// Returns the peer ID of the demo node with this name.
-type Nodes<'a> = dyn Fn(&str) -> Option<PeerId> + 'a;
+/// Resolves the name of a demo node to its peer ID.
+type NodeResolver<'a> = dyn Fn(&str) -> Option<PeerId> + 'a;
 
-/// Opens a script for the screen.
+/// Loads a script for playback in the UI.
 ///
 /// # Errors
-/// Returns why it cannot be played.
-pub fn open(path: &Path, nodes: &Nodes) -> Result<Script, ScriptError> {
-    let is_short_file = |file: &Metadata| file.is_file() && file.len() <= MAX_PLAYED;
-    if path.metadata().is_ok_and(|file| !is_short_file(&file)) {
+/// Fails if the path is not a regular file, or if the file is too large, unreadable or invalid.
+pub fn open(path: &Path, resolve_node: &NodeResolver) -> Result<Script, ScriptError> {
+    if let Ok(metadata) = path.metadata()
+        && (!metadata.is_file() || metadata.len() > MAX_PLAYABLE_BYTES)
+    {
         return Err(ScriptError::NotPlayable(path.to_owned()));
     }
-    read_lecture(path, nodes).map(|lines| Script::new(&lines))
+
+    let lines = read_lecture(path, resolve_node)?;
+    Ok(Script::new(&lines))
 }
 
-/// Reads all lines of a file whose comments are shown, and checks the numbers in them.
+/// Reads a script whose comments are shown as captions, and checks the variables in its captions and questions.
 ///
 /// # Errors
-/// Returns why the file cannot be read, or its first mistake.
-pub fn read_lecture(path: &Path, nodes: &Nodes) -> Result<Vec<String>, ScriptError> {
-    let lines = read(path, nodes)?;
-    for (nth, line) in (1..).zip(&lines) {
-        let is_shown = !has_command(line) || hint(line).is_some_and(|spec| spec.name == "quiz");
-        if let Some((word, meant)) = mistyped(line).filter(|_| is_shown) {
-            let why = BadLine::NoFigure { word: word.to_owned(), meant };
-            return Err(line_of(path, nth, why));
+/// Fails if the file cannot be read, or if a line has an invalid command or a misspelled variable.
+pub fn read_lecture(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
+    let lines = read(path, resolve_node)?;
+    for (line_number, line) in (1..).zip(&lines) {
+        let is_displayed = !has_command(line) || hint(line).is_some_and(|spec| spec.name == "quiz");
+        if is_displayed && let Some(typo) = find_misspelled_variable(line) {
+            let error = InvalidLine::UnknownVariable { name: typo.name.to_owned(), suggestion: typo.suggestion };
+            return Err(ScriptError::at_line(path, line_number, error));
         }
     }
     Ok(lines)
 }
 
-/// Reads all lines of a file, with its comments.
+/// Reads all lines of a script, including its comments.
 ///
 /// # Errors
-/// Returns why the file cannot be read, or the first line that is not a command.
-pub fn read(path: &Path, nodes: &Nodes) -> Result<Vec<String>, ScriptError> {
-    let refused = |why| if is_recorded(path) { ScriptError::Recording(path.to_owned()) } else { why };
-    read_lines(path, nodes).map_err(refused)
+/// Fails if the file cannot be read, or at the first line that is not a valid command.
+pub fn read(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
+    match read_lines(path, resolve_node) {
+        Err(_) if is_recorded(path) => Err(ScriptError::IsRecording(path.to_owned())),
+        result => result,
+    }
 }
 
-fn read_lines(path: &Path, nodes: &Nodes) -> Result<Vec<String>, ScriptError> {
-    let unreadable = |error| ScriptError::Unreadable(path.to_owned(), error);
+fn read_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
+    let read_error = |error| ScriptError::Unreadable(path.to_owned(), error);
+
     let mut lines = Vec::new();
-    for line in Lines::open(path).map_err(unreadable)? {
-        let (nth, line) = line.map_err(unreadable)?;
-        check(&line, nodes).map_err(|why| line_of(path, nth, why))?;
-        let is_shown = has_command(&line) || line.trim_start().starts_with('#');
-        lines.push(if is_shown { bare_line(&line).to_owned() } else { String::new() });
+    for line in Lines::open(path).map_err(read_error)? {
+        let (line_number, line) = line.map_err(read_error)?;
+        check(&line, resolve_node).map_err(|error| ScriptError::at_line(path, line_number, error))?;
+
+        if has_command(&line) || line.trim_start().starts_with('#') {
+            lines.push(bare_line(&line).to_owned());
+        } else {
+            lines.push(String::new());
+        }
     }
     Ok(lines)
 }
 
-fn line_of(path: &Path, nth: usize, why: BadLine) -> ScriptError {
-    ScriptError::Line(format!("{} line {nth}", path.display()), why)
-}
-
-/// Checks a line as far as possible before it runs. Peers given by the end of their ID are resolved later.
+/// Validates a line as far as possible without running it.
+///
+/// Peers that are given by a suffix of their ID can only be resolved at run time, so any suffix is accepted here.
 ///
 /// # Errors
-/// Returns why it cannot run.
-pub fn check(line: &str, nodes: &Nodes) -> Result<(), BadLine> {
+/// Fails if the line does not parse, or if it needs a demo network and there is none.
+pub fn check(line: &str, resolve_node: &NodeResolver) -> Result<(), InvalidLine> {
     if !has_command(line) {
         return Ok(());
     }
-    let named = line.split_whitespace().filter_map(address).find_map(|address| peer_of(&address));
-    let guess = named.unwrap_or_else(PeerId::random);
-    let find = |word: &str| match nodes(word) {
+
+    let peer_in_address = line.split_whitespace().filter_map(address).find_map(|address| peer_of(&address));
+    let placeholder_peer = peer_in_address.unwrap_or_else(PeerId::random);
+    let find_peer = |word: &str| match resolve_node(word) {
         Some(peer) => NameMatch::One(peer),
         None if word.len() < MIN_TAIL || node_number(word).is_some() => NameMatch::None,
-        None => NameMatch::One(guess),
+        None => NameMatch::One(placeholder_peer),
     };
-    let is_demo = nodes("n0").is_some(); // the first node of every demo network
-    match parse(line, &find) {
-        Err(error) => Err(BadLine::NoCommand(error)),
-        Ok(Command::Demo(command)) if !is_demo => Err(BadLine::NeedsDemo(command)),
+
+    // Every demo network has a node named n0.
+    let has_demo = resolve_node("n0").is_some();
+    match parse(line, &find_peer) {
+        Err(error) => Err(InvalidLine::Parse(error)),
+        Ok(Command::Demo(command)) if !has_demo => Err(InvalidLine::NeedsDemo(command)),
         Ok(_) => Ok(()),
     }
 }
@@ -128,14 +143,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mistyped_number_in_caption_is_reported() {
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        let opened = |text: &str| {
-            fs::write(file.path(), text).expect("can be written");
+    fn misspelled_variable_in_caption_is_reported() {
+        let file = tempfile::NamedTempFile::new().expect("failed to create a temporary file");
+        let try_open = |text: &str| {
+            fs::write(file.path(), text).expect("failed to write the script");
             open(file.path(), &|_| None).map(|_| ()).map_err(|error| error.to_string())
         };
-        let why = opened("# {node} nodes\nget a").expect_err("a typo");
-        assert!(why.ends_with("line 1: {node} is not a number that can be shown: did you mean {nodes}?"), "{why}");
-        assert_eq!(opened("# {nodes} and {anything}\nput a {node}"), Ok(()));
+
+        let error = try_open("# {node} nodes\nget a").expect_err("the typo should be rejected");
+        assert!(error.ends_with("line 1: {node} is not a number that can be shown: did you mean {nodes}?"), "{error}");
+        assert_eq!(try_open("# {nodes} and {anything}\nput a {node}"), Ok(()));
     }
 }

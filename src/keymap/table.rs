@@ -1,173 +1,598 @@
-//! The table of key bindings, in order of use, which is also the order in the footer.
+//! The table of key bindings.
 
-use crossterm::event::{KeyCode as K, KeyModifiers as M};
-use tui_input::InputRequest as Edit;
+use crossterm::event::{KeyCode, KeyModifiers};
+use tui_input::InputRequest;
 
-use super::{Binding, Does as D, Hint, Scope, When};
-use crate::ui::action::Action as A;
-use kadscope_engine::session::playback::PlayerCommand as T;
+use super::{Binding, Does, Hint, Precondition, Scope};
+use crate::ui::action::Action;
+use kadscope_engine::session::playback::PlayerCommand;
 
-const NONE: M = M::NONE;
-const CTRL: M = M::CONTROL;
-const ALT: M = M::ALT;
+const NONE: KeyModifiers = KeyModifiers::NONE;
+const CTRL: KeyModifiers = KeyModifiers::CONTROL;
+const ALT: KeyModifiers = KeyModifiers::ALT;
 
-const fn hint(key: &'static str, does: D) -> Hint {
-    Hint { key, does }
-}
-
-/// Builds one row: `place, when, keys, label, hint, [key, modifiers => action; …]`.
-macro_rules! row {
-    ($place:ident, $when:ident, $keys:literal, $about:literal, $hint:expr, [$($code:expr, $held:expr => $action:expr);* $(;)?]) => {
-        Binding {
-            keys: $keys,
-            about: $about,
-            place: Scope::$place,
-            when: When::$when,
-            hint: $hint,
-            chords: &[$(($code, $held, $action)),*],
-        }
-    };
-}
-
-/// Every binding, in the order of the help.
-#[rustfmt::skip]
+/// All key bindings. Within a scope, the most frequently used keys come first, because the help page and the footer
+/// list them in this order.
 pub static BINDINGS: &[Binding] = &[
-    row!(Line, Always, "Enter", "run the line", Some(hint("Enter", D::Run)), [K::Enter, NONE => A::Submit]),
-    row!(Line, Always, "Tab Shift-Tab", "complete the word; press again for the next or previous candidate", Some(hint("Tab", D::Complete)), [
-        K::Tab, NONE => A::Complete; K::BackTab, NONE => A::CompleteBack;
-    ]),
-    row!(Line, Always, "↑ ↓ Ctrl-P Ctrl-N", "go back and forth through earlier lines", Some(hint("↑↓", D::History)), [
-        K::Up, NONE => A::Earlier; K::Char('p'), CTRL => A::Earlier;
-        K::Down, NONE => A::Later; K::Char('n'), CTRL => A::Later;
-    ]),
-    row!(Line, Always, "Ctrl-C", "clear the line", Some(hint("Ctrl-C", D::Clear)), [K::Char('c'), CTRL => A::ClearOrQuit]),
-    row!(Line, Always, "← → Ctrl-B Ctrl-F", "move by one character; at the end, take the dimmed suggestion", Some(hint("→", D::Suggested)), [
-        K::Right, NONE => A::Edit(Edit::GoToNextChar); K::Char('f'), CTRL => A::Edit(Edit::GoToNextChar);
-        K::Left, NONE => A::Edit(Edit::GoToPrevChar); K::Char('b'), CTRL => A::Edit(Edit::GoToPrevChar);
-    ]),
-    row!(Line, Always, "Ctrl-← Ctrl-→ Alt-B Alt-F", "move by one word", None, [
-        K::Left, CTRL => A::Edit(Edit::GoToPrevWord); K::Left, ALT => A::Edit(Edit::GoToPrevWord);
-        K::Char('b'), ALT => A::Edit(Edit::GoToPrevWord); K::Char('f'), ALT => A::Edit(Edit::GoToNextWord);
-        K::Right, CTRL => A::Edit(Edit::GoToNextWord); K::Right, ALT => A::Edit(Edit::GoToNextWord);
-    ]),
-    row!(Line, Always, "Home End Ctrl-A Ctrl-E", "move to the start, to the end; at the end, take the suggestion", None, [
-        K::Home, NONE => A::Edit(Edit::GoToStart); K::Char('a'), CTRL => A::Edit(Edit::GoToStart);
-        K::End, NONE => A::Edit(Edit::GoToEnd); K::Char('e'), CTRL => A::Edit(Edit::GoToEnd);
-    ]),
-    row!(Line, Always, "Backspace Ctrl-H Delete", "delete a character", None, [
-        K::Backspace, NONE => A::Edit(Edit::DeletePrevChar); K::Char('h'), CTRL => A::Edit(Edit::DeletePrevChar);
-        K::Backspace, M::SHIFT => A::Edit(Edit::DeletePrevChar);
-        K::Delete, NONE => A::Edit(Edit::DeleteNextChar);
-    ]),
-    row!(Line, Always, "Ctrl-D", "delete the character under the cursor", None, [K::Char('d'), CTRL => A::Edit(Edit::DeleteNextChar)]),
-    row!(Line, Always, "Ctrl-W Alt-Backspace Alt-D", "cut a word", None, [
-        K::Char('w'), CTRL => A::Edit(Edit::DeletePrevWord); K::Backspace, ALT => A::Edit(Edit::DeletePrevWord);
-        K::Char('d'), ALT => A::Edit(Edit::DeleteNextWord); K::Delete, CTRL => A::Edit(Edit::DeleteNextWord);
-        K::Backspace, CTRL => A::Edit(Edit::DeletePrevWord);
-    ]),
-    row!(Line, Always, "Ctrl-U Ctrl-K Ctrl-Y", "cut to the start, cut to the end, paste", None, [
-        K::Char('u'), CTRL => A::Edit(Edit::DeleteFromStart); K::Char('k'), CTRL => A::Edit(Edit::DeleteTillEnd);
-        K::Char('y'), CTRL => A::Edit(Edit::Yank);
-    ]),
-    row!(Line, Always, "any character", "insert it", None, []),
-
-    row!(Filter, Always, "Enter", "keep the filter", Some(hint("Enter", D::Keep)), [K::Enter, NONE => A::Submit]),
-    row!(Filter, Always, "↑ ↓", "select a row", Some(hint("↑↓", D::Select)), [
-        K::Up, NONE => A::Move(-1); K::Down, NONE => A::Move(1);
-    ]),
-    row!(Filter, Always, "Backspace Ctrl-H", "delete a character", None, [
-        K::Backspace, NONE => A::Edit(Edit::DeletePrevChar); K::Char('h'), CTRL => A::Edit(Edit::DeletePrevChar);
-        K::Backspace, M::SHIFT => A::Edit(Edit::DeletePrevChar);
-    ]),
-    row!(Filter, Always, "Ctrl-U", "delete all", None, [K::Char('u'), CTRL => A::Edit(Edit::DeleteLine)]),
-    row!(Filter, Always, "Ctrl-C Ctrl-D", "delete all; if nothing is typed, quit", None, [
-        K::Char('c'), CTRL => A::ClearOrQuit; K::Char('d'), CTRL => A::ClearOrQuit;
-    ]),
-    row!(Filter, Always, "any character", "insert it", None, []),
-
-    row!(Search, Always, "Enter", "use the line that was found", Some(hint("Enter", D::Take)), [K::Enter, NONE => A::Submit]),
-    row!(Search, Always, "Backspace Ctrl-H", "delete a character", None, [
-        K::Backspace, NONE => A::Edit(Edit::DeletePrevChar); K::Char('h'), CTRL => A::Edit(Edit::DeletePrevChar);
-        K::Backspace, M::SHIFT => A::Edit(Edit::DeletePrevChar);
-    ]),
-    row!(Search, Always, "Ctrl-C", "leave the search", None, [K::Char('c'), CTRL => A::ClearOrQuit]),
-    row!(Search, Always, "any character", "insert it", None, []),
-
-    row!(Prompt, Script, "Enter", "in a script, such as the guided tour: run the suggested command, or make the next step of its query", Some(hint("Enter", D::Next)), [K::Enter, NONE => A::Accept]),
-    row!(Prompt, Lecture, "Enter", "in the recording of a lecture, with --present: go on by what one press did", Some(hint("Enter", D::Next)), [K::Enter, NONE => A::MovePage(1)]),
-    row!(Prompt, Script, "→", "in a script: put the suggested command into the prompt, to change it", None, [K::Right, NONE => A::TakeScriptLine]),
-    row!(Idle, Live, "Space", "while paused: advance the queries by one step, from any page", Some(hint("Space", D::Step)), [K::Char(' '), NONE => A::Step]),
-    row!(Idle, Replay, "Space", "in a recording: play, or stop", Some(hint("Space", D::Play)), [K::Char(' '), NONE => A::Replay(T::Toggle)]),
-    row!(Idle, Replay, "← →", "in a recording: one event back, one event forward", Some(hint("←→", D::Event)), [
-        K::Left, NONE => A::Replay(T::Events(-1)); K::Right, NONE => A::Replay(T::Events(1));
-    ]),
-    row!(Panes, NoPage, "↑ ↓", "select a row", Some(hint("↑↓", D::Select)), [
-        K::Up, NONE => A::Move(-1); K::Down, NONE => A::Move(1);
-    ]),
-    row!(Panes, Page, "↑ ↓", "on a page: select a row, or scroll", Some(hint("↑↓", D::Scroll)), [
-        K::Up, NONE => A::Move(-1); K::Down, NONE => A::Move(1);
-    ]),
-    row!(Panes, Always, "Enter", "open the selected peer, bucket, query, notice or node; on a node's page, switch to that node", Some(hint("Enter", D::Open)), [K::Enter, NONE => A::Open]),
-    row!(Panes, Always, "Home End", "first row, last row", None, [K::Home, NONE => A::First; K::End, NONE => A::Last]),
-    row!(Prompt, Always, "↑ ↓ Ctrl-P Ctrl-N", "go back and forth through earlier lines", Some(hint("↑↓", D::History)), [
-        K::Up, NONE => A::Earlier; K::Char('p'), CTRL => A::Earlier;
-        K::Down, NONE => A::Later; K::Char('n'), CTRL => A::Later;
-    ]),
-    row!(Everywhere, Always, "Esc", "close one thing at a time: page, bucket, filter, network or zoom; then return to the prompt", Some(hint("Esc", D::Back)), [K::Esc, NONE => A::Back]),
-    row!(Idle, Always, "Tab Shift-Tab", "next pane, previous pane; the prompt comes after the last one", Some(hint("Tab", D::Panes)), [
-        K::Tab, NONE => A::NextPane; K::BackTab, NONE => A::PreviousPane;
-    ]),
-    row!(Idle, Always, "?", "explain the focused pane or page; at the prompt, the diagram or map, and then all keys and commands", Some(hint("?", D::Words)), [K::Char('?'), NONE => A::Explain]),
-    row!(Idle, Always, "Ctrl-C Ctrl-D", "quit", Some(hint("Ctrl-C", D::Quit)), [
-        K::Char('c'), CTRL => A::ClearOrQuit; K::Char('d'), CTRL => A::Quit;
-    ]),
-    row!(Idle, Replay, "{ }", "in a recording: to the start, to the end; in a window, to the present", Some(hint("{}", D::Ends)), [
-        K::Char('{'), NONE => A::Replay(T::Start); K::Char('}'), NONE => A::Replay(T::End);
-    ]),
-    row!(Idle, Replay, ", .", "in a recording: to the previous turning point of a query, to the next", Some(hint(",.", D::Round)), [
-        K::Char(','), NONE => A::Replay(T::Round(false)); K::Char('.'), NONE => A::Replay(T::Round(true));
-    ]),
-    row!(Idle, Replay, "( )", "in a recording: to the previous query, to the next", Some(hint("()", D::Query)), [
-        K::Char('('), NONE => A::Replay(T::Query(false)); K::Char(')'), NONE => A::Replay(T::Query(true));
-    ]),
-    row!(Idle, Replay, "[ ]", "in a recording: half speed, double speed", Some(hint("[]", D::Speed)), [
-        K::Char('['), NONE => A::Replay(T::Speed(false)); K::Char(']'), NONE => A::Replay(T::Speed(true));
-    ]),
-    row!(Idle, Replay, "@", "in a recording: type a time to jump to", Some(hint("@", D::Jump)), [K::Char('@'), NONE => A::JumpTo]),
-
-    row!(Idle, NoPage, "/", "show only rows that contain a text", Some(hint("/", D::Filter)), [K::Char('/'), NONE => A::Filter]),
-    row!(Idle, Help, "/", "in help and the glossary: show only what contains a text", Some(hint("/", D::Search)), [K::Char('/'), NONE => A::Filter]),
-    row!(Idle, Nodes, "< >", "in the demo network or a crawl: reverse the sort order, sort by the next column", Some(hint("< >", D::Sort)), [
-        K::Char('>'), NONE => A::Sort; K::Char('<'), NONE => A::SortReversed;
-    ]),
-    row!(Panes, Timeline, "< >", "in the request timeline: reverse the order; sort by start, distance or duration", Some(hint("< >", D::Sort)), [
-        K::Char('>'), NONE => A::Sort; K::Char('<'), NONE => A::SortReversed;
-    ]),
-    row!(Idle, Panes, "+", "zoom the pane to full screen, and back", Some(hint("+", D::Zoom)), [K::Char('+'), NONE => A::Zoom]),
-    row!(Idle, NoPage, ";", "switch between diagram and timeline, timeline, diagram, and the table of queries; on F6: map, list, last crawl", Some(hint(";", D::Picture)), [K::Char(';'), NONE => A::NextPicture]),
-    row!(Idle, Query, ";", "on a query's page: diagram and timeline, timeline, or diagram", Some(hint(";", D::Picture)), [K::Char(';'), NONE => A::NextPicture]),
-    row!(Idle, Always, "=", "copy the peer id, key or value", Some(hint("=", D::Copy)), [K::Char('='), NONE => A::Copy]),
-    row!(Idle, Always, "!", "freeze the screen, or unfreeze it", Some(hint("!", D::Freeze)), [K::Char('!'), NONE => A::Freeze]),
-    row!(Idle, Live, "Alt-P", "pause this node's queries, or resume them", Some(hint("Alt-P", D::Pause)), [K::Char('p'), ALT => A::Pause]),
-    row!(Idle, Always, "PageUp PageDown", "ten rows up or down; with --present at the prompt: back or on, in a script or recording", None, [
-        K::PageUp, NONE => A::MovePage(-1); K::PageDown, NONE => A::MovePage(1);
-    ]),
-    row!(Idle, Always, "any character", "start a command, whatever has the focus", None, []),
-    row!(Panes, Always, ":", "move to the prompt", Some(hint(":", D::Prompt)), [K::Char(':'), NONE => A::ToPrompt]),
-    row!(Prompt, NoScript, "Enter", "go to the open page or last pane", None, [K::Enter, NONE => A::ToPane]),
-    row!(Prompt, Always, "Ctrl-Y", "paste what was cut", None, [K::Char('y'), CTRL => A::Edit(Edit::Yank)]),
-
-    row!(Everywhere, Always, "Ctrl-R", "search earlier lines for the typed text; press again for an older match", None, [K::Char('r'), CTRL => A::Search]),
-    row!(Everywhere, Always, "F1 Alt-1", "this help", Some(hint("F1", D::Help)), [
-        K::F(1), NONE => A::Help; K::Char('1'), ALT => A::Help;
-    ]),
-    row!(Everywhere, Always, "F2 … F8, Alt-2 … Alt-8", "show peers, buckets, queries, notices, demo network, records, requests", None, [
-        K::F(2), NONE => A::View(1); K::F(3), NONE => A::View(2); K::F(4), NONE => A::View(3); K::F(5), NONE => A::View(4);
-        K::F(6), NONE => A::View(5); K::Char('2'), ALT => A::View(1); K::Char('3'), ALT => A::View(2);
-        K::Char('4'), ALT => A::View(3); K::Char('5'), ALT => A::View(4); K::Char('6'), ALT => A::View(5);
-        K::F(7), NONE => A::View(6); K::F(8), NONE => A::View(7); K::Char('7'), ALT => A::View(6);
-        K::Char('8'), ALT => A::View(7);
-    ]),
-    row!(Everywhere, Always, "Ctrl-L", "redraw the screen", None, [K::Char('l'), CTRL => A::Redraw]),
-    row!(Everywhere, Always, "Ctrl-Z", "suspend", None, [K::Char('z'), CTRL => A::Suspend]),
+    // Editing the command line.
+    Binding {
+        keys: "Enter",
+        about: "run the line",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Enter", Does::Run)),
+        chords: &[(KeyCode::Enter, NONE, Action::Submit)],
+    },
+    Binding {
+        keys: "Tab Shift-Tab",
+        about: "complete the word; press again for the next or previous candidate",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Tab", Does::Complete)),
+        chords: &[(KeyCode::Tab, NONE, Action::Complete), (KeyCode::BackTab, NONE, Action::CompleteBack)],
+    },
+    Binding {
+        keys: "↑ ↓ Ctrl-P Ctrl-N",
+        about: "go back and forth through earlier lines",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: Some(Hint::new("↑↓", Does::History)),
+        chords: &[
+            (KeyCode::Up, NONE, Action::Earlier),
+            (KeyCode::Char('p'), CTRL, Action::Earlier),
+            (KeyCode::Down, NONE, Action::Later),
+            (KeyCode::Char('n'), CTRL, Action::Later),
+        ],
+    },
+    Binding {
+        keys: "Ctrl-C",
+        about: "clear the line",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Ctrl-C", Does::Clear)),
+        chords: &[(KeyCode::Char('c'), CTRL, Action::ClearOrQuit)],
+    },
+    Binding {
+        keys: "← → Ctrl-B Ctrl-F",
+        about: "move by one character; at the end, take the dimmed suggestion",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: Some(Hint::new("→", Does::UseSuggestion)),
+        chords: &[
+            (KeyCode::Right, NONE, Action::Edit(InputRequest::GoToNextChar)),
+            (KeyCode::Char('f'), CTRL, Action::Edit(InputRequest::GoToNextChar)),
+            (KeyCode::Left, NONE, Action::Edit(InputRequest::GoToPrevChar)),
+            (KeyCode::Char('b'), CTRL, Action::Edit(InputRequest::GoToPrevChar)),
+        ],
+    },
+    Binding {
+        keys: "Ctrl-← Ctrl-→ Alt-B Alt-F",
+        about: "move by one word",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::Left, CTRL, Action::Edit(InputRequest::GoToPrevWord)),
+            (KeyCode::Left, ALT, Action::Edit(InputRequest::GoToPrevWord)),
+            (KeyCode::Char('b'), ALT, Action::Edit(InputRequest::GoToPrevWord)),
+            (KeyCode::Char('f'), ALT, Action::Edit(InputRequest::GoToNextWord)),
+            (KeyCode::Right, CTRL, Action::Edit(InputRequest::GoToNextWord)),
+            (KeyCode::Right, ALT, Action::Edit(InputRequest::GoToNextWord)),
+        ],
+    },
+    Binding {
+        keys: "Home End Ctrl-A Ctrl-E",
+        about: "move to the start, to the end; at the end, take the suggestion",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::Home, NONE, Action::Edit(InputRequest::GoToStart)),
+            (KeyCode::Char('a'), CTRL, Action::Edit(InputRequest::GoToStart)),
+            (KeyCode::End, NONE, Action::Edit(InputRequest::GoToEnd)),
+            (KeyCode::Char('e'), CTRL, Action::Edit(InputRequest::GoToEnd)),
+        ],
+    },
+    Binding {
+        keys: "Backspace Ctrl-H Delete",
+        about: "delete a character",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::Backspace, NONE, Action::Edit(InputRequest::DeletePrevChar)),
+            (KeyCode::Char('h'), CTRL, Action::Edit(InputRequest::DeletePrevChar)),
+            (KeyCode::Backspace, KeyModifiers::SHIFT, Action::Edit(InputRequest::DeletePrevChar)),
+            (KeyCode::Delete, NONE, Action::Edit(InputRequest::DeleteNextChar)),
+        ],
+    },
+    Binding {
+        keys: "Ctrl-D",
+        about: "delete the character under the cursor",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('d'), CTRL, Action::Edit(InputRequest::DeleteNextChar))],
+    },
+    Binding {
+        keys: "Ctrl-W Alt-Backspace Alt-D",
+        about: "cut a word",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::Char('w'), CTRL, Action::Edit(InputRequest::DeletePrevWord)),
+            (KeyCode::Backspace, ALT, Action::Edit(InputRequest::DeletePrevWord)),
+            (KeyCode::Char('d'), ALT, Action::Edit(InputRequest::DeleteNextWord)),
+            (KeyCode::Delete, CTRL, Action::Edit(InputRequest::DeleteNextWord)),
+            (KeyCode::Backspace, CTRL, Action::Edit(InputRequest::DeletePrevWord)),
+        ],
+    },
+    Binding {
+        keys: "Ctrl-U Ctrl-K Ctrl-Y",
+        about: "cut to the start, cut to the end, paste",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::Char('u'), CTRL, Action::Edit(InputRequest::DeleteFromStart)),
+            (KeyCode::Char('k'), CTRL, Action::Edit(InputRequest::DeleteTillEnd)),
+            (KeyCode::Char('y'), CTRL, Action::Edit(InputRequest::Yank)),
+        ],
+    },
+    Binding {
+        keys: "any character",
+        about: "insert it",
+        place: Scope::Line,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[],
+    },
+    // Typing a filter.
+    Binding {
+        keys: "Enter",
+        about: "keep the filter",
+        place: Scope::Filter,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Enter", Does::Keep)),
+        chords: &[(KeyCode::Enter, NONE, Action::Submit)],
+    },
+    Binding {
+        keys: "↑ ↓",
+        about: "select a row",
+        place: Scope::Filter,
+        when: Precondition::Always,
+        hint: Some(Hint::new("↑↓", Does::Select)),
+        chords: &[(KeyCode::Up, NONE, Action::Move(-1)), (KeyCode::Down, NONE, Action::Move(1))],
+    },
+    Binding {
+        keys: "Backspace Ctrl-H",
+        about: "delete a character",
+        place: Scope::Filter,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::Backspace, NONE, Action::Edit(InputRequest::DeletePrevChar)),
+            (KeyCode::Char('h'), CTRL, Action::Edit(InputRequest::DeletePrevChar)),
+            (KeyCode::Backspace, KeyModifiers::SHIFT, Action::Edit(InputRequest::DeletePrevChar)),
+        ],
+    },
+    Binding {
+        keys: "Ctrl-U",
+        about: "delete all",
+        place: Scope::Filter,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('u'), CTRL, Action::Edit(InputRequest::DeleteLine))],
+    },
+    Binding {
+        keys: "Ctrl-C Ctrl-D",
+        about: "delete all; if nothing is typed, quit",
+        place: Scope::Filter,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('c'), CTRL, Action::ClearOrQuit), (KeyCode::Char('d'), CTRL, Action::ClearOrQuit)],
+    },
+    Binding {
+        keys: "any character",
+        about: "insert it",
+        place: Scope::Filter,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[],
+    },
+    // Searching the history.
+    Binding {
+        keys: "Enter",
+        about: "use the line that was found",
+        place: Scope::Search,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Enter", Does::UseMatch)),
+        chords: &[(KeyCode::Enter, NONE, Action::Submit)],
+    },
+    Binding {
+        keys: "Backspace Ctrl-H",
+        about: "delete a character",
+        place: Scope::Search,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::Backspace, NONE, Action::Edit(InputRequest::DeletePrevChar)),
+            (KeyCode::Char('h'), CTRL, Action::Edit(InputRequest::DeletePrevChar)),
+            (KeyCode::Backspace, KeyModifiers::SHIFT, Action::Edit(InputRequest::DeletePrevChar)),
+        ],
+    },
+    Binding {
+        keys: "Ctrl-C",
+        about: "leave the search",
+        place: Scope::Search,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('c'), CTRL, Action::ClearOrQuit)],
+    },
+    Binding {
+        keys: "any character",
+        about: "insert it",
+        place: Scope::Search,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[],
+    },
+    // Keys on an empty command line.
+    Binding {
+        keys: "Enter",
+        about: "in a script, such as the guided tour: run the suggested command, or make the next step of its query",
+        place: Scope::Prompt,
+        when: Precondition::Script,
+        hint: Some(Hint::new("Enter", Does::Next)),
+        chords: &[(KeyCode::Enter, NONE, Action::Accept)],
+    },
+    Binding {
+        keys: "Enter",
+        about: "in the recording of a lecture, with --present: go on by what one press did",
+        place: Scope::Prompt,
+        when: Precondition::Lecture,
+        hint: Some(Hint::new("Enter", Does::Next)),
+        chords: &[(KeyCode::Enter, NONE, Action::MovePage(1))],
+    },
+    Binding {
+        keys: "→",
+        about: "in a script: put the suggested command into the prompt, to change it",
+        place: Scope::Prompt,
+        when: Precondition::Script,
+        hint: None,
+        chords: &[(KeyCode::Right, NONE, Action::TakeScriptLine)],
+    },
+    Binding {
+        keys: "Space",
+        about: "while paused: advance the queries by one step, from any page",
+        place: Scope::Idle,
+        when: Precondition::Live,
+        hint: Some(Hint::new("Space", Does::Step)),
+        chords: &[(KeyCode::Char(' '), NONE, Action::Step)],
+    },
+    Binding {
+        keys: "Space",
+        about: "in a recording: play, or stop",
+        place: Scope::Idle,
+        when: Precondition::Replay,
+        hint: Some(Hint::new("Space", Does::Play)),
+        chords: &[(KeyCode::Char(' '), NONE, Action::Replay(PlayerCommand::Toggle))],
+    },
+    Binding {
+        keys: "← →",
+        about: "in a recording: one event back, one event forward",
+        place: Scope::Idle,
+        when: Precondition::Replay,
+        hint: Some(Hint::new("←→", Does::Event)),
+        chords: &[
+            (KeyCode::Left, NONE, Action::Replay(PlayerCommand::Events(-1))),
+            (KeyCode::Right, NONE, Action::Replay(PlayerCommand::Events(1))),
+        ],
+    },
+    Binding {
+        keys: "↑ ↓",
+        about: "select a row",
+        place: Scope::Panes,
+        when: Precondition::NoPage,
+        hint: Some(Hint::new("↑↓", Does::Select)),
+        chords: &[(KeyCode::Up, NONE, Action::Move(-1)), (KeyCode::Down, NONE, Action::Move(1))],
+    },
+    Binding {
+        keys: "↑ ↓",
+        about: "on a page: select a row, or scroll",
+        place: Scope::Panes,
+        when: Precondition::PageOpen,
+        hint: Some(Hint::new("↑↓", Does::Scroll)),
+        chords: &[(KeyCode::Up, NONE, Action::Move(-1)), (KeyCode::Down, NONE, Action::Move(1))],
+    },
+    Binding {
+        keys: "Enter",
+        about: "open the selected peer, bucket, query, notice or node; on a node's page, switch to that node",
+        place: Scope::Panes,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Enter", Does::Open)),
+        chords: &[(KeyCode::Enter, NONE, Action::Open)],
+    },
+    Binding {
+        keys: "Home End",
+        about: "first row, last row",
+        place: Scope::Panes,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Home, NONE, Action::First), (KeyCode::End, NONE, Action::Last)],
+    },
+    Binding {
+        keys: "↑ ↓ Ctrl-P Ctrl-N",
+        about: "go back and forth through earlier lines",
+        place: Scope::Prompt,
+        when: Precondition::Always,
+        hint: Some(Hint::new("↑↓", Does::History)),
+        chords: &[
+            (KeyCode::Up, NONE, Action::Earlier),
+            (KeyCode::Char('p'), CTRL, Action::Earlier),
+            (KeyCode::Down, NONE, Action::Later),
+            (KeyCode::Char('n'), CTRL, Action::Later),
+        ],
+    },
+    Binding {
+        keys: "Esc",
+        about: "close one thing at a time: page, bucket, filter, network or zoom; then return to the prompt",
+        place: Scope::Everywhere,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Esc", Does::Back)),
+        chords: &[(KeyCode::Esc, NONE, Action::Back)],
+    },
+    Binding {
+        keys: "Tab Shift-Tab",
+        about: "next pane, previous pane; the prompt comes after the last one",
+        place: Scope::Idle,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Tab", Does::NextPane)),
+        chords: &[(KeyCode::Tab, NONE, Action::NextPane), (KeyCode::BackTab, NONE, Action::PreviousPane)],
+    },
+    Binding {
+        keys: "?",
+        about: "explain the focused pane or page; at the prompt, the diagram or map, and then all keys and commands",
+        place: Scope::Idle,
+        when: Precondition::Always,
+        hint: Some(Hint::new("?", Does::Explain)),
+        chords: &[(KeyCode::Char('?'), NONE, Action::Explain)],
+    },
+    Binding {
+        keys: "Ctrl-C Ctrl-D",
+        about: "quit",
+        place: Scope::Idle,
+        when: Precondition::Always,
+        hint: Some(Hint::new("Ctrl-C", Does::Quit)),
+        chords: &[(KeyCode::Char('c'), CTRL, Action::ClearOrQuit), (KeyCode::Char('d'), CTRL, Action::Quit)],
+    },
+    Binding {
+        keys: "{ }",
+        about: "in a recording: to the start, to the end; in a window, to the present",
+        place: Scope::Idle,
+        when: Precondition::Replay,
+        hint: Some(Hint::new("{}", Does::StartOrEnd)),
+        chords: &[
+            (KeyCode::Char('{'), NONE, Action::Replay(PlayerCommand::Start)),
+            (KeyCode::Char('}'), NONE, Action::Replay(PlayerCommand::End)),
+        ],
+    },
+    Binding {
+        keys: ", .",
+        about: "in a recording: to the previous turning point of a query, to the next",
+        place: Scope::Idle,
+        when: Precondition::Replay,
+        hint: Some(Hint::new(",.", Does::Round)),
+        chords: &[
+            (KeyCode::Char(','), NONE, Action::Replay(PlayerCommand::Round(false))),
+            (KeyCode::Char('.'), NONE, Action::Replay(PlayerCommand::Round(true))),
+        ],
+    },
+    Binding {
+        keys: "( )",
+        about: "in a recording: to the previous query, to the next",
+        place: Scope::Idle,
+        when: Precondition::Replay,
+        hint: Some(Hint::new("()", Does::Query)),
+        chords: &[
+            (KeyCode::Char('('), NONE, Action::Replay(PlayerCommand::Query(false))),
+            (KeyCode::Char(')'), NONE, Action::Replay(PlayerCommand::Query(true))),
+        ],
+    },
+    Binding {
+        keys: "[ ]",
+        about: "in a recording: half speed, double speed",
+        place: Scope::Idle,
+        when: Precondition::Replay,
+        hint: Some(Hint::new("[]", Does::Speed)),
+        chords: &[
+            (KeyCode::Char('['), NONE, Action::Replay(PlayerCommand::Speed(false))),
+            (KeyCode::Char(']'), NONE, Action::Replay(PlayerCommand::Speed(true))),
+        ],
+    },
+    Binding {
+        keys: "@",
+        about: "in a recording: type a time to jump to",
+        place: Scope::Idle,
+        when: Precondition::Replay,
+        hint: Some(Hint::new("@", Does::Jump)),
+        chords: &[(KeyCode::Char('@'), NONE, Action::JumpTo)],
+    },
+    Binding {
+        keys: "/",
+        about: "show only rows that contain a text",
+        place: Scope::Idle,
+        when: Precondition::NoPage,
+        hint: Some(Hint::new("/", Does::Filter)),
+        chords: &[(KeyCode::Char('/'), NONE, Action::Filter)],
+    },
+    Binding {
+        keys: "/",
+        about: "in help and the glossary: show only what contains a text",
+        place: Scope::Idle,
+        when: Precondition::HelpPage,
+        hint: Some(Hint::new("/", Does::Search)),
+        chords: &[(KeyCode::Char('/'), NONE, Action::Filter)],
+    },
+    Binding {
+        keys: "< >",
+        about: "in the demo network or a crawl: reverse the sort order, sort by the next column",
+        place: Scope::Idle,
+        when: Precondition::NodesPane,
+        hint: Some(Hint::new("< >", Does::Sort)),
+        chords: &[(KeyCode::Char('>'), NONE, Action::Sort), (KeyCode::Char('<'), NONE, Action::SortReversed)],
+    },
+    Binding {
+        keys: "< >",
+        about: "in the request timeline: reverse the order; sort by start, distance or duration",
+        place: Scope::Panes,
+        when: Precondition::TimelineShown,
+        hint: Some(Hint::new("< >", Does::Sort)),
+        chords: &[(KeyCode::Char('>'), NONE, Action::Sort), (KeyCode::Char('<'), NONE, Action::SortReversed)],
+    },
+    Binding {
+        keys: "+",
+        about: "zoom the pane to full screen, and back",
+        place: Scope::Idle,
+        when: Precondition::SharedScreen,
+        hint: Some(Hint::new("+", Does::Zoom)),
+        chords: &[(KeyCode::Char('+'), NONE, Action::Zoom)],
+    },
+    Binding {
+        keys: ";",
+        about: "switch between diagram and timeline, timeline, diagram, and the table of queries; on F6: map, list, last crawl",
+        place: Scope::Idle,
+        when: Precondition::NoPage,
+        hint: Some(Hint::new(";", Does::View)),
+        chords: &[(KeyCode::Char(';'), NONE, Action::NextPicture)],
+    },
+    Binding {
+        keys: ";",
+        about: "on a query's page: diagram and timeline, timeline, or diagram",
+        place: Scope::Idle,
+        when: Precondition::QueryPage,
+        hint: Some(Hint::new(";", Does::View)),
+        chords: &[(KeyCode::Char(';'), NONE, Action::NextPicture)],
+    },
+    Binding {
+        keys: "=",
+        about: "copy the peer id, key or value",
+        place: Scope::Idle,
+        when: Precondition::Always,
+        hint: Some(Hint::new("=", Does::Copy)),
+        chords: &[(KeyCode::Char('='), NONE, Action::Copy)],
+    },
+    Binding {
+        keys: "!",
+        about: "freeze the screen, or unfreeze it",
+        place: Scope::Idle,
+        when: Precondition::Always,
+        hint: Some(Hint::new("!", Does::Freeze)),
+        chords: &[(KeyCode::Char('!'), NONE, Action::Freeze)],
+    },
+    Binding {
+        keys: "Alt-P",
+        about: "pause this node's queries, or resume them",
+        place: Scope::Idle,
+        when: Precondition::Live,
+        hint: Some(Hint::new("Alt-P", Does::Pause)),
+        chords: &[(KeyCode::Char('p'), ALT, Action::Pause)],
+    },
+    Binding {
+        keys: "PageUp PageDown",
+        about: "ten rows up or down; with --present at the prompt: back or on, in a script or recording",
+        place: Scope::Idle,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::PageUp, NONE, Action::MovePage(-1)), (KeyCode::PageDown, NONE, Action::MovePage(1))],
+    },
+    Binding {
+        keys: "any character",
+        about: "start a command, whatever has the focus",
+        place: Scope::Idle,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[],
+    },
+    Binding {
+        keys: ":",
+        about: "move to the prompt",
+        place: Scope::Panes,
+        when: Precondition::Always,
+        hint: Some(Hint::new(":", Does::Prompt)),
+        chords: &[(KeyCode::Char(':'), NONE, Action::ToPrompt)],
+    },
+    Binding {
+        keys: "Enter",
+        about: "go to the open page or last pane",
+        place: Scope::Prompt,
+        when: Precondition::NoScript,
+        hint: None,
+        chords: &[(KeyCode::Enter, NONE, Action::ToPane)],
+    },
+    Binding {
+        keys: "Ctrl-Y",
+        about: "paste what was cut",
+        place: Scope::Prompt,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('y'), CTRL, Action::Edit(InputRequest::Yank))],
+    },
+    // Keys that also work while typing.
+    Binding {
+        keys: "Ctrl-R",
+        about: "search earlier lines for the typed text; press again for an older match",
+        place: Scope::Everywhere,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('r'), CTRL, Action::Search)],
+    },
+    Binding {
+        keys: "F1 Alt-1",
+        about: "this help",
+        place: Scope::Everywhere,
+        when: Precondition::Always,
+        hint: Some(Hint::new("F1", Does::Help)),
+        chords: &[(KeyCode::F(1), NONE, Action::Help), (KeyCode::Char('1'), ALT, Action::Help)],
+    },
+    Binding {
+        keys: "F2 … F8, Alt-2 … Alt-8",
+        about: "show peers, buckets, queries, notices, demo network, records, requests",
+        place: Scope::Everywhere,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[
+            (KeyCode::F(2), NONE, Action::View(1)),
+            (KeyCode::F(3), NONE, Action::View(2)),
+            (KeyCode::F(4), NONE, Action::View(3)),
+            (KeyCode::F(5), NONE, Action::View(4)),
+            (KeyCode::F(6), NONE, Action::View(5)),
+            (KeyCode::Char('2'), ALT, Action::View(1)),
+            (KeyCode::Char('3'), ALT, Action::View(2)),
+            (KeyCode::Char('4'), ALT, Action::View(3)),
+            (KeyCode::Char('5'), ALT, Action::View(4)),
+            (KeyCode::Char('6'), ALT, Action::View(5)),
+            (KeyCode::F(7), NONE, Action::View(6)),
+            (KeyCode::F(8), NONE, Action::View(7)),
+            (KeyCode::Char('7'), ALT, Action::View(6)),
+            (KeyCode::Char('8'), ALT, Action::View(7)),
+        ],
+    },
+    Binding {
+        keys: "Ctrl-L",
+        about: "redraw the screen",
+        place: Scope::Everywhere,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('l'), CTRL, Action::Redraw)],
+    },
+    Binding {
+        keys: "Ctrl-Z",
+        about: "suspend",
+        place: Scope::Everywhere,
+        when: Precondition::Always,
+        hint: None,
+        chords: &[(KeyCode::Char('z'), CTRL, Action::Suspend)],
+    },
 ];
