@@ -1,43 +1,45 @@
-//! Actions on the UI: `keymap` translates keys into them, and [`Ui::update`](super::Ui::update) applies them.
+//! The inputs and outputs of the UI. `keymap` translates keys into actions, and [`Ui::update`](super::Ui::update)
+//! applies them.
 
 use tui_input::InputRequest;
 
 use super::ClickTarget;
 use kadscope_engine::{command::Command, session::playback::PlayerCommand};
 
+/// A user input or timer tick that changes the UI state.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// Edit the filter or the searched text while one is typed, else the command line.
+    /// Edit the filter or the history search if one is active, and otherwise the command line.
     Edit(InputRequest),
-    /// Insert text at once. Further lines of it wait until the one before is submitted.
+    /// Insert text. Any further lines are queued until the line before them is submitted.
     Paste(String),
-    /// Run the command line, keep the typed filter, or take the line found in the history.
+    /// Run the command line, confirm the filter, or accept the result of the history search.
     Submit,
     /// Show the previous line of the history.
     Earlier,
     /// Show the next line of the history.
     Later,
-    /// Search the history; while searching, go to an older match.
+    /// Start a history search, or move to an older match.
     Search,
-    /// Complete the word; if already completed, with the next candidate.
+    /// Complete the word under the cursor, or cycle to the next candidate.
     Complete,
-    /// Complete the word with the previous candidate.
+    /// Cycle to the previous completion candidate.
     CompleteBack,
-    /// Focus the prompt; open pages stay open.
+    /// Focus the prompt without closing any pages.
     ToPrompt,
-    /// Run the command that a script suggests, or make the next step of its query.
+    /// Run the command that the script suggests, or advance its query by one step.
     Accept,
-    /// Put the suggested command into the prompt, where it can be changed.
+    /// Copy the script's suggested command into the prompt for editing.
     TakeScriptLine,
-    /// Time has passed: continues what needs no key, such as a script.
+    /// Continue work that needs no input, such as a script. This is sent periodically.
     Tick,
-    /// Focus the open page, or else the pane.
+    /// Focus the top page, or the pane if no page is open.
     ToPane,
     NextPane,
     PreviousPane,
-    /// Move the selection by rows; negative is up.
+    /// Move the selection down by this many rows, or up if negative.
     Move(i32),
-    /// Move the selection by screenfuls; negative is up.
+    /// Move the selection down by this many pages, or up if negative.
     MovePage(i32),
     /// Select the first row.
     First,
@@ -45,9 +47,9 @@ pub enum Action {
     Last,
     /// Open the selected row.
     Open,
-    /// Close the innermost open thing (page, bucket, filter or zoom), then return to the prompt.
+    /// Close the innermost page, bucket, filter or zoom. If nothing is open, return to the prompt.
     Back,
-    /// Show the pane on the whole screen, or all panes again.
+    /// Toggle between showing one pane and showing all panes.
     Zoom,
     /// Show the next view of the followed lookup, or of the demo network.
     NextPicture,
@@ -55,37 +57,37 @@ pub enum Action {
     Filter,
     /// Copy the selection to the clipboard.
     Copy,
-    /// Freeze or unfreeze the screen; the node keeps running.
+    /// Freeze or unfreeze the screen. The node keeps running.
     Freeze,
     /// Pause or resume this node's queries.
     Pause,
     /// Advance paused queries by one step.
     Step,
     Replay(PlayerCommand),
-    /// Insert `jump` into the prompt; the user adds the time.
+    /// Insert `jump` into the prompt, so that the user can add a time.
     JumpTo,
     Help,
     /// Show or hide the glossary of the focused pane or page.
     Explain,
     Click(ClickTarget),
-    /// Scroll by rows; negative is up.
+    /// Scroll down by this many rows, or up if negative.
     Wheel(ClickTarget, i32),
-    /// Show the view of a function key (F2 is 1): peers, buckets, queries, notices, demo network, records, requests.
+    /// Show one of the [`VIEWS`](super::VIEWS). They are numbered from 1, which is F2.
     View(u8),
-    /// Sort the list of nodes by the next column.
+    /// Sort the node list or the request timeline by the next column.
     Sort,
-    /// Reverse the order of that list.
+    /// Reverse the sort order.
     SortReversed,
     Redraw,
     /// Suspend the program, as Ctrl-Z does.
     Suspend,
-    /// Clear the typed line; if it is empty, quit.
+    /// Clear the current input, or quit if it is empty.
     ClearOrQuit,
-    /// Quit; needs a second press if a demo network or a recording would be lost.
+    /// Quit. This must be repeated if it would end a demo network or a recording.
     Quit,
 }
 
-/// What the app must do after an action.
+/// Work that the app must do in response to an [`Action`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Effect {
     /// Run a command outside the UI.
@@ -97,21 +99,21 @@ pub enum Effect {
     Play(PlayerCommand),
     /// Put this text on the clipboard.
     Copy(String),
-    /// Change the colors; without a name, list the themes.
+    /// Switch to the named theme, or list the themes if no name is given.
     Theme(Option<String>),
-    /// Capture clicks and the wheel, or leave them to the terminal.
+    /// Enable or disable mouse capture.
     Mouse(bool),
     /// Redraw the whole screen.
     Redraw,
     /// Stop the process until the shell continues it.
     Suspend,
-    /// Leave this network, and start the lesson with this name in its own.
+    /// Shut down the current network and start the named lesson in a new one.
     Learn(&'static str),
     Quit,
 }
 
 impl Effect {
-    /// Returns the effect of typing `command`.
+    /// Creates an effect that runs `command` as if the user had typed it.
     pub(super) fn typed(command: Command) -> Self {
         Self::Run { line: command.to_string(), command }
     }

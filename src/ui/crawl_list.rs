@@ -1,5 +1,7 @@
-//! The peers found by a crawl as a sorted and filtered list. Only the rows that are read get sorted: showing a
-//! screenful of ten thousand takes one pass, not a full sort.
+//! The sorted and filtered list of peers that a crawl found.
+//!
+//! Rows are sorted lazily with a heap, so showing one screen of ten thousand peers takes a single pass instead of a
+//! full sort.
 
 use std::{cmp::Reverse, collections::BinaryHeap, iter};
 
@@ -7,7 +9,7 @@ use strum::VariantArray;
 
 use super::{
     Pane, Place, Row, Rows, Sort, Ui,
-    sort::{SortColumn, leading},
+    sort::{SortColumn, descending_rank, distance_rank},
 };
 use kadscope_engine::{
     dht::Position,
@@ -21,101 +23,135 @@ use kadscope_engine::{
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
 pub enum CrawlColumn {
     Reach,
-    /// Distance to the key, or else to this node.
+    /// The distance to the target key, or to this node if there is no key.
     #[default]
     Near,
-    /// Number of entries in its routing table.
+    /// The number of entries in the peer's routing table.
     Table,
-    /// Number of routing tables that contain it.
+    /// The number of routing tables that contain the peer.
     NamedBy,
     Agent,
 }
 
 impl SortColumn for CrawlColumn {
-    fn rises(self) -> bool {
+    fn ascends_by_default(self) -> bool {
         matches!(self, Self::Reach | Self::Agent)
     }
 }
 
-/// The peers that match the filter.
+/// A peer's position in the sort order. Peers of equal rank are ordered by discovery.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct RankedPeer {
+    rank: u128,
+    /// The peer's index in [`Crawl::peers`].
+    index: usize,
+}
+
+impl RankedPeer {
+    /// A value that sorts after every peer.
+    const MAX: Self = Self { rank: u128::MAX, index: usize::MAX };
+}
+
+/// The crawled peers that match the filter.
 pub struct CrawlList<'a> {
     crawl: &'a Crawl,
     sort: Sort<CrawlColumn>,
-    /// The position of the key, or else of this node.
+    /// The position from which distances are measured: the target key's, or this node's if there is no key.
     pub to: Position,
-    /// Sort value and number of each: the lowest value comes first, and among equals the lowest number.
-    ranked: Vec<(u128, usize)>,
+    /// The matching peers, not yet sorted.
+    entries: Vec<RankedPeer>,
 }
 
 impl<'a> CrawlList<'a> {
-    /// Returns the list with the user's filter and sort order.
+    /// Creates the list with the user's filter and sort order.
     pub fn new(crawl: &'a Crawl, ui: &Ui, state: &State, demo: &DemoNetwork) -> Self {
-        let to = ui.aim(state).map_or(state.position, |aim| aim.position);
-        let mut list = Self { crawl, sort: ui.nodes.crawl_sort, to, ranked: Vec::new() };
+        let origin = ui.aim(state).map_or(state.position, |target| target.position);
+        let entries = Vec::with_capacity(crawl.peers.len());
+        let mut list = Self { crawl, sort: ui.nodes.crawl_sort, to: origin, entries };
+
         let filter = ui.filter_of(Pane::Nodes);
-        let all = crawl.peers.iter().enumerate().filter(|(_, found)| list.matches(found, filter, demo));
-        let mut ranked = Vec::with_capacity(crawl.peers.len());
-        ranked.extend(all.map(|(number, found)| (list.rank(found), number)));
-        list.ranked = ranked;
+        for (index, peer) in crawl.peers.iter().enumerate() {
+            if list.matches(peer, filter, demo) {
+                list.entries.push(RankedPeer { rank: list.rank(peer), index });
+            }
+        }
         list
     }
 
-    /// Returns whether the filter occurs in what the list shows of a peer: ID, name, program, reachability or failure.
-    fn matches(&self, found: &CrawledPeer, filter: &str, demo: &DemoNetwork) -> bool {
+    /// Returns whether the filter occurs in the peer's ID, name, agent, reachability or failure.
+    fn matches(&self, crawled: &CrawledPeer, filter: &str, demo: &DemoNetwork) -> bool {
         filter.is_empty()
-            || occurs(filter, found.reach.word())
-            || occurs(filter, found.reach.said())
-            || found.peer == self.crawl.me && occurs(filter, "this node")
-            || found.failure.as_ref().is_some_and(|failure| occurs(filter, &failure.to_string()))
-            || found.agent.is_some_and(|agent| occurs(filter, self.crawl.agents.get(agent)))
-            || demo.name(&found.peer).is_some_and(|name| occurs(filter, &name))
-            || occurs(filter, found.id())
+            || occurs(filter, crawled.reach.word())
+            || occurs(filter, crawled.reach.said())
+            || (crawled.peer == self.crawl.me && occurs(filter, "this node"))
+            || crawled.failure.as_ref().is_some_and(|failure| occurs(filter, &failure.to_string()))
+            || crawled.agent.is_some_and(|agent| occurs(filter, self.crawl.agents.get(agent)))
+            || demo.name(&crawled.peer).is_some_and(|name| occurs(filter, &name))
+            || occurs(filter, crawled.id())
     }
 
-    /// Returns the number of listed peers.
     pub fn len(&self) -> usize {
-        self.ranked.len()
+        self.entries.len()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.len() == 0
+        self.entries.is_empty()
     }
 
-    pub fn rows(&self, place: Place) -> Rows<'a, &'a CrawledPeer> {
+    /// Returns the rows around `anchor`.
+    pub fn rows(&self, anchor: Place) -> Rows<'a, &'a CrawledPeer> {
+        let current = self.find_entry(anchor);
+        // `None` compares less than any entry, so without a current row all entries end up below the pivot.
+        let pivot = if anchor == Place::Bottom { Some(RankedPeer::MAX) } else { current };
+
+        // Growing these vectors on demand would copy megabytes several times per frame.
+        let mut above = Vec::with_capacity(self.len());
+        let mut below = Vec::with_capacity(self.len());
+        above.extend(self.entries.iter().copied().filter(|entry| Some(*entry) < pivot));
+        below.extend(self.entries.iter().copied().filter(|entry| Some(*entry) > pivot).map(Reverse));
+
         let peers = &self.crawl.peers;
-        let row = move |(_, number): (u128, usize)| (Row::Peer(peers[number].peer), &peers[number]);
-        let at = if let Place::Row(Row::Peer(peer)) = place { self.crawl.number(&peer) } else { None };
-        let at = at.map(|number| (self.rank(&peers[number]), number)).filter(|at| self.ranked.contains(at));
-        let from = if place == Place::Bottom { Some((u128::MAX, usize::MAX)) } else { at }; // `None` is less than any row
-
-        // With room for all: a vector that grows would copy its megabytes several times per frame.
-        let (mut above, mut below) = (Vec::with_capacity(self.len()), Vec::with_capacity(self.len()));
-        above.extend(self.ranked.iter().copied().filter(|row| Some(*row) < from));
-        below.extend(self.ranked.iter().copied().filter(|row| Some(*row) > from).map(Reverse));
-        let (mut above, mut below) = (BinaryHeap::from(above), BinaryHeap::from(below));
-        let below = iter::from_fn(move || below.pop()).map(move |Reverse(next)| row(next));
-        Rows::new(iter::from_fn(move || above.pop()).map(row), at.map(row), below)
+        let to_row = move |entry: RankedPeer| {
+            let crawled = &peers[entry.index];
+            (Row::Peer(crawled.peer), crawled)
+        };
+        Rows::new(
+            into_descending(above).map(to_row),
+            current.map(to_row),
+            into_descending(below).map(move |Reverse(entry)| to_row(entry)),
+        )
     }
 
-    /// Returns a peer's sort value: lower comes first, and ties are in the order of discovery.
-    fn rank(&self, found: &CrawledPeer) -> u128 {
-        let most_first = |count: usize| u128::MAX - count as u128;
+    /// Returns the entry at `anchor`, if the anchor is a peer that matches the filter.
+    fn find_entry(&self, anchor: Place) -> Option<RankedPeer> {
+        let index = self.crawl.number(&anchor.peer()?)?;
+        let entry = RankedPeer { rank: self.rank(&self.crawl.peers[index]), index };
+        self.entries.contains(&entry).then_some(entry)
+    }
+
+    /// Returns a peer's rank in the current sort order. Lower ranks come first.
+    fn rank(&self, peer: &CrawledPeer) -> u128 {
         let rank = match self.sort.by {
-            CrawlColumn::Reach => found.reach as u128,
-            CrawlColumn::Near => leading(&found.position.distance(&self.to)),
-            CrawlColumn::Table => most_first(found.table.as_ref().map_or(0, |table| table.len() + 1)),
-            CrawlColumn::NamedBy => most_first(found.named_by as usize),
-            CrawlColumn::Agent => found.agent.map_or(u128::MAX, |agent| first_letters(self.crawl.agents.get(agent))),
+            CrawlColumn::Reach => peer.reach as u128,
+            CrawlColumn::Near => distance_rank(&peer.position.distance(&self.to)),
+            CrawlColumn::Table => descending_rank(peer.table.as_ref().map_or(0, |table| table.len() + 1)),
+            CrawlColumn::NamedBy => descending_rank(peer.named_by as usize),
+            CrawlColumn::Agent => peer.agent.map_or(u128::MAX, |agent| text_rank(self.crawl.agents.get(agent))),
         };
-        self.sort.rank(rank)
+        self.sort.apply_direction(rank)
     }
 }
 
-/// Returns a number that sorts like the first 16 bytes of a text.
-fn first_letters(text: &str) -> u128 {
-    let mut bytes = [0; 16];
-    for (place, byte) in bytes.iter_mut().zip(text.bytes()) {
-        *place = byte;
-    }
-    u128::from_be_bytes(bytes)
+/// Yields the items from greatest to least, sorting only as many as are consumed.
+fn into_descending<T: Ord>(items: Vec<T>) -> impl Iterator<Item = T> {
+    let mut heap = BinaryHeap::from(items);
+    iter::from_fn(move || heap.pop())
+}
+
+/// Returns a number that sorts like the first 16 bytes of `text`.
+fn text_rank(text: &str) -> u128 {
+    let mut prefix = [0; 16];
+    let len = text.len().min(prefix.len());
+    prefix[..len].copy_from_slice(&text.as_bytes()[..len]);
+    u128::from_be_bytes(prefix)
 }

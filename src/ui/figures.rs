@@ -1,4 +1,4 @@
-//! The values of the numbers that scripts ask for and show.
+//! Evaluates the variables that scripts show in captions and ask for in quizzes.
 
 use kadscope_engine::{
     command::{Command, Figure, NodeCommand},
@@ -9,13 +9,16 @@ use kadscope_engine::{
     },
 };
 
-/// Nodes that a reason lists by name at most.
-const NAMED: usize = 8;
+/// The maximum number of nodes that an explanation lists by name.
+const MAX_LISTED_NODES: usize = 8;
 
-/// What a query stores or looks for, and its key.
+/// The placeholder for the result of the last query.
+const VERDICT_PLACEHOLDER: &str = "{verdict}";
+
+/// The kind and key of the record that a query stores or looks for.
 pub type Held = (Holding, Key);
 
-/// Returns what a command stores or looks for.
+/// Returns the record that a command stores or looks for.
 pub fn held_by(command: &Command) -> Option<Held> {
     match command {
         Command::Node(NodeCommand::Put { key, .. } | NodeCommand::Get { key }) => Some((Holding::Value, key.clone())),
@@ -26,94 +29,126 @@ pub fn held_by(command: &Command) -> Option<Held> {
     }
 }
 
-/// Stands for the result of the last query in a text.
-const VERDICT: &str = "{verdict}";
-
-/// Returns a text with current values in place of figures, such as `{holders}`, and of `{verdict}`.
-pub fn filled(text: &str, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> String {
-    let mut text = text.to_owned();
-    for figure in Figure::ALL {
-        let name = format!("{{{}}}", figure.word());
-        if text.contains(&name) {
-            text = text.replace(&name, &value(figure, state, demo, held).to_string());
+/// Replaces placeholders such as `{holders}` and `{verdict}` with their current values.
+pub fn filled(template: &str, state: &State, demo: &DemoNetwork, record: Option<&Held>) -> String {
+    let mut text = template.to_owned();
+    for variable in Figure::ALL {
+        let placeholder = format!("{{{}}}", variable.word());
+        if text.contains(&placeholder) {
+            text = text.replace(&placeholder, &value(variable, state, demo, record).to_string());
         }
     }
-    if text.contains(VERDICT) {
-        let verdict = last_query(state).and_then(Query::said).unwrap_or_else(|| "no result yet".to_owned());
-        text = text.replace(VERDICT, &verdict);
+
+    if text.contains(VERDICT_PLACEHOLDER) {
+        let verdict = last_user_query(state).and_then(Query::said).unwrap_or_else(|| "no result yet".to_owned());
+        text = text.replace(VERDICT_PLACEHOLDER, &verdict);
     }
     text
 }
 
-/// Compares a viewer's number with the value of a figure. Without a number, says the value.
-pub fn answer(given: Option<usize>, figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> String {
-    let right = value(figure, state, demo, held);
-    let why = reason(figure, state, demo, held).map_or(String::new(), |why| format!(" ({why})"));
+/// Returns the feedback on the user's answer to a quiz. Without an answer, it only reveals the correct value.
+pub fn answer(
+    given: Option<usize>,
+    variable: Figure,
+    state: &State,
+    demo: &DemoNetwork,
+    record: Option<&Held>,
+) -> String {
+    let correct = value(variable, state, demo, record);
+    let explanation = explain_value(variable, state, demo, record).map(|text| format!(" ({text})")).unwrap_or_default();
+    let tolerance = correct / 8;
+
     match given {
-        None => format!("The answer is {right}{why}."),
-        Some(given) if given == right => format!("Yes, {right}."),
-        Some(given) if given.abs_diff(right) <= right / 8 => format!("Close! The answer is {right}{why}."),
-        Some(_) => format!("No, the answer is {right}{why}."),
+        None => format!("The answer is {correct}{explanation}."),
+        Some(given) if given == correct => format!("Yes, {correct}."),
+        Some(given) if given.abs_diff(correct) <= tolerance => format!("Close! The answer is {correct}{explanation}."),
+        Some(_) => format!("No, the answer is {correct}{explanation}."),
     }
 }
 
-/// Returns a word in braces that is nearly the name of a figure, and that name.
-pub fn mistyped(text: &str) -> Option<(&str, &'static str)> {
-    let known = || Figure::ALL.into_iter().map(Figure::word).chain(["verdict"]);
-    let in_braces = text.split('{').skip(1).filter_map(|rest| rest.split_once('}')).map(|(word, _)| word);
-    let meant = |word: &str| {
-        let far = if word.len() < 6 { 1 } else { 2 }; // as many typos as in a command
-        let near = known().filter(|known| word.len() > 1 && strsim::osa_distance(word, known) <= far);
-        near.min_by_key(|known| strsim::osa_distance(word, known))
-    };
-    in_braces.filter(|word| known().all(|known| known != *word)).find_map(|word| Some((word, meant(word)?)))
+/// A word in braces that is probably a misspelled variable.
+pub struct MisspelledVariable<'a> {
+    pub name: &'a str,
+    pub suggestion: &'static str,
 }
 
-/// Returns the latest query that was typed.
-fn last_query(state: &State) -> Option<&Query> {
+/// Finds the first word in braces that resembles the name of a variable without matching it.
+pub fn find_misspelled_variable(text: &str) -> Option<MisspelledVariable<'_>> {
+    text.split('{')
+        .skip(1)
+        .filter_map(|rest| rest.split_once('}'))
+        .map(|(name, _)| name)
+        .filter(|name| variable_names().all(|known| known != *name))
+        .find_map(|name| Some(MisspelledVariable { name, suggestion: closest_variable_name(name)? }))
+}
+
+fn variable_names() -> impl Iterator<Item = &'static str> {
+    Figure::ALL.into_iter().map(Figure::word).chain(["verdict"])
+}
+
+fn closest_variable_name(word: &str) -> Option<&'static str> {
+    if word.len() <= 1 {
+        return None;
+    }
+
+    // The command parser tolerates the same number of typos.
+    let max_typos = if word.len() < 6 { 1 } else { 2 };
+    variable_names()
+        .filter(|name| strsim::osa_distance(word, name) <= max_typos)
+        .min_by_key(|name| strsim::osa_distance(word, name))
+}
+
+/// Returns the most recent query that a command started.
+fn last_user_query(state: &State) -> Option<&Query> {
     state.queries.iter().filter(|query| query.is_commanded()).max_by_key(|query| query.id)
 }
 
-/// Returns why a figure has its value, if that can be said in a few words.
-fn reason(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> Option<String> {
-    let me = demo.number(&state.session.peer);
-    let sum = |parts: Vec<usize>| {
-        (parts.len() > 1).then(|| parts.iter().map(ToString::to_string).collect::<Vec<_>>().join(" + "))
-    };
-    match figure {
-        Figure::Holders => {
-            let (what, key) = held?;
-            let (own, others): (Vec<_>, Vec<_>) = demo.holders(*what, key).partition(|number| Some(*number) == me);
-            let names = some_names(others.iter().map(|number| format!("n{number}")), NAMED, 0);
-            match (own.is_empty(), others.is_empty()) {
-                (true, true) => None,
-                (true, false) => Some(names),
-                (false, true) => Some("your own node".to_owned()),
-                (false, false) => Some(format!("your own node, plus {names}")),
-            }
-        }
+/// Returns a short explanation of a variable's value, if there is one.
+fn explain_value(variable: Figure, state: &State, demo: &DemoNetwork, record: Option<&Held>) -> Option<String> {
+    match variable {
+        Figure::Holders => list_holders(record?, state, demo),
         Figure::Far => Some("about half, since the first bit is either 0 or 1".to_owned()),
         Figure::FarPeers => Some(format!("a bucket has {} slots", state.session.k)),
-        Figure::Peers => sum(state.buckets.iter().map(|bucket| bucket.entries.len()).collect()),
+        Figure::Peers => format_sum(state.buckets.iter().map(|bucket| bucket.entries.len())),
         Figure::Asked => {
-            let lookup = last_query(state)?.lookup()?;
-            let asked_in = |step| lookup.hops.values().filter(|hop| hop.step == step).count();
-            sum((1..=lookup.steps.last).map(asked_in).collect()).map(|sum| format!("{sum}, step by step"))
+            let lookup = last_user_query(state)?.lookup()?;
+            let requests_in_step = |step| lookup.hops.values().filter(|hop| hop.step == step).count();
+            let sum = format_sum((1..=lookup.steps.last).map(requests_in_step))?;
+            Some(format!("{sum}, step by step"))
         }
         Figure::Nodes | Figure::K => None,
     }
 }
 
-/// Returns the current value of a figure. `held` is what the script's last query stored or looked for.
-pub fn value(figure: Figure, state: &State, demo: &DemoNetwork, held: Option<&Held>) -> usize {
-    match figure {
+/// Lists the nodes that hold a record, or returns `None` if no node does.
+fn list_holders((kind, key): &Held, state: &State, demo: &DemoNetwork) -> Option<String> {
+    let own_index = demo.number(&state.session.peer);
+    let (own, others): (Vec<_>, Vec<_>) = demo.holders(*kind, key).partition(|index| Some(*index) == own_index);
+    let names = some_names(others.iter().map(|index| format!("n{index}")), MAX_LISTED_NODES, 0);
+    match (own.is_empty(), others.is_empty()) {
+        (true, true) => None,
+        (true, false) => Some(names),
+        (false, true) => Some("your own node".to_owned()),
+        (false, false) => Some(format!("your own node, plus {names}")),
+    }
+}
+
+/// Formats the terms as `1 + 2 + 3`, or returns `None` if there are fewer than two.
+fn format_sum(terms: impl Iterator<Item = usize>) -> Option<String> {
+    let terms: Vec<String> = terms.map(|term| term.to_string()).collect();
+    (terms.len() > 1).then(|| terms.join(" + "))
+}
+
+/// Returns the current value of a variable. `record` is what the script's last query stored or looked for.
+pub fn value(variable: Figure, state: &State, demo: &DemoNetwork, record: Option<&Held>) -> usize {
+    match variable {
         Figure::Nodes if demo.is_building() => demo.wanted,
         Figure::Nodes => demo.count(Life::Alive),
         Figure::K => state.session.k,
-        Figure::Holders => held.map_or(0, |(what, key)| demo.holders(*what, key).count()),
+        Figure::Holders => record.map_or(0, |(kind, key)| demo.holders(*kind, key).count()),
         Figure::Peers => state.buckets.entries(),
         Figure::Far => demo.count_beside(&state.position, 0),
         Figure::FarPeers => state.buckets.get(0).map_or(0, |bucket| bucket.entries.len()),
-        Figure::Asked => last_query(state).map_or(0, |query| query.asked as usize),
+        Figure::Asked => last_user_query(state).map_or(0, |query| query.asked as usize),
     }
 }

@@ -1,6 +1,7 @@
-//! A guess which peers the next step of a lookup asks. The picture offers a few to choose from, and does not say how many
-//! are right: that is a part of the question. On the page of the query, Enter marks a peer, and the last mark makes the
-//! step.
+//! Lets the user guess which peers the next step of a lookup will query.
+//!
+//! The diagram offers a few candidates without revealing how many are correct, since that is part of the question. The
+//! user marks peers with Enter on the query's page, and the last mark triggers the step.
 
 use std::collections::BTreeMap;
 
@@ -14,28 +15,32 @@ use kadscope_engine::{
     },
 };
 
-/// Peers that a result lists by name.
-const LISTED: usize = 6;
-/// Peers to choose from, and those of them to mark at most: with a large k, a step can ask twenty.
-const CHOICES: usize = 6;
-const MAX_WANTED: usize = 4;
+/// The maximum number of peers that a result lists by name.
+const MAX_LISTED_PEERS: usize = 6;
+/// The maximum number of peers to choose from.
+const MAX_CHOICES: usize = 6;
+/// The maximum number of peers that the user has to mark. With a large k, a step can query twenty.
+const MAX_REQUIRED_MARKS: usize = 4;
 
+pub const QUESTION: &str = "Which peers does the next step ask?";
+const INSTRUCTIONS: &str = "Choose with ↑ and ↓, and press Enter to mark one";
+
+/// The user's guess about the next step of a paused lookup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Guess {
     pub query: QueryId,
-    /// The number of peers to guess.
+    /// The number of peers that the user has to mark.
     pub wanted: usize,
+    /// The peers that the user has marked.
     pub peers: Vec<PeerId>,
-    /// The peers to choose from, in the order of the picture: the closest row is the last.
+    /// The peers to choose from, ordered like the rows of the diagram, with the closest last.
     pub choices: Vec<PeerId>,
-    /// The peers that the next step asks, closest first.
-    next: Vec<PeerId>,
+    /// The peers that the next step will query, closest first.
+    solution: Vec<PeerId>,
     rule: Rule,
 }
 
-pub const QUESTION: &str = "Which peers does the next step ask?";
-
-/// Why the next step cannot be guessed.
+/// The reason why a guess is not possible.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum NoGuess {
     #[error("nothing to guess: run `pause`, then a query such as `closest greeting`")]
@@ -45,7 +50,7 @@ pub enum NoGuess {
     #[error("nothing to guess: the next step sends no request")]
     Ends,
     #[error("the next step cannot ask this peer: it was asked already")]
-    CannotBeNext,
+    AlreadyQueried,
     #[error("--disjoint-paths: kadscope cannot know which peers the next step asks")]
     DisjointPaths,
 }
@@ -54,30 +59,37 @@ impl Guess {
     /// Starts a guess for a paused query.
     ///
     /// # Errors
-    /// Returns why there is nothing to guess.
+    /// Fails if there is no paused lookup, if responses are pending, or if the next step is empty or unpredictable.
     pub fn new(state: &State, query: Option<&Query>, now: Timestamp) -> Result<Self, NoGuess> {
-        let query = query.filter(|query| state.paused.is_some() && query.finished.is_none());
-        let (query, lookup) = query.and_then(|query| Some((query, query.lookup()?))).ok_or(NoGuess::NoQuery)?;
+        let query = query.ok_or(NoGuess::NoQuery)?;
+        if state.paused.is_none() || query.finished.is_some() {
+            return Err(NoGuess::NoQuery);
+        }
+        let lookup = query.lookup().ok_or(NoGuess::NoQuery)?;
         if state.session.disjoint_paths {
             return Err(NoGuess::DisjointPaths);
         }
-        if let open @ 1.. = lookup.awaited_at(now) {
-            return Err(NoGuess::Waits(open));
+
+        let pending = lookup.awaited_at(now);
+        if pending > 0 {
+            return Err(NoGuess::Waits(pending));
         }
-        let next = query.next_asks(now);
-        if next.is_empty() {
+        let solution = query.next_asks(now);
+        if solution.is_empty() {
             return Err(NoGuess::Ends);
         }
-        let (wanted, rule) = (next.len().min(MAX_WANTED), lookup.rule(now));
-        let choices = choices(lookup, &next, wanted, rule);
-        Ok(Self { query: query.id, wanted, peers: Vec::new(), choices, next, rule })
+
+        let required = solution.len().min(MAX_REQUIRED_MARKS);
+        let rule = lookup.rule(now);
+        let choices = pick_choices(lookup, &solution, required, rule);
+        Ok(Self { query: query.id, wanted: required, peers: Vec::new(), choices, solution, rule })
     }
 
-    /// Returns the complete guess with these peers.
+    /// Completes the guess with the given peers, ignoring duplicates.
     #[must_use]
     pub fn with(mut self, peers: &[PeerId]) -> Self {
-        for (nth, peer) in peers.iter().enumerate() {
-            if !peers[..nth].contains(peer) {
+        for (index, peer) in peers.iter().enumerate() {
+            if !peers[..index].contains(peer) {
                 self.peers.push(*peer);
             }
         }
@@ -85,115 +97,135 @@ impl Guess {
         self
     }
 
-    /// Returns whether peers are missing.
+    /// Returns whether the user still has to mark more peers.
     pub fn is_open(&self) -> bool {
         self.peers.len() < self.wanted
     }
 
-    /// Returns whether the next step asks a peer.
+    /// Returns whether the next step queries `peer`.
     pub fn is_right(&self, peer: &PeerId) -> bool {
-        self.next.contains(peer)
+        self.solution.contains(peer)
     }
 
-    /// Returns whether the step asked a peer that a complete guess lacks. Of more peers than wanted, any are right.
+    /// Returns whether the guess is complete and should have included `peer`.
+    ///
+    /// If the step queries more peers than the user had to mark, any subset is correct and no peer counts as missed.
     pub fn has_missed(&self, peer: &PeerId) -> bool {
-        !self.is_open() && self.next.len() <= self.wanted && self.is_right(peer) && !self.peers.contains(peer)
+        !self.is_open() && self.solution.len() <= self.wanted && self.is_right(peer) && !self.peers.contains(peer)
     }
 
-    /// Returns whether all guessed peers are right.
+    /// Returns whether all marked peers are correct.
     pub fn is_all_right(&self) -> bool {
         self.peers.iter().all(|peer| self.is_right(peer))
     }
 
-    /// Returns the result and the rule, or while peers are missing, what to do.
+    /// Returns instructions while the guess is incomplete, and the result afterwards.
     pub fn said(&self, demo: &DemoNetwork) -> String {
-        const HOW: &str = "Choose with ↑ and ↓, and press Enter to mark one";
+        if !self.is_open() {
+            return self.format_result(demo);
+        }
         match self.peers.len() {
-            0 if self.is_open() => format!("{QUESTION} {HOW}"),
-            marked if self.is_open() => format!("{marked} marked. Which other peers? {HOW}"),
-            _ => self.answer(demo),
+            0 => format!("{QUESTION} {INSTRUCTIONS}"),
+            marked => format!("{marked} marked. Which other peers? {INSTRUCTIONS}"),
         }
     }
 
-    /// Returns which peers the step asks and why, and how many of the marked ones are right.
-    pub(super) fn answer(&self, demo: &DemoNetwork) -> String {
-        let name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| tail(peer));
-        let names = |peers: &mut dyn Iterator<Item = &PeerId>| some_names(peers.map(name), LISTED, 0);
-        let rule = match (self.rule, self.next.len()) {
-            (Rule::Over(_), _) => "the closest peers that responded, which receive the record".to_owned(),
-            (Rule::Stalled, n) => {
-                format!("the {n} closest peers not yet asked. Without progress, a lookup asks up to k at once")
+    /// Describes which peers the step queried and why, and how many of the marked peers were correct.
+    pub(super) fn format_result(&self, demo: &DemoNetwork) -> String {
+        let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| tail(peer));
+        let list_peers = |peers: &[PeerId]| some_names(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
+
+        let wrong: Vec<PeerId> = self.peers.iter().copied().filter(|peer| !self.is_right(peer)).collect();
+        let score = match self.peers.len() {
+            0 => String::new(),
+            total => format!("{} of {total} right. ", total - wrong.len()),
+        };
+        let correction = match wrong.as_slice() {
+            [] => String::new(),
+            [peer] => format!(". {} is farther from the key", peer_name(peer)),
+            peers => format!(". {} are farther from the key", list_peers(peers)),
+        };
+        format!("{score}The step asked {}: {}{correction}", list_peers(&self.solution), self.describe_rule())
+    }
+
+    fn describe_rule(&self) -> String {
+        let count = self.solution.len();
+        match self.rule {
+            Rule::Over(_) => "the closest peers that responded, which receive the record".to_owned(),
+            Rule::Stalled => {
+                format!("the {count} closest peers not yet asked. Without progress, a lookup asks up to k at once")
             }
-            (_, 1) => "the closest peer not yet asked".to_owned(),
-            (_, n) => format!("the {n} closest peers not yet asked"),
-        };
-        let wrong: Vec<&PeerId> = self.peers.iter().filter(|peer| !self.is_right(peer)).collect();
-        let result = match self.peers.len() {
-            0 => String::new(),
-            all => format!("{} of {all} right. ", all - wrong.len()),
-        };
-        let why = match wrong.len() {
-            0 => String::new(),
-            1 => format!(". {} is farther from the key", name(wrong[0])),
-            _ => format!(". {} are farther from the key", names(&mut wrong.into_iter())),
-        };
-        format!("{result}The step asked {}: {rule}{why}", names(&mut self.next.iter()))
+            _ if count == 1 => "the closest peer not yet asked".to_owned(),
+            _ => format!("the {count} closest peers not yet asked"),
+        }
     }
 }
 
-/// Returns some of the next peers, and others that seem possible: as far as there are any, from other rows of the picture,
-/// since nobody sees which of two in one row is closer.
-fn choices(lookup: &Lookup, next: &[PeerId], wanted: usize, rule: Rule) -> Vec<PeerId> {
-    let possible = if matches!(rule, Rule::Over(_)) { Stage::Answered } else { Stage::Heard };
-    let (right, mut others): (Vec<&Hop>, Vec<&Hop>) =
-        lookup.hops.values().filter(|hop| hop.stage == possible).partition(|hop| next.contains(&hop.peer));
-    let mut in_row: BTreeMap<u16, usize> = BTreeMap::new();
-    others.sort_by_cached_key(|hop| {
-        let before = in_row.entry(hop.cpl).or_default();
-        *before += 1;
-        (right.iter().any(|right| right.cpl == hop.cpl), *before)
+/// Picks `required` peers from the solution, and adds plausible decoys.
+///
+/// Decoys come from other rows of the diagram where possible, because the user cannot see which of two peers in the
+/// same row is closer.
+fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: Rule) -> Vec<PeerId> {
+    let eligible_stage = if matches!(rule, Rule::Over(_)) { Stage::Answered } else { Stage::Heard };
+    let (correct, mut decoys): (Vec<&Hop>, Vec<&Hop>) =
+        lookup.hops.values().filter(|hop| hop.stage == eligible_stage).partition(|hop| solution.contains(&hop.peer));
+
+    // Spread the decoys over the rows: each row's first peer comes before any row's second.
+    let mut decoys_per_row: BTreeMap<u16, usize> = BTreeMap::new();
+    decoys.sort_by_cached_key(|decoy| {
+        let position_in_row = decoys_per_row.entry(decoy.cpl).or_default();
+        *position_in_row += 1;
+        let shares_row_with_solution = correct.iter().any(|hop| hop.cpl == decoy.cpl);
+        (shares_row_with_solution, *position_in_row)
     });
-    let mut all: Vec<&Hop> = right.into_iter().take(wanted).chain(others).take(CHOICES).collect();
-    all.sort_by_key(|hop| hop.cpl);
-    all.into_iter().map(|hop| hop.peer).collect()
+
+    let mut choices: Vec<&Hop> = correct.into_iter().take(required).chain(decoys).take(MAX_CHOICES).collect();
+    choices.sort_by_key(|hop| hop.cpl);
+    choices.into_iter().map(|hop| hop.peer).collect()
 }
 
 impl Ui {
-    /// Returns the guess whose page is open.
+    /// Returns the current guess if its query's page is open.
     pub fn guess(&self) -> Option<&Guess> {
-        let is_open = |guess: &&Guess| self.pages.iter().any(|open| open.page == Page::Query(guess.query));
-        self.guess.as_ref().filter(is_open)
+        let guess = self.guess.as_ref()?;
+        let is_page_open = self.pages.iter().any(|open| open.page == Page::Query(guess.query));
+        is_page_open.then_some(guess)
     }
 
-    /// Returns whether the screen must not show which peers the next step asks, since they are to be guessed. Another
-    /// guess may follow, until a step is made without one.
+    /// Returns whether the view must hide the peers of the next step so that the user can guess them.
+    ///
+    /// They stay hidden after a guess, since another may follow, until the user makes a step without guessing.
     pub fn hides_next_step(&self) -> bool {
         self.guess.is_some() || self.script.as_ref().is_some_and(Script::wants_guess)
     }
 
-    /// Returns whether the result of a guess of the script is shown, after which Enter continues the script.
-    pub fn has_guessed_in_script(&self) -> bool {
-        let is_asked = self.script.as_ref().is_some_and(Script::is_guessing);
-        is_asked && self.guess().is_some_and(|guess| !guess.is_open())
+    /// Returns whether the result of a script's guess is shown. Pressing Enter then continues the script.
+    pub fn is_script_guess_complete(&self) -> bool {
+        self.is_guess_from_script() && self.guess().is_some_and(|guess| !guess.is_open())
     }
 
-    /// Returns whether the page on top is the one of a guess: then Enter marks the selected peer.
+    fn is_guess_from_script(&self) -> bool {
+        self.script.as_ref().is_some_and(Script::is_guessing)
+    }
+
+    /// Returns whether the top page belongs to the current guess. Pressing Enter then marks the selected peer.
     pub fn is_guessing(&self) -> bool {
         self.guess.as_ref().is_some_and(|guess| self.page() == Some(&Page::Query(guess.query)))
     }
 
-    /// Closes the page of a guess. If peers are missing, makes the step; a script does this by itself.
+    /// Closes the page of a guess. An incomplete guess still triggers the step, unless a script will do that itself.
     pub(super) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
-        let is_open = self.guess().is_some_and(Guess::is_open);
+        let is_incomplete = self.guess().is_some_and(Guess::is_open);
         self.close_page();
-        let is_of_script = self.script.as_ref().is_some_and(Script::is_guessing);
-        if is_open && !is_of_script { self.step_on(state) } else { None }
+        if is_incomplete && !self.is_guess_from_script() { self.step_on(state) } else { None }
     }
 
-    /// Starts a guess for the followed query, with the typed peers if there are any.
+    /// Starts a guess for the followed query. If `peers` is not empty, it is the complete guess and the step runs.
     pub(super) fn start_guess(&mut self, peers: &[PeerId], state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let guess = self.new_guess(self.followed(state).map(|query| query.id), state)?;
+        let query_id = self.followed(state).map(|query| query.id);
+        let guess = self.try_create_guess(query_id, state)?;
         self.show(Page::Query(guess.query), state, demo);
+
         if peers.is_empty() {
             self.guess = Some(guess);
             return None;
@@ -202,28 +234,36 @@ impl Ui {
         Some(run(NodeCommand::Step { steps: 1 }))
     }
 
-    /// Marks a peer, or removes its mark. After a complete guess, starts the next one instead.
-    pub(super) fn mark(&mut self, peer: PeerId, state: &State) -> Option<Effect> {
+    /// Marks or unmarks a peer. If the guess is already complete, starts the next one instead.
+    pub(super) fn toggle_mark(&mut self, peer: PeerId, state: &State) -> Option<Effect> {
         let guess = self.guess.as_mut()?;
         if !guess.is_open() {
-            let query = guess.query;
-            self.guess = Some(self.new_guess(Some(query), state)?);
+            let query_id = guess.query;
+            self.guess = Some(self.try_create_guess(Some(query_id), state)?);
             self.pages.last_mut()?.row = None;
             return None;
         }
         if !guess.choices.contains(&peer) {
-            return self.refuse(NoGuess::CannotBeNext.to_string());
+            return self.refuse(NoGuess::AlreadyQueried.to_string());
         }
         if guess.peers.contains(&peer) {
             guess.peers.retain(|marked| *marked != peer);
             return self.refuse("unmarked: choose another peer with ↑ and ↓");
         }
+
         guess.peers.push(peer);
-        (!guess.is_open()).then(|| run(NodeCommand::Step { steps: 1 }))
+        if guess.is_open() { None } else { Some(run(NodeCommand::Step { steps: 1 })) }
     }
 
-    pub(super) fn new_guess(&mut self, query: Option<QueryId>, state: &State) -> Option<Guess> {
-        let query: Option<&Query> = query.and_then(|id| state.queries.get(id));
-        Guess::new(state, query, self.now).map_err(|why| self.refuse(why.to_string())).ok()
+    /// Creates a guess for a query, or tells the user why there is nothing to guess.
+    pub(super) fn try_create_guess(&mut self, query_id: Option<QueryId>, state: &State) -> Option<Guess> {
+        let query = query_id.and_then(|id| state.queries.get(id));
+        match Guess::new(state, query, self.now) {
+            Ok(guess) => Some(guess),
+            Err(error) => {
+                self.refuse(error.to_string());
+                None
+            }
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! What each pane lists. The selection moves among these rows, and the view draws those around it.
+//! The rows of each pane. The selection moves among these rows, and the view draws the ones around it.
 
 use std::{cell::RefCell, collections::HashMap, iter};
 
@@ -11,106 +11,124 @@ use kadscope_engine::{
     },
 };
 
-/// Records that a filter checks on each side of the selection, so that a frame stays within a millisecond.
+/// The number of records that a filter checks on each side of the selection. The limit keeps the time to draw a frame
+/// below one millisecond.
 pub const MAX_FILTERED: usize = 2_000;
 
 impl Ui {
-    /// Returns the rows among which the selection moves.
-    pub(super) fn rows<'a>(&'a self, place: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, ()> {
+    /// Returns the selectable rows of the current pane.
+    pub(super) fn rows<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, ()> {
         match (self.pane, self.open_bucket) {
-            (Pane::Peers, _) => self.peers(place, state, demo).ids(),
-            (Pane::Buckets, None) => self.buckets(place, state, demo).ids(),
-            (Pane::Buckets, Some(cpl)) => self.bucket_peers(cpl, place, state, demo).ids(),
-            (Pane::Queries, _) => self.queries(place, state).ids(),
+            (Pane::Peers, _) => self.peers(anchor, state, demo).without_items(),
+            (Pane::Buckets, None) => self.buckets(anchor, state, demo).without_items(),
+            (Pane::Buckets, Some(cpl)) => self.bucket_peers(cpl, anchor, state, demo).without_items(),
+            (Pane::Queries, _) => self.queries(anchor, state).without_items(),
             (Pane::Nodes, _) => match self.crawl_shown(state, demo) {
-                None => NodeList::new(self, state, demo).rows(place).ids(),
-                Some(Some(crawl)) => CrawlList::new(crawl, self, state, demo).rows(place).ids(),
-                Some(None) => Rows::none(),
+                None => NodeList::new(self, state, demo).rows(anchor).without_items(),
+                Some(Some(crawl)) => CrawlList::new(crawl, self, state, demo).rows(anchor).without_items(),
+                Some(None) => Rows::empty(),
             },
-            (Pane::Records, _) => self.records(place, state, demo).ids(),
-            (Pane::Requests, _) => self.requests(place, state, demo).ids(),
+            (Pane::Records, _) => self.records(anchor, state, demo).without_items(),
+            (Pane::Requests, _) => self.requests(anchor, state, demo).without_items(),
         }
     }
 
-    pub fn peers<'a>(&'a self, place: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a Peer> {
-        let all = &state.peers;
-        let row = |peer: &'a Peer| (Row::Peer(peer.id), peer);
-        let at = if let Place::Row(Row::Peer(peer)) = place { all.get(&peer) } else { None };
-        let rows = match at {
-            Some(at) => Rows::new(all.before(&at.id).map(row), Some(row(at)), all.after(&at.id).map(row)),
-            None if place == Place::Bottom => Rows::new(all.iter().rev().map(row), None, iter::empty()),
-            None => Rows::new(iter::empty(), None, all.iter().map(row)),
+    pub fn peers<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a Peer> {
+        let peers = &state.peers;
+        let to_row = |peer: &'a Peer| (Row::Peer(peer.id), peer);
+        let rows = match anchor.peer().and_then(|id| peers.get(&id)) {
+            Some(current) => {
+                let above = peers.before(&current.id).map(to_row);
+                let below = peers.after(&current.id).map(to_row);
+                Rows::new(above, Some(to_row(current)), below)
+            }
+            None if anchor == Place::Bottom => Rows::new(peers.iter().rev().map(to_row), None, iter::empty()),
+            None => Rows::new(iter::empty(), None, peers.iter().map(to_row)),
         };
+
         let filter = self.filter_of(Pane::Peers);
         rows.filter(MAX_SEARCHED, move |peer| peer.matches(filter, demo))
     }
 
-    /// Returns the buckets by their common prefix lengths, including empty ones between others. A filter passes those
-    /// with a peer that it passes.
-    pub fn buckets<'a>(&'a self, place: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, u16> {
-        let has_peer = |cpl: &u16| self.bucket_peers(*cpl, Place::Top, state, demo).below.next().is_some();
-        let is_listed = |cpl: &u16| self.filter_of(Pane::Buckets).is_empty() || has_peer(cpl);
-        Rows::of((0..state.buckets.depth()).filter(is_listed).map(|cpl| (Row::Bucket(cpl), cpl)), place)
+    /// Returns the buckets by common prefix length, including empty ones between others. A bucket matches the filter if
+    /// any of its peers does.
+    pub fn buckets<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, u16> {
+        let has_matching_peer = |cpl: &u16| self.bucket_peers(*cpl, Place::Top, state, demo).below.next().is_some();
+        let matches_filter = |cpl: &u16| self.filter_of(Pane::Buckets).is_empty() || has_matching_peer(cpl);
+        let cpls = (0..state.buckets.depth()).filter(matches_filter);
+        Rows::split_at(cpls.map(|cpl| (Row::Bucket(cpl), cpl)), anchor)
     }
 
     /// Returns the peers in a bucket.
     pub fn bucket_peers<'a>(
         &'a self,
         cpl: u16,
-        place: Place,
+        anchor: Place,
         state: &'a State,
         demo: &'a DemoNetwork,
     ) -> Rows<'a, &'a Entry> {
         let filter = self.filter_of(Pane::Buckets);
-        let is_listed = |entry: &&Entry| match state.peers.get(&entry.peer) {
+        let matches_filter = |entry: &&Entry| match state.peers.get(&entry.peer) {
             Some(peer) => peer.matches(filter, demo),
             None => occurs(filter, &entry.peer.to_base58()),
         };
         let entries = state.buckets.get(cpl).into_iter().flat_map(|bucket| &bucket.entries);
-        Rows::of(entries.filter(is_listed).map(|entry| (Row::Peer(entry.peer), entry)), place)
+        Rows::split_at(entries.filter(matches_filter).map(|entry| (Row::Peer(entry.peer), entry)), anchor)
     }
 
-    pub fn queries<'a>(&self, place: Place, state: &'a State) -> Rows<'a, &'a Query> {
-        let all = state.queries.iter().filter(|query| query.matches(self.filter_of(Pane::Queries)));
-        Rows::of(all.map(|query| (Row::Query(query.id), query)), place)
+    pub fn queries<'a>(&self, anchor: Place, state: &'a State) -> Rows<'a, &'a Query> {
+        let matching = state.queries.iter().filter(|query| query.matches(self.filter_of(Pane::Queries)));
+        Rows::split_at(matching.map(|query| (Row::Query(query.id), query)), anchor)
     }
 
-    pub fn records<'a>(&'a self, place: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a KeptRecord> {
-        let all = &state.records;
-        let row = |(id, record)| (Row::Record(id), record);
-        let at = if let Place::Row(Row::Record(id)) = place { all.get(id).map(|record| (id, record)) } else { None };
-        let rows = match at {
-            Some((id, _)) => Rows::new(all.above(id).map(row), at.map(row), all.below(id).map(row)),
-            None if place == Place::Bottom => Rows::new(all.iter().rev().map(row), None, iter::empty()),
-            None => Rows::new(iter::empty(), None, all.iter().map(row)),
+    pub fn records<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a KeptRecord> {
+        let records = &state.records;
+        let to_row = |(id, record)| (Row::Record(id), record);
+        let current = match anchor {
+            Place::Row(Row::Record(id)) => records.get(id).map(|record| (id, record)),
+            _ => None,
         };
-        let filter = StoredFilter::new(self.filter_of(Pane::Records), demo);
-        rows.filter(MAX_FILTERED, move |record| filter.has_record(record))
+        let rows = match current {
+            Some((id, _)) => {
+                Rows::new(records.above(id).map(to_row), current.map(to_row), records.below(id).map(to_row))
+            }
+            None if anchor == Place::Bottom => Rows::new(records.iter().rev().map(to_row), None, iter::empty()),
+            None => Rows::new(iter::empty(), None, records.iter().map(to_row)),
+        };
+
+        let filter = TextFilter::new(self.filter_of(Pane::Records), demo);
+        rows.filter(MAX_FILTERED, move |record| filter.matches_record(record))
     }
 
-    pub fn requests<'a>(&self, place: Place, state: &'a State, demo: &DemoNetwork) -> Rows<'a, &'a ServedRequest> {
-        let filter = StoredFilter::new(self.filter_of(Pane::Requests), demo);
-        let all = state.requests.newest_first().filter(|request| filter.has_request(request));
-        Rows::of(all.map(|request| (Row::Request(request.number), request)), place)
+    pub fn requests<'a>(&self, anchor: Place, state: &'a State, demo: &DemoNetwork) -> Rows<'a, &'a ServedRequest> {
+        let filter = TextFilter::new(self.filter_of(Pane::Requests), demo);
+        let matching = state.requests.newest_first().filter(|request| filter.matches_request(request));
+        Rows::split_at(matching.map(|request| (Row::Request(request.number), request)), anchor)
     }
 
-    /// Returns the text that the rows of a pane must contain; if empty, all are listed.
+    /// Returns the filter that applies to a pane. An empty filter matches every row.
     pub fn filter_of(&self, pane: Pane) -> &str {
         if self.pane == pane { &self.filter } else { "" }
     }
 
-    /// Returns the place of a pane's selection: around it, the view draws the rows.
+    /// Returns the anchor around which the view draws a pane's rows.
     pub fn place_in(&self, pane: Pane) -> Place {
         self.selected.get(&pane).copied().into()
     }
 
     /// Returns the selected query.
     pub fn query(&self) -> Option<QueryId> {
-        if let Some(Row::Query(id)) = self.selected.get(&Pane::Queries) { Some(*id) } else { None }
+        match self.selected.get(&Pane::Queries) {
+            Some(Row::Query(id)) => Some(*id),
+            _ => None,
+        }
     }
 
-    /// Returns the query whose lookup is shown: the selected one, else the newest typed one, else the newest that the
-    /// observed program started. Those that Kademlia starts by itself would take the place every few minutes.
+    /// Returns the query whose lookup is shown.
+    ///
+    /// This is the selected query, or else the newest one that a command started, or else the newest one that the
+    /// observed application started. Kademlia's automatic queries are skipped, because they would take over the view
+    /// every few minutes.
     pub fn followed<'a>(&self, state: &'a State) -> Option<&'a Query> {
         let newest = |is_it: fn(&Query) -> bool| {
             let all = state.queries.iter().filter(|query| is_it(query));
@@ -122,54 +140,60 @@ impl Ui {
 
     /// Returns the open or selected bucket.
     pub fn bucket(&self, state: &State) -> Option<u16> {
-        let selected = if let Some(Row::Bucket(cpl)) = self.selected.get(&Pane::Buckets) { Some(*cpl) } else { None };
+        let selected = match self.selected.get(&Pane::Buckets) {
+            Some(Row::Bucket(cpl)) => Some(*cpl),
+            _ => None,
+        };
         self.open_bucket.or(selected).filter(|cpl| *cpl < state.buckets.depth())
     }
 }
 
-/// Filters records and requests. Whether a peer matches is checked once per peer, since few peers send much.
-struct StoredFilter<'a> {
-    text: &'a str,
+/// A filter for records and requests.
+struct TextFilter<'a> {
+    pattern: &'a str,
     demo: &'a DemoNetwork,
-    named: RefCell<HashMap<PeerId, bool>>,
+    /// Caches the result for each peer, since most entries come from the same few peers.
+    peer_matches: RefCell<HashMap<PeerId, bool>>,
 }
 
-impl<'a> StoredFilter<'a> {
-    fn new(text: &'a str, demo: &'a DemoNetwork) -> Self {
-        Self { text, demo, named: RefCell::default() }
+impl<'a> TextFilter<'a> {
+    fn new(pattern: &'a str, demo: &'a DemoNetwork) -> Self {
+        Self { pattern, demo, peer_matches: RefCell::default() }
     }
 
-    /// Returns whether the text occurs in a record's key, value or origin, or in the name of one of its peers.
-    fn has_record(&self, record: &KeptRecord) -> bool {
-        self.text.is_empty()
-            || self.is_in_bytes(record.item.key.bytes())
-            || self.is_in(record.how().word())
-            || record.value.as_deref().is_some_and(|value| self.is_in_bytes(value))
-            || [record.item.provider(), record.publisher, record.from()].iter().flatten().any(|peer| self.names(peer))
+    /// Returns whether the pattern occurs in a record's key, value or origin, or in the name of a related peer.
+    fn matches_record(&self, record: &KeptRecord) -> bool {
+        let related_peers = || [record.item.provider(), record.publisher, record.from()];
+        self.pattern.is_empty()
+            || self.matches_bytes(record.item.key.bytes())
+            || self.matches_text(record.how().word())
+            || record.value.as_deref().is_some_and(|value| self.matches_bytes(value))
+            || related_peers().iter().flatten().any(|peer| self.matches_peer(peer))
     }
 
-    /// Returns whether the text occurs in a request's kind, key or reply, or in the name of its sender.
-    fn has_request(&self, request: &ServedRequest) -> bool {
-        self.text.is_empty()
-            || self.is_in(request.kind.word())
-            || request.reply.is_some_and(|reply| self.is_in(reply.word()))
-            || request.key.as_ref().is_some_and(|key| self.is_in_bytes(key.bytes()))
-            || self.names(&request.peer)
+    /// Returns whether the pattern occurs in a request's kind, key or reply, or in the name of its sender.
+    fn matches_request(&self, request: &ServedRequest) -> bool {
+        self.pattern.is_empty()
+            || self.matches_text(request.kind.word())
+            || request.reply.is_some_and(|reply| self.matches_text(reply.word()))
+            || request.key.as_ref().is_some_and(|key| self.matches_bytes(key.bytes()))
+            || self.matches_peer(&request.peer)
     }
 
-    fn is_in(&self, text: &str) -> bool {
-        occurs(self.text, text)
+    fn matches_text(&self, text: &str) -> bool {
+        occurs(self.pattern, text)
     }
 
-    fn is_in_bytes(&self, bytes: &[u8]) -> bool {
+    fn matches_bytes(&self, bytes: &[u8]) -> bool {
         match std::str::from_utf8(bytes) {
-            Ok(text) => self.is_in(text),
-            Err(_) => self.is_in(&hex(bytes)),
+            Ok(text) => self.matches_text(text),
+            Err(_) => self.matches_text(&hex(bytes)),
         }
     }
 
-    fn names(&self, peer: &PeerId) -> bool {
-        let is_named = || self.is_in(&tail(peer)) || self.demo.name(peer).is_some_and(|name| self.is_in(&name));
-        *self.named.borrow_mut().entry(*peer).or_insert_with(is_named)
+    fn matches_peer(&self, peer: &PeerId) -> bool {
+        let name_matches =
+            || self.matches_text(&tail(peer)) || self.demo.name(peer).is_some_and(|name| self.matches_text(&name));
+        *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(name_matches)
     }
 }

@@ -1,4 +1,4 @@
-//! The demo network as a sorted and filtered list.
+//! The sorted and filtered list of demo nodes.
 
 use std::{collections::HashSet, iter, sync::Arc, time::Duration};
 
@@ -7,48 +7,78 @@ use strum::VariantArray;
 use super::{
     Pane, Place, Row, Rows, Sort, Ui,
     crawl_list::CrawlColumn,
-    sort::{SortColumn, leading},
+    sort::{SortColumn, descending_rank, distance_rank},
 };
 use kadscope_engine::{
     dht::{Key, Kind, Position, QueryId, Timestamp},
     state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::Holding, filter::occurs},
 };
 
-/// Filter word that finds the nodes holding the key.
-const HOLDS: &str = "holds";
+/// The filter keyword that matches the nodes holding the target key.
+const HOLDER_KEYWORD: &str = "holds";
 
-/// The most nodes that are filtered and sorted anew for each frame.
+/// The size of the largest network that is filtered and sorted for every frame. Larger ones use a cached order.
 const MAX_LIVE: usize = 10_000;
-/// For how long per node the order of more is kept. So sorting takes the same share of the time at any size.
-const KEPT_PER_NODE: Duration = Duration::from_micros(30);
+/// How long a cached order stays valid, per node. This makes sorting take the same share of time at any size.
+const ORDER_TTL_PER_NODE: Duration = Duration::from_micros(30);
 
-/// The listed nodes in their order.
-#[derive(Debug)]
-pub struct Order {
-    /// The filter, the column and the key that it is for.
-    of: (String, Sort<SortKey>, Position),
-    numbers: Vec<usize>,
-    /// The place of each node among them, by its number.
-    places: Vec<Option<usize>>,
+/// The inputs that determine a [`NodeOrder`].
+#[derive(PartialEq, Debug)]
+struct OrderParams {
+    filter: String,
+    sort: Sort<SortKey>,
+    origin: Position,
 }
 
-/// What the user does with the list.
+/// The result of filtering and sorting the nodes.
+#[derive(Debug)]
+struct NodeOrder {
+    params: OrderParams,
+    /// The index of the node in each row.
+    node_by_row: Vec<usize>,
+    /// The row of each node, or `None` if the filter hides the node.
+    row_by_node: Vec<Option<usize>>,
+}
+
+impl NodeOrder {
+    fn contains(&self, node_index: usize) -> bool {
+        self.row_by_node.get(node_index).is_some_and(Option::is_some)
+    }
+}
+
+/// A [`NodeOrder`] that is reused across frames.
+#[derive(Clone, Debug)]
+pub struct CachedOrder {
+    order: Arc<NodeOrder>,
+    expires_at: Timestamp,
+}
+
+/// The direction in which rows are iterated.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RowDirection {
+    Up,
+    Down,
+}
+
+/// The user's settings for the node list.
 #[derive(Clone, Debug, Default)]
 pub struct NodeListState {
-    /// The chosen sort order. By default, nodes are sorted by distance to the key if there is one, else by number.
+    /// The sort order that the user chose. By default, nodes are sorted by distance to the target key if there is one,
+    /// and otherwise by index.
     pub sort: Option<Sort<SortKey>>,
     pub view: NodesView,
-    /// Sort order of the peers found by a crawl.
+    /// The sort order of the peers that a crawl found.
     pub crawl_sort: Sort<CrawlColumn>,
-    /// The key of the latest query. It is kept when another node is selected, which does not know that query.
+    /// The key of the latest query. It is remembered because the user may switch to a node that does not know the
+    /// query.
     pub aim: Option<SortTarget>,
-    /// In a large network, the order that frames use, and until when.
-    pub kept: Option<(Arc<Order>, Timestamp)>,
+    /// The cached order of a large network.
+    pub kept: Option<CachedOrder>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum NodesView {
-    /// The map, with the list beside it in a wide window.
+    /// The map, with the list beside it if the terminal is wide enough.
     #[default]
     Map,
     /// Only the list of the demo network's nodes.
@@ -69,7 +99,7 @@ impl NodesView {
     }
 }
 
-/// The key to which nodes are compared, and what they can hold for it.
+/// The key that nodes are compared to, and the kind of record they may hold for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SortTarget {
     pub key: Key,
@@ -82,52 +112,59 @@ pub enum SortKey {
     #[default]
     Node,
     Life,
-    /// Distance to the key, or else to this node.
+    /// The distance to the target key, or to this node if there is no key.
     Near,
-    /// Whether it holds the key; the closest holder first.
+    /// Whether the node holds the key. The closest holder comes first.
     Holder,
-    /// Number of routing table entries.
+    /// The number of routing table entries.
     Table,
     Connections,
-    /// Number of keys in its store.
+    /// The number of keys in the node's store.
     Keys,
-    /// Number of requests received.
+    /// The number of requests received.
     Served,
 }
 
 impl SortColumn for SortKey {
-    fn rises(self) -> bool {
+    fn ascends_by_default(self) -> bool {
         matches!(self, Self::Node | Self::Life)
     }
 }
 
 impl NodeListState {
-    /// Returns the chosen sort order, or the default with this target.
-    fn sorted(&self, aim: Option<&SortTarget>) -> Sort<SortKey> {
-        let by = if aim.is_some() { SortKey::Near } else { SortKey::Node };
+    /// Returns the sort order that the user chose, or the default order for `target`.
+    fn effective_sort(&self, target: Option<&SortTarget>) -> Sort<SortKey> {
+        let by = if target.is_some() { SortKey::Near } else { SortKey::Node };
         self.sort.unwrap_or(Sort { by, is_reversed: false })
     }
 
-    /// Returns the key to which nodes are compared: of the selected query, else of the latest typed one, else the one
-    /// kept from another node. With `None`, they are compared to this node, as while a bootstrap is selected.
+    /// Returns the key that nodes are compared to.
+    ///
+    /// It comes from the selected query, or else from the latest query that a command started, or else from the
+    /// previously selected node. `None` means that nodes are compared to this node, for example while a bootstrap query
+    /// is selected.
     fn aim(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
-        let typed = |query: &&Query| query.is_commanded() && query.kind != Kind::Bootstrap;
-        let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(typed));
+        let is_keyed_command = |query: &&Query| query.is_commanded() && query.kind != Kind::Bootstrap;
+        let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(is_keyed_command));
         let Some(query) = query else { return self.aim.clone() };
+        if query.kind == Kind::Bootstrap {
+            return None;
+        }
+
         let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
-        let what = Holding::of(query.kind);
-        (query.kind != Kind::Bootstrap).then(|| SortTarget { key: query.key.clone(), position, what })
+        Some(SortTarget { key: query.key.clone(), position, what: Holding::of(query.kind) })
     }
 }
 
 impl Ui {
-    /// Returns the crawl that the pane shows in place of demo nodes; `Some(None)` if none was made.
+    /// Returns `Some` if the pane shows a crawl instead of the demo nodes. The inner value is `None` if no crawl has
+    /// run yet.
     pub fn crawl_shown<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Option<Option<&'a Crawl>> {
         let is_shown = !demo.exists() || self.nodes.view == NodesView::Crawl;
         is_shown.then_some(state.crawls.last.as_deref())
     }
 
-    /// Returns the key to which nodes are compared, if any.
+    /// Returns the key that nodes are compared to, if any.
     pub fn aim(&self, state: &State) -> Option<SortTarget> {
         self.nodes.aim(self.query(), &state.queries)
     }
@@ -138,76 +175,97 @@ impl Ui {
             self.timeline_sort = self.timeline_sort.changed(reverse);
             return;
         }
-        match self.crawl_shown(state, demo) {
-            Some(_) => self.nodes.crawl_sort = self.nodes.crawl_sort.changed(reverse),
-            None => self.nodes.sort = Some(self.nodes.sorted(self.aim(state).as_ref()).changed(reverse)),
+
+        if self.crawl_shown(state, demo).is_some() {
+            self.nodes.crawl_sort = self.nodes.crawl_sort.changed(reverse);
+        } else {
+            let current = self.nodes.effective_sort(self.aim(state).as_ref());
+            self.nodes.sort = Some(current.changed(reverse));
         }
     }
 
-    /// Filters and sorts the nodes of a large network if that is due, so that no frame has to.
+    /// Refreshes the cached order of a large network if it is out of date, so that drawing a frame never has to sort.
     pub(super) fn keep_node_order(&mut self, state: &State, demo: &DemoNetwork) {
-        let is_needed = demo.nodes.len() > MAX_LIVE && self.pane == Pane::Nodes;
-        self.nodes.kept.take_if(|(_, until)| !is_needed || *until <= self.now);
-        if is_needed {
-            let later = self.now.after(KEPT_PER_NODE * u32::try_from(demo.nodes.len()).unwrap_or(u32::MAX));
-            let until = self.nodes.kept.as_ref().map_or(later, |(_, until)| *until);
-            self.nodes.kept = NodeList::new(self, state, demo).order.map(|order| (order, until));
+        if demo.nodes.len() <= MAX_LIVE || self.pane != Pane::Nodes {
+            self.nodes.kept = None;
+            return;
         }
+
+        let expires_at = match &self.nodes.kept {
+            Some(cached) if cached.expires_at > self.now => cached.expires_at,
+            _ => {
+                self.nodes.kept = None;
+                let node_count = u32::try_from(demo.nodes.len()).unwrap_or(u32::MAX);
+                self.now.after(ORDER_TTL_PER_NODE * node_count)
+            }
+        };
+        self.nodes.kept = NodeList::new(self, state, demo).order.map(|order| CachedOrder { order, expires_at });
     }
 }
 
-/// The nodes that match the filter.
+/// The demo nodes that match the filter.
 pub struct NodeList<'a> {
     demo: &'a DemoNetwork,
     pub sort: Sort<SortKey>,
-    /// The key to which nodes are compared.
+    /// The key that nodes are compared to.
     pub aim: Option<SortTarget>,
-    /// Its position, or else that of this node.
+    /// The position from which distances are measured: the target key's, or this node's if there is no key.
     pub to: Position,
-    /// The nodes that hold it.
+    /// The indices of the nodes that hold the target key.
     pub holders: HashSet<usize>,
-    /// None if all nodes are listed in an order that the demo network has: then only the rows that are read are looked at.
-    order: Option<Arc<Order>>,
+    /// This is `None` if the list is unfiltered and the demo network can already iterate in the requested order. In
+    /// that case, only the rows that are read are visited.
+    order: Option<Arc<NodeOrder>>,
 }
 
 impl<'a> NodeList<'a> {
-    /// Returns the list with the user's filter and sort order.
+    /// Creates the list with the user's filter and sort order.
     pub fn new(ui: &Ui, state: &State, demo: &'a DemoNetwork) -> Self {
-        let aim = ui.aim(state);
-        let holders: HashSet<usize> = aim.iter().flat_map(|aim| demo.holders(aim.what, &aim.key)).collect();
-        let sort = ui.nodes.sorted(aim.as_ref());
-        let to = aim.as_ref().map_or(state.position, |aim| aim.position);
-        let mut list = Self { demo, sort, aim, to, holders, order: None };
+        let target = ui.aim(state);
+        let holders = target.iter().flat_map(|target| demo.holders(target.what, &target.key)).collect();
+        let sort = ui.nodes.effective_sort(target.as_ref());
+        let origin = target.as_ref().map_or(state.position, |target| target.position);
+        let mut list = Self { demo, sort, aim: target, to: origin, holders, order: None };
+
         let filter = ui.filter_of(Pane::Nodes);
         if filter.is_empty() && matches!(sort.by, SortKey::Node | SortKey::Near) {
             return list;
         }
-        let of = (filter.to_owned(), sort, to);
-        let kept = ui.nodes.kept.as_ref().filter(|(order, _)| order.of == of && order.places.len() <= demo.nodes.len());
-        list.order = Some(kept.map_or_else(|| Arc::new(list.order(of)), |(order, _)| Arc::clone(order)));
+
+        let params = OrderParams { filter: filter.to_owned(), sort, origin };
+        let order = match &ui.nodes.kept {
+            Some(CachedOrder { order, .. })
+                if order.params == params && order.row_by_node.len() <= demo.nodes.len() =>
+            {
+                Arc::clone(order)
+            }
+            _ => Arc::new(list.compute_order(params)),
+        };
+        list.order = Some(order);
         list
     }
 
-    fn order(&self, of: (String, Sort<SortKey>, Position)) -> Order {
-        let mut places = vec![None; self.demo.nodes.len()];
-        let mut numbers: Vec<_> = (0..places.len()).filter(|number| self.matches(*number, &of.0)).collect();
-        numbers.sort_by_cached_key(|number| self.rank(*number));
-        for (place, number) in numbers.iter().enumerate() {
-            places[*number] = Some(place);
+    fn compute_order(&self, params: OrderParams) -> NodeOrder {
+        let node_count = self.demo.nodes.len();
+        let mut node_by_row: Vec<_> = (0..node_count).filter(|index| self.matches(*index, &params.filter)).collect();
+        node_by_row.sort_by_cached_key(|index| self.rank(*index));
+
+        let mut row_by_node = vec![None; node_count];
+        for (row, node_index) in node_by_row.iter().enumerate() {
+            row_by_node[*node_index] = Some(row);
         }
-        Order { of, numbers, places }
+        NodeOrder { params, node_by_row, row_by_node }
     }
 
-    /// Returns whether the filter occurs in what the list shows of a node: name, ID, status, or that it holds the key.
-    fn matches(&self, number: usize, filter: &str) -> bool {
+    /// Returns whether the filter occurs in the node's name, ID or status, or asks for holders and the node is one.
+    fn matches(&self, node_index: usize, filter: &str) -> bool {
         filter.is_empty()
-            || self.demo.nodes[number].matches(number, filter)
-            || occurs(filter, HOLDS) && self.holds(number)
+            || self.demo.nodes[node_index].matches(node_index, filter)
+            || (occurs(filter, HOLDER_KEYWORD) && self.holds(node_index))
     }
 
-    /// Returns the number of listed nodes.
     pub fn len(&self) -> usize {
-        self.order.as_ref().map_or(self.demo.nodes.len(), |order| order.numbers.len())
+        self.order.as_ref().map_or(self.demo.nodes.len(), |order| order.node_by_row.len())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -215,57 +273,75 @@ impl<'a> NodeList<'a> {
     }
 
     /// Returns whether a node holds the key.
-    pub fn holds(&self, number: usize) -> bool {
-        self.holders.contains(&number)
+    pub fn holds(&self, node_index: usize) -> bool {
+        self.holders.contains(&node_index)
     }
 
-    /// Returns the listed nodes by their numbers.
-    pub fn rows(&self, place: Place) -> Rows<'a, usize> {
+    /// Returns the rows around `anchor`, each with the index of its node.
+    pub fn rows(&self, anchor: Place) -> Rows<'a, usize> {
         let demo = self.demo;
-        let row = |number: usize| (Row::Peer(demo.nodes[number].peer), number);
-        let at = if let Place::Row(Row::Peer(peer)) = place { demo.number(&peer) } else { None };
-        let at = at.filter(|at| self.order.as_ref().is_none_or(|order| matches!(order.places.get(*at), Some(Some(_)))));
-        match (place, at) {
-            (Place::Bottom, _) => Rows::new(self.walk(None, false).map(row), None, iter::empty()),
-            (_, Some(_)) => Rows::new(self.walk(at, false).map(row), at.map(row), self.walk(at, true).map(row)),
-            (_, None) => Rows::new(iter::empty(), None, self.walk(None, true).map(row)),
+        let to_row = |node_index: usize| (Row::Peer(demo.nodes[node_index].peer), node_index);
+        let current = anchor
+            .peer()
+            .and_then(|peer| demo.number(&peer))
+            .filter(|node_index| self.order.as_ref().is_none_or(|order| order.contains(*node_index)));
+
+        let rows_towards = |direction| self.iter_from(current, direction).map(to_row);
+        match current {
+            Some(node_index) => {
+                Rows::new(rows_towards(RowDirection::Up), Some(to_row(node_index)), rows_towards(RowDirection::Down))
+            }
+            None if anchor == Place::Bottom => Rows::new(rows_towards(RowDirection::Up), None, iter::empty()),
+            None => Rows::new(iter::empty(), None, rows_towards(RowDirection::Down)),
         }
     }
 
-    /// Returns all nodes downwards or upwards from one of them, or from the end of the list.
-    fn walk(&self, from: Option<usize>, is_down: bool) -> Box<dyn Iterator<Item = usize> + 'a> {
-        let counted = |from: Option<usize>, rises| -> Box<dyn Iterator<Item = usize>> {
-            if rises {
-                Box::new(from.map_or(0, |from| from + 1)..self.len())
-            } else {
-                Box::new((0..from.unwrap_or(self.len())).rev())
-            }
-        };
-        let rises = is_down != self.sort.is_reversed;
-        match self.order.clone() {
-            Some(order) => {
-                Box::new(counted(from.and_then(|from| order.places[from]), is_down).map(move |at| order.numbers[at]))
-            }
-            None if self.sort.by == SortKey::Near => Box::new(self.demo.by_distance(self.to, rises, from)),
-            None => counted(from, rises),
+    /// Iterates over the nodes beyond `start` in the given direction, or over all nodes if `start` is `None`.
+    fn iter_from(&self, start: Option<usize>, direction: RowDirection) -> Box<dyn Iterator<Item = usize> + 'a> {
+        let is_downward = direction == RowDirection::Down;
+        if let Some(order) = self.order.clone() {
+            let start_row = start.and_then(|node_index| order.row_by_node[node_index]);
+            return Box::new(self.indices_from(start_row, is_downward).map(move |row| order.node_by_row[row]));
+        }
+
+        let is_ascending = is_downward != self.sort.is_reversed;
+        if self.sort.by == SortKey::Near {
+            Box::new(self.demo.by_distance(self.to, is_ascending, start))
+        } else {
+            self.indices_from(start, is_ascending)
         }
     }
 
-    /// Returns a node's sort value: lower comes first, and ties are in the order of node numbers.
-    fn rank(&self, number: usize) -> u128 {
-        let node = &self.demo.nodes[number];
-        let most_first = |count: usize| u128::MAX - count as u128;
+    /// Counts through `0..self.len()`, beginning just beyond `start`.
+    fn indices_from(&self, start: Option<usize>, is_ascending: bool) -> Box<dyn Iterator<Item = usize>> {
+        if is_ascending {
+            let first = start.map_or(0, |start| start + 1);
+            Box::new(first..self.len())
+        } else {
+            let end = start.unwrap_or(self.len());
+            Box::new((0..end).rev())
+        }
+    }
+
+    /// Returns a node's rank in the current sort order. Lower ranks come first, and ties are ordered by node index.
+    fn rank(&self, node_index: usize) -> u128 {
+        let node = &self.demo.nodes[node_index];
         let rank = match self.sort.by {
-            SortKey::Node => number as u128,
+            SortKey::Node => node_index as u128,
             SortKey::Life => node.life as u128,
-            SortKey::Near => leading(&node.position.distance(&self.to)),
-            SortKey::Holder => u128::from(!self.holds(number)) << 127 | leading(&node.position.distance(&self.to)) >> 1,
-            SortKey::Table => most_first(node.table),
-            SortKey::Connections => most_first(node.connections),
-            SortKey::Keys => most_first(node.holds),
+            SortKey::Near => distance_rank(&node.position.distance(&self.to)),
+            SortKey::Holder => {
+                // The top bit puts the holders first, and the remaining bits order each group by distance.
+                let group = u128::from(!self.holds(node_index));
+                let distance = distance_rank(&node.position.distance(&self.to));
+                (group << 127) | (distance >> 1)
+            }
+            SortKey::Table => descending_rank(node.table),
+            SortKey::Connections => descending_rank(node.connections),
+            SortKey::Keys => descending_rank(node.holds),
             SortKey::Served => u128::MAX - u128::from(node.served),
         };
-        self.sort.rank(rank)
+        self.sort.apply_direction(rank)
     }
 }
 

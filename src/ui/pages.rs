@@ -1,11 +1,11 @@
-//! Pages over the panes: opening, closing, scrolling and selection.
+//! The stack of pages that cover the panes, with their selection and scrolling.
 
-use std::time::Duration;
+use std::{mem, time::Duration};
 
 use super::{
     Focus, Pane, Row, Rows, Ui,
     action::Effect,
-    selection::{Step, stepped},
+    selection::{Step, row_after_move},
     timeline,
 };
 use kadscope_engine::{
@@ -13,12 +13,13 @@ use kadscope_engine::{
     state::{DemoNetwork, State, demo::Life, notices::What, records::RecordId},
 };
 
-/// Maximum number of new peers that the census lists, and of lost ones.
+/// The maximum number of new peers, and of lost peers, that the census lists.
 pub const MAX_CHANGED: usize = 50;
 
+/// A detail view that covers the panes.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Page {
-    /// All keys, commands and terms, or one command or term.
+    /// Help on one command or term, or on all keys, commands and terms if there is no topic.
     Help {
         topic: Option<String>,
     },
@@ -29,22 +30,22 @@ pub enum Page {
     /// The routing table of a peer, as that peer reports it.
     Table(PeerId),
     Record(RecordId),
-    /// The store of another demo node.
+    /// The record store of another demo node.
     Records(PeerId),
-    /// Which of the peers closest to a key hold it.
+    /// Shows which of the peers closest to a key hold its record.
     Copies {
         key: Key,
         what: CopyKind,
     },
     /// Statistics of a crawl.
     Census,
-    /// What `census KEY` has said.
+    /// The output of `census KEY`.
     Region(Vec<String>),
-    /// Changes to the routing table; with a duration, only those of the last such period.
+    /// Changes to the routing table, optionally limited to a recent period.
     Changes(Option<Duration>),
     Mdns,
     Notices,
-    /// One notice in full, by its number.
+    /// The full text of the notice with this sequence number.
     Notice(u64),
 }
 
@@ -52,7 +53,7 @@ pub enum Page {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Topic {
     Pane(Pane),
-    /// What is in front of somebody who types: mostly a picture.
+    /// The main screen as seen from the prompt, which usually means a diagram or map.
     Screen,
     Lookup,
     /// Routing tables of other peers.
@@ -67,12 +68,19 @@ pub struct OpenPage {
     pub page: Page,
     /// The selected row, if the page has rows.
     pub row: Option<Row>,
-    /// Lines scrolled beyond what the selected row needs. The view limits it to the end of the page.
+    /// The number of lines scrolled past the selected row. The view clamps this to the end of the page.
     pub scroll: u16,
-    /// Line of the selected row, if it was clicked; otherwise the row is centered.
+    /// The screen line of the selected row if it was clicked. Otherwise the view centers the row.
     pub line: Option<u16>,
-    /// Text that the lines of help must contain.
+    /// The text that lines of the help must contain.
     pub filter: String,
+}
+
+impl OpenPage {
+    fn scroll_by(&mut self, delta: i32) {
+        let delta = delta.clamp(i16::MIN.into(), i16::MAX.into());
+        self.scroll = self.scroll.saturating_add_signed(i16::try_from(delta).unwrap_or_default());
+    }
 }
 
 impl From<Page> for OpenPage {
@@ -87,12 +95,12 @@ impl Ui {
         self.pages.last().map(|open| &open.page)
     }
 
-    /// Returns how far the top page is scrolled beyond what the selected row needs.
+    /// Returns the number of lines that the top page is scrolled past its selected row.
     pub fn scroll(&self) -> u16 {
         self.pages.last().map_or(0, |open| open.scroll)
     }
 
-    /// Returns the filter that `/` edits: that of the top page, or of the pane.
+    /// Returns the filter that `/` edits: the top page's, or the pane's if no page is open.
     pub fn typed_filter(&self) -> &str {
         self.pages.last().map_or(&self.filter, |open| &open.filter)
     }
@@ -106,28 +114,35 @@ impl Ui {
         self.pages.last().and_then(|open| open.row)
     }
 
-    /// Limits scrolling to the end of the page, which only the view knows.
-    pub fn scrolled_at_most(&mut self, last: u16) {
+    /// Clamps the scroll offset of the top page. Only the view knows how long the page is.
+    pub fn scrolled_at_most(&mut self, max: u16) {
         if let Some(open) = self.pages.last_mut() {
-            open.scroll = open.scroll.min(last);
+            open.scroll = open.scroll.min(max);
         }
     }
 
-    /// Returns the demo node whose page is open: its state must be fetched.
+    /// Returns the running demo node whose page is open, so that the app can fetch its state.
     pub fn looks_into(&self, state: &State, demo: &DemoNetwork) -> Option<PeerId> {
-        let (Some(Page::Peer(peer) | Page::Records(peer)), None) = (self.page(), &self.replay) else { return None };
-        let runs = demo.number(peer).is_some_and(|number| demo.nodes[number].life == Life::Alive);
-        (runs && *peer != state.session.peer).then_some(*peer)
+        if self.replay.is_some() {
+            return None;
+        }
+        let (Page::Peer(peer) | Page::Records(peer)) = self.page()? else { return None };
+        (is_running_demo_node(peer, demo) && *peer != state.session.peer).then_some(*peer)
     }
 
-    /// Opens and focuses a page; typed text still goes to the prompt. If the page is already open below, it moves to
-    /// the top. On the page of a peer, the first action is selected.
+    /// Opens and focuses a page. Typed text still goes to the prompt.
+    ///
+    /// If the page is already open, it moves to the top. On a peer's page, the first action is selected.
     pub(super) fn show(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
         if self.pages.is_empty() {
             self.before_page = if self.focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };
         }
+
         self.pages.retain(|open| open.page != page);
-        let row = if let Page::Peer(peer) = &page { self.offers(peer, state, demo).first().copied() } else { None };
+        let row = match &page {
+            Page::Peer(peer) => self.offers(peer, state, demo).first().copied(),
+            _ => None,
+        };
         self.pages.push(OpenPage { row, ..OpenPage::from(page) });
         self.focus = Focus::Pane;
     }
@@ -140,14 +155,18 @@ impl Ui {
         }
     }
 
-    /// Opens a page. If the top page is of the same kind, closes that one instead.
+    /// Opens a page, or closes the top page if it is of the same kind.
     pub(super) fn toggle(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
-        let shown = self.page().map(std::mem::discriminant);
-        if shown == Some(std::mem::discriminant(&page)) { self.close_page() } else { self.show(page, state, demo) }
+        let is_same_kind = self.page().is_some_and(|top| mem::discriminant(top) == mem::discriminant(&page));
+        if is_same_kind {
+            self.close_page();
+        } else {
+            self.show(page, state, demo);
+        }
     }
 
-    /// Shows or hides the glossary of what has the focus, or help if that has none. At the prompt, the picture comes
-    /// before the help.
+    /// Toggles the glossary for the focused element, or the help if it has no glossary. At the prompt, the glossary for
+    /// the main screen comes before the help.
     pub(super) fn explain(&mut self, state: &State, demo: &DemoNetwork) {
         let topic = match self.topic() {
             Some(Topic::Pane(Pane::Nodes)) if self.crawl_shown(state, demo).is_some() => Some(Topic::Crawl),
@@ -157,7 +176,7 @@ impl Ui {
         self.toggle(topic.map_or(Page::Help { topic: None }, Page::Words), state, demo);
     }
 
-    /// Returns the glossary topic of what has the focus.
+    /// Returns the glossary topic for the focused element.
     pub fn topic(&self) -> Option<Topic> {
         match self.page() {
             Some(Page::Words(topic)) => Some(*topic),
@@ -174,8 +193,8 @@ impl Ui {
         }
     }
 
-    /// Returns the actions for a peer: switch to it if it is a running demo node, ping it, read its routing table. In a
-    /// replay, only a routing table that was read can be shown.
+    /// Returns the actions on a peer's page: switching to it if it is a running demo node, pinging it, and reading its
+    /// routing table. A replay can only show a table that was already read.
     pub fn offers(&self, peer: &PeerId, state: &State, demo: &DemoNetwork) -> Vec<Row> {
         if self.is_replay() || state.session.program.is_some() {
             return state.tables.of(peer).map(|_| Row::Table(*peer)).into_iter().collect();
@@ -183,72 +202,87 @@ impl Ui {
         if *peer == state.session.peer {
             return Vec::new();
         }
-        let runs = demo.number(peer).is_some_and(|number| demo.nodes[number].life == Life::Alive);
-        let be = runs.then_some(Row::SwitchTo(*peer));
-        be.into_iter().chain([Row::Ping(*peer), Row::Table(*peer)]).collect()
+
+        let mut actions = Vec::new();
+        if is_running_demo_node(peer, demo) {
+            actions.push(Row::SwitchTo(*peer));
+        }
+        actions.extend([Row::Ping(*peer), Row::Table(*peer)]);
+        actions
     }
 
-    /// Moves the selection on the page. Scrolls instead if that is at the end, or the page has no rows.
-    pub(super) fn step_on_page(&mut self, step: Step, state: &State, demo: &DemoNetwork) {
+    /// Moves the selection on the top page. Scrolls instead if the page has no rows or the last one is selected.
+    pub(super) fn move_page_selection(&mut self, movement: Step, state: &State, demo: &DemoNetwork) {
         let rows = self.page_rows(state, demo);
         let is_guessing = self.is_guessing();
         let Some(open) = self.pages.last_mut() else { return };
         open.line = None;
-        if is_guessing && open.row.is_none() && matches!(step, Step::By(_)) {
-            open.row = rows.last().copied(); // the closest to the key
+
+        // A guess starts at the last row, which is the closest to the key.
+        if is_guessing && open.row.is_none() && matches!(movement, Step::By(_)) {
+            open.row = rows.last().copied();
             return;
         }
+
         let is_at_end = open.row.is_some() && open.row.as_ref() == rows.last();
-        match step {
-            Step::By(by) if rows.is_empty() || open.scroll > 0 || by > 0 && is_at_end => {
-                open.scroll = scrolled(open.scroll, by);
-            }
+        match movement {
+            Step::By(delta) if rows.is_empty() || open.scroll > 0 || (delta > 0 && is_at_end) => open.scroll_by(delta),
             Step::By(_) => {
-                open.row = stepped(step, open.row, |place| Rows::of(rows.iter().map(|row| (*row, ())), place));
+                let rows_around = |anchor| Rows::split_at(rows.iter().map(|row| (*row, ())), anchor);
+                open.row = row_after_move(movement, open.row, rows_around);
             }
-            Step::First => (open.row, open.scroll) = (rows.first().copied().or(open.row), 0),
-            Step::Last => (open.row, open.scroll) = (rows.last().copied().or(open.row), u16::MAX),
+            Step::First => {
+                open.row = rows.first().copied().or(open.row);
+                open.scroll = 0;
+            }
+            Step::Last => {
+                open.row = rows.last().copied().or(open.row);
+                open.scroll = u16::MAX;
+            }
         }
     }
 
-    /// Selects a row of the page, if it exists.
-    pub(super) fn select_on_page(&mut self, row: Row, line: Option<u16>, state: &State, demo: &DemoNetwork) {
-        let has_it = self.page_rows(state, demo).contains(&row);
-        if let Some(open) = self.pages.last_mut().filter(|_| has_it) {
-            (open.row, open.scroll, open.line) = (Some(row), 0, line);
+    /// Selects a row of the top page, if the page has that row.
+    pub(super) fn select_page_row(&mut self, row: Row, line: Option<u16>, state: &State, demo: &DemoNetwork) {
+        if self.page_rows(state, demo).contains(&row)
+            && let Some(open) = self.pages.last_mut()
+        {
+            open.row = Some(row);
+            open.scroll = 0;
+            open.line = line;
         }
     }
 
-    /// Returns the selected row of the page, if it still exists.
-    pub(super) fn selected_on_page(&self, state: &State) -> Option<Row> {
-        let is_offer = |row: &Row| matches!(row, Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_));
-        self.page_row().filter(|row| is_offer(row) || self.listed_rows(state).contains(row))
+    /// Returns the selected row of the top page, if that row still exists.
+    pub(super) fn valid_page_selection(&self, state: &State) -> Option<Row> {
+        let is_action = |row: &Row| matches!(row, Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_));
+        self.page_row().filter(|row| is_action(row) || self.content_rows(state).contains(row))
     }
 
-    /// Returns whether Enter opens something.
-    pub fn has_something_to_open(&self, state: &State) -> bool {
+    /// Returns whether pressing Enter would open anything.
+    pub fn can_open(&self, state: &State) -> bool {
         match self.page() {
             None => true,
             Some(Page::Peer(_)) => self.page_row().is_some(),
-            Some(Page::Notice(number)) => query_of(*number, state).is_some(),
-            Some(_) => !self.listed_rows(state).is_empty(),
+            Some(Page::Notice(number)) => query_for_notice(*number, state).is_some(),
+            Some(_) => !self.content_rows(state).is_empty(),
         }
     }
 
-    /// Returns the rows among which the selection moves.
+    /// Returns all selectable rows of the top page.
     fn page_rows(&self, state: &State, demo: &DemoNetwork) -> Vec<Row> {
         match self.page() {
             Some(Page::Peer(peer)) => self.offers(peer, state, demo),
-            _ => self.listed_rows(state),
+            _ => self.content_rows(state),
         }
     }
 
-    /// Returns the rows that the page lists, without actions.
-    fn listed_rows(&self, state: &State) -> Vec<Row> {
+    /// Returns the rows of the top page, excluding actions.
+    fn content_rows(&self, state: &State) -> Vec<Row> {
         match self.page() {
             Some(Page::Table(peer)) => {
-                let read = state.tables.of(peer);
-                read.into_iter().flat_map(|read| read.table.entries()).map(|entry| Row::Peer(entry.peer)).collect()
+                let entries = state.tables.of(peer).into_iter().flat_map(|remote| remote.table.entries());
+                entries.map(|entry| Row::Peer(entry.peer)).collect()
             }
             Some(Page::Query(_)) if self.is_guessing() => {
                 self.guess().into_iter().flat_map(|guess| &guess.choices).map(|peer| Row::Peer(*peer)).collect()
@@ -264,13 +298,13 @@ impl Ui {
                 queries.map(|query| Row::Query(query.id)).collect()
             }
             Some(Page::Copies { key, what }) => {
-                let last = state.copies.of(key, *what).map(|rounds| &rounds.last);
-                let closest = last.into_iter().flat_map(|round| &round.copies.closest);
-                let query = last.map(|round| Row::Query(round.query));
-                closest.map(|copy| Row::Peer(copy.peer)).chain(query).collect()
+                let last_round = state.copies.of(key, *what).map(|rounds| &rounds.last);
+                let closest = last_round.into_iter().flat_map(|round| &round.copies.closest);
+                let query_row = last_round.map(|round| Row::Query(round.query));
+                closest.map(|copy| Row::Peer(copy.peer)).chain(query_row).collect()
             }
             Some(Page::Census) => {
-                let changes = state.crawls.last.as_ref().and_then(|last| last.changes.as_ref());
+                let changes = state.crawls.last.as_ref().and_then(|crawl| crawl.changes.as_ref());
                 let listed = changes.into_iter().flatten().flat_map(|peers| peers.iter().take(MAX_CHANGED));
                 listed.map(|peer| Row::Peer(*peer)).collect()
             }
@@ -280,27 +314,28 @@ impl Ui {
         }
     }
 
-    /// Opens the selected row of the page. Returns what the app must do.
-    pub(super) fn open_on_page(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        match (self.page()?, self.selected_on_page(state)) {
+    /// Opens the selected row of the top page.
+    pub(super) fn open_page_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        match (self.page()?, self.valid_page_selection(state)) {
             (Page::Notice(number), _) => {
-                let query = query_of(*number, state)?;
+                let query = query_for_notice(*number, state)?;
                 self.show(Page::Query(query), state, demo);
             }
-            _ if self.has_guessed_in_script() => self.close_page(),
-            (_, Some(Row::Peer(peer))) if self.is_guessing() => return self.mark(peer, state),
+            _ if self.is_script_guess_complete() => self.close_page(),
+            (_, Some(Row::Peer(peer))) if self.is_guessing() => return self.toggle_mark(peer, state),
             (_, Some(row)) => return self.open_row(row, state, demo),
-            (_, None) if !self.listed_rows(state).is_empty() => {
-                let first = if self.is_guessing() { Step::By(1) } else { Step::First };
-                self.step_on_page(first, state, demo); // the next Enter opens it
+            (_, None) if !self.content_rows(state).is_empty() => {
+                // Nothing is selected yet. Select a row, so that the next Enter opens it.
+                let movement = if self.is_guessing() { Step::By(1) } else { Step::First };
+                self.move_page_selection(movement, state, demo);
             }
             _ => {}
         }
         None
     }
 
-    /// Closes the pages about the node that was selected before, and clears selections of its records and requests.
-    pub(super) fn leave_node(&mut self) {
+    /// Closes the pages and clears the selections that belong to the previously selected node.
+    pub(super) fn close_node_pages(&mut self) {
         self.selected.retain(|pane, _| !matches!(pane, Pane::Records | Pane::Requests));
         self.pages.retain(|open| {
             matches!(
@@ -311,21 +346,20 @@ impl Ui {
     }
 }
 
-/// Returns the key of a record, also if that has left the store lately.
+/// Returns the key of a record, even if the record was recently removed from the store.
 pub(super) fn record_key(id: RecordId, state: &State) -> Option<&Key> {
-    let past = || state.records.past(id).map(|past| &past.record);
-    state.records.get(id).or_else(past).map(|record| &record.item.key)
+    let removed_record = || state.records.past(id).map(|past| &past.record);
+    state.records.get(id).or_else(removed_record).map(|record| &record.item.key)
 }
 
 /// Returns the query whose result a notice reports.
-fn query_of(number: u64, state: &State) -> Option<QueryId> {
+fn query_for_notice(number: u64, state: &State) -> Option<QueryId> {
     match state.notices.get(number)?.what {
         What::Ended { query, .. } => Some(query),
         _ => None,
     }
 }
 
-fn scrolled(scroll: u16, by: i32) -> u16 {
-    let by = by.clamp(i16::MIN.into(), i16::MAX.into());
-    scroll.saturating_add_signed(i16::try_from(by).unwrap_or_default())
+fn is_running_demo_node(peer: &PeerId, demo: &DemoNetwork) -> bool {
+    demo.number(peer).is_some_and(|node_index| demo.nodes[node_index].life == Life::Alive)
 }

@@ -1,4 +1,4 @@
-//! The panes, their order for Tab, their function keys, and the views of a lookup.
+//! The panes of the main screen and the ways to display a lookup.
 
 use strum::VariantArray;
 
@@ -10,15 +10,15 @@ pub enum Pane {
     /// The routing table.
     Buckets,
     Queries,
-    /// The demo network. This pane and those below replace all others.
+    /// The demo network. This pane and the following ones each take up the whole screen.
     Nodes,
-    /// The node's store.
+    /// The node's record store.
     Records,
-    /// Requests sent and received.
+    /// The requests that the node has sent and received.
     Requests,
 }
 
-/// What `F2` to `F8` show; `None` stands for the notices.
+/// The panes that `F2` to `F8` show. `None` stands for the notices page.
 pub const VIEWS: [Option<Pane>; Pane::VARIANTS.len() + 1] = [
     Some(Pane::Peers),
     Some(Pane::Buckets),
@@ -30,12 +30,12 @@ pub const VIEWS: [Option<Pane>; Pane::VARIANTS.len() + 1] = [
 ];
 
 impl Pane {
-    /// Returns whether it replaces all other panes.
+    /// Returns whether this pane takes up the whole screen.
     pub fn is_alone(self) -> bool {
         self.row().len() == 1
     }
 
-    /// Returns the panes that are shown together with this one, including itself, in the order of Tab.
+    /// Returns the panes that share the screen with this one, including itself, in tab order.
     pub fn row(self) -> &'static [Self] {
         match self {
             Self::Peers | Self::Buckets | Self::Queries => &[Self::Peers, Self::Buckets, Self::Queries],
@@ -49,11 +49,11 @@ impl Pane {
 /// How the followed lookup is shown.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, VariantArray)]
 pub enum LookupView {
-    /// The diagram, and the request timeline if there is room.
+    /// The diagram, plus the request timeline if there is enough space.
     #[default]
     Both,
     Timeline,
     Diagram,
-    /// Not at all, which leaves the room to the list of queries.
+    /// The lookup is hidden, which leaves more space for the list of queries.
     Off,
 }

@@ -1,4 +1,6 @@
-//! The command line: editing (tui-input), history, completion, suggestions and errors. It reads and writes no files.
+//! The command line, with editing, history, completion, suggestions and error display.
+//!
+//! Editing is delegated to `tui-input`. This module does no file I/O.
 
 mod search;
 
@@ -10,44 +12,48 @@ use tui_input::{Input, InputRequest};
 
 use kadscope_engine::command::{Candidate, Known, Meaning, ParseError, complete, has_command, hint};
 
-/// Maximum bytes of a line. Values of kad's limit, 65 KiB, are hardly ever typed, and each key press costs time in
-/// proportion to the line's length.
+/// The length limit for a line. Each key press takes time proportional to the line's length, and hardly anyone types a
+/// value that reaches kad's limit of 65 KiB.
 pub const MAX_LINE: usize = 64 * 1024;
-/// Lines kept in the history: weeks of typing, and a file that loads instantly.
+/// The maximum number of lines in the history. This covers weeks of use, and the file still loads instantly.
 pub const MAX_HISTORY: usize = 1_000;
 
+const BYTE_ORDER_MARK: char = '\u{feff}';
+
+/// The state of the command line.
 #[derive(Clone, Debug, Default)]
 pub struct Prompt {
     pub input: Input,
-    /// What was wrong with the line when it was submitted; cleared by the next change.
+    /// The error in the submitted line. The next edit clears it.
     pub error: Option<ParseError>,
-    /// The line that was last looked at, and how its word was understood. That may take a look at a million nodes.
+    /// The most recently interpreted line and its interpretation. This is cached because computing it may scan a
+    /// million nodes.
     pub understood: (String, Option<Meaning>),
-    /// Whether the line was rejected, and nothing was typed since.
-    refused: bool,
-    /// The candidates that Tab offered last.
+    /// Whether the line was rejected and has not been edited since.
+    is_rejected: bool,
+    /// The completion candidates that are currently offered.
     pub candidates: Vec<Candidate>,
-    /// The candidate that is in the line.
+    /// The index of the candidate that is inserted in the line.
     pub candidate: Option<usize>,
-    /// Byte range of the word that the next candidate replaces.
+    /// The byte range of the word that the next candidate replaces.
     pub completing: Range<usize>,
-    /// Earlier lines, oldest first.
+    /// Previously submitted lines, oldest first.
     pub history: Vec<String>,
-    /// Lines of the history that are not saved yet.
+    /// History lines that have not been saved yet.
     pub unsaved: Vec<String>,
-    /// The line of the history that is shown, counted from the end; `None` while a new one is typed.
+    /// The index of the recalled history line, counted from the newest. This is `None` while a new line is typed.
     pub recalled: Option<usize>,
-    /// What was typed before the history was shown; it comes back after the latest line.
+    /// The text that was typed before browsing the history. Moving past the newest line restores it.
     pub draft: String,
     pub search: Search,
-    /// Further pasted lines: each appears when the one before it is submitted.
+    /// The remaining lines of a paste. Each appears once the line before it is submitted.
     pub pasted: VecDeque<String>,
 }
 
 impl Prompt {
-    /// Returns an empty line with this history, oldest first.
+    /// Creates an empty prompt with the given history, oldest line first.
     pub fn with_history(mut history: Vec<String>) -> Self {
-        history.drain(..history.len().saturating_sub(MAX_HISTORY));
+        truncate_history(&mut history);
         Self { history, ..Self::default() }
     }
 
@@ -61,113 +67,130 @@ impl Prompt {
 
     /// Returns the cursor's position as a byte index into the line.
     pub fn cursor(&self) -> usize {
-        self.line().char_indices().nth(self.input.cursor()).map_or(self.line().len(), |(at, _)| at)
+        self.line().char_indices().nth(self.input.cursor()).map_or(self.line().len(), |(offset, _)| offset)
     }
 
-    /// Changes the text or moves the cursor; beyond the end of the line, takes the suggestion. Returns `false` if the text would be too long.
+    /// Edits the text or moves the cursor. Moving past the end of the line accepts the suggestion.
+    ///
+    /// Returns `false` if the line would become too long.
     pub fn edit(&mut self, request: InputRequest) -> bool {
-        if let (InputRequest::GoToNextChar | InputRequest::GoToEnd, Some(rest)) = (request, self.suggestion()) {
-            return self.paste(&rest);
+        if matches!(request, InputRequest::GoToNextChar | InputRequest::GoToEnd)
+            && let Some(suggestion) = self.suggestion()
+        {
+            return self.paste(&suggestion);
         }
+
         match request {
-            InputRequest::InsertChar(c) if c.is_control() => return true,
-            InputRequest::InsertChar(c) if self.refused && c.is_alphabetic() => self.start_new_line(),
-            InputRequest::InsertChar(c) if self.line().len() + c.len_utf8() > MAX_LINE => return false,
+            InputRequest::InsertChar(character) if character.is_control() => return true,
+            InputRequest::InsertChar(character) if self.is_rejected && character.is_alphabetic() => {
+                self.start_new_line();
+            }
+            InputRequest::InsertChar(character) if self.line().len() + character.len_utf8() > MAX_LINE => return false,
             InputRequest::Yank => {
-                let mut longer = self.input.clone(); // only the input knows how long the cut text is
-                longer.handle(request);
-                if longer.value().len() > MAX_LINE {
+                // `Input` does not expose its yank buffer, so try the edit on a copy.
+                let mut preview = self.input.clone();
+                preview.handle(request);
+                if preview.value().len() > MAX_LINE {
                     return false;
                 }
             }
             _ => {}
         }
+
         self.settle();
-        self.refused = false;
-        if self.input.handle(request).is_some_and(|changed| changed.value) {
-            self.changed();
+        self.is_rejected = false;
+        if self.input.handle(request).is_some_and(|change| change.value) {
+            self.on_text_changed();
         }
         true
     }
 
-    /// Inserts text; of several lines only the first, while the others wait. Tabs become spaces; other control
-    /// characters and byte-order marks are dropped. Returns `false` if the text would be too long; then nothing is
-    /// inserted.
+    /// Inserts the first line of `text` and queues the others.
+    ///
+    /// Tabs become spaces, and other control characters and byte-order marks are dropped. If a line would become too
+    /// long, this inserts nothing and returns `false`.
     pub fn paste(&mut self, text: &str) -> bool {
-        let is_dropped = |c: char| c.is_control() || c == '\u{feff}';
-        let plain = |line: &str| line.replace('\t', " ").replace(is_dropped, "");
-        let is_one = !text.trim_end().contains(['\r', '\n']);
-        let mut lines: VecDeque<String> = if is_one {
-            VecDeque::from([plain(text)])
-        } else {
-            let is_kept = |line: &String| if self.is_empty() { has_command(line) } else { !line.trim().is_empty() };
-            text.split(['\r', '\n']).map(plain).filter(is_kept).collect()
-        };
+        let mut lines = self.split_pasted_text(text);
         let Some(first) = lines.pop_front() else { return true };
-        if self.refused && first.starts_with(char::is_alphabetic) {
+
+        if self.is_rejected && first.starts_with(char::is_alphabetic) {
             self.start_new_line();
         }
         if self.line().len() + first.len() > MAX_LINE || lines.iter().any(|line| line.len() > MAX_LINE) {
             return false;
         }
+
         let cursor = self.cursor();
         self.settle();
-        self.changed();
-        self.replace(cursor..cursor, &first);
+        self.on_text_changed();
+        self.replace_range(cursor..cursor, &first);
         self.pasted.extend(lines);
         true
     }
 
-    /// Clears the line, its error and further pasted lines.
+    /// Splits pasted text into sanitized lines. Blank lines of a multi-line paste are dropped, and so are comments if
+    /// the prompt is empty.
+    fn split_pasted_text(&self, text: &str) -> VecDeque<String> {
+        let is_multiline = text.trim_end().contains(['\r', '\n']);
+        if !is_multiline {
+            return VecDeque::from([sanitize_pasted_line(text)]);
+        }
+
+        let should_keep = |line: &String| if self.is_empty() { has_command(line) } else { !line.trim().is_empty() };
+        text.split(['\r', '\n']).map(sanitize_pasted_line).filter(should_keep).collect()
+    }
+
+    /// Clears the line, its error and any queued lines.
     pub fn clear(&mut self) {
         self.replace_line("");
         self.pasted.clear();
     }
 
-    /// Takes the line and adds it to the history. If more lines were pasted, the next one appears.
+    /// Takes the line and adds it to the history. The next queued line, if any, replaces it.
     pub fn submit(&mut self) -> String {
         let line = self.line().trim().to_owned();
         let next = self.pasted.pop_front().unwrap_or_default();
         self.replace_line(&next);
-        self.remember(&line);
+        self.add_to_history(&line);
         line
     }
 
     fn replace_line(&mut self, line: &str) {
-        self.set(line);
+        self.set_text(line);
         self.settle();
-        self.changed();
-        self.refused = false;
+        self.on_text_changed();
+        self.is_rejected = false;
     }
 
-    /// Clears a rejected line, since the user types a new one; it stays in the history.
+    /// Moves a rejected line to the history to make room for a new one. Queued lines are kept.
     fn start_new_line(&mut self) {
         let line = self.line().trim().to_owned();
-        self.replace_line(""); // further pasted lines still wait
-        self.remember(&line);
+        self.replace_line("");
+        self.add_to_history(&line);
     }
 
     /// Adds a line to the history, unless it repeats the last one.
-    pub fn remember(&mut self, line: &str) {
+    pub fn add_to_history(&mut self, line: &str) {
         if !line.is_empty() && self.history.last().is_none_or(|last| last != line) {
             self.history.push(line.to_owned());
             self.unsaved.push(line.to_owned());
-            self.history.drain(..self.history.len().saturating_sub(MAX_HISTORY));
+            truncate_history(&mut self.history);
         }
     }
 
-    /// Keeps a rejected line for correction, with the cursor after the wrong word. Typing a letter starts a new line,
-    /// since every command begins with one; anything else edits this line.
+    /// Keeps a rejected line for correction, with the cursor after the offending word.
+    ///
+    /// Typing a letter then starts a new line, since every command begins with one. Any other input edits this line.
     pub fn refuse(&mut self, error: ParseError) {
         self.settle();
         let cursor = self.line().get(..error.at.end).map_or(usize::MAX, |before| before.chars().count());
         self.input.handle(InputRequest::SetCursor(cursor));
         self.error = Some(error);
-        self.refused = true;
+        self.is_rejected = true;
     }
 
-    /// Replaces the line by the one that the search found.
-    pub fn take_found(&mut self) {
+    /// Replaces the line with the current match of the history search.
+    pub fn accept_search_match(&mut self) {
         if let Some(line) = self.search.found(&self.history).map(str::to_owned) {
             self.replace_line(&line);
         }
@@ -175,7 +198,7 @@ impl Prompt {
 
     /// Shows the previous line of the history.
     pub fn earlier(&mut self) {
-        let older = self.recalled.map_or(0, |shown| shown + 1);
+        let older = self.recalled.map_or(0, |index| index + 1);
         if older >= self.history.len() {
             return;
         }
@@ -185,64 +208,69 @@ impl Prompt {
         self.recall(Some(older));
     }
 
-    /// Shows the next line of the history; after the latest, what was typed before.
+    /// Shows the next line of the history, or the draft after the newest line.
     pub fn later(&mut self) {
-        if let Some(shown) = self.recalled {
-            self.recall(shown.checked_sub(1));
+        if let Some(index) = self.recalled {
+            self.recall(index.checked_sub(1));
         }
     }
 
-    fn recall(&mut self, shown: Option<usize>) {
-        let line = match shown {
-            Some(shown) => self.history.iter().rev().nth(shown).cloned().unwrap_or_default(),
+    fn recall(&mut self, index: Option<usize>) {
+        let line = match index {
+            Some(index) => self.history.iter().rev().nth(index).cloned().unwrap_or_default(),
             None => std::mem::take(&mut self.draft),
         };
-        self.set(&line);
+        self.set_text(&line);
         self.settle();
         self.error = None;
-        self.recalled = shown;
+        self.recalled = index;
     }
 
-    /// Returns what would complete the line: the latest line of the history that begins with it, or else the word at the
-    /// cursor as the commands have it. It is shown behind the cursor until a key takes it.
+    /// Returns the text to suggest after the cursor.
+    ///
+    /// This is the rest of the newest history line with the same prefix, or else the rest of a command name or keyword.
     pub fn suggestion(&self) -> Option<String> {
         let line = self.line();
         let is_typing = self.cursor() == line.len() && self.recalled.is_none();
         if line.trim().is_empty() || !is_typing || self.error.is_some() || !self.candidates.is_empty() {
             return None;
         }
-        self.earlier_rest(line).or_else(|| command_rest(line))
+        self.suggest_from_history(line).or_else(|| suggest_from_commands(line))
     }
 
-    /// Returns the rest of an earlier line, unless its first word was mistyped.
-    fn earlier_rest(&self, line: &str) -> Option<String> {
-        let mut rests = self.history.iter().rev().filter_map(|earlier| Some((earlier, earlier.strip_prefix(line)?)));
-        let (_, rest) = rests.find(|(earlier, rest)| !rest.is_empty() && hint(earlier).is_some())?;
-        Some(rest.to_owned())
+    /// Returns the rest of the newest history line that starts with `prefix`, skipping lines with an unknown command.
+    fn suggest_from_history(&self, prefix: &str) -> Option<String> {
+        self.history.iter().rev().find_map(|entry| {
+            let rest = entry.strip_prefix(prefix)?;
+            (!rest.is_empty() && hint(entry).is_some()).then(|| rest.to_owned())
+        })
     }
 
-    /// Completes the word under the cursor as far as it is unambiguous. Called again, it inserts one candidate after
-    /// another.
-    pub fn complete(&mut self, known: Known<'_>) {
+    /// Completes the word under the cursor as far as it is unambiguous. Further calls cycle through the candidates.
+    pub fn complete(&mut self, sources: Known<'_>) {
         if !self.candidates.is_empty() {
-            return self.put_candidate(self.candidate.map_or(0, |chosen| (chosen + 1) % self.candidates.len()));
+            let next = self.candidate.map_or(0, |index| (index + 1) % self.candidates.len());
+            self.select_candidate(next);
+            return;
         }
-        let found = complete(self.line(), self.cursor(), known);
-        self.completing = found.at.clone();
-        match found.candidates.as_slice() {
+
+        let completion = complete(self.line(), self.cursor(), sources);
+        self.completing = completion.at.clone();
+        match completion.candidates.as_slice() {
             [] => {}
             [only] => {
-                let blank = if found.at.end == self.line().len() { " " } else { "" };
-                let word = format!("{}{blank}", only.word);
-                self.put(&word);
+                let separator = if completion.at.end == self.line().len() { " " } else { "" };
+                let word = format!("{}{separator}", only.word);
+                self.insert_completion(&word);
             }
             [first, others @ ..] => {
-                let common = others.iter().fold(first.word.as_str(), |common, other| common_start(common, &other.word));
-                if common.len() > found.at.len() && common.starts_with(&self.line()[found.at]) {
+                let common =
+                    others.iter().fold(first.word.as_str(), |common, other| common_prefix(common, &other.word));
+                if common.len() > completion.at.len() && common.starts_with(&self.line()[completion.at]) {
                     let common = common.to_owned();
-                    self.put(&common);
+                    self.insert_completion(&common);
                 }
-                self.candidates = found.candidates;
+                self.candidates = completion.candidates;
             }
         }
     }
@@ -256,61 +284,80 @@ impl Prompt {
     /// Inserts the previous candidate.
     pub fn complete_back(&mut self) {
         let last = self.candidates.len().saturating_sub(1);
-        self.put_candidate(self.candidate.and_then(|chosen| chosen.checked_sub(1)).unwrap_or(last));
+        let previous = self.candidate.and_then(|index| index.checked_sub(1)).unwrap_or(last);
+        self.select_candidate(previous);
     }
 
-    /// Inserts this candidate, if it is offered.
-    pub fn put_candidate(&mut self, nth: usize) {
-        if let Some(word) = self.candidates.get(nth).map(|candidate| candidate.word.clone()) {
-            self.put(&word);
-            self.candidate = Some(nth);
+    /// Inserts the candidate at `index`, if there is one.
+    pub fn select_candidate(&mut self, index: usize) {
+        if let Some(word) = self.candidates.get(index).map(|candidate| candidate.word.clone()) {
+            self.insert_completion(&word);
+            self.candidate = Some(index);
         }
     }
 
     /// Replaces the word that is being completed.
-    fn put(&mut self, word: &str) {
+    fn insert_completion(&mut self, word: &str) {
         if self.line().len() - self.completing.len() + word.len() > MAX_LINE {
             return;
         }
-        self.changed();
-        let at = self.completing.clone();
-        self.completing = at.start..at.start + word.len();
-        self.replace(at, word);
+
+        self.on_text_changed();
+        let range = self.completing.clone();
+        self.completing = range.start..range.start + word.len();
+        self.replace_range(range, word);
     }
 
-    /// Replaces a part of the text, and puts the cursor after it.
-    fn replace(&mut self, at: Range<usize>, with: &str) {
+    /// Replaces a byte range of the line, and puts the cursor after the replacement.
+    fn replace_range(&mut self, range: Range<usize>, replacement: &str) {
         let line = self.line();
-        let before = format!("{}{with}", &line[..at.start]);
+        let before = format!("{}{replacement}", &line[..range.start]);
         let cursor = before.chars().count();
-        let line = before + &line[at.end..];
-        self.set(&line);
+        let line = before + &line[range.end..];
+
+        self.set_text(&line);
         self.input.handle(InputRequest::SetCursor(cursor));
     }
 
-    /// Sets the text and puts the cursor at its end; Ctrl-Y can still insert what was cut.
-    fn set(&mut self, line: &str) {
+    /// Sets the text and puts the cursor at its end. The yank buffer is preserved for Ctrl-Y.
+    fn set_text(&mut self, line: &str) {
         self.input = std::mem::take(&mut self.input).with_value(line.to_owned());
     }
 
-    fn changed(&mut self) {
+    fn on_text_changed(&mut self) {
         self.error = None;
         self.recalled = None;
     }
 }
 
-/// Returns the rest of a command's name, or of a word that its argument may be.
-fn command_rest(line: &str) -> Option<String> {
-    let known = Known { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() };
-    let found = complete(line, line.len(), known);
-    let typed = line.get(found.at).filter(|typed| !typed.is_empty())?;
-    let mut rests = found.candidates.iter().filter_map(|candidate| candidate.word.strip_prefix(typed));
-    rests.next().filter(|rest| !rest.is_empty()).map(str::to_owned)
+/// Returns the rest of the command name or keyword at the end of `line`.
+fn suggest_from_commands(line: &str) -> Option<String> {
+    let sources = Known { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() };
+    let completion = complete(line, line.len(), sources);
+    let typed = line.get(completion.at).filter(|typed| !typed.is_empty())?;
+    let rest = completion.candidates.iter().find_map(|candidate| candidate.word.strip_prefix(typed))?;
+    (!rest.is_empty()).then(|| rest.to_owned())
 }
 
-fn common_start<'a>(a: &'a str, b: &str) -> &'a str {
-    let end = a.char_indices().zip(b.chars()).find(|((_, a), b)| a != b).map(|((at, _), _)| at);
-    &a[..end.unwrap_or(a.len().min(b.len()))]
+fn sanitize_pasted_line(line: &str) -> String {
+    let is_unwanted = |character: char| character.is_control() || character == BYTE_ORDER_MARK;
+    line.replace('\t', " ").replace(is_unwanted, "")
+}
+
+/// Drops the oldest lines that exceed the history's size limit.
+fn truncate_history(history: &mut Vec<String>) {
+    let excess = history.len().saturating_sub(MAX_HISTORY);
+    history.drain(..excess);
+}
+
+fn common_prefix<'a>(left: &'a str, right: &str) -> &'a str {
+    let len = left
+        .chars()
+        .zip(right.chars())
+        .take_while(|(left, right)| left == right)
+        .map(|(character, _)| character.len_utf8())
+        .sum();
+    &left[..len]
 }
 
 #[cfg(test)]

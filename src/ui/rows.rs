@@ -1,5 +1,6 @@
-//! The rows of a list around a place in it. Nothing is looked at before it is needed, so a list of 100,000 rows costs no
-//! more than a screenful.
+//! Lazy iteration over the rows of a list, outwards from an anchor.
+//!
+//! Rows are only visited when they are needed, so a list of 100,000 rows costs no more than one screen of them.
 
 use std::{iter, rc::Rc};
 
@@ -8,7 +9,7 @@ use kadscope_engine::{
     state::records::RecordId,
 };
 
-/// A selectable row, identified by what it shows: the selection follows it when the list moves.
+/// A selectable row. It is identified by its content, so the selection follows it when the list changes.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Row {
     /// A peer in any list.
@@ -17,83 +18,95 @@ pub enum Row {
     Bucket(u16),
     Query(QueryId),
     Record(RecordId),
-    /// The received request with this number.
+    /// The inbound request with this sequence number.
     Request(u64),
-    /// The notice with this number.
+    /// The notice with this sequence number.
     Notice(u64),
-    /// On the page of a demo node: switch to it.
+    /// The action on a demo node's page that switches to the node.
     SwitchTo(PeerId),
-    /// On the page of a peer: ping it.
+    /// The action on a peer's page that pings the peer.
     Ping(PeerId),
-    /// On the page of a peer: read its routing table.
+    /// The action on a peer's page that reads the peer's routing table.
     Table(PeerId),
 }
 
-/// A place in a list.
+/// The point in a list from which its rows are iterated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Place {
     Top,
-    /// At this row, or at the top if the list does not have it.
+    /// This row, or the top if the list does not contain it.
     Row(Row),
     Bottom,
 }
 
+impl Place {
+    /// Returns the peer if the anchor is a peer's row.
+    pub(super) fn peer(self) -> Option<PeerId> {
+        match self {
+            Self::Row(Row::Peer(peer)) => Some(peer),
+            _ => None,
+        }
+    }
+}
+
 impl From<Option<Row>> for Place {
-    /// Returns the place of the selected row.
+    /// Anchors a list at the selected row, or at the top if nothing is selected.
     fn from(selected: Option<Row>) -> Self {
         selected.map_or(Self::Top, Self::Row)
     }
 }
 
-type Side<'a, T> = Box<dyn Iterator<Item = (Row, T)> + 'a>;
+type RowIter<'a, T> = Box<dyn Iterator<Item = (Row, T)> + 'a>;
 
-/// The rows that the filter passes, each with what it shows.
+/// The rows around an anchor, each paired with the item it shows.
 pub struct Rows<'a, T> {
-    /// The rows above the place, starting next to it.
-    pub above: Side<'a, T>,
-    /// The row at the place.
+    /// The rows above the anchor, nearest first.
+    pub above: RowIter<'a, T>,
+    /// The row at the anchor.
     pub at: Option<(Row, T)>,
-    /// The rows below the place, starting next to it.
-    pub below: Side<'a, T>,
+    /// The rows below the anchor, nearest first.
+    pub below: RowIter<'a, T>,
 }
 
 impl<'a, T: 'a> Rows<'a, T> {
     pub(super) fn new(
         above: impl Iterator<Item = (Row, T)> + 'a,
-        at: Option<(Row, T)>,
+        current: Option<(Row, T)>,
         below: impl Iterator<Item = (Row, T)> + 'a,
     ) -> Self {
-        Self { above: Box::new(above), at, below: Box::new(below) }
+        Self { above: Box::new(above), at: current, below: Box::new(below) }
     }
 
-    pub(super) fn none() -> Self {
+    pub(super) fn empty() -> Self {
         Self::new(iter::empty(), None, iter::empty())
     }
 
-    /// Returns the rows of a short list.
-    pub(super) fn of(all: impl Iterator<Item = (Row, T)>, place: Place) -> Self {
-        let mut above: Vec<_> = all.collect();
-        let at = above.iter().position(|(row, _)| place == Place::Row(*row));
-        let from = if place == Place::Bottom { above.len() } else { at.unwrap_or(0) };
-        let mut below = above.split_off(from).into_iter();
-        let at = at.and_then(|_| below.next());
-        Self::new(above.into_iter().rev(), at, below)
+    /// Collects all rows and splits them at `anchor`. This is only suitable for short lists.
+    pub(super) fn split_at(rows: impl Iterator<Item = (Row, T)>, anchor: Place) -> Self {
+        let mut above: Vec<_> = rows.collect();
+        let anchor_index = above.iter().position(|(row, _)| anchor == Place::Row(*row));
+        let split_index = if anchor == Place::Bottom { above.len() } else { anchor_index.unwrap_or(0) };
+
+        let mut below = above.split_off(split_index).into_iter();
+        let current = if anchor_index.is_some() { below.next() } else { None };
+        Self::new(above.into_iter().rev(), current, below)
     }
 
-    /// Leaves out what does not pass. Of a long list, only `most` rows are checked on each side.
-    pub(super) fn filter(self, most: usize, passes: impl Fn(&T) -> bool + 'a) -> Self {
-        let at = self.at.filter(|(_, shown)| passes(shown));
-        let passes = Rc::new(passes);
-        let above = {
-            let passes = Rc::clone(&passes);
-            self.above.take(most).filter(move |(_, shown)| passes(shown))
+    /// Keeps the rows whose item satisfies `predicate`, checking at most `limit` rows on each side of the anchor.
+    pub(super) fn filter(self, limit: usize, predicate: impl Fn(&T) -> bool + 'a) -> Self {
+        let current = self.at.filter(|(_, item)| predicate(item));
+
+        let predicate = Rc::new(predicate);
+        let filter_side = |side: RowIter<'a, T>| {
+            let predicate = Rc::clone(&predicate);
+            side.take(limit).filter(move |(_, item)| predicate(item))
         };
-        Self::new(above, at, self.below.take(most).filter(move |(_, shown)| passes(shown)))
+        Self::new(filter_side(self.above), current, filter_side(self.below))
     }
 
-    /// Returns the rows without what they show.
-    pub(super) fn ids(self) -> Rows<'a, ()> {
-        let id = |(row, _)| (row, ());
-        Rows::new(self.above.map(id), self.at.map(id), self.below.map(id))
+    /// Discards the items, so that lists of different types can be handled alike.
+    pub(super) fn without_items(self) -> Rows<'a, ()> {
+        let drop_item = |(row, _)| (row, ());
+        Rows::new(self.above.map(drop_item), self.at.map(drop_item), self.below.map(drop_item))
     }
 }

@@ -1,4 +1,4 @@
-//! The selection: moving, opening and copying it. A list is never walked further than the selection moves.
+//! Moves, opens and copies the selection. A list is never iterated further than the selection moves.
 
 use super::{Page, Pane, Place, Row, Rows, Ui, action::Effect, pages::record_key, status_message::StatusMessage};
 use kadscope_engine::{
@@ -7,46 +7,52 @@ use kadscope_engine::{
     state::{DemoNetwork, Query, State},
 };
 
+/// A movement of the selection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Step {
-    /// Rows down; negative is up.
+    /// Moves down by this many rows, or up if negative.
     By(i32),
     First,
     Last,
 }
 
 impl Ui {
-    /// Moves the selection on the page or in the pane.
-    pub(super) fn step(&mut self, step: Step, state: &State, demo: &DemoNetwork) {
+    /// Moves the selection on the top page, or in the pane if no page is open.
+    pub(super) fn step(&mut self, movement: Step, state: &State, demo: &DemoNetwork) {
         if !self.pages.is_empty() {
-            return self.step_on_page(step, state, demo);
+            self.move_page_selection(movement, state, demo);
+            return;
         }
+
         self.line = None;
         let selected = self.selected.get(&self.pane).copied();
-        match stepped(step, selected, |place| self.rows(place, state, demo)) {
-            Some(row) => _ = self.selected.insert(self.pane, row),
-            None => _ = self.selected.remove(&self.pane),
+        if let Some(row) = row_after_move(movement, selected, |anchor| self.rows(anchor, state, demo)) {
+            self.selected.insert(self.pane, row);
+        } else {
+            self.selected.remove(&self.pane);
         }
     }
 
-    /// Returns the selected row of the pane, if it is listed.
+    /// Returns the pane's selected row if it is still in the list.
     fn selected_row(&self, state: &State, demo: &DemoNetwork) -> Option<Row> {
         self.rows(self.place_in(self.pane), state, demo).at.map(|(row, ())| row)
     }
 
-    /// Opens the selected row, on the page or in the pane. Returns what the app must do.
+    /// Opens the selected row of the top page or the pane.
     pub(super) fn open(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if !self.pages.is_empty() {
-            return self.open_on_page(state, demo);
+            return self.open_page_selection(state, demo);
         }
         if let Some(row) = self.selected_row(state, demo) {
             return self.open_row(row, state, demo);
         }
-        self.step(Step::First, state, demo); // the next Enter opens it
+
+        // Nothing is selected yet. Select the first row, so that the next Enter opens it.
+        self.step(Step::First, state, demo);
         None
     }
 
-    /// Opens what a row shows, or does what it offers. Returns what the app must do.
+    /// Opens the item in a row, or runs the row's action.
     pub(super) fn open_row(&mut self, row: Row, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let page = match row {
             Row::Peer(peer) => Page::Peer(peer),
@@ -62,111 +68,140 @@ impl Ui {
             Row::Record(record) => Page::Record(record),
             Row::Request(number) => Page::Peer(state.requests.get(number)?.peer),
             Row::Notice(number) => Page::Notice(number),
-            Row::SwitchTo(peer) => return self.be(&peer, demo),
+            Row::SwitchTo(peer) => return self.switch_to_node(&peer, demo),
             Row::Ping(peer) => {
-                self.frozen = false; // the result must be visible
-                return Some(ask(peer, DirectQuery::Ping));
+                self.unfreeze();
+                return Some(direct_query_effect(peer, DirectQuery::Ping));
             }
             Row::Table(peer) => {
-                self.frozen = false;
+                self.unfreeze();
                 self.show(Page::Table(peer), state, demo);
-                return (!self.is_replay()).then(|| ask(peer, DirectQuery::Table));
+                if self.is_replay() {
+                    return None;
+                }
+                return Some(direct_query_effect(peer, DirectQuery::Table));
             }
         };
         self.show(page, state, demo);
         None
     }
 
-    /// Copies the selection, or what the page shows.
+    /// Copies the selection, or the subject of the top page, to the clipboard.
     pub(super) fn copy(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let copied = match (self.page(), self.selected_on_page(state)) {
-            (Some(&(Page::Peer(peer) | Page::Records(peer))), _) | (_, Some(Row::Peer(peer))) => Some(peer_id(peer)),
-            (Some(Page::Query(query)), _) => state.queries.get(*query).map(value_or_target),
-            (Some(Page::Record(id)), _) => record_key(*id, state).map(key_of_record),
-            (Some(Page::Copies { key, .. }), _) => Some(key_of_record(key)),
+        let item = match (self.page(), self.valid_page_selection(state)) {
+            (Some(&(Page::Peer(peer) | Page::Records(peer))), _) | (_, Some(Row::Peer(peer))) => {
+                Some(ClipboardItem::from_peer(peer))
+            }
+            (Some(Page::Query(id)), _) => state.queries.get(*id).map(ClipboardItem::from_query_result),
+            (Some(Page::Record(id)), _) => record_key(*id, state).map(ClipboardItem::from_record_key),
+            (Some(Page::Copies { key, .. }), _) => Some(ClipboardItem::from_record_key(key)),
             (Some(Page::Mdns | Page::Table(_) | Page::Census), _) => None,
             (Some(_), _) => return self.refuse("nothing to copy here"),
-            (None, _) => self.selected_row(state, demo).and_then(|row| copied(row, state)),
+            (None, _) => self.selected_row(state, demo).and_then(|row| ClipboardItem::from_row(row, state)),
         };
-        let Some((what, text)) = copied else {
+
+        let Some(item) = item else {
             let is_bucket = self.pages.is_empty() && matches!(self.selected.get(&self.pane), Some(Row::Bucket(_)));
-            return self.refuse(if is_bucket {
+            let reason = if is_bucket {
                 "this is a bucket: open it and select a peer first"
             } else {
                 "nothing selected: press ↓ to select a row"
-            });
+            };
+            return self.refuse(reason);
         };
-        self.remark = Some(StatusMessage::good(format!("copied the {what}")));
-        Some(Effect::Copy(text))
+
+        self.remark = Some(StatusMessage::good(format!("copied the {}", item.description)));
+        Some(Effect::Copy(item.text))
     }
 
-    /// Switches to a demo node, and closes all pages.
-    fn be(&mut self, peer: &PeerId, demo: &DemoNetwork) -> Option<Effect> {
-        let number = demo.number(peer)?;
-        self.frozen = false; // the result must be visible
+    /// Switches to a demo node and closes all pages.
+    fn switch_to_node(&mut self, peer: &PeerId, demo: &DemoNetwork) -> Option<Effect> {
+        let node_index = demo.number(peer)?;
+        self.unfreeze();
         self.pages.clear();
-        let node = Nodes::Range { first: number, last: number };
+
+        let node = Nodes::Range { first: node_index, last: node_index };
         let command = Command::Demo(DemoCommand::Be { node, has_paths: false });
         self.leave_query(&command);
         Some(Effect::typed(command))
     }
 
-    /// Selects the open bucket again, in place of one of its peers.
+    /// Closes the open bucket, and moves the selection from its peers back to the bucket itself.
     pub(super) fn close_bucket(&mut self) {
         if let Some(cpl) = self.open_bucket.take() {
             self.selected.insert(Pane::Buckets, Row::Bucket(cpl));
         }
     }
-}
 
-/// Returns the row to which a step leads: the first, if the selected one no longer exists.
-pub(super) fn stepped<'a>(step: Step, selected: Option<Row>, rows: impl Fn(Place) -> Rows<'a, ()>) -> Option<Row> {
-    let first = || rows(Place::Top).below.next();
-    let row = match step {
-        Step::First => first(),
-        Step::Last => rows(Place::Bottom).above.next(),
-        Step::By(by) => {
-            let rows = rows(selected.into());
-            let further = if by < 0 { rows.above } else { rows.below };
-            let by = if rows.at.is_some() { by.unsigned_abs() } else { 1 }; // a filter may hide the selected row
-            further.take(by as usize).last().or(rows.at).or_else(first)
-        }
-    };
-    row.map(|(row, ())| row)
-}
-
-fn ask(peer: PeerId, query: DirectQuery) -> Effect {
-    Effect::typed(Command::Node(NodeCommand::Ask { target: DialTarget::Peer(peer), query }))
-}
-
-/// Returns what is copied of a row in a pane.
-fn copied(row: Row, state: &State) -> Option<(String, String)> {
-    match row {
-        Row::Peer(peer) => Some(peer_id(peer)),
-        Row::Query(query) => state.queries.get(query).map(target),
-        Row::Record(record) => record_key(record, state).map(key_of_record),
-        Row::Request(number) => state.requests.get(number).map(|request| peer_id(request.peer)),
-        Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_) => None,
+    /// Unfreezes the screen, so that the user sees the result of the command that is about to run.
+    pub(super) fn unfreeze(&mut self) {
+        self.frozen = false;
     }
 }
 
-/// Returns what can be copied of a peer: its name in a sentence, and its text.
-fn peer_id(peer: PeerId) -> (String, String) {
-    (format!("ID of peer {}", tail(&peer)), peer.to_base58())
+/// Returns the row that a movement leads to. If the selected row no longer exists, this is the first row.
+pub(super) fn row_after_move<'a>(
+    movement: Step,
+    selected: Option<Row>,
+    rows_around: impl Fn(Place) -> Rows<'a, ()>,
+) -> Option<Row> {
+    let first_row = || rows_around(Place::Top).below.next();
+    let target = match movement {
+        Step::First => first_row(),
+        Step::Last => rows_around(Place::Bottom).above.next(),
+        Step::By(delta) => {
+            let rows = rows_around(selected.into());
+            let ahead = if delta < 0 { rows.above } else { rows.below };
+            // If a filter hides the selected row, stop at the nearest visible one.
+            let distance = if rows.at.is_some() { delta.unsigned_abs() } else { 1 };
+            ahead.take(distance as usize).last().or(rows.at).or_else(first_row)
+        }
+    };
+    target.map(|(row, ())| row)
 }
 
-fn key_of_record(key: &Key) -> (String, String) {
-    ("key of the record".to_owned(), typed(key))
+fn direct_query_effect(peer: PeerId, query: DirectQuery) -> Effect {
+    Effect::typed(Command::Node(NodeCommand::Ask { target: DialTarget::Peer(peer), query }))
 }
 
-/// Returns the target of a query: a key, or a peer.
-fn target(query: &Query) -> (String, String) {
-    query.peer.map_or_else(|| (format!("key of query {}", query.id), query.key.to_string()), peer_id)
+/// Text to put on the clipboard.
+struct ClipboardItem {
+    /// Completes the status message "copied the …".
+    description: String,
+    text: String,
 }
 
-/// Returns the value that a query found, or else its target.
-fn value_or_target(query: &Query) -> (String, String) {
-    let Some((value, _)) = query.best_value() else { return target(query) };
-    let text = std::str::from_utf8(value).map_or_else(|_| hex(value), str::to_owned);
-    (format!("value that query {} found", query.id), text)
+impl ClipboardItem {
+    fn from_row(row: Row, state: &State) -> Option<Self> {
+        match row {
+            Row::Peer(peer) => Some(Self::from_peer(peer)),
+            Row::Query(id) => state.queries.get(id).map(Self::from_query_target),
+            Row::Record(id) => record_key(id, state).map(Self::from_record_key),
+            Row::Request(number) => state.requests.get(number).map(|request| Self::from_peer(request.peer)),
+            Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_) => None,
+        }
+    }
+
+    fn from_peer(peer: PeerId) -> Self {
+        Self { description: format!("ID of peer {}", tail(&peer)), text: peer.to_base58() }
+    }
+
+    fn from_record_key(key: &Key) -> Self {
+        Self { description: "key of the record".to_owned(), text: typed(key) }
+    }
+
+    /// Copies the peer or key that a query looks for.
+    fn from_query_target(query: &Query) -> Self {
+        match query.peer {
+            Some(peer) => Self::from_peer(peer),
+            None => Self { description: format!("key of query {}", query.id), text: query.key.to_string() },
+        }
+    }
+
+    /// Copies the value that a query found, or its target if it found none.
+    fn from_query_result(query: &Query) -> Self {
+        let Some((value, _)) = query.best_value() else { return Self::from_query_target(query) };
+        let text = std::str::from_utf8(value).map_or_else(|_| hex(value), str::to_owned);
+        Self { description: format!("value that query {} found", query.id), text }
+    }
 }

@@ -1,15 +1,16 @@
-//! The order of lists that the user sorts.
+//! Sort orders for the lists that the user can sort.
 
 use strum::VariantArray;
 
 use kadscope_engine::dht::Distance;
 
-/// A column that a list can be sorted by. Its variants are in the order of the screen.
+/// A column that a list can be sorted by. Variants must be declared in the order of the columns on the screen.
 pub trait SortColumn: VariantArray + PartialEq + Copy {
-    /// Returns whether its values ascend from row to row by default: names and states do, numbers descend.
-    fn rises(self) -> bool;
+    /// Returns whether the displayed values ascend by default. Names and states ascend, while numbers descend.
+    fn ascends_by_default(self) -> bool;
 }
 
+/// The column and direction by which a list is sorted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sort<C> {
     pub by: C,
@@ -17,30 +18,37 @@ pub struct Sort<C> {
 }
 
 impl<C: SortColumn> Sort<C> {
-    /// Returns the reverse order, or else the next column in its default order.
+    /// Returns the reversed order if `reverse` is set, and otherwise the default order of the next column.
     pub(super) fn changed(self, reverse: bool) -> Self {
-        let by = if reverse { self.by } else { next_variant(self.by) };
-        Self { by, is_reversed: reverse && !self.is_reversed }
+        if reverse {
+            Self { by: self.by, is_reversed: !self.is_reversed }
+        } else {
+            Self { by: next_variant(self.by), is_reversed: false }
+        }
     }
 
-    /// Returns whether the values of a column ascend from row to row; `None` if the list is not sorted by it.
+    /// Returns whether the values in `column` ascend, or `None` if the list is sorted by another column.
     pub fn rises(self, column: C) -> Option<bool> {
-        (self.by == column).then(|| column.rises() != self.is_reversed)
+        (self.by == column).then(|| column.ascends_by_default() != self.is_reversed)
     }
 
-    /// Returns the sort value of a row from that in the default order.
-    pub(super) fn rank(self, rank: u128) -> u128 {
+    /// Converts a row's rank in the column's default order to its rank in this order.
+    pub(super) fn apply_direction(self, rank: u128) -> u128 {
         if self.is_reversed { u128::MAX - rank } else { rank }
     }
 }
 
-/// Returns the variant after this one, and the first after the last.
+/// Returns the variant after `value`, wrapping around at the end.
 pub(super) fn next_variant<T: VariantArray + PartialEq + Copy>(value: T) -> T {
-    let mut from_here = T::VARIANTS.iter().cycle().skip_while(|other| **other != value);
-    *from_here.nth(1).unwrap_or(&value)
+    T::VARIANTS.iter().copied().cycle().skip_while(|variant| *variant != value).nth(1).unwrap_or(value)
 }
 
-/// Returns the first half of a distance: enough to sort by, since no two peers share it by chance.
-pub(super) fn leading(distance: &Distance) -> u128 {
+/// Returns the upper 128 bits of a distance. They are enough to sort by, since no two peers share them by chance.
+pub(super) fn distance_rank(distance: &Distance) -> u128 {
     distance.bytes().first_chunk().map_or(0, |bytes| u128::from_be_bytes(*bytes))
+}
+
+/// Returns a rank that sorts larger counts first.
+pub(super) fn descending_rank(count: usize) -> u128 {
+    u128::MAX - count as u128
 }

@@ -1,8 +1,8 @@
-//! The part of the screen that a script's caption is about. The other panes are dimmed.
+//! Highlights the panes that a script's caption refers to by dimming the others.
 
 use super::Pane;
 
-/// In a script, the line `#! show NAME` sets this for the next caption.
+/// The panes to highlight. A script sets this for its next caption with the directive `#! show NAME`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, strum::EnumString)]
 #[strum(serialize_all = "lowercase", ascii_case_insensitive)]
 pub enum Spotlight {
@@ -11,11 +11,11 @@ pub enum Spotlight {
     Peers,
     Buckets,
     Queries,
-    /// The Queries pane, which shows all demo nodes by their distance to the key of the next query.
+    /// The Queries pane, showing all demo nodes by their distance to the next query's key.
     Keyspace,
-    /// The Queries pane, which works out the distance to some peers, and the routing table.
+    /// The routing table, and the Queries pane showing how the distance to a few peers is computed.
     Xor,
-    /// The routing table, and the Queries pane with the map or a lookup that starts from it.
+    /// The routing table, and the Queries pane showing the map or a lookup that starts from the table.
     #[strum(serialize = "buckets+queries")]
     BucketsAndQueries,
     #[strum(serialize = "peers+queries")]
@@ -23,6 +23,7 @@ pub enum Spotlight {
 }
 
 impl Spotlight {
+    /// Returns whether `pane` is highlighted.
     pub fn includes(self, pane: Pane) -> bool {
         match self {
             Self::All => true,

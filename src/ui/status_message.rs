@@ -1,17 +1,17 @@
-//! Status messages: responses to a key that are not worth a notice, shown above the prompt.
+//! Status messages, which appear above the prompt. They give feedback that is too minor for a notice.
 
 use kadscope_engine::dht::Answer;
 
-/// Why `jump` or `speed` was refused.
+/// The error for `jump` and `speed` outside of a replay.
 pub const ONLY_IN_RECORDINGS: &str = "`jump` and `speed` work only in a recording: kadscope replay FILE";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StatusMessage {
     pub text: String,
     pub is_good: bool,
-    /// Whether it is over once the demo network is ready.
+    /// Whether the message disappears once the demo network is ready.
     pub awaits_network: bool,
-    /// Whether it is over once the last command has begun.
+    /// Whether the message disappears once the last command has started.
     pub awaits_turn: bool,
 }
 
@@ -24,19 +24,19 @@ impl StatusMessage {
         Self { is_good: false, ..Self::good(text) }
     }
 
-    pub(super) fn awaits_network() -> Self {
+    pub(super) fn waiting_for_network() -> Self {
         Self { awaits_network: true, ..Self::bad("this command waits until the demo network is ready") }
     }
 }
 
 impl From<Result<String, String>> for StatusMessage {
-    fn from(done: Result<String, String>) -> Self {
-        done.map_or_else(Self::bad, Self::good)
+    fn from(result: Result<String, String>) -> Self {
+        result.map_or_else(Self::bad, Self::good)
     }
 }
 
 impl From<Answer> for StatusMessage {
-    fn from(answer: Answer) -> Self {
-        Self { is_good: answer.is_ok(), ..Self::good(answer.text) }
+    fn from(reply: Answer) -> Self {
+        Self { is_good: reply.is_ok(), ..Self::good(reply.text) }
     }
 }

@@ -1,4 +1,4 @@
-//! The order of the rows in a lookup's request timeline.
+//! Sorts the rows of a lookup's request timeline.
 
 use std::cmp::Reverse;
 
@@ -12,37 +12,42 @@ use kadscope_engine::{
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
 pub enum TimelineColumn {
-    /// When the request started.
+    /// The time at which the request started.
     #[default]
     Start,
     /// The peer's distance to the key.
     Distance,
-    /// How long the request took.
+    /// The time that the request took.
     Duration,
 }
 
 impl SortColumn for TimelineColumn {
-    fn rises(self) -> bool {
+    fn ascends_by_default(self) -> bool {
         self != Self::Duration
     }
 }
 
-/// Returns the peers of a lookup in the chosen order, each with its rank by distance, from 1.
+/// Returns the peers of a lookup in the given order, each with its 1-based rank by distance.
 ///
 /// Unless the order is by distance, peers that were never queried come last.
 pub fn sorted(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Vec<(usize, &Hop)> {
     let mut rows: Vec<(usize, &Hop)> = (1..).zip(lookup.hops.values()).collect();
-    let end = lookup.ended.unwrap_or(now);
+    let lookup_end = lookup.ended.unwrap_or(now);
+
     match sort.by {
         TimelineColumn::Start => rows.sort_by_key(|(_, hop)| hop.asked),
+        // The lookup already keeps its peers in order of distance.
         TimelineColumn::Distance => {}
-        TimelineColumn::Duration => {
-            rows.sort_by_key(|(_, hop)| Reverse(hop.asked.map(|start| hop.ended.unwrap_or(end).since(start))));
-        }
+        TimelineColumn::Duration => rows.sort_by_key(|(_, hop)| {
+            let end = hop.ended.unwrap_or(lookup_end);
+            Reverse(hop.asked.map(|start| end.since(start)))
+        }),
     }
     if sort.is_reversed {
         rows.reverse();
     }
+
+    // The sort is stable, so this only moves the unqueried peers to the end.
     if sort.by != TimelineColumn::Distance {
         rows.sort_by_key(|(_, hop)| hop.asked.is_none());
     }

@@ -1,4 +1,4 @@
-//! Typed text: the command line, the filter, and the search in the history.
+//! Routes typed text to the command line, the filter or the history search, and runs submitted commands.
 
 use tui_input::InputRequest;
 use unicode_segmentation::UnicodeSegmentation;
@@ -8,6 +8,7 @@ use super::{
     action::Effect,
     node_list::NodesView,
     prompt::{MAX_LINE, Prompt, Search},
+    script_player::CueTrigger,
     status_message::{ONLY_IN_RECORDINGS, StatusMessage},
 };
 use kadscope_engine::{
@@ -21,73 +22,82 @@ use kadscope_engine::{
     time_of_day,
 };
 
-/// Maximum bytes of a filter: longer than anything that it could match.
-const MAX_FILTER: usize = 200;
-/// Peers that Tab offers: the first in the list, so that Tab stays fast in the public network.
-const MAX_OFFERED: usize = 2_000;
+/// The length limit for a filter, which is longer than anything it could match.
+const MAX_FILTER_BYTES: usize = 200;
+/// The number of peers, from the top of the list, that completion offers. The limit keeps Tab fast in the public
+/// network.
+const MAX_COMPLETION_PEERS: usize = 2_000;
 
 impl Ui {
-    /// Edits the filter or the searched text while one is typed, else the command line, which gets the focus. Open
-    /// pages stay open.
+    /// Edits the filter or the history search if one is active. Otherwise, focuses and edits the command line without
+    /// closing any pages.
     pub(super) fn edit(&mut self, request: InputRequest) {
         match (self.focus, request) {
-            (Focus::Filter, _) => return self.edit_filter(request),
-            (Focus::Search, InputRequest::InsertChar(c)) => return self.prompt.search.edit(Some(c)),
-            (Focus::Search, InputRequest::DeletePrevChar) => return self.prompt.search.edit(None),
-            (Focus::Prompt | Focus::Pane | Focus::Search, _) => {}
+            (Focus::Filter, _) => self.edit_filter(request),
+            (Focus::Search, InputRequest::InsertChar(character)) => self.prompt.search.push(character),
+            (Focus::Search, InputRequest::DeletePrevChar) => self.prompt.search.pop(),
+            (Focus::Prompt | Focus::Pane | Focus::Search, _) => {
+                self.focus = Focus::Prompt;
+                if !self.prompt.edit(request) {
+                    self.report_line_too_long();
+                }
+            }
         }
-        self.focus = Focus::Prompt;
-        let fits = self.prompt.edit(request);
-        self.say_full(fits);
     }
 
     pub(super) fn paste(&mut self, text: &str) {
         if matches!(self.focus, Focus::Filter | Focus::Search) {
-            return text.chars().for_each(|c| self.edit(InputRequest::InsertChar(c)));
+            for character in text.chars() {
+                self.edit(InputRequest::InsertChar(character));
+            }
+            return;
         }
+
         self.focus = Focus::Prompt;
-        let fits = self.prompt.paste(text);
-        self.say_full(fits);
+        if !self.prompt.paste(text) {
+            self.report_line_too_long();
+        }
     }
 
-    /// Starts a search in the history, or moves to an older match.
+    /// Starts a history search, or moves to an older match.
     pub(super) fn search(&mut self) {
         if self.focus == Focus::Search {
-            return self.prompt.search.go_back(&self.prompt.history);
+            self.prompt.search.select_older_match(&self.prompt.history);
+        } else {
+            self.focus = Focus::Search;
+            self.prompt.search = Search::default();
         }
-        self.focus = Focus::Search;
-        self.prompt.search = Search::default();
     }
 
-    /// Shows another line of the history.
-    pub(super) fn recall(&mut self, which: impl FnOnce(&mut Prompt)) {
+    /// Focuses the prompt and moves through its history with `navigate`.
+    pub(super) fn recall(&mut self, navigate: impl FnOnce(&mut Prompt)) {
         self.focus = Focus::Prompt;
-        which(&mut self.prompt);
+        navigate(&mut self.prompt);
     }
 
-    fn say_full(&mut self, fits: bool) {
-        if !fits {
-            let text = format!("nothing was inserted: a line can have at most {} KiB", MAX_LINE / 1024);
-            self.refuse(text);
-        }
+    fn report_line_too_long(&mut self) {
+        self.refuse(format!("nothing was inserted: a line can have at most {} KiB", MAX_LINE / 1024));
     }
 
     fn edit_filter(&mut self, request: InputRequest) {
         let filter = self.typed_filter_mut();
         match request {
-            InputRequest::InsertChar(c) if !c.is_control() && filter.len() + c.len_utf8() <= MAX_FILTER => {
-                filter.push(c);
+            InputRequest::InsertChar(character)
+                if !character.is_control() && filter.len() + character.len_utf8() <= MAX_FILTER_BYTES =>
+            {
+                filter.push(character);
             }
             InputRequest::DeletePrevChar => {
-                let last = filter.grapheme_indices(true).next_back().map_or(0, |(at, _)| at);
-                filter.truncate(last);
+                let last_grapheme_start = filter.grapheme_indices(true).next_back().map_or(0, |(offset, _)| offset);
+                filter.truncate(last_grapheme_start);
             }
             InputRequest::DeleteLine => filter.clear(),
-            _ => {} // a filter has no cursor
+            // A filter has no cursor, so the other requests do not apply.
+            _ => {}
         }
     }
 
-    /// Runs the command line, keeps the typed filter, or takes the line found in the history.
+    /// Runs the command line, confirms the filter, or accepts the result of the history search.
     pub(super) fn submit(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         match self.focus {
             Focus::Filter => {
@@ -95,30 +105,35 @@ impl Ui {
                 None
             }
             Focus::Search => {
-                self.prompt.take_found();
+                self.prompt.accept_search_match();
                 self.focus = Focus::Prompt;
                 None
             }
             Focus::Prompt | Focus::Pane if self.prompt.line().trim().is_empty() => None,
             Focus::Prompt | Focus::Pane if !has_command(self.prompt.line()) => {
-                self.prompt.submit(); // a comment, as in scripts
+                // The line is a comment, as in a script.
+                self.prompt.submit();
                 None
             }
             Focus::Prompt | Focus::Pane => self.run(state, demo),
         }
     }
 
+    /// Parses and runs the command line, or treats it as the answer to a quiz.
     fn run(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let typed = self.prompt.line();
-        if let (Ok(number), true) = (typed.trim().parse(), self.asks_for_number()) {
+        let input = self.prompt.line();
+        if self.asks_for_number()
+            && let Ok(number) = input.trim().parse()
+        {
             self.prompt.clear();
             self.answer_quiz(Some(number), state, demo);
             return None;
         }
-        let command = match parse(typed, &|word| find(state, demo, word)) {
+
+        let command = match parse(input, &|word| find(state, demo, word)) {
             Ok(command) => command,
-            // a single word that is no command
-            Err(_) if self.asks_for_number() && typed.split_whitespace().count() == 1 && hint(typed).is_none() => {
+            // The user probably tried to answer the quiz with a word.
+            Err(_) if self.asks_for_number() && input.split_whitespace().count() == 1 && hint(input).is_none() => {
                 self.prompt.clear();
                 return self.refuse("type a number, such as 12; Enter alone shows the answer");
             }
@@ -127,58 +142,67 @@ impl Ui {
                 return None;
             }
         };
+
         let line = bare_line(&self.prompt.submit()).to_owned();
         if !self.is_replay() && self.script.as_ref().is_some_and(|script| script.offers() == Some(&*line)) {
-            return self.run_cue(line, command, true, state, demo);
+            return self.run_cue(line, command, CueTrigger::Typed, state, demo);
         }
+
         self.leave_query(&command);
-        if !matches!(command, Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume))
-            && let Some(script) = &mut self.script
-        {
+        let controls_stepping =
+            matches!(command, Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume));
+        if !controls_stepping && let Some(script) = &mut self.script {
             script.on_own_command();
         }
         if self.presents && matches!(command, Command::Node(_) | Command::Demo(_)) {
-            self.show_queries();
+            self.reveal_queries_pane();
         }
-        let doubt = doubt(&line);
+
+        let warning = doubt(&line);
         let effect = if self.presents {
-            self.perform_large(line, command, state, demo)
+            self.execute_for_audience(line, command, state, demo)
         } else {
-            self.perform(line, command, state, demo)
+            self.execute(line, command, state, demo)
         };
-        self.remark = self.remark.take().or(doubt.map(StatusMessage::bad));
+        if self.remark.is_none() {
+            self.remark = warning.map(StatusMessage::bad);
+        }
         effect
     }
 
-    pub(super) fn perform(
+    /// Runs a command in the UI, or returns the effect that makes the app run it.
+    pub(super) fn execute(
         &mut self,
         line: String,
         command: Command,
         state: &State,
         demo: &DemoNetwork,
     ) -> Option<Effect> {
-        if let Some(why) = self.refusal(&command, demo) {
-            return self.refuse(why);
+        if let Some(reason) = self.unavailable_reason(&command, demo) {
+            return self.refuse(reason);
         }
-        let Command::Session(command) = command else { return Some(self.give(line, command, state, demo)) };
+        let Command::Session(command) = command else { return Some(self.dispatch(line, command, state, demo)) };
+
         match command {
-            SessionCommand::Jump { to } => match self.destination(to) {
-                Ok(to) => return Some(Effect::Play(to)),
-                Err(why) => return self.refuse(why),
+            SessionCommand::Jump { to } => match self.seek_command(to) {
+                Ok(seek) => return Some(Effect::Play(seek)),
+                Err(reason) => return self.refuse(reason),
             },
             SessionCommand::Speed { power } => return Some(Effect::Play(PlayerCommand::SpeedTo(power))),
-            SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. } => {} // refused
+            // These commands were already rejected above.
+            SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. } => {}
             SessionCommand::Record { .. } | SessionCommand::Export { .. } | SessionCommand::Screen { .. } => {
                 return Some(Effect::Run { line, command: Command::Session(command) });
             }
             SessionCommand::Guess { peers } => return self.start_guess(&peers, state, demo),
-            SessionCommand::Script(command) => return self.perform_script(command, line, state, demo),
+            SessionCommand::Script(command) => return self.execute_script_command(command, line, state, demo),
             SessionCommand::Mouse { on } => {
-                self.remark = Some(StatusMessage::good(if on {
+                let message = if on {
                     "mouse on: hold Shift (Option on macOS) to use the mouse in the terminal instead"
                 } else {
                     "mouse off: clicks and scrolling go to the terminal"
-                }));
+                };
+                self.remark = Some(StatusMessage::good(message));
                 return Some(Effect::Mouse(on));
             }
             SessionCommand::Theme { name } => return Some(Effect::Theme(name)),
@@ -196,7 +220,7 @@ impl Ui {
             SessionCommand::Changes { last } => self.show(Page::Changes(last), state, demo),
             SessionCommand::Census { key: Some(key) } => match state.census_of(&key) {
                 Ok(lines) => self.show(Page::Region(lines), state, demo),
-                Err(why) => return self.refuse(why),
+                Err(reason) => return self.refuse(reason),
             },
             SessionCommand::Census { key: None } => self.show(Page::Census, state, demo),
             SessionCommand::Clear => self.cleared = state.notices.last().map(|notice| notice.at),
@@ -206,15 +230,21 @@ impl Ui {
         None
     }
 
-    /// Gives a command to the node or the demo network, and shows where its result appears.
-    fn give(&mut self, line: String, command: Command, state: &State, demo: &DemoNetwork) -> Effect {
-        self.guess = None; // the next step may be another now
-        self.frozen = false; // the result must be visible
+    /// Shows the view in which the result of a node or demo command will appear, and returns the effect that runs it.
+    fn dispatch(&mut self, line: String, command: Command, state: &State, demo: &DemoNetwork) -> Effect {
+        // The command may change what the next step does.
+        self.guess = None;
+        self.unfreeze();
+
         match &command {
-            Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) => match target.peer() {
-                Some(peer) => self.show(Page::Table(peer), state, demo),
-                None => self.table_after = Some(state.notices.last().map_or(0, |last| last.number)), // it is not known yet
-            },
+            Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) => {
+                if let Some(peer) = target.peer() {
+                    self.show(Page::Table(peer), state, demo);
+                } else {
+                    // The page can only open once the response reveals the peer's ID.
+                    self.table_after = Some(state.notices.last().map_or(0, |notice| notice.number));
+                }
+            }
             Command::Node(NodeCommand::Copies { key, what, .. }) => {
                 self.show(Page::Copies { key: key.clone(), what: *what }, state, demo);
             }
@@ -222,46 +252,56 @@ impl Ui {
                 self.nodes.view = NodesView::Crawl;
                 self.go(Pane::Nodes);
             }
-            Command::Demo(DemoCommand::Be { .. }) => self.leave_node(),
+            Command::Demo(DemoCommand::Be { .. }) => self.close_node_pages(),
             _ => {}
         }
+
         if matches!(&command, Command::Node(command) if command.is_query()) {
-            self.selected.remove(&Pane::Queries); // the new query is followed
+            // Without a selection, the view follows the new query.
+            self.selected.remove(&Pane::Queries);
         }
         if demo.is_building() {
-            self.remark = Some(StatusMessage::awaits_network());
+            self.remark = Some(StatusMessage::waiting_for_network());
         }
         Effect::Run { line, command }
     }
 
-    /// Returns where to go in a recording.
-    fn destination(&mut self, to: Moment) -> Result<PlayerCommand, &'static str> {
-        let here = self.replay.as_ref().map(|replay| replay.now).unwrap_or_default();
-        Ok(match to {
+    /// Translates the target of `jump` into a command for the player.
+    fn seek_command(&mut self, target: Moment) -> Result<PlayerCommand, &'static str> {
+        let command = match target {
             Moment::At(time) => PlayerCommand::To(time),
-            Moment::Part(100) | Moment::Now => PlayerCommand::End, // in a window, the present
-            Moment::Part(part) => PlayerCommand::Part(part),
-            Moment::Back(by) => PlayerCommand::To(here.before(by).since(Timestamp::default())),
+            // In a viewer, the end is the present.
+            Moment::Part(100) | Moment::Now => PlayerCommand::End,
+            Moment::Part(percent) => PlayerCommand::Part(percent),
+            Moment::Back(duration) => {
+                let now = self.replay.as_ref().map(|replay| replay.now).unwrap_or_default();
+                PlayerCommand::To(now.before(duration).since(Timestamp::default()))
+            }
             Moment::TimeOfDay(time) => {
                 let replay = self.replay.clone().unwrap_or_default();
-                let (Some((_, start)), Some((at, last))) = (replay.clocks.first(), replay.clocks.last()) else {
+                let (Some((_, first_clock)), Some((last_timestamp, last_clock))) =
+                    (replay.clocks.first(), replay.clocks.last())
+                else {
                     return Err("this recording does not say at which time of day it began: use a time since then");
                 };
-                let then = last
-                    .checked_add(replay.end.since(*at))
-                    .and_then(|end| replay.moment_at(time_of_day::latest(time, end)?));
-                if then.is_none() {
-                    let start = time_of_day::clock(*start);
+
+                let timestamp = last_clock
+                    .checked_add(replay.end.since(*last_timestamp))
+                    .and_then(|end_clock| time_of_day::latest(time, end_clock))
+                    .and_then(|clock| replay.moment_at(clock));
+                if timestamp.is_none() {
+                    let start = time_of_day::clock(*first_clock);
                     self.refuse(format!("nothing is recorded before {start}: this is the start"));
                 }
-                PlayerCommand::To(then.unwrap_or_default().since(Timestamp::default()))
+                PlayerCommand::To(timestamp.unwrap_or_default().since(Timestamp::default()))
             }
-        })
+        };
+        Ok(command)
     }
 
-    /// Returns why a command is not possible here.
-    fn refusal(&self, command: &Command, demo: &DemoNetwork) -> Option<&'static str> {
-        Some(match command {
+    /// Returns the reason why a command is unavailable in this session, if it is.
+    fn unavailable_reason(&self, command: &Command, demo: &DemoNetwork) -> Option<&'static str> {
+        let reason = match command {
             Command::Session(SessionCommand::Jump { .. } | SessionCommand::Speed { .. }) if self.replay.is_none() => {
                 ONLY_IN_RECORDINGS
             }
@@ -282,24 +322,30 @@ impl Ui {
             }
             Command::Demo(_) if !demo.exists() => NEEDS_DEMO,
             _ => return None,
-        })
+        };
+        Some(reason)
     }
 
-    /// Shows the routing table of a peer of which only the address was typed, once it is read and the peer is known.
+    /// Opens the page for a routing table that was requested by address. The peer's ID is only known once the table has
+    /// been read.
     pub(super) fn show_read_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let before = self.table_after?;
-        let since = state.notices.newest_first().take_while(|notice| notice.number > before);
-        let ends = since.filter_map(|notice| match &notice.what {
+        let last_seen = self.table_after?;
+        let new_notices = state.notices.newest_first().take_while(|notice| notice.number > last_seen);
+        // An outcome is the peer whose table was read, or `None` if the address was unreachable.
+        let outcomes = new_notices.filter_map(|notice| match &notice.what {
             What::Answered(Answer { detail: Some(Detail::TableRead(peer)), .. }) => Some(Some(*peer)),
             What::Answered(Answer { detail: Some(Detail::NotReached(_)), .. }) => Some(None),
             _ => None,
         });
-        let peer = ends.last()?;
+        let oldest_outcome = outcomes.last()?;
         self.table_after = None;
-        let focus = self.focus;
-        self.show(Page::Table(peer?), state, demo);
+        let peer = oldest_outcome?;
+
+        let previous_focus = self.focus;
+        self.show(Page::Table(peer), state, demo);
+        // The page must not take Enter away from a script.
         if self.script.as_ref().is_some_and(Script::takes_enter) {
-            self.focus = focus; // Enter belongs to the script
+            self.focus = previous_focus;
         }
         Some(Effect::Redraw)
     }
@@ -307,12 +353,12 @@ impl Ui {
     /// Completes the word under the cursor.
     pub(super) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
         self.focus = Focus::Prompt;
-        let names = (0..demo.nodes.len()).map(|number| format!("n{number}"));
-        let tails = state.peers.iter().take(MAX_OFFERED).map(|peer| tail(&peer.id));
-        self.prompt.complete(Known { keys: &mut state.keys.iter(), peers: &mut names.chain(tails) });
+        let node_names = (0..demo.nodes.len()).map(|node_index| format!("n{node_index}"));
+        let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| tail(&peer.id));
+        self.prompt.complete(Known { keys: &mut state.keys.iter(), peers: &mut node_names.chain(short_ids) });
     }
 
-    /// Clears what is being typed. Returns whether there was anything.
+    /// Clears the current input. Returns `false` if there was nothing to clear.
     pub(super) fn clear(&mut self) -> bool {
         match self.focus {
             Focus::Filter if !self.typed_filter().is_empty() => self.typed_filter_mut().clear(),

@@ -1,39 +1,44 @@
-//! Searches the history.
+//! Reverse incremental search in the command history.
 
-/// Maximum bytes of the searched text: longer than needed to find a line.
-const MAX_SOUGHT: usize = 200;
+/// The length limit for a search pattern, which is more than is needed to find any line.
+const MAX_PATTERN_BYTES: usize = 200;
 
 #[derive(Clone, Debug, Default)]
 pub struct Search {
     /// The text that the line must contain.
     pub sought: String,
-    /// Number of matches that are newer than the one found.
-    newer: usize,
+    /// The index of the current match, counted from the newest.
+    match_index: usize,
 }
 
 impl Search {
-    /// Adds a character to the searched text, or removes the last one.
-    pub fn edit(&mut self, change: Option<char>) {
-        match change {
-            Some(c) if !c.is_control() && self.sought.len() < MAX_SOUGHT => self.sought.push(c),
-            Some(_) => {}
-            None => _ = self.sought.pop(),
+    /// Appends a character to the pattern and returns to the newest match.
+    pub fn push(&mut self, character: char) {
+        if !character.is_control() && self.sought.len() < MAX_PATTERN_BYTES {
+            self.sought.push(character);
         }
-        self.newer = 0;
+        self.match_index = 0;
     }
 
-    /// Moves to an older match, if there is one. The history is oldest first.
-    pub fn go_back(&mut self, history: &[String]) {
-        let has_older = self.matching(history).nth(self.newer + 1).is_some();
-        self.newer += usize::from(has_older);
+    /// Removes the last character of the pattern and returns to the newest match.
+    pub fn pop(&mut self) {
+        self.sought.pop();
+        self.match_index = 0;
     }
 
-    /// Returns the line found.
+    /// Moves to an older match, if there is one. `history` is ordered oldest first.
+    pub fn select_older_match(&mut self, history: &[String]) {
+        if self.matches(history).nth(self.match_index + 1).is_some() {
+            self.match_index += 1;
+        }
+    }
+
+    /// Returns the line that currently matches.
     pub fn found<'a>(&self, history: &'a [String]) -> Option<&'a str> {
-        self.matching(history).nth(self.newer)
+        self.matches(history).nth(self.match_index)
     }
 
-    fn matching<'a>(&self, history: &'a [String]) -> impl Iterator<Item = &'a str> {
+    fn matches<'a>(&self, history: &'a [String]) -> impl Iterator<Item = &'a str> {
         let newest_first = history.iter().rev().map(String::as_str);
         newest_first.filter(|line| !self.sought.is_empty() && line.contains(&self.sought))
     }
@@ -44,18 +49,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn line_is_found_by_what_it_contains() {
+    fn finds_lines_by_substring() {
         let history = ["put a b", "get a", "get b", "help"].map(str::to_owned);
         let mut search = Search::default();
         assert_eq!(search.found(&history), None);
-        "get".chars().for_each(|c| search.edit(Some(c)));
+
+        for character in "get".chars() {
+            search.push(character);
+        }
         assert_eq!(search.found(&history), Some("get b"));
-        search.go_back(&history);
-        search.go_back(&history);
+
+        search.select_older_match(&history);
+        search.select_older_match(&history);
         assert_eq!(search.found(&history), Some("get a"), "the search stops at the oldest match");
-        search.edit(Some('x'));
+
+        search.push('x');
         assert_eq!(search.found(&history), None);
-        search.edit(None);
+
+        search.pop();
         assert_eq!(search.found(&history), Some("get b"));
     }
 }
