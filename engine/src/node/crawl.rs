@@ -1,9 +1,6 @@
-//! Crawls the whole network with the clients of direct queries. Its results are reported as the node's events are.
+//! Crawls the whole network, using the same clients as direct queries. Results are emitted as events of the node.
 //!
-//! ```text
-//!   walk     which peers are known, and which is visited next: pure
-//!   visits   a visit to one peer, and many of them at a time
-//! ```
+//! `walk` tracks the discovered peers and decides which one to visit next. `visits` performs the I/O.
 
 mod visits;
 mod walk;
@@ -17,89 +14,115 @@ use crate::dht::{
     AddressScope, Answer, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Detail, Event, Failure, Multiaddr, PeerId,
     peer_of, verdict::Code,
 };
-use visits::Visits;
-use walk::Walk;
+use visits::Crawler;
+use walk::Frontier;
 
-/// The running crawl, and where the last one found peers.
+/// The running crawl, if any, and the peer addresses from the most recent one.
 #[derive(Default)]
 pub(super) struct Crawls {
-    running: Option<Running>,
-    /// The address at which each peer was reached, or was said to be.
-    found: HashMap<PeerId, Multiaddr>,
+    running: Option<RunningCrawl>,
+    /// The address at which each peer was reached, or else one that another peer returned for it.
+    addresses: HashMap<PeerId, Multiaddr>,
 }
 
-/// A running crawl.
-struct Running {
-    /// Its command.
-    n: u64,
-    begun: Instant,
+struct RunningCrawl {
+    command_id: u64,
+    started_at: Instant,
     counts: CrawlCounts,
+    /// The number of peers that have responded.
     answered: usize,
-    /// Stops the crawl; none once that was done.
-    stop: Option<oneshot::Sender<()>>,
+    /// Stops the crawl task. This is `None` once a stop has been requested.
+    stop_tx: Option<oneshot::Sender<()>>,
 }
 
 impl Node {
     /// Starts a crawl from the peers in the routing table.
-    pub(super) fn crawl(&mut self, n: u64, plan: CrawlPlan) {
+    pub(super) fn crawl(&mut self, command_id: u64, plan: CrawlPlan) {
         if self.crawls.running.is_some() {
-            return self.done(n, Answer::failed("a crawl is already running: `crawl off` stops it"));
+            self.done(command_id, Answer::failed("a crawl is already running: `crawl off` stops it"));
+            return;
         }
-        let mut walk = Walk::of(self.me, plan.limit);
-        let entries = kadscope_tap::table::entries(self.kad());
-        let assumed_scope = self.assumed_scope(&entries);
-        for (peer, addresses) in entries {
-            let given = self.config.peers.iter().filter(|given| peer_of(given) == Some(peer));
-            let from = self.source_scope(&peer).unwrap_or(assumed_scope);
-            walk.given(peer, &given.cloned().collect::<Vec<_>>());
-            walk.named(from, &[(peer, addresses)]);
-        }
-        if walk.counts.known == 0 {
-            return self.done(n, Answer::no_peers("crawl", None));
-        }
-        let visits = Visits::new(self.setup(), plan, walk);
-        let (stop, is_stopped) = oneshot::channel();
-        let reports = self.direct_queries.reports.clone();
-        let report = move |event| _ = reports.send(event); // the node may have ended
 
-        self.crawls.found.clear();
-        self.crawls.running =
-            Some(Running { n, begun: Instant::now(), counts: CrawlCounts::default(), answered: 0, stop: Some(stop) });
-        self.direct_queries.tasks.spawn(visits.run(is_stopped, report));
+        let frontier = self.initial_frontier(plan.limit);
+        if frontier.counts.known == 0 {
+            self.done(command_id, Answer::no_peers("crawl", None));
+            return;
+        }
+
+        let crawler = Crawler::new(self.setup(), plan, frontier);
+        let (stop_tx, stop_rx) = oneshot::channel();
+        let event_tx = self.direct_queries.event_tx.clone();
+        let emit = move |event| {
+            // Sending fails only if the node has shut down.
+            let _ = event_tx.send(event);
+        };
+
+        self.crawls.addresses.clear();
+        self.crawls.running = Some(RunningCrawl {
+            command_id,
+            started_at: Instant::now(),
+            counts: CrawlCounts::default(),
+            answered: 0,
+            stop_tx: Some(stop_tx),
+        });
+        self.direct_queries.tasks.spawn(crawler.run(stop_rx, emit));
         self.say(Event::CrawlStarted(plan));
     }
 
-    /// Stops the running crawl. It ends at once, with its results so far.
-    pub(super) fn end_crawl(&mut self, n: u64) {
-        let stop = self.crawls.running.as_mut().and_then(|running| running.stop.take());
-        let Some(stop) = stop else {
-            return self.done(n, Answer::failed("no crawl is running: `crawl` starts one"));
+    /// Stops the running crawl, which then finishes immediately with the results that it has so far.
+    pub(super) fn end_crawl(&mut self, command_id: u64) {
+        let stop_tx = self.crawls.running.as_mut().and_then(|crawl| crawl.stop_tx.take());
+        let Some(stop_tx) = stop_tx else {
+            self.done(command_id, Answer::failed("no crawl is running: `crawl` starts one"));
+            return;
         };
-        let _ = stop.send(()); // the crawl may have ended already
-        self.done(n, Answer::ok("stopping the crawl"));
+
+        // The crawl may have finished in the meantime.
+        let _ = stop_tx.send(());
+        self.done(command_id, Answer::ok("stopping the crawl"));
     }
 
-    /// Ends the running crawl, because no observer is left. Returns its command.
-    pub(super) fn leave_crawl(&mut self) -> Option<u64> {
-        let Running { n, begun, counts, answered, .. } = self.crawls.running.take()?;
-        self.say(Event::CrawlFinished(CrawlSummary::stopped(counts, answered, begun.elapsed())));
-        Some(n)
+    /// Aborts the running crawl after the last observer has left, and returns the ID of its command.
+    pub(super) fn abort_crawl(&mut self) -> Option<u64> {
+        let crawl = self.crawls.running.take()?;
+        let summary = CrawlSummary::stopped(crawl.counts, crawl.answered, crawl.started_at.elapsed());
+        self.say(Event::CrawlFinished(summary));
+        Some(crawl.command_id)
     }
 
-    /// Returns the scope assumed for a peer whose own is unknown: the widest of any known peer; in a demo network the
-    /// narrowest in which this node listens.
-    fn assumed_scope(&self, entries: &[(PeerId, Vec<Multiaddr>)]) -> AddressScope {
-        let reached = self.reached.values().map(|reached| &reached.address);
-        let others = entries.iter().flat_map(|(_, addresses)| addresses).chain(reached);
-        let ours = self.swarm.listeners();
-        let is_demo = self.config.is_demo();
-        let reach =
-            if is_demo { ours.filter_map(AddressScope::of).min() } else { others.filter_map(AddressScope::of).max() };
-        reach.unwrap_or(AddressScope::Public)
+    /// Builds a frontier from the peers in the routing table.
+    fn initial_frontier(&mut self, max_peers: usize) -> Frontier {
+        let mut frontier = Frontier::new(self.me, max_peers);
+        let entries = kadscope_tap::table::entries(self.kad());
+        let fallback_scope = self.fallback_scope(&entries);
+
+        for (peer, addresses) in entries {
+            let configured: Vec<_> =
+                self.config.peers.iter().filter(|address| peer_of(address) == Some(peer)).cloned().collect();
+            let scope = self.source_scope(&peer).unwrap_or(fallback_scope);
+            frontier.add_trusted(peer, &configured);
+            frontier.add_peers(scope, &[(peer, addresses)]);
+        }
+        frontier
     }
 
-    /// Returns the scope that the addresses of a peer in the routing table came from: the peer's own, if it is known.
-    /// mDNS announcements come from the local network.
+    /// Returns the scope to assume for a peer whose own scope is unknown.
+    ///
+    /// This is the widest scope of any known peer or, in a demo network, the narrowest one that this node listens in.
+    fn fallback_scope(&self, entries: &[(PeerId, Vec<Multiaddr>)]) -> AddressScope {
+        let scope = if self.config.is_demo() {
+            self.swarm.listeners().filter_map(AddressScope::of).min()
+        } else {
+            let in_table = entries.iter().flat_map(|(_, addresses)| addresses);
+            let connected = self.reached.values().map(|reached| &reached.address);
+            in_table.chain(connected).filter_map(AddressScope::of).max()
+        };
+        scope.unwrap_or(AddressScope::Public)
+    }
+
+    /// Returns the scope from which the addresses of a routing table entry were learned.
+    ///
+    /// This is the local network for a peer that was announced by mDNS, and otherwise the peer's own scope, if known.
     fn source_scope(&self, peer: &PeerId) -> Option<AddressScope> {
         if !self.announced_at(peer).is_empty() {
             return Some(AddressScope::Link);
@@ -107,39 +130,50 @@ impl Node {
         self.reached.get(peer).and_then(|reached| AddressScope::of(&reached.address))
     }
 
-    pub(super) fn crawled_at(&self, peer: &PeerId) -> Option<Multiaddr> {
-        self.crawls.found.get(peer).cloned()
+    /// Returns the address that the most recent crawl found for `peer`.
+    pub(super) fn crawled_address(&self, peer: &PeerId) -> Option<Multiaddr> {
+        self.crawls.addresses.get(peer).cloned()
     }
 
-    /// Handles an event of the crawl. If it is the last one, returns the command that is done, with its answer.
-    pub(super) fn note_crawl(&mut self, event: &Event) -> Option<(u64, Answer)> {
-        let running = self.crawls.running.as_mut()?;
+    /// Updates the running crawl. If `event` finishes it, returns the ID and the result of its command.
+    pub(super) fn on_crawl_event(&mut self, event: &Event) -> Option<(u64, Answer)> {
+        let crawl = self.crawls.running.as_mut()?;
         match event {
-            Event::Crawling(counts) => running.counts = *counts,
-            Event::Crawled(found) => {
-                if let Some(address) = &found.address {
-                    self.crawls.found.insert(found.peer, address.clone());
+            Event::Crawling(counts) => crawl.counts = *counts,
+            Event::Crawled(crawled) => {
+                if let Some(address) = &crawled.address {
+                    self.crawls.addresses.insert(crawled.peer, address.clone());
                 }
-                running.answered += usize::from(found.has_answered());
-                running.counts.note(found);
+                if crawled.has_answered() {
+                    crawl.answered += 1;
+                }
+                crawl.counts.note(crawled);
             }
             Event::CrawlFinished(summary) => {
-                let code = match summary {
-                    CrawlSummary { end: CrawlEnd::OpenFiles, .. } => Code::OpenFiles,
-                    CrawlSummary { answered: 0, .. } => Code::NoAnswer,
-                    summary if summary.is_ok() => Code::Ok,
-                    _ => Code::Failed,
-                };
-                let mut answer = Answer { detail: Some(Detail::Crawled), ..Answer::new(code, summary.to_string()) };
-                if code == Code::OpenFiles {
-                    let failure = Failure::OpenFiles(open_files::limit());
-                    answer.text = format!("{}: {failure}", answer.text);
-                    answer.failure = Some(failure);
-                }
-                return self.crawls.running.take().map(|running| (running.n, answer));
+                let command_id = crawl.command_id;
+                self.crawls.running = None;
+                return Some((command_id, crawl_answer(summary)));
             }
-            _ => {} // no other event belongs to a crawl
+            _ => {}
         }
         None
     }
+}
+
+/// Converts the summary of a crawl into the result of the `crawl` command.
+fn crawl_answer(summary: &CrawlSummary) -> Answer {
+    let code = match summary {
+        CrawlSummary { end: CrawlEnd::OpenFiles, .. } => Code::OpenFiles,
+        CrawlSummary { answered: 0, .. } => Code::NoAnswer,
+        summary if summary.is_ok() => Code::Ok,
+        _ => Code::Failed,
+    };
+
+    let mut answer = Answer { detail: Some(Detail::Crawled), ..Answer::new(code, summary.to_string()) };
+    if code == Code::OpenFiles {
+        let failure = Failure::OpenFiles(open_files::limit());
+        answer.text = format!("{}: {failure}", answer.text);
+        answer.failure = Some(failure);
+    }
+    answer
 }

@@ -1,4 +1,4 @@
-//! The visits of a crawl, many at a time. Each connects with a client, sends its requests, and disconnects.
+//! Visits the peers of a crawl concurrently. Each visit connects a client, sends its requests, and disconnects.
 
 use std::time::Duration;
 
@@ -9,128 +9,155 @@ use tokio::{
     time::Instant,
 };
 
-use super::walk::{Turn, Walk};
+use super::walk::{Frontier, PendingVisit};
 use crate::{
     dht::{AddressScope, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Crawled, Event, Failure, RpcKind},
     node::{
         direct::{
             client::{Client, Identified, Setup, Target},
-            reading::Reading,
+            reading::TableReader,
         },
         open_files,
         timing::{every, within},
     },
 };
 
-/// The time limit for a dial, all addresses together.
+/// The timeout for dialing a peer, across all of its addresses.
 const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
-/// The time limit for all requests to one peer.
+/// The timeout for all requests to one peer together.
 const REQUESTS_TIMEOUT: Duration = Duration::from_secs(60);
-/// The time limit for identify after the last response.
+/// How long to wait for identify after the last response.
 const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The most requests to one peer to find others, when tables are not read.
-const MAX_LEADS: u32 = 4;
-/// How often progress is reported.
+/// The maximum number of requests per peer when the crawl only discovers peers and does not read whole tables.
+const MAX_DISCOVERY_REQUESTS: u32 = 4;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
-/// What all visits of a crawl share.
-pub(super) struct Visits {
+/// Runs a crawl, and holds the state that its visits share.
+pub(super) struct Crawler {
     setup: Setup,
     plan: CrawlPlan,
-    walk: Mutex<Walk>,
-    /// A response has named peers, which can be visited at once.
-    has_leads: Notify,
+    frontier: Mutex<Frontier>,
+    /// Notified after each response, so that the peers in it can be visited right away.
+    peers_added: Notify,
 }
 
-impl Visits {
-    pub(super) fn new(setup: Setup, plan: CrawlPlan, walk: Walk) -> Self {
-        Self { setup, plan, walk: Mutex::new(walk), has_leads: Notify::new() }
+impl Crawler {
+    pub(super) fn new(setup: Setup, plan: CrawlPlan, frontier: Frontier) -> Self {
+        Self { setup, plan, frontier: Mutex::new(frontier), peers_added: Notify::new() }
     }
 
-    /// Visits peers until none is left, or it is stopped. The last event is the summary.
-    pub(super) async fn run(self, mut stop: oneshot::Receiver<()>, report: impl Fn(Event)) {
-        let (begun, mut answered) = (Instant::now(), 0);
-        let (mut running, mut postponed) = (FuturesUnordered::new(), Vec::new());
-        let mut parallel = open_files::share(4, self.plan.parallel);
-        let mut progress = every(PROGRESS_INTERVAL);
+    /// Visits peers until none are left or `stop_rx` resolves. The last event emitted is the summary.
+    pub(super) async fn run(self, mut stop_rx: oneshot::Receiver<()>, emit: impl Fn(Event)) {
+        let started_at = Instant::now();
+        let mut answered = 0;
+        let mut in_flight = FuturesUnordered::new();
+        let mut postponed = Vec::new();
+        let mut max_in_flight = open_files::share(4, self.plan.parallel);
+        let mut progress_interval = every(PROGRESS_INTERVAL);
+
         let end = loop {
-            while running.len() < parallel {
-                let Some(turn) = postponed.pop().or_else(|| self.walk.lock().next()) else { break };
-                running.push(self.visit(turn));
+            while in_flight.len() < max_in_flight {
+                let Some(visit) = postponed.pop().or_else(|| self.frontier.lock().next_visit()) else { break };
+                in_flight.push(self.visit(visit));
             }
-            let visited = tokio::select! {
+
+            let outcome = tokio::select! {
                 biased;
-                _ = &mut stop => break CrawlEnd::Stopped,
-                _ = progress.tick() => {
-                    report(Event::Crawling(CrawlCounts { under_way: running.len(), ..self.walk.lock().counts }));
+                _ = &mut stop_rx => break CrawlEnd::Stopped,
+                _ = progress_interval.tick() => {
+                    let counts = self.frontier.lock().counts;
+                    emit(Event::Crawling(CrawlCounts { under_way: in_flight.len(), ..counts }));
                     continue;
                 }
-                () = self.has_leads.notified() => continue,
-                visited = running.next() => visited,
+                () = self.peers_added.notified() => continue,
+                outcome = in_flight.next() => outcome,
             };
-            let mut walk = self.walk.lock();
-            match visited {
-                Some(Ok(found)) => {
-                    walk.counts.note(&found);
-                    if !found.is_reachable {
-                        walk.failed(found.peer);
+
+            let mut frontier = self.frontier.lock();
+            match outcome {
+                Some(Ok(crawled)) => {
+                    frontier.counts.note(&crawled);
+                    if !crawled.is_reachable {
+                        frontier.mark_failed(crawled.peer);
                     }
-                    answered += usize::from(found.has_answered());
-                    report(Event::Crawled(Box::new(found)));
+                    if crawled.has_answered() {
+                        answered += 1;
+                    }
+                    emit(Event::Crawled(Box::new(crawled)));
                 }
-                Some(Err(turn)) => {
-                    postponed.push(turn);
-                    parallel = running.len();
+                Some(Err(visit)) => {
+                    // The process is out of file descriptors, so retry the visit with less concurrency.
+                    postponed.push(visit);
+                    max_in_flight = in_flight.len();
                 }
-                None if parallel == 0 => break CrawlEnd::OpenFiles,
-                None if walk.has_left_out() => break CrawlEnd::Limit,
+                None if max_in_flight == 0 => break CrawlEnd::OpenFiles,
+                None if frontier.is_truncated() => break CrawlEnd::Limit,
                 None => break CrawlEnd::Done,
             }
         };
-        let counts = self.walk.lock().counts;
-        report(Event::CrawlFinished(CrawlSummary { counts, answered, took: begun.elapsed(), end }));
+
+        let counts = self.frontier.lock().counts;
+        emit(Event::CrawlFinished(CrawlSummary { counts, answered, took: started_at.elapsed(), end }));
     }
 
-    /// Visits a peer. Gives its turn back if no file is left for the connection.
-    async fn visit(&self, Turn { peer, at }: Turn) -> Result<Crawled, Turn> {
-        let (agent, protocols, table) = Default::default();
-        let address = at.iter().flatten().next().cloned();
-        let mut found = Crawled { peer, address, is_reachable: false, agent, protocols, table, failure: None };
-        let connected = async {
-            Client::connect(&self.setup, &Target { peer: Some(peer), addresses: at.clone()? }, false, DIAL_TIMEOUT)
-                .await
+    /// Visits one peer. Returns the visit as the error if no file descriptor is available for the connection.
+    async fn visit(&self, visit: PendingVisit) -> Result<Crawled, PendingVisit> {
+        let peer = visit.peer;
+        let mut crawled = Crawled {
+            peer,
+            address: visit.addresses.iter().flatten().next().cloned(),
+            is_reachable: false,
+            agent: None,
+            protocols: Vec::new(),
+            table: None,
+            failure: None,
         };
-        let mut client = match connected.await {
+
+        let mut client = match self.connect(&visit).await {
             Ok(client) => client,
-            Err(Failure::OpenFiles(_)) => return Err(Turn { peer, at }),
-            Err(why) => return Ok(Crawled { failure: Some(why), ..found }),
+            Err(Failure::OpenFiles(_)) => return Err(visit),
+            Err(failure) => return Ok(Crawled { failure: Some(failure), ..crawled }),
         };
-        self.walk.lock().reached(peer);
-        (found.is_reachable, found.address) = (true, Some(client.address.clone()));
-        let mut reading = Reading::near(peer);
-        let read = within(REQUESTS_TIMEOUT, self.read(&mut client, &mut reading)).await;
-        found.failure = read.unwrap_or(Err(Failure::TimedOut)).err();
-        if self.plan.has_tables && reading.requests() > 0 {
-            found.table = Some(reading.found().keys().copied().collect());
+        self.frontier.lock().mark_reached(peer);
+        crawled.is_reachable = true;
+        crawled.address = Some(client.address.clone());
+
+        let mut reader = TableReader::starting_near_peer(peer);
+        let result = within(REQUESTS_TIMEOUT, self.read_table(&mut client, &mut reader)).await;
+        crawled.failure = result.unwrap_or(Err(Failure::TimedOut)).err();
+        if self.plan.has_tables && reader.request_count() > 0 {
+            crawled.table = Some(reader.entries().keys().copied().collect());
         }
+
         if let Some(Identified { agent, protocols }) = within(IDENTIFY_TIMEOUT, client.identified()).await.flatten() {
-            (found.agent, found.protocols) = (Some(agent), protocols);
+            crawled.agent = Some(agent);
+            crawled.protocols = protocols;
         }
+
         client.close().await;
-        Ok(found)
+        Ok(crawled)
     }
 
-    /// Reads a peer's routing table: all of it, or as long as it names new peers.
-    async fn read(&self, client: &mut Client, reading: &mut Reading) -> Result<(), Failure> {
-        let scope = AddressScope::of(&client.address).unwrap_or(AddressScope::Public); // a DNS name may be anywhere
-        while let Some(key) = reading.next() {
+    async fn connect(&self, visit: &PendingVisit) -> Result<Client, Failure> {
+        let target = Target { peer: Some(visit.peer), addresses: visit.addresses.clone()? };
+        Client::connect(&self.setup, &target, false, DIAL_TIMEOUT).await
+    }
+
+    /// Reads a peer's routing table. Unless the plan asks for whole tables, stops once a response has no new peers.
+    async fn read_table(&self, client: &mut Client, reader: &mut TableReader) -> Result<(), Failure> {
+        // A DNS name has no scope, and could resolve to anything.
+        let scope = AddressScope::of(&client.address).unwrap_or(AddressScope::Public);
+
+        while let Some(key) = reader.next_key() {
             let closer = client.ask(RpcKind::FindNode, key).await?.closer;
-            let mut walk = self.walk.lock();
-            let newcomers = walk.named(scope, &closer);
-            walk.counts.requests += 1;
-            self.has_leads.notify_one();
-            reading.add_response(closer);
-            if !self.plan.has_tables && (newcomers == 0 || reading.requests() >= MAX_LEADS) {
+
+            let mut frontier = self.frontier.lock();
+            let new_peers = frontier.add_peers(scope, &closer);
+            frontier.counts.requests += 1;
+            self.peers_added.notify_one();
+            reader.add_response(closer);
+
+            if !self.plan.has_tables && (new_peers == 0 || reader.request_count() >= MAX_DISCOVERY_REQUESTS) {
                 break;
             }
         }

@@ -1,4 +1,4 @@
-//! Which peers a crawl knows, and which it visits next. Pure: the caller sends the requests.
+//! Tracks the peers that a crawl has discovered, and decides which one to visit next. This module does no I/O.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -7,118 +7,135 @@ use crate::{
     node::dial_candidates::DialCandidates,
 };
 
-/// The peers found so far.
+/// The peers discovered so far, and the queue of those that are still to be visited.
 #[derive(Debug)]
-pub(super) struct Walk {
-    me: PeerId,
-    /// The most peers to know.
-    limit: usize,
-    /// All peers found; `None` once a peer was reached.
-    known: HashMap<PeerId, Option<Box<Sought>>>,
-    /// Peers that have not been visited, in the order in which they were found.
-    waiting: VecDeque<PeerId>,
-    /// Whether peers were left out because of the limit.
-    has_left_out: bool,
+pub(super) struct Frontier {
+    local_peer_id: PeerId,
+    max_peers: usize,
+    /// All discovered peers. The value becomes `None` once the peer has been reached.
+    peers: HashMap<PeerId, Option<Box<UnreachedPeer>>>,
+    /// The peers to visit, in order of discovery.
+    queue: VecDeque<PeerId>,
+    is_truncated: bool,
     pub(super) counts: CrawlCounts,
 }
 
-/// A peer that was not reached yet.
 #[derive(Debug, Default)]
-struct Sought {
-    at: DialCandidates,
-    stage: Stage,
+struct UnreachedPeer {
+    candidates: DialCandidates,
+    state: VisitState,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-enum Stage {
+enum VisitState {
     #[default]
-    Waiting,
-    Dialed,
-    /// It was not reached. It gets another turn if another peer returns a new address: it may have moved.
+    Queued,
+    Dialing,
+    /// The dial failed. The peer may have moved, so it is queued again if another peer returns a new address for it.
     Failed,
 }
 
-/// The next peer to visit.
-pub(super) struct Turn {
+/// A peer that is due to be visited.
+pub(super) struct PendingVisit {
     pub(super) peer: PeerId,
-    /// The addresses to dial, or why there are none.
-    pub(super) at: Result<Vec<Multiaddr>, Failure>,
+    /// The addresses to dial, or the reason why there are none.
+    pub(super) addresses: Result<Vec<Multiaddr>, Failure>,
 }
 
-impl Walk {
-    /// Starts without any peers. This node itself is never visited.
-    pub(super) fn of(me: PeerId, limit: usize) -> Self {
-        let (known, waiting, counts) = Default::default();
-        Self { me, limit, known, waiting, has_left_out: false, counts }
+impl Frontier {
+    /// Creates an empty frontier that accepts up to `max_peers` peers. The local peer is never added.
+    pub(super) fn new(local_peer_id: PeerId, max_peers: usize) -> Self {
+        Self {
+            local_peer_id,
+            max_peers,
+            peers: HashMap::new(),
+            queue: VecDeque::new(),
+            is_truncated: false,
+            counts: CrawlCounts::default(),
+        }
     }
 
-    /// Adds a peer with addresses that the user gave.
-    pub(super) fn given(&mut self, peer: PeerId, addresses: &[Multiaddr]) {
-        self.named(AddressScope::Process, &[(peer, Vec::new())]);
-        if let Some(Some(sought)) = self.known.get_mut(&peer) {
+    /// Adds a peer with addresses that the user supplied, which are dialed regardless of their scope.
+    pub(super) fn add_trusted(&mut self, peer: PeerId, addresses: &[Multiaddr]) {
+        self.add_peers(AddressScope::Process, &[(peer, Vec::new())]);
+        if let Some(unreached) = self.unreached_mut(&peer) {
             for address in addresses {
-                sought.at.believe(address);
+                unreached.candidates.believe(address);
             }
         }
     }
 
-    /// Adds the peers that a peer in scope `from` returned. Returns how many are new.
-    pub(super) fn named(&mut self, from: AddressScope, named: &[(PeerId, Vec<Multiaddr>)]) -> usize {
-        let (before, me) = (self.known.len(), self.me);
-        for (peer, addresses) in named.iter().filter(|(peer, _)| *peer != me) {
-            if !self.known.contains_key(peer) {
-                if self.known.len() >= self.limit {
-                    self.has_left_out = true;
+    /// Adds the peers returned by a peer in `source_scope`, and returns how many of them are new.
+    pub(super) fn add_peers(&mut self, source_scope: AddressScope, peers: &[(PeerId, Vec<Multiaddr>)]) -> usize {
+        let previous_len = self.peers.len();
+
+        for (peer, addresses) in peers {
+            if *peer == self.local_peer_id {
+                continue;
+            }
+            if !self.peers.contains_key(peer) {
+                if self.peers.len() >= self.max_peers {
+                    self.is_truncated = true;
                     continue;
                 }
-                self.known.insert(*peer, Some(Box::default()));
-                self.waiting.push_back(*peer);
+                self.peers.insert(*peer, Some(Box::default()));
+                self.queue.push_back(*peer);
             }
-            if let Some(Some(sought)) = self.known.get_mut(peer) {
+
+            if let Some(unreached) = self.unreached_mut(peer) {
                 for address in addresses {
-                    sought.at.take(address, from);
+                    unreached.candidates.take(address, source_scope);
                 }
             }
-            self.give_another_turn(*peer);
+            self.requeue_if_moved(*peer);
         }
-        self.counts.known = self.known.len();
-        self.known.len() - before
+
+        self.counts.known = self.peers.len();
+        self.peers.len() - previous_len
     }
 
-    /// Returns the next peer to visit; none if none is left.
-    pub(super) fn next(&mut self) -> Option<Turn> {
-        let peer = self.waiting.pop_front()?;
-        let Some(Some(sought)) = self.known.get_mut(&peer) else { return self.next() }; // it was reached meanwhile
-        sought.stage = Stage::Dialed;
-        Some(Turn { peer, at: sought.at.attempt() })
-    }
-
-    pub(super) fn reached(&mut self, peer: PeerId) {
-        self.known.insert(peer, None);
-    }
-
-    /// Notes that a peer was not reached, after this was counted.
-    pub(super) fn failed(&mut self, peer: PeerId) {
-        if let Some(Some(sought)) = self.known.get_mut(&peer) {
-            sought.stage = Stage::Failed;
+    /// Takes the next peer from the queue, skipping those that have been reached since they were queued.
+    pub(super) fn next_visit(&mut self) -> Option<PendingVisit> {
+        while let Some(peer) = self.queue.pop_front() {
+            if let Some(unreached) = self.unreached_mut(&peer) {
+                unreached.state = VisitState::Dialing;
+                return Some(PendingVisit { peer, addresses: unreached.candidates.attempt() });
+            }
         }
-        self.give_another_turn(peer);
+        None
     }
 
-    /// Lets a peer wait again if it was not reached, and has a new address.
-    fn give_another_turn(&mut self, peer: PeerId) {
-        if let Some(Some(sought)) = self.known.get_mut(&peer)
-            && sought.stage == Stage::Failed
-            && sought.at.has_untried()
+    pub(super) fn mark_reached(&mut self, peer: PeerId) {
+        self.peers.insert(peer, None);
+    }
+
+    /// Records that dialing `peer` failed. The caller must already have counted the peer as unreachable.
+    pub(super) fn mark_failed(&mut self, peer: PeerId) {
+        if let Some(unreached) = self.unreached_mut(&peer) {
+            unreached.state = VisitState::Failed;
+        }
+        self.requeue_if_moved(peer);
+    }
+
+    /// Returns whether any peers were dropped because the frontier was full.
+    pub(super) fn is_truncated(&self) -> bool {
+        self.is_truncated
+    }
+
+    /// Queues a failed peer again if it has an address that has not been tried.
+    fn requeue_if_moved(&mut self, peer: PeerId) {
+        if let Some(unreached) = self.unreached_mut(&peer)
+            && unreached.state == VisitState::Failed
+            && unreached.candidates.has_untried()
         {
-            sought.stage = Stage::Waiting;
-            self.waiting.push_back(peer);
+            unreached.state = VisitState::Queued;
+            self.queue.push_back(peer);
             self.counts.unreachable = self.counts.unreachable.saturating_sub(1);
         }
     }
 
-    pub(super) fn has_left_out(&self) -> bool {
-        self.has_left_out
+    fn unreached_mut(&mut self, peer: &PeerId) -> Option<&mut UnreachedPeer> {
+        self.peers.get_mut(peer)?.as_deref_mut()
     }
 }
 
@@ -129,85 +146,98 @@ mod tests {
     use super::*;
     use crate::dht::Way;
 
-    fn at(addresses: &[&str]) -> Vec<Multiaddr> {
-        addresses.iter().map(|text| text.parse().expect("a multiaddr")).collect()
+    fn parse_addresses(addresses: &[&str]) -> Vec<Multiaddr> {
+        addresses.iter().map(|text| text.parse().expect("valid multiaddr")).collect()
     }
 
     #[test]
     fn peers_are_visited_once_in_order_found() {
         let [me, a, b, c] = [(); 4].map(|()| PeerId::random());
-        let mut walk = Walk::of(me, 9);
-        let here = at(&["/ip4/127.0.0.1/tcp/1"]);
-        let named = |peers: &[PeerId]| peers.iter().map(|peer| (*peer, here.clone())).collect::<Vec<_>>();
-        assert_eq!(walk.named(AddressScope::Machine, &named(&[a, me, b, a])), 2);
-        assert_eq!(walk.next().map(|turn| turn.peer), Some(a));
-        assert_eq!(walk.named(AddressScope::Machine, &named(&[a, b, c])), 1);
-        let rest: Vec<_> = std::iter::from_fn(|| walk.next()).map(|turn| (turn.peer, turn.at)).collect();
-        assert_eq!(rest, [(b, Ok(here.clone())), (c, Ok(here))]);
-        assert_eq!((walk.counts.known, walk.has_left_out()), (3, false));
+        let mut frontier = Frontier::new(me, 9);
+        let addresses = parse_addresses(&["/ip4/127.0.0.1/tcp/1"]);
+        let with_addresses = |peers: &[PeerId]| peers.iter().map(|peer| (*peer, addresses.clone())).collect::<Vec<_>>();
+        assert_eq!(frontier.add_peers(AddressScope::Machine, &with_addresses(&[a, me, b, a])), 2);
+        assert_eq!(frontier.next_visit().map(|visit| visit.peer), Some(a));
+        assert_eq!(frontier.add_peers(AddressScope::Machine, &with_addresses(&[a, b, c])), 1);
+        let remaining: Vec<_> =
+            std::iter::from_fn(|| frontier.next_visit()).map(|visit| (visit.peer, visit.addresses)).collect();
+        assert_eq!(remaining, [(b, Ok(addresses.clone())), (c, Ok(addresses))]);
+        assert_eq!(frontier.counts.known, 3);
+        assert!(!frontier.is_truncated());
     }
 
     #[test]
     fn peer_with_new_address_is_visited_again() {
-        let (mut walk, peer) = (Walk::of(PeerId::random(), 9), PeerId::random());
-        let [old, new] = ["/ip4/127.0.0.1/tcp/1", "/ip4/127.0.0.1/tcp/2"].map(|address| at(&[address]));
-        let named = |walk: &mut Walk, at: &Vec<Multiaddr>| walk.named(AddressScope::Machine, &[(peer, at.clone())]);
-        named(&mut walk, &old);
-        assert_eq!(walk.next().map(|turn| turn.at), Some(Ok(old.clone())));
-        named(&mut walk, &new);
-        assert!(walk.next().is_none(), "it is being dialed");
-        walk.failed(peer);
-        named(&mut walk, &old);
-        assert_eq!(walk.next().map(|turn| turn.at), Some(Ok(new.clone())));
-        walk.failed(peer);
-        named(&mut walk, &new);
-        assert!(walk.next().is_none(), "both were tried");
-        named(&mut walk, &at(&["/ip4/127.0.0.1/tcp/3"]));
-        walk.reached(peer);
-        assert!(walk.next().is_none() && walk.counts.known == 1);
+        let mut frontier = Frontier::new(PeerId::random(), 9);
+        let peer = PeerId::random();
+        let old = parse_addresses(&["/ip4/127.0.0.1/tcp/1"]);
+        let new = parse_addresses(&["/ip4/127.0.0.1/tcp/2"]);
+        let add_peer = |frontier: &mut Frontier, addresses: &[Multiaddr]| {
+            frontier.add_peers(AddressScope::Machine, &[(peer, addresses.to_vec())]);
+        };
+
+        add_peer(&mut frontier, &old);
+        assert_eq!(frontier.next_visit().map(|visit| visit.addresses), Some(Ok(old.clone())));
+        add_peer(&mut frontier, &new);
+        assert!(frontier.next_visit().is_none(), "the peer is still being dialed");
+
+        frontier.mark_failed(peer);
+        add_peer(&mut frontier, &old);
+        assert_eq!(frontier.next_visit().map(|visit| visit.addresses), Some(Ok(new.clone())));
+
+        frontier.mark_failed(peer);
+        add_peer(&mut frontier, &new);
+        assert!(frontier.next_visit().is_none(), "both addresses were tried");
+        add_peer(&mut frontier, &parse_addresses(&["/ip4/127.0.0.1/tcp/3"]));
+        frontier.mark_reached(peer);
+        assert!(frontier.next_visit().is_none(), "the peer was reached");
+        assert_eq!(frontier.counts.known, 1);
     }
 
     #[test]
     fn limit_bounds_known_peers() {
-        let mut walk = Walk::of(PeerId::random(), 10);
+        let mut frontier = Frontier::new(PeerId::random(), 10);
         for _ in 0..100 {
-            let named: Vec<_> = (0..20).map(|_| (PeerId::random(), Vec::new())).collect();
-            walk.named(AddressScope::Public, &named);
+            let returned: Vec<_> = (0..20).map(|_| (PeerId::random(), Vec::new())).collect();
+            frontier.add_peers(AddressScope::Public, &returned);
         }
-        assert_eq!((walk.counts.known, walk.known.len(), walk.waiting.len()), (10, 10, 10));
-        assert!(walk.has_left_out());
+
+        assert_eq!(frontier.counts.known, 10);
+        assert_eq!(frontier.peers.len(), 10);
+        assert_eq!(frontier.queue.len(), 10);
+        assert!(frontier.is_truncated());
     }
 
     #[test]
     fn undialable_peer_has_a_reason() {
-        for (addresses, dialed) in [
+        for (addresses, expected) in [
             (&[][..], Err(Failure::NoAddress)),
             (&["/ip4/10.0.0.1/tcp/1", "/dns4/example.com/tcp/1"], Err(Failure::NotFollowed)),
             (&["/ip4/8.8.8.8/udp/1/webrtc-direct"], Err(Failure::NoTransport(vec![Way::WebRtc]))),
-            (&["/ip4/8.8.8.8/udp/1/quic", "/ip4/8.8.8.8/tcp/2/ws"], Ok(at(&["/ip4/8.8.8.8/tcp/2/ws"]))),
+            (&["/ip4/8.8.8.8/udp/1/quic", "/ip4/8.8.8.8/tcp/2/ws"], Ok(parse_addresses(&["/ip4/8.8.8.8/tcp/2/ws"]))),
         ] {
-            let mut walk = Walk::of(PeerId::random(), 10);
-            walk.named(AddressScope::Public, &[(PeerId::random(), at(addresses))]);
-            assert_eq!(walk.next().map(|turn| turn.at), Some(dialed), "{addresses:?}");
+            let mut frontier = Frontier::new(PeerId::random(), 10);
+            frontier.add_peers(AddressScope::Public, &[(PeerId::random(), parse_addresses(addresses))]);
+            assert_eq!(frontier.next_visit().map(|visit| visit.addresses), Some(expected), "{addresses:?}");
         }
     }
 
     proptest! {
         #[test]
-        fn private_address_from_public_peer_is_not_dialed(named: Vec<(bool, std::net::IpAddr)>) {
-            let mut walk = Walk::of(PeerId::random(), 1_000);
+        fn private_address_from_public_peer_is_not_dialed(returned: Vec<(bool, std::net::IpAddr)>) {
+            let mut frontier = Frontier::new(PeerId::random(), 1_000);
             let peer = PeerId::random();
-            for (is_public, ip) in named {
+            for (is_public, ip) in returned {
                 let from = if is_public { AddressScope::Public } else { AddressScope::Private };
-                walk.named(from, &[(peer, vec![Multiaddr::from(ip).with(libp2p::multiaddr::Protocol::Tcp(1))])]);
+                frontier.add_peers(from, &[(peer, vec![Multiaddr::from(ip).with(libp2p::multiaddr::Protocol::Tcp(1))])]);
                 if is_public {
                     continue;
                 }
-                let Some(turn) = walk.next() else { continue };
-                let dialed = turn.at.unwrap_or_default();
+                let Some(visit) = frontier.next_visit() else { continue };
+                let dialed = visit.addresses.unwrap_or_default();
                 prop_assert!(dialed.iter().all(|address| AddressScope::of(address) >= Some(AddressScope::Private)));
             }
-            let dialed = walk.next().map(|turn| turn.at.unwrap_or_default()).unwrap_or_default();
+            let dialed = frontier.next_visit().map(|visit| visit.addresses.unwrap_or_default()).unwrap_or_default();
             prop_assert!(dialed.iter().all(|address| AddressScope::of(address) == Some(AddressScope::Public)));
         }
     }

@@ -1,4 +1,4 @@
-//! The number of simultaneous visits.
+//! Tests the limit on concurrent visits.
 
 use std::{
     pin::Pin,
@@ -22,45 +22,53 @@ use crate::{
     node::{self, direct::lending::Loans, transport},
 };
 
-/// The first port of these tests, far from those of other tests.
-const PORTS: u64 = 1 << 51;
+/// The first memory port of these tests, chosen to be far from the ports of other tests.
+const FIRST_PORT: u64 = 1 << 51;
 
-/// Starts `count` nodes that all know each other. Returns their addresses.
-async fn nodes(count: u64) -> Vec<(PeerId, Vec<Multiaddr>)> {
-    let who: Vec<_> = (0..count)
-        .map(|number| {
-            let address: Multiaddr = format!("/memory/{}", PORTS + number).parse().expect("a multiaddr");
+/// Starts `count` nodes that all know each other, and returns their IDs and addresses.
+async fn start_nodes(count: u64) -> Vec<(PeerId, Vec<Multiaddr>)> {
+    let nodes: Vec<_> = (0..count)
+        .map(|index| {
+            let address: Multiaddr = format!("/memory/{}", FIRST_PORT + index).parse().expect("valid multiaddr");
             (Keypair::generate_ed25519(), address)
         })
         .collect();
-    let table: Vec<_> = who.iter().map(|(key, at)| (key.public().to_peer_id(), at.clone())).collect();
-    for (identity, address) in who {
+    let table: Vec<_> =
+        nodes.iter().map(|(identity, address)| (identity.public().to_peer_id(), address.clone())).collect();
+
+    for (identity, address) in nodes {
         let mut config = node::Config::new(identity);
-        (config.listen, config.table) = (vec![address], Some(table.clone()));
-        let (orders, inbox) = mpsc::channel(1);
-        let (started, start) = oneshot::channel();
-        let mut started = Some(started);
-        let report = move |event| {
-            if matches!(event, Event::Node(NodeEvent::RoutingTable { .. })) {
-                started.take().map(|started| started.send(()));
+        config.listen = vec![address];
+        config.table = Some(table.clone());
+
+        let (order_tx, order_rx) = mpsc::channel(1);
+        let (ready_tx, ready_rx) = oneshot::channel();
+        let mut ready_tx = Some(ready_tx);
+        let observer = move |event| {
+            if matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))
+                && let Some(ready_tx) = ready_tx.take()
+            {
+                let _ = ready_tx.send(());
             }
         };
         tokio::spawn(async move {
-            let _orders = orders; // dropped at the end of the test
-            node::run(config, inbox, Some(Box::new(report))).await
+            // Holding the sender keeps the node running until the test ends.
+            let _order_tx = order_tx;
+            node::run(config, order_rx, Some(Box::new(observer))).await
         });
-        start.await.expect("it starts");
+        ready_rx.await.expect("node should start");
     }
-    table.into_iter().map(|(peer, at)| (peer, vec![at])).collect()
+
+    table.into_iter().map(|(peer, address)| (peer, vec![address])).collect()
 }
 
-/// A connection that holds a token while it is open.
-struct Counted {
+/// A connection that holds a token while it is open, so that open connections can be counted.
+struct CountedConnection {
     connection: StreamMuxerBox,
     _token: Arc<()>,
 }
 
-impl StreamMuxer for Counted {
+impl StreamMuxer for CountedConnection {
     type Substream = SubstreamBox;
     type Error = std::io::Error;
 
@@ -81,30 +89,52 @@ impl StreamMuxer for Counted {
     }
 }
 
+/// Returns client settings whose transport records the peak number of open connections in `max_open`.
+fn counting_setup(token: &Arc<()>, max_open: Arc<AtomicUsize>) -> Setup {
+    let identity = Keypair::generate_ed25519();
+    let listen = vec!["/memory/0".parse().expect("valid multiaddr")];
+    let token = Arc::downgrade(token);
+
+    let inner = transport::new(&identity, &listen, None, None).expect("failed to build the transport");
+    let counting = Transport::map(inner, move |(peer, connection), _| {
+        // The test's own reference stands in for the new connection, which has no token yet.
+        max_open.fetch_max(token.strong_count(), Relaxed);
+        let token = token.upgrade().expect("the test should still hold the token");
+        (peer, StreamMuxerBox::new(CountedConnection { connection, _token: token }))
+    });
+
+    Setup {
+        identity,
+        listen,
+        link: None,
+        tls: None,
+        protocol: crate::dht::PROTOCOL.to_owned(),
+        lender: Loans::new().lender,
+        transport: Arc::new(Ok(counting.boxed().into()).into()),
+    }
+}
+
 #[tokio::test]
 async fn open_connections_stay_within_limit() {
-    let peers = nodes(30).await;
+    let peers = start_nodes(30).await;
     for parallel in [1, 4] {
-        let mut walk = Walk::of(PeerId::random(), 100);
-        walk.named(AddressScope::Process, &peers[..1]);
-        let (identity, listen) = (Keypair::generate_ed25519(), vec!["/memory/0".parse().expect("a multiaddr")]);
-        let (token, most) = (Arc::new(()), Arc::new(AtomicUsize::new(0)));
-        let (tokens, noted) = (Arc::downgrade(&token), Arc::clone(&most));
-        let plain = transport::new(&identity, &listen, None, None).expect("a transport");
-        let counted = Transport::map(plain, move |(peer, connection), _| {
-            noted.fetch_max(tokens.strong_count(), Relaxed); // the test's own token stands for this connection
-            (peer, StreamMuxerBox::new(Counted { connection, _token: tokens.upgrade().expect("the test runs") }))
-        });
-        let (protocol, transport) = (crate::dht::PROTOCOL.to_owned(), Arc::new(Ok(counted.boxed().into()).into()));
-        let setup = Setup { identity, listen, link: None, tls: None, protocol, lender: Loans::new().lender, transport };
-        let (events, (_stop, is_stopped)) = (Mutex::new(Vec::new()), oneshot::channel());
-        let visits = Visits::new(setup, CrawlPlan { parallel, ..CrawlPlan::default() }, walk);
-        visits.run(is_stopped, |event| events.lock().push(event)).await;
-        assert_eq!(most.load(Relaxed), parallel);
+        let mut frontier = Frontier::new(PeerId::random(), 100);
+        frontier.add_peers(AddressScope::Process, &peers[..1]);
+        let token = Arc::new(());
+        let max_open = Arc::new(AtomicUsize::new(0));
+        let setup = counting_setup(&token, Arc::clone(&max_open));
+
+        let events = Mutex::new(Vec::new());
+        let (_stop_tx, stop_rx) = oneshot::channel();
+        let crawler = Crawler::new(setup, CrawlPlan { parallel, ..CrawlPlan::default() }, frontier);
+        crawler.run(stop_rx, |event| events.lock().push(event)).await;
+        assert_eq!(max_open.load(Relaxed), parallel);
+
         let events = events.into_inner();
-        let Some(Event::CrawlFinished(summary)) = events.last() else { panic!("no summary") };
-        assert_eq!((summary.counts.reachable, summary.answered), (30, 30));
-        let has_answered = |event: &&Event| matches!(event, Event::Crawled(found) if found.has_answered());
+        let Some(Event::CrawlFinished(summary)) = events.last() else { panic!("the last event should be the summary") };
+        assert_eq!(summary.counts.reachable, 30);
+        assert_eq!(summary.answered, 30);
+        let has_answered = |event: &&Event| matches!(event, Event::Crawled(visit) if visit.has_answered());
         assert_eq!(events.iter().filter(has_answered).count(), 30);
     }
 }
