@@ -1,5 +1,6 @@
-//! Direct queries to one peer, without kad: a ping, what it knows of a key, or its routing table. Each runs in its own
-//! task with its own client, and its results are reported as the node's events are.
+//! Direct queries, which bypass kad to ping one peer, ask it about a key, or read its routing table.
+//!
+//! Each query runs in a task of its own with a separate client. Results are emitted as events of the node.
 
 pub(super) mod client;
 pub(super) mod lending;
@@ -25,103 +26,127 @@ use crate::{
     },
 };
 use client::{Setup, Target};
-use requester::empty_report;
+use requester::failure_report;
 
 pub(super) use requester::Requester;
 
-/// The most direct queries at a time.
+/// The maximum number of concurrent direct queries.
 const MAX_DIRECT_QUERIES: usize = 32;
-/// Peers whose addresses from earlier queries are kept.
-const MAX_FOUND: usize = 1_000;
-/// The most stored values that are checked at a time, each at up to k peers. Further ones stay unconfirmed.
-const MAX_CHECKS: usize = 8;
+/// The maximum number of peers whose addresses are cached from earlier queries.
+const MAX_CACHED_PEERS: usize = 1_000;
+/// The maximum number of stored values that are checked concurrently, each at up to k peers. Any further values
+/// remain unconfirmed.
+const MAX_STORE_CHECKS: usize = 8;
 
 /// The direct queries in flight.
 pub(super) struct DirectQueries {
-    /// They end with the node.
+    /// Dropping the node aborts these tasks.
     pub(super) tasks: JoinSet<()>,
-    /// The commands in flight, each with the addresses of its peer.
-    by_command: HashMap<u64, Vec<Multiaddr>>,
-    /// Queries whose stored values are being checked.
-    checks: HashSet<QueryId>,
-    /// Where the peers that answered were reached, so that an address needs to be typed only once.
-    found: HashMap<PeerId, Vec<Multiaddr>>,
-    pub(super) reports: mpsc::UnboundedSender<Event>,
+    /// The addresses that each running command dials, by command ID.
+    commands: HashMap<u64, Vec<Multiaddr>>,
+    /// The queries whose stored values are being checked.
+    store_checks: HashSet<QueryId>,
+    /// The addresses of peers that have responded, so that the user only has to type an address once.
+    address_cache: HashMap<PeerId, Vec<Multiaddr>>,
+    pub(super) event_tx: mpsc::UnboundedSender<Event>,
     pub(super) events: mpsc::UnboundedReceiver<Event>,
 }
 
 impl Default for DirectQueries {
     fn default() -> Self {
-        let (reports, events) = mpsc::unbounded_channel();
-        let (by_command, checks, found) = Default::default();
-        Self { tasks: JoinSet::new(), by_command, checks, found, reports, events }
+        let (event_tx, events) = mpsc::unbounded_channel();
+        Self {
+            tasks: JoinSet::new(),
+            commands: HashMap::new(),
+            store_checks: HashSet::new(),
+            address_cache: HashMap::new(),
+            event_tx,
+            events,
+        }
     }
 }
 
 impl DirectQueries {
-    /// Runs a task, and reports its result.
+    /// Spawns a task, and sends the event that it returns to the node.
     pub(super) fn spawn(&mut self, task: impl Future<Output = Event> + Send + 'static) {
-        let reports = self.reports.clone();
-        self.tasks.spawn(async move { _ = reports.send(task.await) }); // the node may have ended
+        let event_tx = self.event_tx.clone();
+        self.tasks.spawn(async move {
+            // Sending fails only if the node has shut down.
+            let _ = event_tx.send(task.await);
+        });
+    }
+
+    fn cache_addresses(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
+        if self.address_cache.len() >= MAX_CACHED_PEERS {
+            self.address_cache.clear();
+        }
+        self.address_cache.insert(peer, addresses);
     }
 }
 
 impl Node {
-    /// Queries a peer directly.
-    pub(super) fn ask(&mut self, n: u64, query: DirectQuery, target: DialTarget) {
+    /// Starts a direct query to one peer.
+    pub(super) fn ask(&mut self, command_id: u64, query: DirectQuery, target: DialTarget) {
         let peer = target.peer();
         let addresses = match target {
             DialTarget::Address(address) => vec![address],
             DialTarget::Peer(peer) => self.addresses_of(peer),
         };
         let target = Target { peer, addresses };
-        if let Some(answer) = self.refusal_to_ask(&target) {
-            let report = answer.failure.clone().and_then(|why| empty_report(&query, peer, Duration::ZERO, why));
-            if let Some(event) = report {
+
+        if let Some(answer) = self.direct_query_refusal(&target) {
+            if let Some(failure) = answer.failure.clone()
+                && let Some(event) = failure_report(&query, peer, Duration::ZERO, failure)
+            {
                 self.say(event);
             }
-            return self.done(n, answer);
+            self.done(command_id, answer);
+            return;
         }
-        self.direct_queries.by_command.insert(n, target.addresses.clone());
-        let requester = self.requester(target);
-        self.direct_queries
-            .spawn(async move { Event::CommandFinished { n, answer: requester.carry_out(query).await } });
+
+        self.direct_queries.commands.insert(command_id, target.addresses.clone());
+        let requester = self.new_requester(target);
+        self.direct_queries.spawn(async move {
+            let answer = requester.run(query).await;
+            Event::CommandFinished { n: command_id, answer }
+        });
     }
 
-    /// Asks the unconfirmed peers what they hold of a value that a query stored. All results are reported at once.
-    /// Returns the peers that are asked.
+    /// Checks whether the peers that did not confirm a stored value hold it, and returns the peers being checked.
+    ///
+    /// All results are reported together, in a single event.
     pub(super) fn check(&mut self, query: QueryId, stored: StoredValue) -> Vec<PeerId> {
         let StoredValue { key, value, unconfirmed, .. } = stored;
-        if unconfirmed.is_empty() || self.direct_queries.checks.len() >= MAX_CHECKS {
+        if unconfirmed.is_empty() || self.direct_queries.store_checks.len() >= MAX_STORE_CHECKS {
             return Vec::new();
         }
+
         let requesters: Vec<_> = unconfirmed.iter().map(|&peer| (peer, self.requester_of(peer, &[]))).collect();
-        self.direct_queries.checks.insert(query);
+        self.direct_queries.store_checks.insert(query);
         self.direct_queries.spawn(async move {
-            let each =
+            let checks =
                 requesters.iter().map(|(peer, requester)| async { (*peer, requester.check_value(&key, &value).await) });
-            let mut held = futures::future::join_all(each).await;
-            held.sort_by_key(|(_, held)| StoreCheck::ALL.iter().position(|one| one == held));
+            let mut held = futures::future::join_all(checks).await;
+            held.sort_by_key(|(_, result)| StoreCheck::ALL.iter().position(|variant| variant == result));
             Event::StoreChecked { query, held }
         });
         unconfirmed
     }
 
-    /// Returns a client for one peer, with its own identity.
-    fn requester(&self, target: Target) -> Requester {
-        Requester { setup: self.setup(), target, reports: self.direct_queries.reports.clone() }
+    fn new_requester(&self, target: Target) -> Requester {
+        Requester { setup: self.setup(), target, event_tx: self.direct_queries.event_tx.clone() }
     }
 
-    /// Returns a client for a peer at its known addresses, or else where a lookup found it.
-    pub(super) fn requester_of(&mut self, peer: PeerId, found: &[Multiaddr]) -> Requester {
+    /// Returns a requester that dials the known addresses of `peer`, or `fallback_addresses` if there are none.
+    pub(super) fn requester_of(&mut self, peer: PeerId, fallback_addresses: &[Multiaddr]) -> Requester {
         let mut addresses = self.addresses_of(peer);
         if addresses.is_empty() {
-            addresses.extend_from_slice(found);
+            addresses.extend_from_slice(fallback_addresses);
         }
-        self.requester(Target { peer: Some(peer), addresses })
+        self.new_requester(Target { peer: Some(peer), addresses })
     }
 
-    /// Returns the settings of clients with a new identity.
+    /// Returns client settings with a newly generated identity.
     pub(super) fn setup(&self) -> Setup {
         let identity = Keypair::generate_ed25519();
         self.statistic(|| Statistic::Asks(identity.public().to_peer_id()));
@@ -136,102 +161,125 @@ impl Node {
         }
     }
 
-    /// Returns why a peer cannot be queried, if so.
-    fn refusal_to_ask(&self, target: &Target) -> Option<Answer> {
+    /// Returns the error for the user if `target` cannot be queried right now.
+    fn direct_query_refusal(&self, target: &Target) -> Option<Answer> {
         if target.peer == Some(self.me) {
             let text = "the target is this node itself. For its state, run `export FILE`";
             return Some(Answer { failure: Some(Failure::Ourselves), ..Answer::failed(text) });
         }
-        if let Some(peer) = target.peer.filter(|_| target.addresses.is_empty()) {
-            let (is_connected, peer) = (self.swarm.is_connected(&peer), tail(&peer));
-            let text = if is_connected {
-                format!("cannot query {peer} directly: it dialed this node, and none of its addresses is known")
+
+        if target.addresses.is_empty()
+            && let Some(peer) = target.peer
+        {
+            let short_id = tail(&peer);
+            let text = if self.swarm.is_connected(&peer) {
+                format!("cannot query {short_id} directly: it dialed this node, and none of its addresses is known")
             } else {
-                format!("{peer} has no known address: give one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID")
+                format!("{short_id} has no known address: give one, e.g. /ip4/10.0.0.1/tcp/4001/p2p/ID")
             };
             return Some(Answer { failure: Some(Failure::NoAddress), ..Answer::failed(text) });
         }
-        (self.direct_queries.by_command.len() >= MAX_DIRECT_QUERIES).then(|| {
-            Answer::failed(format!("{MAX_DIRECT_QUERIES} direct queries are already running: wait until some finish"))
-        })
+
+        if self.direct_queries.commands.len() >= MAX_DIRECT_QUERIES {
+            let text = format!("{MAX_DIRECT_QUERIES} direct queries are already running: wait until some finish");
+            return Some(Answer::failed(text));
+        }
+        None
     }
 
-    /// Handles an event of a direct query.
+    /// Handles an event from the task of a direct query or a crawl.
     pub(super) fn on_report(&mut self, mut event: Event) {
-        while self.direct_queries.tasks.try_join_next().is_some() {} // removes finished tasks
-        let crawled = self.note_crawl(&event);
+        // Reap the tasks that have finished.
+        while self.direct_queries.tasks.try_join_next().is_some() {}
+
+        let finished_crawl = self.on_crawl_event(&event);
         match &mut event {
-            Event::Copies { query, .. } => _ = self.copies.asked.remove(query),
-            Event::StoreChecked { query, .. } => _ = self.direct_queries.checks.remove(query),
-            Event::CommandFinished { n, answer } => {
-                match (self.direct_queries.by_command.remove(n), &answer.detail, &answer.failure) {
-                    (Some(addresses), Some(Detail::Responded(peer) | Detail::TableRead(peer)), _) => {
-                        if self.direct_queries.found.len() >= MAX_FOUND {
-                            self.direct_queries.found.clear();
-                        }
-                        self.direct_queries.found.insert(*peer, addresses);
-                    }
-                    (_, Some(Detail::NotReached(Some(peer))), Some(failure)) => {
-                        let link = self.reached.get(peer).map(|reached| reached.link(failure));
-                        *answer = not_reached(Some(*peer), failure.clone(), link);
-                    }
-                    _ => {}
-                }
+            Event::Copies { query, .. } => {
+                self.copies.asked.remove(query);
+            }
+            Event::StoreChecked { query, .. } => {
+                self.direct_queries.store_checks.remove(query);
+            }
+            Event::CommandFinished { n: command_id, answer } => self.on_direct_query_finished(*command_id, answer),
+            _ => {}
+        }
+
+        self.say(event);
+        if let Some((command_id, answer)) = finished_crawl {
+            self.done(command_id, answer);
+        }
+    }
+
+    /// Caches the addresses of a peer that responded. If the peer was unreachable, adds to `answer` what the node
+    /// knows about its own connection to that peer.
+    fn on_direct_query_finished(&mut self, command_id: u64, answer: &mut Answer) {
+        let addresses = self.direct_queries.commands.remove(&command_id);
+        match (addresses, &answer.detail, &answer.failure) {
+            (Some(addresses), Some(Detail::Responded(peer) | Detail::TableRead(peer)), _) => {
+                self.direct_queries.cache_addresses(*peer, addresses);
+            }
+            (_, Some(Detail::NotReached(Some(peer))), Some(failure)) => {
+                let link = self.reached.get(peer).map(|reached| reached.link(failure));
+                *answer = unreachable_answer(Some(*peer), failure.clone(), link);
             }
             _ => {}
         }
-        self.say(event);
-        if let Some((n, answer)) = crawled {
-            self.done(n, answer);
-        }
     }
 
-    /// Ends all direct queries, because no observer is left. Returns their commands.
+    /// Aborts all direct queries after the last observer has left, and returns the IDs of their commands.
     pub(super) fn end_direct_queries(&mut self) -> Vec<u64> {
-        let crawl = self.leave_crawl();
+        let crawl_command = self.abort_crawl();
         self.leave_copies();
-        let direct_queries = std::mem::take(&mut self.direct_queries); // dropping it ends its tasks
-        for query in direct_queries.checks {
+
+        // Dropping the old value aborts its tasks.
+        let direct_queries = std::mem::take(&mut self.direct_queries);
+        for query in direct_queries.store_checks {
             self.say(Event::StoreChecked { query, held: Vec::new() });
         }
-        direct_queries.by_command.into_keys().chain(crawl).collect()
+        direct_queries.commands.into_keys().chain(crawl_command).collect()
     }
 
-    /// Returns where a peer may be: the address where it was reached, what kad, identify and mDNS know, and where
-    /// direct queries found it.
+    /// Returns the known addresses of `peer`, without duplicates.
+    ///
+    /// The address at which it was dialed comes first, followed by those from kad, identify, mDNS, earlier direct
+    /// queries and the last crawl.
     pub(super) fn addresses_of(&mut self, peer: PeerId) -> Vec<Multiaddr> {
-        let known = self.swarm.behaviour_mut().known_addresses(peer);
-        let found = self.direct_queries.found.get(&peer).cloned();
-        let reached = self.reached.get(&peer).filter(|reached| reached.direction == Direction::Out);
-        let mut all: Vec<Multiaddr> = reached.map(|reached| reached.address.clone()).into_iter().collect();
-        all.extend(known);
-        all.extend(self.listening_at.get(&peer).cloned().unwrap_or_default());
-        all.extend(self.announced_at(&peer));
-        all.extend(found.unwrap_or_default());
-        all.extend(self.crawled_at(&peer));
+        let mut addresses = Vec::new();
+        if let Some(reached) = self.reached.get(&peer)
+            && reached.direction == Direction::Out
+        {
+            addresses.push(reached.address.clone());
+        }
+        addresses.extend(self.swarm.behaviour_mut().known_addresses(peer));
+        addresses.extend(self.listening_at.get(&peer).cloned().unwrap_or_default());
+        addresses.extend(self.announced_at(&peer));
+        addresses.extend(self.direct_queries.address_cache.get(&peer).cloned().unwrap_or_default());
+        addresses.extend(self.crawled_address(&peer));
+
         let mut seen = HashSet::new();
-        all.retain(|address| seen.insert(without_peer(address.clone())));
-        all.truncate(MAX_ADDRESSES);
-        all
+        addresses.retain(|address| seen.insert(without_peer(address.clone())));
+        addresses.truncate(MAX_ADDRESSES);
+        addresses
     }
 }
 
-/// Returns the answer of a direct query whose peer could not be reached.
-fn not_reached(peer: Option<PeerId>, why: Failure, link: Option<OpenLink>) -> Answer {
+/// Returns the result of a direct query that could not connect. `link` is the node's own connection to the peer.
+fn unreachable_answer(peer: Option<PeerId>, failure: Failure, link: Option<OpenLink>) -> Answer {
     let text = if let (Some(peer), Some(OpenLink::Silent)) = (peer, link) {
-        format!("{} is connected, but does not respond, and a new connection failed: {why}", tail(&peer))
+        format!("{} is connected, but does not respond, and a new connection failed: {failure}", tail(&peer))
     } else {
-        let who = peer.map(|peer| format!(" to {}", tail(&peer))).unwrap_or_default();
-        let but = match link {
+        let destination = peer.map(|peer| format!(" to {}", tail(&peer))).unwrap_or_default();
+        let hint = match link {
             Some(OpenLink::Incoming) => {
                 ". The peer dialed this node and is still connected, but this node cannot dial it"
             }
             Some(OpenLink::Outgoing) => ". The existing connection still works",
-            None if why == Failure::ClosedThere => CONNECTION_LIMIT,
+            None if failure == Failure::ClosedThere => CONNECTION_LIMIT,
             Some(OpenLink::Silent) | None => "",
         };
-        format!("could not connect{who}: {why}{but}")
+        format!("could not connect{destination}: {failure}{hint}")
     };
-    let code = if matches!(why, Failure::OpenFiles(_)) { Code::OpenFiles } else { Code::NoAnswer };
-    Answer { failure: Some(why), detail: Some(Detail::NotReached(peer)), ..Answer::new(code, text) }
+
+    let code = if matches!(failure, Failure::OpenFiles(_)) { Code::OpenFiles } else { Code::NoAnswer };
+    Answer { failure: Some(failure), detail: Some(Detail::NotReached(peer)), ..Answer::new(code, text) }
 }

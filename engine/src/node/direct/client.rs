@@ -1,12 +1,11 @@
-//! A small node that queries one peer. It has its own identity, outbound requests, identify and ping, but no kad. So
-//! neither it nor the peer enters the other's routing table; and a response, which always leaves out the requester, can
-//! include the main node.
+//! A minimal libp2p node that queries a single peer. It has its own identity and supports outbound requests, identify
+//! and ping, but does not run kad. As a result, neither side enters the other's routing table, and responses, which
+//! always omit the requester, can include the main node.
 //!
-//! `ping`, `ask`, `table`, `copies` and each visit of a crawl use one. If the peer refuses a second connection from this
-//! machine, the client borrows that of the main node.
+//! The `ping`, `ask`, `table` and `copies` commands use a client, as does each visit of a crawl. If the peer refuses a
+//! second connection from this machine, the client borrows the main node's connection.
 
 use std::{
-    io,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -23,7 +22,7 @@ use libp2p::{
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{
-    lending::Lender,
+    lending::{ConnectionInfo, Lender},
     wire::{self, Codec, Request, Response},
 };
 use crate::{
@@ -36,17 +35,13 @@ use crate::{
     },
 };
 
-/// The time limit for a response, as in kad.
+/// The timeout for a response, which is the same as kad's.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause between round trips.
 const PING_INTERVAL: Duration = Duration::from_millis(100);
-/// The time limit for one round trip.
-const ROUND_TRIP: Duration = Duration::from_secs(5);
-/// The pause before a second try if a peer resets the connection: js-libp2p accepts five per second from one host.
+const PING_TIMEOUT: Duration = Duration::from_secs(5);
+/// The delay before redialing after a reset. js-libp2p accepts only five connections per second from one host.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// How long a connection stays open without requests.
-const IDLE: Duration = Duration::from_secs(60);
-/// The time limit for closing a connection.
+const IDLE_CONNECTION_TIMEOUT: Duration = Duration::from_secs(60);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The settings of a client.
@@ -54,7 +49,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(in crate::node) struct Setup {
     /// A throw-away identity.
     pub(in crate::node) identity: Keypair,
-    /// Where the main node listens, which decides which transports are needed.
+    /// The main node's listen addresses, which determine the transports that are needed.
     pub(in crate::node) listen: Vec<Multiaddr>,
     /// The main node's link in a demo network.
     pub(in crate::node) link: Option<PathEnd>,
@@ -62,19 +57,20 @@ pub(in crate::node) struct Setup {
     /// The name of the Kademlia protocol.
     pub(in crate::node) protocol: String,
     pub(in crate::node) lender: Lender,
-    /// Made at the first dial, for all clients with these settings: it takes keys, certificates and name servers.
+    /// The transport is built on the first dial and shared by all clients with these settings, because building it
+    /// involves keys, certificates and name servers.
     pub(in crate::node) transport: Arc<OnceLock<Result<Shared<Connection>, Failure>>>,
 }
 
 /// The peer to query, and its possible addresses.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Target {
-    /// If none, any peer at the address is accepted.
+    /// If this is `None`, any peer at the address is accepted.
     pub(in crate::node) peer: Option<PeerId>,
     pub(in crate::node) addresses: Vec<Multiaddr>,
 }
 
-/// What a peer reports of itself.
+/// The information that a peer sent through the identify protocol.
 #[derive(Clone, Debug)]
 pub(in crate::node) struct Identified {
     pub(in crate::node) agent: String,
@@ -88,72 +84,91 @@ struct Behaviour {
     ping: Toggle<ping::Behaviour>,
 }
 
-/// A connected client.
+/// A client that is connected to a peer.
 pub(in crate::node) struct Client {
-    link: Link,
-    /// The connected peer, and where it was reached.
+    connection: ClientConnection,
     pub(in crate::node) peer: PeerId,
+    /// The address at which the peer was reached.
     pub(in crate::node) address: Multiaddr,
-    /// How long transport and handshake took; none if the connection is borrowed.
-    pub(in crate::node) connect: Option<Duration>,
+    /// How long the dial and the handshake took, or `None` if the connection is borrowed.
+    pub(in crate::node) connect_time: Option<Duration>,
     identified: Option<Identified>,
-    /// Whether the peer may still identify itself.
-    may_identify: bool,
+    is_identify_pending: bool,
 }
 
-enum Link {
-    Own(Box<Swarm<Behaviour>>),
+enum ClientConnection {
+    Owned(Box<Swarm<Behaviour>>),
     Borrowed(Lender),
     Closed,
 }
 
-/// An event of the client.
-enum Heard {
-    Outcome(OutboundRequestId, Result<Response, Failure>),
+enum ClientEvent {
+    RequestFinished(OutboundRequestId, Result<Response, Failure>),
     Identified,
     RoundTrip(Result<Duration, Failure>),
     Closed,
     Other,
 }
 
+/// The result of [`Client::measure_latency`].
+pub(super) struct LatencySamples {
+    /// How long identify took, or `None` if it never completed.
+    pub(super) identify_time: Option<Duration>,
+    pub(super) round_trips: Vec<Duration>,
+    /// The reason why there are fewer round trips than requested.
+    pub(super) failure: Option<Failure>,
+}
+
 impl Client {
-    /// Connects within a time limit for all addresses together. If the connection is reset, tries once more after a pause,
-    /// and then borrows one.
+    /// Connects to `target`. The `timeout` applies to each attempt, across all addresses.
+    ///
+    /// If the peer resets the connection, the client retries once and then falls back to the main node's connection.
     pub(in crate::node) async fn connect(
         setup: &Setup,
         target: &Target,
-        pings: bool,
-        limit: Duration,
+        enable_ping: bool,
+        timeout: Duration,
     ) -> Result<Self, Failure> {
-        for pause in [Some(RETRY_DELAY), None] {
-            match (within(limit, Self::dial(setup, target, pings)).await.unwrap_or(Err(Failure::TimedOut)), pause) {
-                (Err(Failure::ClosedThere), Some(pause)) => sleep(pause).await,
-                (Err(Failure::ClosedThere), None) => {}
-                (connected, _) => return connected,
+        for attempt in 0..2 {
+            if attempt > 0 {
+                sleep(RETRY_DELAY).await;
+            }
+            let result = within(timeout, Self::dial(setup, target, enable_ping)).await;
+            match result.unwrap_or(Err(Failure::TimedOut)) {
+                Err(Failure::ClosedThere) => {}
+                result => return result,
             }
         }
+
         let peer = target.peer.ok_or(Failure::ClosedThere)?;
-        let (address, identified) = setup.lender.connection(peer).await.ok_or(Failure::ClosedThere)?;
+        let ConnectionInfo { address, identified } =
+            setup.lender.connection_info(peer).await.ok_or(Failure::ClosedThere)?;
         Ok(Self {
-            link: Link::Borrowed(setup.lender.clone()),
+            connection: ClientConnection::Borrowed(setup.lender.clone()),
             peer,
             address,
-            connect: None,
+            connect_time: None,
             identified,
-            may_identify: false,
+            is_identify_pending: false,
         })
     }
 
-    async fn dial(setup: &Setup, target: &Target, pings: bool) -> Result<Self, Failure> {
-        let mut swarm = Box::new(swarm(setup, pings)?);
-        let begun = Instant::now();
-        swarm.dial(target.opts()).map_err(|error| reason::of_dial(&error))?;
+    async fn dial(setup: &Setup, target: &Target, enable_ping: bool) -> Result<Self, Failure> {
+        let mut swarm = Box::new(build_swarm(setup, enable_ping)?);
+        let started_at = Instant::now();
+        swarm.dial(target.dial_opts()).map_err(|error| reason::of_dial(&error))?;
+
         loop {
             match swarm.select_next_some().await {
-                SwarmEvent::ConnectionEstablished { peer_id: peer, endpoint, .. } => {
-                    let (link, connect) = (Link::Own(swarm), Some(begun.elapsed()));
-                    let address = without_peer(endpoint.get_remote_address().clone());
-                    return Ok(Self { link, peer, address, connect, identified: None, may_identify: true });
+                SwarmEvent::ConnectionEstablished { peer_id, endpoint, .. } => {
+                    return Ok(Self {
+                        connection: ClientConnection::Owned(swarm),
+                        peer: peer_id,
+                        connect_time: Some(started_at.elapsed()),
+                        address: without_peer(endpoint.get_remote_address().clone()),
+                        identified: None,
+                        is_identify_pending: true,
+                    });
                 }
                 SwarmEvent::OutgoingConnectionError { error, .. } => return Err(reason::of_dial(&error)),
                 _ => {}
@@ -161,128 +176,158 @@ impl Client {
         }
     }
 
-    /// Sends a request and waits for the response.
+    /// Sends a request and waits up to [`RESPONSE_TIMEOUT`] for the response.
     pub(in crate::node) async fn ask(&mut self, kind: RpcKind, key: Key) -> Result<Response, Failure> {
-        let response = async {
-            let id = match &mut self.link {
-                Link::Own(swarm) => swarm.behaviour_mut().dht.send_request(&self.peer, Request { kind, key }),
-                Link::Borrowed(lender) => return lender.ask(self.peer, Request { kind, key }).await,
-                Link::Closed => return Err(Failure::ClosedThere),
-            };
-            loop {
-                match self.next().await {
-                    Heard::Outcome(of, outcome) if of == id => return outcome,
-                    Heard::Closed => return Err(Failure::ClosedThere),
-                    _ => {}
-                }
-            }
-        };
-        within(RESPONSE_TIMEOUT, response).await.unwrap_or(Err(Failure::TimedOut))
+        within(RESPONSE_TIMEOUT, self.exchange(Request { kind, key })).await.unwrap_or(Err(Failure::TimedOut))
     }
 
-    /// Waits until the peer has identified itself, or will not.
+    async fn exchange(&mut self, request: Request) -> Result<Response, Failure> {
+        let request_id = match &mut self.connection {
+            ClientConnection::Owned(swarm) => swarm.behaviour_mut().dht.send_request(&self.peer, request),
+            ClientConnection::Borrowed(lender) => return lender.send_request(self.peer, request).await,
+            ClientConnection::Closed => return Err(Failure::ClosedThere),
+        };
+
+        loop {
+            match self.next_event().await {
+                ClientEvent::RequestFinished(id, outcome) if id == request_id => return outcome,
+                ClientEvent::Closed => return Err(Failure::ClosedThere),
+                _ => {}
+            }
+        }
+    }
+
+    /// Waits until identify has completed or failed, or the connection has closed.
     pub(in crate::node) async fn identified(&mut self) -> Option<Identified> {
-        while self.may_identify && !matches!(self.next().await, Heard::Closed) {}
+        while self.is_identify_pending {
+            if matches!(self.next_event().await, ClientEvent::Closed) {
+                break;
+            }
+        }
         self.identified.clone()
     }
 
-    /// Closes its own connection in good order.
+    /// Closes the connection gracefully, unless it is borrowed.
     pub(in crate::node) async fn close(mut self) {
-        if let Link::Own(swarm) = &mut self.link
+        if let ClientConnection::Owned(swarm) = &mut self.connection
             && swarm.disconnect_peer_id(self.peer).is_ok()
         {
-            within(CLOSE_TIMEOUT, async { while !matches!(self.next().await, Heard::Closed) {} }).await;
+            let closed = async { while !matches!(self.next_event().await, ClientEvent::Closed) {} };
+            within(CLOSE_TIMEOUT, closed).await;
         }
     }
 
-    /// Waits until the peer has identified itself, and measures `count` round trips. Returns how long identify took
-    /// (none if it never came), the round trips, and why there are fewer than `count`.
-    pub(in crate::node) async fn measure(
-        &mut self,
-        count: usize,
-    ) -> (Option<Duration>, Vec<Duration>, Option<Failure>) {
-        let begun = Instant::now();
-        let (mut identify, mut all, mut failure) = (None, Vec::with_capacity(count), None);
-        let mut end = begun + IDENTIFY_TIMEOUT;
-        while self.may_identify || all.len() < count && failure.is_none() {
-            match timeout_at(end, self.next()).await {
-                Ok(Heard::Identified) => _ = identify.get_or_insert(begun.elapsed()),
-                Ok(Heard::RoundTrip(Ok(rtt))) if all.len() < count => all.push(rtt),
-                Ok(Heard::RoundTrip(Err(why))) if failure.is_none() => failure = Some(why),
-                Ok(Heard::RoundTrip(_) | Heard::Outcome(..) | Heard::Other) => continue,
-                ended @ (Ok(Heard::Closed) | Err(_)) => {
-                    failure.get_or_insert(if ended.is_ok() { Failure::ClosedThere } else { Failure::TimedOut });
+    /// Waits for identify, and measures `count` round trips.
+    pub(super) async fn measure_latency(&mut self, count: usize) -> LatencySamples {
+        let started_at = Instant::now();
+        let mut deadline = started_at + IDENTIFY_TIMEOUT;
+        let mut identify_time = None;
+        let mut round_trips = Vec::with_capacity(count);
+        let mut failure = None;
+
+        while self.is_identify_pending || (round_trips.len() < count && failure.is_none()) {
+            match timeout_at(deadline, self.next_event()).await {
+                Ok(ClientEvent::Identified) => {
+                    identify_time.get_or_insert(started_at.elapsed());
+                }
+                Ok(ClientEvent::RoundTrip(Ok(rtt))) if round_trips.len() < count => round_trips.push(rtt),
+                Ok(ClientEvent::RoundTrip(Err(error))) if failure.is_none() => failure = Some(error),
+                Ok(ClientEvent::RoundTrip(_) | ClientEvent::RequestFinished(..) | ClientEvent::Other) => continue,
+                Ok(ClientEvent::Closed) => {
+                    failure.get_or_insert(Failure::ClosedThere);
+                    break;
+                }
+                Err(_) => {
+                    failure.get_or_insert(Failure::TimedOut);
                     break;
                 }
             }
-            end = end.max(Instant::now() + ROUND_TRIP);
+            deadline = deadline.max(Instant::now() + PING_TIMEOUT);
         }
-        let failure = failure.filter(|_| all.len() < count);
-        (identify, all, failure)
+
+        if round_trips.len() >= count {
+            failure = None;
+        }
+        LatencySamples { identify_time, round_trips, failure }
     }
 
-    /// Waits for the next event. The main node sends no ping on demand, so on its connection a request is the round trip.
-    async fn next(&mut self) -> Heard {
-        let event = match &mut self.link {
-            Link::Own(swarm) => swarm.select_next_some().await,
-            Link::Borrowed(lender) => {
-                let (sent, key) = (Instant::now(), Key::new(self.peer.to_bytes()));
-                let response = lender.ask(self.peer, Request { kind: RpcKind::FindNode, key }).await;
-                return Heard::RoundTrip(response.map(|_| sent.elapsed()));
+    async fn next_event(&mut self) -> ClientEvent {
+        let event = match &mut self.connection {
+            ClientConnection::Owned(swarm) => swarm.select_next_some().await,
+            ClientConnection::Borrowed(lender) => {
+                // The main node cannot ping on demand, so a request serves as the round trip.
+                let sent_at = Instant::now();
+                let request = Request { kind: RpcKind::FindNode, key: Key::new(self.peer.to_bytes()) };
+                let response = lender.send_request(self.peer, request).await;
+                return ClientEvent::RoundTrip(response.map(|_| sent_at.elapsed()));
             }
-            Link::Closed => return Heard::Closed,
+            ClientConnection::Closed => return ClientEvent::Closed,
         };
+
         match event {
-            SwarmEvent::Behaviour(BehaviourEvent::Dht(event)) => {
-                wire::outcome(event).map_or(Heard::Other, |(id, outcome)| Heard::Outcome(id, outcome))
-            }
+            SwarmEvent::Behaviour(BehaviourEvent::Dht(event)) => match wire::request_outcome(event) {
+                Some((id, outcome)) => ClientEvent::RequestFinished(id, outcome),
+                None => ClientEvent::Other,
+            },
             SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Received { info, .. })) => {
                 let protocols = info.protocols.iter().map(ToString::to_string).collect();
                 self.identified = Some(Identified { agent: info.agent_version, protocols });
-                self.may_identify = false;
-                Heard::Identified
+                self.is_identify_pending = false;
+                ClientEvent::Identified
             }
             SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Error { .. })) => {
-                self.may_identify = false;
-                Heard::Other
+                self.is_identify_pending = false;
+                ClientEvent::Other
             }
             SwarmEvent::Behaviour(BehaviourEvent::Ping(ping::Event { result, .. })) => {
-                Heard::RoundTrip(result.map_err(|error| of_ping(&error)))
+                ClientEvent::RoundTrip(result.map_err(|error| classify_ping_error(&error)))
             }
             SwarmEvent::ConnectionClosed { .. } => {
-                self.link = Link::Closed;
-                Heard::Closed
+                self.connection = ClientConnection::Closed;
+                ClientEvent::Closed
             }
-            _ => Heard::Other,
+            _ => ClientEvent::Other,
         }
     }
 }
 
 impl Target {
-    fn opts(&self) -> DialOpts {
-        match (self.peer, self.addresses.first()) {
-            (Some(peer), _) => DialOpts::peer_id(peer).addresses(self.addresses.clone()).build(),
-            (None, Some(address)) => DialOpts::unknown_peer_id().address(address.clone()).build(),
-            (None, None) => DialOpts::unknown_peer_id().address(Multiaddr::empty()).build(), // this dial is refused
+    fn dial_opts(&self) -> DialOpts {
+        if let Some(peer) = self.peer {
+            return DialOpts::peer_id(peer).addresses(self.addresses.clone()).build();
         }
+        // No transport supports the empty address, so the dial fails if there is no other.
+        let address = self.addresses.first().cloned().unwrap_or_else(Multiaddr::empty);
+        DialOpts::unknown_peer_id().address(address).build()
     }
 }
 
-fn swarm(setup: &Setup, pings: bool) -> Result<Swarm<Behaviour>, Failure> {
-    let Setup { identity, listen, link, tls, protocol, transport, .. } = setup;
-    let failure = |error: io::Error| reason::of_chain(&error);
-    let new = || transport::new(identity, listen, link.as_ref(), tls.as_ref()).map(Shared::from).map_err(failure);
-    let ping = || ping::Behaviour::new(ping::Config::new().with_interval(PING_INTERVAL).with_timeout(ROUND_TRIP));
-    let behaviour = Behaviour {
-        dht: wire::behaviour(protocol).map_err(failure)?,
-        identify: identify::Behaviour::new(behaviour::introduction(identity)),
-        ping: pings.then(ping).into(),
-    };
-    let settings = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(IDLE);
-    Ok(Swarm::new(transport.get_or_init(new).clone()?.boxed(), behaviour, identity.public().to_peer_id(), settings))
+impl Setup {
+    /// Returns the shared transport, building it on first use.
+    fn shared_transport(&self) -> Result<Shared<Connection>, Failure> {
+        let transport = self.transport.get_or_init(|| {
+            transport::new(&self.identity, &self.listen, self.link.as_ref(), self.tls.as_ref())
+                .map(Shared::from)
+                .map_err(|error| reason::of_chain(&error))
+        });
+        transport.clone()
+    }
 }
 
-fn of_ping(error: &ping::Failure) -> Failure {
+fn build_swarm(setup: &Setup, enable_ping: bool) -> Result<Swarm<Behaviour>, Failure> {
+    let ping_config = ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT);
+    let behaviour = Behaviour {
+        dht: wire::behaviour(&setup.protocol).map_err(|error| reason::of_chain(&error))?,
+        identify: identify::Behaviour::new(behaviour::introduction(&setup.identity)),
+        ping: enable_ping.then(|| ping::Behaviour::new(ping_config)).into(),
+    };
+
+    let config = libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(IDLE_CONNECTION_TIMEOUT);
+    let transport = setup.shared_transport()?.boxed();
+    Ok(Swarm::new(transport, behaviour, setup.identity.public().to_peer_id(), config))
+}
+
+fn classify_ping_error(error: &ping::Failure) -> Failure {
     match error {
         ping::Failure::Timeout => Failure::TimedOut,
         ping::Failure::Unsupported => Failure::NoProtocol,

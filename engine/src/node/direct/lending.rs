@@ -1,5 +1,5 @@
-//! The node lends a connection to a client whose own was refused. Kubo accepts 8 per IPv4 address, which a class behind
-//! one router has used up.
+//! Lets a client borrow the node's connection to a peer that refuses a second one. Kubo accepts 8 connections per IPv4
+//! address, which a class behind a single router quickly uses up.
 
 use std::collections::HashMap;
 
@@ -15,63 +15,80 @@ use crate::{
     node::Node,
 };
 
-/// The address of a connected peer, and what it has reported of itself.
-type Connected = (Multiaddr, Option<Identified>);
-type Reply = oneshot::Sender<Result<Response, Failure>>;
-
-/// What a client wants from the node. If the peer is not connected, the sender is dropped.
-pub(in crate::node) enum Loan {
-    Connection(oneshot::Sender<Connected>),
-    Request(Request, Reply),
+/// What the node knows about a peer that it is connected to.
+pub(in crate::node) struct ConnectionInfo {
+    pub(super) address: Multiaddr,
+    pub(super) identified: Option<Identified>,
 }
 
-/// The node's side.
+type ResponseSender = oneshot::Sender<Result<Response, Failure>>;
+
+/// A message from a client to the node. If the peer is not connected, the node drops the reply channel.
+pub(in crate::node) enum LoanRequest {
+    /// Asks whether there is a connection to borrow.
+    Connection(oneshot::Sender<ConnectionInfo>),
+    /// Sends a request over the node's connection.
+    Send(Request, ResponseSender),
+}
+
+/// The node's end of the channel, and the requests that it has sent on behalf of clients.
 pub(in crate::node) struct Loans {
     pub(in crate::node) lender: Lender,
-    pub(in crate::node) wanted: mpsc::UnboundedReceiver<(PeerId, Loan)>,
-    sent: HashMap<OutboundRequestId, Reply>,
+    pub(in crate::node) wanted: mpsc::UnboundedReceiver<(PeerId, LoanRequest)>,
+    in_flight: HashMap<OutboundRequestId, ResponseSender>,
 }
 
 impl Loans {
     pub(in crate::node) fn new() -> Self {
-        let (lender, wanted) = mpsc::unbounded_channel();
-        Self { lender: Lender(lender), wanted, sent: HashMap::new() }
+        let (tx, rx) = mpsc::unbounded_channel();
+        Self { lender: Lender(tx), wanted: rx, in_flight: HashMap::new() }
     }
 
+    /// Forwards a response or failure to the client that is waiting for it.
     pub(in crate::node) fn on_event(&mut self, event: request_response::Event<Request, Response>) {
-        let Some((id, outcome)) = wire::outcome(event) else { return };
-        let _ = self.sent.remove(&id).map(|reply| reply.send(outcome)); // the client may have given up
+        if let Some((request_id, outcome)) = wire::request_outcome(event)
+            && let Some(reply_tx) = self.in_flight.remove(&request_id)
+        {
+            // The client may have timed out.
+            let _ = reply_tx.send(outcome);
+        }
     }
 }
 
-/// The side of the clients.
+/// A handle through which clients use the node's connections.
 #[derive(Clone)]
-pub(in crate::node) struct Lender(mpsc::UnboundedSender<(PeerId, Loan)>);
+pub(in crate::node) struct Lender(mpsc::UnboundedSender<(PeerId, LoanRequest)>);
 
 impl Lender {
-    pub(super) async fn connection(&self, peer: PeerId) -> Option<Connected> {
-        let (reply, connected) = oneshot::channel();
-        self.0.send((peer, Loan::Connection(reply))).ok()?;
-        connected.await.ok()
+    /// Returns `None` if the node has no connection to `peer` that it can lend.
+    pub(super) async fn connection_info(&self, peer: PeerId) -> Option<ConnectionInfo> {
+        let (reply_tx, reply_rx) = oneshot::channel();
+        self.0.send((peer, LoanRequest::Connection(reply_tx))).ok()?;
+        reply_rx.await.ok()
     }
 
-    pub(super) async fn ask(&self, peer: PeerId, request: Request) -> Result<Response, Failure> {
-        let (reply, response) = oneshot::channel();
-        let _ = self.0.send((peer, Loan::Request(request, reply))); // the node may have ended
-        response.await.unwrap_or(Err(Failure::ClosedThere))
+    pub(super) async fn send_request(&self, peer: PeerId, request: Request) -> Result<Response, Failure> {
+        let (reply_tx, reply_rx) = oneshot::channel();
+        // If the node has shut down, this drops `reply_tx`, which is reported as a closed connection below.
+        let _ = self.0.send((peer, LoanRequest::Send(request, reply_tx)));
+        reply_rx.await.unwrap_or(Err(Failure::ClosedThere))
     }
 }
 
 impl Node {
-    pub(in crate::node) fn lend(&mut self, peer: PeerId, loan: Loan) {
-        let (Some(reached), Some(lent)) = (self.reached.get(&peer), self.swarm.behaviour_mut().lent.as_mut()) else {
-            return;
-        };
-        match loan {
-            Loan::Connection(reply) => {
-                _ = reply.send((without_peer(reached.address.clone()), reached.identified.clone()));
+    pub(in crate::node) fn lend(&mut self, peer: PeerId, loan_request: LoanRequest) {
+        let Some(reached) = self.reached.get(&peer) else { return };
+        let Some(behaviour) = self.swarm.behaviour_mut().lent.as_mut() else { return };
+
+        match loan_request {
+            LoanRequest::Connection(reply_tx) => {
+                let address = without_peer(reached.address.clone());
+                let _ = reply_tx.send(ConnectionInfo { address, identified: reached.identified.clone() });
             }
-            Loan::Request(request, reply) => _ = self.loans.sent.insert(lent.send_request(&peer, request), reply),
+            LoanRequest::Send(request, reply_tx) => {
+                let request_id = behaviour.send_request(&peer, request);
+                self.loans.in_flight.insert(request_id, reply_tx);
+            }
         }
     }
 }

@@ -8,50 +8,56 @@ use tokio::{
 };
 
 use super::{
-    client::{Client, Setup, Target},
-    reading::Reading,
+    client::{Client, LatencySamples, Setup, Target},
+    reading::TableReader,
     wire,
 };
 use crate::{
     command::DirectQuery,
     dht::{
-        ASKED_OF_A_KEY, AddressScope, Answer, Detail, Direction, Event, Failure, Key, KeyReport, Multiaddr, NodeEvent,
-        PeerId, Phase, Pinged, ProgramTraits, ROUND_TRIPS, RemoteEntry, RemoteTable, Rpc, RpcKind, StoreCheck,
-        buckets_of, verdict::Code,
+        ASKED_OF_A_KEY, AddressScope, Answer, Detail, Direction, Event, Failure, Key, KeyReport, NodeEvent, PeerId,
+        Phase, Pinged, ProgramTraits, ROUND_TRIPS, RemoteEntry, RemoteTable, Rpc, RpcKind, StoreCheck, buckets_of,
+        verdict::Code,
     },
     node::timing::within,
 };
 
-/// The time limit for all addresses together. The transport tries several at once, each with its own limit.
+/// The timeout for connecting, across all addresses. The transport dials several at once, each with its own timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
-/// How long a response waits for the name of its program, which nearly always comes before it.
+/// How long to wait for the peer's agent version after a response. It nearly always arrives before the response.
 const AGENT_TIMEOUT: Duration = Duration::from_secs(1);
-/// The time limit for reading a table. A peer that delays each response could take half an hour.
+/// The timeout for reading a whole table. Without it, a peer that delays each response could take half an hour.
 const TABLE_TIMEOUT: Duration = Duration::from_secs(60);
-/// The time limit for checking unconfirmed peers; the user waits for the result.
+/// The timeout for checking a peer that did not confirm a stored value. It is short because the user is waiting.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Sends requests to one peer, and emits an event for each message and result.
 pub(in crate::node) struct Requester {
     pub(super) setup: Setup,
     pub(super) target: Target,
-    pub(super) reports: mpsc::UnboundedSender<Event>,
+    pub(super) event_tx: mpsc::UnboundedSender<Event>,
 }
 
 impl Requester {
-    /// Connects and sends the query. If the peer is not reached, an empty result is reported.
-    pub(super) async fn carry_out(&self, query: DirectQuery) -> Answer {
-        let begun = Instant::now();
-        match (self.connect(query == DirectQuery::Ping).await, query) {
-            (Err(why), query) => {
+    /// Connects and runs `query`. If the peer is unreachable, emits a report that contains only the failure.
+    pub(super) async fn run(&self, query: DirectQuery) -> Answer {
+        let started_at = Instant::now();
+        let enable_ping = query == DirectQuery::Ping;
+        let client = match Client::connect(&self.setup, &self.target, enable_ping, CONNECT_TIMEOUT).await {
+            Ok(client) => client,
+            Err(failure) => {
                 let peer = self.target.peer;
-                if let Some(event) = empty_report(&query, peer, begun.elapsed(), why.clone()) {
-                    self.say(event);
+                if let Some(event) = failure_report(&query, peer, started_at.elapsed(), failure.clone()) {
+                    self.emit(event);
                 }
-                super::not_reached(peer, why, None)
+                return super::unreachable_answer(peer, failure, None);
             }
-            (Ok(client), DirectQuery::Ping) => self.ping(client).await,
-            (Ok(client), DirectQuery::Key(key)) => self.ask(client, key).await,
-            (Ok(client), DirectQuery::Table) => self.table(client).await,
+        };
+
+        match query {
+            DirectQuery::Ping => self.ping(client).await,
+            DirectQuery::Key(key) => self.query_key(client, key).await,
+            DirectQuery::Table => self.read_table(client).await,
         }
     }
 
@@ -61,161 +67,210 @@ impl Requester {
         kind: RpcKind,
         key: &Key,
     ) -> Result<wire::Response, Failure> {
-        let mut client = self.connect(false).await?;
+        let mut client = self.connect().await?;
         self.request(&mut client, kind, key.clone()).await
     }
 
-    /// Returns the scope of the peer's addresses, as far as it is known.
+    /// Returns the widest scope of the peer's addresses. A DNS name could resolve to anything, so it counts as public.
     pub(in crate::node) fn reach(&self) -> AddressScope {
-        let reach = |address| AddressScope::of(address).unwrap_or(AddressScope::Public); // a DNS name may lead anywhere
-        self.target.addresses.iter().map(reach).max().unwrap_or(AddressScope::Public)
+        let scopes =
+            self.target.addresses.iter().map(|address| AddressScope::of(address).unwrap_or(AddressScope::Public));
+        scopes.max().unwrap_or(AddressScope::Public)
     }
 
-    fn say(&self, event: Event) {
-        let _ = self.reports.send(event); // the node may have ended
+    /// Checks whether the peer holds `expected` under `key`.
+    pub(super) async fn check_value(&self, key: &Key, expected: &[u8]) -> StoreCheck {
+        let Some(Ok(response)) = within(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await else {
+            return StoreCheck::Unknown;
+        };
+        if response.key != key.bytes() {
+            return StoreCheck::Nothing;
+        }
+        match response.value {
+            Some((value, _)) if value == expected => StoreCheck::Same,
+            Some(_) => StoreCheck::Other,
+            None => StoreCheck::Nothing,
+        }
     }
 
-    async fn connect(&self, pings: bool) -> Result<Client, Failure> {
-        Client::connect(&self.setup, &self.target, pings, CONNECT_TIMEOUT).await
+    async fn connect(&self) -> Result<Client, Failure> {
+        Client::connect(&self.setup, &self.target, false, CONNECT_TIMEOUT).await
     }
 
     async fn ping(&self, mut client: Client) -> Answer {
-        let (identify, round_trips, failure) = client.measure(ROUND_TRIPS).await;
-        let (peer, connect) = (Some(client.peer), client.connect);
-        let pinged = Box::new(Pinged { peer, connect, identify, round_trips, failure });
-        let has_responded = pinged.failure.is_none() || !pinged.round_trips.is_empty();
-        let answer = answer_of(&pinged, has_responded, pinged.failure.clone(), Detail::Responded(client.peer));
-        self.say(Event::Pinged(pinged));
+        let LatencySamples { identify_time, round_trips, failure } = client.measure_latency(ROUND_TRIPS).await;
+        let has_responded = failure.is_none() || !round_trips.is_empty();
+        let report = Box::new(Pinged {
+            peer: Some(client.peer),
+            connect: client.connect_time,
+            identify: identify_time,
+            round_trips,
+            failure,
+        });
+
+        let answer = report_answer(&report, has_responded, report.failure.clone(), Detail::Responded(client.peer));
+        self.emit(Event::Pinged(report));
         answer
     }
 
-    /// Requests the value, then the providers.
-    async fn ask(&self, mut client: Client, key: Key) -> Answer {
-        let begun = Instant::now();
-        let mut key_report = Box::new(KeyReport::of(client.peer, key.clone()));
+    /// Requests the value of `key`, and then its providers.
+    async fn query_key(&self, mut client: Client, key: Key) -> Answer {
+        let started_at = Instant::now();
+        let mut report = Box::new(KeyReport::of(client.peer, key.clone()));
         for kind in ASKED_OF_A_KEY {
             match self.request(&mut client, kind, key.clone()).await {
-                Ok(answer) => take(&mut key_report, answer),
+                Ok(response) => merge_response(&mut report, response),
                 Err(failure) => {
-                    key_report.failure.get_or_insert(failure);
-                    key_report.unanswered.push(kind);
+                    report.failure.get_or_insert(failure);
+                    report.unanswered.push(kind);
                 }
             }
         }
-        key_report.took = begun.elapsed();
-        let detail = Detail::Responded(key_report.peer);
-        let answer = answer_of(&key_report, key_report.has_answer(), key_report.failure.clone(), detail);
-        self.say(Event::KeyReport(key_report));
+        report.took = started_at.elapsed();
+
+        let answer =
+            report_answer(&report, report.has_answer(), report.failure.clone(), Detail::Responded(report.peer));
+        self.emit(Event::KeyReport(report));
         answer
     }
 
-    /// Checks whether the peer holds a value.
-    pub(super) async fn check_value(&self, key: &Key, value: &[u8]) -> StoreCheck {
-        match within(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await {
-            Some(Ok(answer)) => match answer.value.filter(|_| answer.key == key.bytes()) {
-                Some((kept, _)) if kept == value => StoreCheck::Same,
-                Some(_) => StoreCheck::Other,
-                None => StoreCheck::Nothing,
-            },
-            Some(Err(_)) | None => StoreCheck::Unknown,
-        }
-    }
+    /// Reads the peer's routing table, reconnecting at most once if the peer closes the connection.
+    async fn read_table(&self, mut client: Client) -> Answer {
+        let started_at = Instant::now();
+        let deadline = started_at + TABLE_TIMEOUT;
+        let peer = client.peer;
+        let mut reader = TableReader::new(peer);
+        let mut failure = None;
+        let mut can_reconnect = true;
 
-    async fn table(&self, mut client: Client) -> Answer {
-        let (begun, peer) = (Instant::now(), client.peer);
-        let (mut reading, mut failure, mut is_again) = (Reading::of(peer), None, false);
-        while let Some(key) = reading.next() {
-            let mut came = self.request_until(begun + TABLE_TIMEOUT, &mut client, key.clone()).await;
-            if came == Err(Failure::ClosedThere)
-                && !std::mem::replace(&mut is_again, true)
-                && let Ok(again) = self.connect(false).await
-            {
-                client = again;
-                came = self.request_until(begun + TABLE_TIMEOUT, &mut client, key).await;
+        while let Some(key) = reader.next_key() {
+            let mut result = self.find_node(&mut client, key.clone(), deadline).await;
+            if can_reconnect && result == Err(Failure::ClosedThere) {
+                can_reconnect = false;
+                if let Ok(new_client) = self.connect().await {
+                    client = new_client;
+                    result = self.find_node(&mut client, key, deadline).await;
+                }
             }
-            match came {
-                Ok(answer) => reading.add_response(answer.closer),
-                Err(why) => {
-                    failure = Some(why);
+
+            match result {
+                Ok(response) => reader.add_response(response.closer),
+                Err(error) => {
+                    failure = Some(error);
                     break;
                 }
             }
         }
-        let entry =
-            |(peer, addresses): (&PeerId, &Vec<Multiaddr>)| RemoteEntry { peer: *peer, addresses: addresses.clone() };
+
+        let entries =
+            reader.entries().iter().map(|(peer, addresses)| RemoteEntry { peer: *peer, addresses: addresses.clone() });
         let table = RemoteTable {
             peer,
-            buckets: buckets_of(&peer, reading.found().iter().map(entry)),
-            requests: reading.requests(),
-            took: begun.elapsed(),
-            is_exact: reading.is_exact(),
-            contradictions: u32::try_from(reading.contradictions()).unwrap_or(u32::MAX),
+            buckets: buckets_of(&peer, entries),
+            requests: reader.request_count(),
+            took: started_at.elapsed(),
+            is_exact: reader.is_exact(),
+            contradictions: u32::try_from(reader.contradictions()).unwrap_or(u32::MAX),
             failure,
         };
-        let answer = answer_of(&table, table.failure.is_none(), table.failure.clone(), Detail::TableRead(peer));
-        self.say(Event::RemoteTable(Arc::new(table)));
+
+        let answer = report_answer(&table, table.failure.is_none(), table.failure.clone(), Detail::TableRead(peer));
+        self.emit(Event::RemoteTable(Arc::new(table)));
         answer
     }
 
-    async fn request_until(&self, end: Instant, client: &mut Client, key: Key) -> Result<wire::Response, Failure> {
-        timeout_at(end, self.request(client, RpcKind::FindNode, key)).await.unwrap_or(Err(Failure::TimedOut))
+    async fn find_node(&self, client: &mut Client, key: Key, deadline: Instant) -> Result<wire::Response, Failure> {
+        timeout_at(deadline, self.request(client, RpcKind::FindNode, key)).await.unwrap_or(Err(Failure::TimedOut))
     }
 
-    /// Sends a request, and reports it and its outcome.
+    /// Sends a request, and emits one event for the request and another for its outcome.
     async fn request(&self, client: &mut Client, kind: RpcKind, key: Key) -> Result<wire::Response, Failure> {
-        let peer = client.peer;
-        let say = |phase| {
-            let (direction, key, query) = (Direction::Out, Some(key.clone()), None);
-            let rpc = Rpc { direction, kind, phase, peer, key, query, late: false, reply: None };
-            self.say(Event::Node(NodeEvent::Rpc(rpc)));
-        };
-        say(Phase::Asked { after_dial: false });
-        let mut came = client.ask(kind, key.clone()).await;
-        say(match &came {
-            Ok(answer) => {
-                let named = answer.closer.iter().chain(&answer.providers);
-                let unroutable = named.clone().filter(|(_, addresses)| addresses.is_empty()).count();
-                Phase::Answered { closer: named.map(|(peer, _)| *peer).collect(), unroutable }
-            }
-            Err(failure) => Phase::Failed { failure: failure.clone() },
-        });
-        if let Ok(wire::Response { value: Some((_, expires_in @ Some(_))), .. }) = &mut came {
-            // py-libp2p returns the TTL that it once received, and does not follow it
+        self.emit_rpc(client.peer, kind, &key, Phase::Asked { after_dial: false });
+        let mut result = client.ask(kind, key.clone()).await;
+        self.emit_rpc(client.peer, kind, &key, outcome_phase(&result));
+
+        // py-libp2p echoes the TTL that it originally received, but does not enforce it.
+        if let Ok(wire::Response { value: Some((_, expires_in @ Some(_))), .. }) = &mut result {
             let identified = within(AGENT_TIMEOUT, client.identified()).await.flatten();
-            expires_in.take_if(|_| identified.is_some_and(|peer| ProgramTraits::of(&peer.agent).ignores_ttl));
+            if identified.is_some_and(|info| ProgramTraits::of(&info.agent).ignores_ttl) {
+                *expires_in = None;
+            }
         }
-        came
+        result
+    }
+
+    fn emit_rpc(&self, peer: PeerId, kind: RpcKind, key: &Key, phase: Phase) {
+        let rpc = Rpc {
+            direction: Direction::Out,
+            kind,
+            phase,
+            peer,
+            key: Some(key.clone()),
+            query: None,
+            late: false,
+            reply: None,
+        };
+        self.emit(Event::Node(NodeEvent::Rpc(rpc)));
+    }
+
+    fn emit(&self, event: Event) {
+        // Sending fails only if the node has shut down.
+        let _ = self.event_tx.send(event);
     }
 }
 
-/// Returns the answer for what a peer reported, or did not.
-fn answer_of(report: &impl ToString, has_responded: bool, failure: Option<Failure>, detail: Detail) -> Answer {
+fn outcome_phase(result: &Result<wire::Response, Failure>) -> Phase {
+    match result {
+        Ok(response) => {
+            let peers = response.closer.iter().chain(&response.providers);
+            let unroutable = peers.clone().filter(|(_, addresses)| addresses.is_empty()).count();
+            Phase::Answered { closer: peers.map(|(peer, _)| *peer).collect(), unroutable }
+        }
+        Err(failure) => Phase::Failed { failure: failure.clone() },
+    }
+}
+
+/// Converts the report of a direct query into the result of its command.
+fn report_answer(report: &impl ToString, has_responded: bool, failure: Option<Failure>, detail: Detail) -> Answer {
     let code = if has_responded { Code::Ok } else { Code::NoAnswer };
     Answer { code, text: report.to_string(), failure, detail: Some(detail) }
 }
 
-/// Adds a response to the report of a key; a value of another key is ignored.
-fn take(key_report: &mut KeyReport, answer: wire::Response) {
-    if let Some((value, expires_in)) = answer.value.filter(|_| answer.key == key_report.key.bytes()) {
-        (key_report.value, key_report.expires_in) = (Some(value), expires_in);
+/// Merges a response into `report`, ignoring a value that belongs to a different key.
+fn merge_response(report: &mut KeyReport, response: wire::Response) {
+    if response.key == report.key.bytes()
+        && let Some((value, expires_in)) = response.value
+    {
+        report.value = Some(value);
+        report.expires_in = expires_in;
     }
-    key_report.providers.extend(answer.providers.into_iter().map(|(peer, _)| peer));
-    if key_report.closer.is_empty() {
-        key_report.closer = answer.closer.into_iter().map(|(peer, _)| peer).collect();
+
+    report.providers.extend(response.providers.into_iter().map(|(peer, _)| peer));
+    if report.closer.is_empty() {
+        report.closer = response.closer.into_iter().map(|(peer, _)| peer).collect();
     }
 }
 
-/// Returns the event for a peer that answered nothing; none if its id is not known.
-pub(super) fn empty_report(query: &DirectQuery, peer: Option<PeerId>, took: Duration, why: Failure) -> Option<Event> {
-    Some(match query {
+/// Returns the report for a query that received no response, or `None` if the report needs a peer ID and there is none.
+pub(super) fn failure_report(
+    query: &DirectQuery,
+    peer: Option<PeerId>,
+    took: Duration,
+    failure: Failure,
+) -> Option<Event> {
+    let event = match query {
         DirectQuery::Ping => {
-            let (connect, identify, round_trips) = Default::default();
-            Event::Pinged(Box::new(Pinged { peer, connect, identify, round_trips, failure: Some(why) }))
+            let report =
+                Pinged { peer, connect: None, identify: None, round_trips: Vec::new(), failure: Some(failure) };
+            Event::Pinged(Box::new(report))
         }
-        DirectQuery::Key(key) => {
-            let (unanswered, failure) = (ASKED_OF_A_KEY.to_vec(), Some(why));
-            Event::KeyReport(Box::new(KeyReport { took, unanswered, failure, ..KeyReport::of(peer?, key.clone()) }))
-        }
-        DirectQuery::Table => Event::RemoteTable(Arc::new(RemoteTable::unread(peer?, took, why))),
-    })
+        DirectQuery::Key(key) => Event::KeyReport(Box::new(KeyReport {
+            took,
+            unanswered: ASKED_OF_A_KEY.to_vec(),
+            failure: Some(failure),
+            ..KeyReport::of(peer?, key.clone())
+        })),
+        DirectQuery::Table => Event::RemoteTable(Arc::new(RemoteTable::unread(peer?, took, failure))),
+    };
+    Some(event)
 }

@@ -1,5 +1,5 @@
-//! The DHT's messages for direct queries, which do not use kad (libp2p kad-dht specification; rust-libp2p adds
-//! publisher and TTL to records).
+//! The Kademlia wire format, for direct queries, which bypass kad. It follows the libp2p kad-dht specification, to
+//! which rust-libp2p adds a publisher and a TTL in each record.
 
 use std::{io, time::Duration};
 
@@ -28,12 +28,12 @@ pub(in crate::node) struct Response {
     pub(in crate::node) value: Option<(Vec<u8>, Option<Duration>)>,
     /// The key of that value.
     pub(in crate::node) key: Vec<u8>,
-    pub(in crate::node) closer: Vec<Named>,
-    pub(in crate::node) providers: Vec<Named>,
+    pub(in crate::node) closer: Vec<ReturnedPeer>,
+    pub(in crate::node) providers: Vec<ReturnedPeer>,
 }
 
 /// A returned peer, with its addresses.
-pub(in crate::node) type Named = (PeerId, Vec<Multiaddr>);
+pub(in crate::node) type ReturnedPeer = (PeerId, Vec<Multiaddr>);
 
 #[derive(Clone, PartialEq, prost::Message)]
 struct Message {
@@ -67,8 +67,8 @@ struct Peer {
     addresses: Vec<Vec<u8>>,
 }
 
-/// Returns the message type's number.
-fn number(kind: RpcKind) -> i32 {
+/// Returns the value of the protobuf `MessageType` enum for `kind`.
+fn message_type(kind: RpcKind) -> i32 {
     match kind {
         RpcKind::PutValue => 0,
         RpcKind::GetValue => 1,
@@ -78,49 +78,61 @@ fn number(kind: RpcKind) -> i32 {
     }
 }
 
-/// The most closer peers read from one response; honest peers return 20.
-const MAX_CLOSER: usize = 100;
-/// The most providers read from one response: with one address each, more do not fit.
+/// The maximum number of closer peers read from one response. Honest peers return 20.
+const MAX_CLOSER_PEERS: usize = 100;
+/// The maximum number of providers read from one response. No more than this fit, with one address each.
 const MAX_PROVIDERS: usize = 20_000;
 
-/// Parses a response. Invalid peer ids and addresses are left out.
-fn read(bytes: &[u8]) -> io::Result<Response> {
+/// Decodes a response, skipping invalid peer IDs and addresses.
+fn decode_response(bytes: &[u8]) -> io::Result<Response> {
     let message = Message::decode(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-    let key = message.record.as_ref().map(|record| record.key.clone()).unwrap_or_default();
-    let value = message.record.map(|Record { value, ttl, .. }| {
-        (value, (ttl > 0).then(|| Duration::from_secs(ttl.into()))) // 0 means "no expiry", or is not reported
-    });
-    Ok(Response {
-        value,
-        key,
-        closer: named(message.closer, MAX_CLOSER),
-        providers: named(message.providers, MAX_PROVIDERS),
-    })
-}
-
-fn named(peers: Vec<Peer>, most: usize) -> Vec<Named> {
-    let address =
-        |bytes: Vec<u8>| Multiaddr::try_from(bytes).map(without_peer).ok().filter(|address| !address.is_empty());
-    let one = |peer: Peer| {
-        let id = PeerId::from_bytes(&peer.id).ok()?;
-        Some((id, peer.addresses.into_iter().filter_map(address).take(MAX_ADDRESSES).collect()))
+    let mut response = Response {
+        closer: decode_peers(message.closer, MAX_CLOSER_PEERS),
+        providers: decode_peers(message.providers, MAX_PROVIDERS),
+        ..Response::default()
     };
-    peers.into_iter().filter_map(one).take(most).collect()
+
+    if let Some(Record { key, value, ttl }) = message.record {
+        // A TTL of 0 means that the record never expires, or that the peer does not report TTLs.
+        let expires_in = (ttl > 0).then(|| Duration::from_secs(ttl.into()));
+        response.key = key;
+        response.value = Some((value, expires_in));
+    }
+    Ok(response)
 }
 
-/// When libp2p gives a request up. Clients do so earlier.
-const FORGOTTEN_AFTER: Duration = Duration::from_secs(60);
+fn decode_peers(peers: Vec<Peer>, limit: usize) -> Vec<ReturnedPeer> {
+    peers.into_iter().filter_map(decode_peer).take(limit).collect()
+}
 
-/// Returns a behaviour that sends these messages, and accepts none.
+fn decode_peer(peer: Peer) -> Option<ReturnedPeer> {
+    let id = PeerId::from_bytes(&peer.id).ok()?;
+    let addresses = peer
+        .addresses
+        .into_iter()
+        .filter_map(|bytes| Multiaddr::try_from(bytes).ok())
+        .map(without_peer)
+        .filter(|address| !address.is_empty())
+        .take(MAX_ADDRESSES)
+        .collect();
+    Some((id, addresses))
+}
+
+/// The timeout after which libp2p abandons a request. Clients time out earlier.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Returns a behaviour that sends Kademlia requests, but does not accept any.
 pub(in crate::node) fn behaviour(protocol: &str) -> io::Result<request_response::Behaviour<Codec>> {
     let protocol = StreamProtocol::try_from_owned(protocol.to_owned()).map_err(io::Error::other)?;
-    let settings = request_response::Config::default().with_request_timeout(FORGOTTEN_AFTER);
-    Ok(request_response::Behaviour::with_codec(Codec, [(protocol, ProtocolSupport::Outbound)], settings))
+    let config = request_response::Config::default().with_request_timeout(REQUEST_TIMEOUT);
+    Ok(request_response::Behaviour::with_codec(Codec, [(protocol, ProtocolSupport::Outbound)], config))
 }
 
-/// Returns the request that ends with this event, and how.
-pub(super) fn outcome(event: Event<Request, Response>) -> Option<(OutboundRequestId, Result<Response, Failure>)> {
-    let failure = |error| match error {
+/// Returns the ID and the result of the request that `event` completes, if any.
+pub(super) fn request_outcome(
+    event: Event<Request, Response>,
+) -> Option<(OutboundRequestId, Result<Response, Failure>)> {
+    let to_failure = |error| match error {
         OutboundFailure::DialFailure => Failure::GivenUp,
         OutboundFailure::Timeout => Failure::TimedOut,
         OutboundFailure::ConnectionClosed => Failure::ClosedThere,
@@ -131,12 +143,12 @@ pub(super) fn outcome(event: Event<Request, Response>) -> Option<(OutboundReques
         Event::Message { message: request_response::Message::Response { request_id, response }, .. } => {
             Some((request_id, Ok(response)))
         }
-        Event::OutboundFailure { request_id, error, .. } => Some((request_id, Err(failure(error)))),
+        Event::OutboundFailure { request_id, error, .. } => Some((request_id, Err(to_failure(error)))),
         _ => None,
     }
 }
 
-/// Writes requests and reads responses.
+/// An outbound-only codec. Clients never respond, so the two inbound methods always fail.
 #[derive(Clone, Debug, Default)]
 pub(in crate::node) struct Codec;
 
@@ -149,23 +161,24 @@ impl request_response::Codec for Codec {
     where
         T: AsyncRead + Unpin + Send,
     {
-        Err(io::ErrorKind::Unsupported.into()) // this client never responds
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     async fn read_response<T>(&mut self, _: &StreamProtocol, io: &mut T) -> io::Result<Response>
     where
         T: AsyncRead + Unpin + Send,
     {
-        let mut bytes = vec![0; length(io).await?];
+        let mut bytes = vec![0; read_length_prefix(io).await?];
         io.read_exact(&mut bytes).await?;
-        read(&bytes)
+        decode_response(&bytes)
     }
 
     async fn write_request<T>(&mut self, _: &StreamProtocol, io: &mut T, request: Request) -> io::Result<()>
     where
         T: AsyncWrite + Unpin + Send,
     {
-        let message = Message { kind: number(request.kind), key: request.key.bytes().to_vec(), ..Message::default() };
+        let message =
+            Message { kind: message_type(request.kind), key: request.key.bytes().to_vec(), ..Message::default() };
         io.write_all(&message.encode_length_delimited_to_vec()).await?;
         io.close().await
     }
@@ -174,17 +187,19 @@ impl request_response::Codec for Codec {
     where
         T: AsyncWrite + Unpin + Send,
     {
-        Err(io::ErrorKind::Unsupported.into()) // this client never responds
+        Err(io::ErrorKind::Unsupported.into())
     }
 }
 
-/// Reads a message's length.
-async fn length(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usize> {
-    let (mut length, mut byte) = (0_usize, [0_u8]);
-    for place in 0..4 {
+/// Reads the varint that precedes a message. Fails if it is longer than four bytes or exceeds [`MAX_READ`].
+async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usize> {
+    let mut length = 0_usize;
+    let mut byte = [0_u8];
+    for index in 0..4 {
         io.read_exact(&mut byte).await?;
-        length |= usize::from(byte[0] & 0x7f) << (7 * place);
-        if byte[0] < 0x80 && length <= MAX_READ {
+        length |= usize::from(byte[0] & 0x7f) << (7 * index);
+        let is_last = byte[0] < 0x80;
+        if is_last && length <= MAX_READ {
             return Ok(length);
         }
     }
@@ -202,37 +217,38 @@ mod tests {
         StreamProtocol::new(crate::dht::PROTOCOL)
     }
 
-    fn understood(bytes: &[u8]) -> io::Result<Response> {
+    fn read_response(bytes: &[u8]) -> io::Result<Response> {
         block_on(Codec.read_response(&protocol(), &mut Cursor::new(bytes)))
     }
 
     #[test]
     fn request_is_written_per_specification() {
         let request = Request { kind: RpcKind::FindNode, key: Key::new("key") };
-        let mut out = Vec::new();
-        block_on(Codec.write_request(&protocol(), &mut out, request)).expect("into memory");
-        assert_eq!(out, b"\x07\x08\x04\x12\x03key");
+        let mut bytes = Vec::new();
+        block_on(Codec.write_request(&protocol(), &mut bytes, request)).expect("writing to a Vec cannot fail");
+        assert_eq!(bytes, b"\x07\x08\x04\x12\x03key");
     }
 
     #[test]
     fn response_is_read_without_invalid_peers() {
         let peer = PeerId::random();
-        let at: Multiaddr = "/ip4/10.0.0.1/tcp/4001".parse().expect("a multiaddr");
+        let address: Multiaddr = "/ip4/10.0.0.1/tcp/4001".parse().expect("valid multiaddr");
         let closer = vec![
-            Peer { id: peer.to_bytes(), addresses: vec![at.to_vec(), vec![0xff; 9]] },
+            Peer { id: peer.to_bytes(), addresses: vec![address.to_vec(), vec![0xff; 9]] },
             Peer { id: vec![7; 9], addresses: Vec::new() },
         ];
         let record = Record { key: b"a".to_vec(), value: b"b".to_vec(), ttl: 90 };
         let message = Message { kind: 1, record: Some(record), closer, ..Message::default() };
-        let answer = understood(&message.encode_length_delimited_to_vec()).expect("an answer");
-        assert_eq!(answer.closer, [(peer, vec![at])]);
-        assert_eq!(answer.value, Some((b"b".to_vec(), Some(Duration::from_secs(90)))));
+
+        let response = read_response(&message.encode_length_delimited_to_vec()).expect("valid response");
+        assert_eq!(response.closer, [(peer, vec![address])]);
+        assert_eq!(response.value, Some((b"b".to_vec(), Some(Duration::from_secs(90)))));
     }
 
     #[test]
     fn invalid_response_fails() {
         for bytes in [&b""[..], b"\x05\x08", b"\x02\xff\xff", b"\xff\xff\xff\xff\x7f", b"\x81\x80\x80\x02"] {
-            assert!(understood(bytes).is_err(), "{bytes:?}");
+            assert!(read_response(bytes).is_err(), "{bytes:?}");
         }
     }
 }
