@@ -1,7 +1,8 @@
-//! kad with the tap around it, and around that what kadscope adds: time limits, pauses, and second attempts.
+//! Wraps kad and its tap in a behaviour that adds query timeouts, pausing and retries.
 //!
-//! Where kad would give a peer up, this behaviour dials again: for what a query stores (`announce`), and for requests
-//! that were lost with their connection (`again`). The tap sees only what kad does, so its reports are corrected here.
+//! This behaviour redials in two cases where kad would give up on a peer: to deliver what a query stores (`announce`),
+//! and to resend requests that were lost with their connection (`again`). The tap only sees what kad itself does, so
+//! its reports are corrected here.
 
 mod again;
 mod announce;
@@ -26,278 +27,301 @@ use tokio::time::{Instant, Interval};
 
 use super::{lies::Lies, message_size, store::Store};
 use crate::dht::{Direction, Key, Kind, Phase, Rpc, RpcKind};
-use again::Closed;
-use announce::{Announcement, Learned};
+use again::DeferredClose;
+use announce::{LearnedAddresses, PendingAnnouncement};
 use connections::Connections;
-use elsewhere::Elsewhere;
+use elsewhere::AddressFilter;
 use handler::Handler;
-use in_flight::{Delivery, InFlight};
-use moved::Moved;
-use pause::Pause;
+use in_flight::{Delivery, InFlightRequest, RequestId};
+use moved::MovedPeers;
+use pause::PauseState;
 
-/// What is reported to the node's event loop.
+/// An event for the node's event loop.
 #[derive(Debug)]
 pub(super) enum Event {
-    /// An event of kad that is not about its queries.
+    /// A kad event that is unrelated to queries.
     Kad(kad::Event),
-    /// An intermediate result of a query.
+    /// A query produced an intermediate result.
     Found { id: QueryId, result: QueryResult },
-    /// A query started.
+    /// A query started from the `known` peers.
     Started { id: QueryId, kind: Kind, key: Key, known: Vec<PeerId> },
-    /// A peer returned a value; `answer` is the size of its response in bytes.
+    /// A peer returned a value. `answer` is the size of its response in bytes.
     Given { id: QueryId, answer: usize },
-    /// A message was sent or received, or a request failed. Its query is `id`; the message has no number yet.
+    /// A message was sent or received, or a request failed. `id` identifies the query; `rpc.query` is not set yet.
     Rpc { id: Option<QueryId>, rpc: Rpc },
-    /// A step was made, and contacted these peers.
+    /// The paused queries advanced by one step, which contacted the peers in `asks`.
     Stepped { step: u64, asks: Vec<PeerId> },
     /// A query ended.
     Finished { end: QueryEnd, timed_out: bool },
 }
 
-/// A query in flight.
-struct Running {
+/// A query in flight. Its start times are moved forward after a pause, so that the pause does not count.
+struct RunningQuery {
+    /// Whether a command started the query, as opposed to kad itself.
     is_commanded: bool,
-    /// The start of its current lookup or store phase, and its own. Pauses are subtracted by moving them forward.
-    since: Instant,
-    begun: Instant,
+    started_at: Instant,
+    /// When the current lookup or store phase started.
+    phase_started_at: Instant,
     timed_out: bool,
-    /// Addresses of the peers that the lookup returned; only for queries that store something.
-    learned: Option<Learned>,
+    /// The addresses that the lookup returned. They are only tracked for queries that store something.
+    learned_addresses: Option<LearnedAddresses>,
 }
 
-/// A request: its query, the peer, and its kind.
-type RequestId = (QueryId, PeerId, RpcKind);
-
 pub(super) struct Kademlia {
-    me: PeerId,
+    local_peer_id: PeerId,
     tap: Tap<Store>,
     connections: Connections,
-    /// This node's external addresses, as kad knows them.
-    external: ExternalAddresses,
-    elsewhere: Elsewhere,
-    moved: Moved,
-    running: HashMap<QueryId, Running>,
-    /// Requests that have neither been answered nor failed.
-    open: HashMap<RequestId, InFlight>,
-    /// Closed connections that are being reopened, which kad still takes to be open.
-    closed: HashMap<PeerId, Closed>,
-    /// Announcements that wait for a connection. kad has forgotten them.
-    announcements: Vec<Announcement>,
-    /// Queries that have ended for kad, but not their announcements.
-    announcing: Vec<QueryEnd>,
-    out: VecDeque<ToSwarm<Event, ToHandler>>,
-    /// Events that the swarm took since it last polled its connections.
-    taken: usize,
-    look: Option<Interval>,
-    /// Bootstraps that are ended at each step, before they send anything.
-    suppressed: HashSet<QueryId>,
-    pause: Pause,
-    /// None for a node that can only be honest.
+    /// A copy of the external addresses that kad knows for this node.
+    external_addresses: ExternalAddresses,
+    address_filter: AddressFilter,
+    moved_peers: MovedPeers,
+    queries: HashMap<QueryId, RunningQuery>,
+    requests: HashMap<RequestId, InFlightRequest>,
+    /// Closed connections that kad has not been told about, because their peers are being redialed.
+    deferred_closes: HashMap<PeerId, DeferredClose>,
+    /// Announcements that are waiting for a connection. kad no longer tracks them.
+    pending_announcements: Vec<PendingAnnouncement>,
+    /// Queries that kad has finished, but that still have pending announcements.
+    finishing_queries: Vec<QueryEnd>,
+    pending_events: VecDeque<ToSwarm<Event, ToHandler>>,
+    /// The number of events returned since the swarm last had a chance to poll its connections.
+    events_since_yield: usize,
+    /// Drives the timeout checks. This is `None` while the node is idle or paused.
+    timeout_interval: Option<Interval>,
+    /// Bootstrap queries whose lookups are each finished before they can send anything.
+    suppressed_bootstraps: HashSet<QueryId>,
+    pause: PauseState,
+    /// This is `None` for a node that can never lie.
     pub(super) lies: Option<Lies>,
 }
 
 impl Kademlia {
-    pub(super) fn new(me: PeerId, kad: kad::Behaviour<Store>) -> Self {
+    pub(super) fn new(local_peer_id: PeerId, kad: kad::Behaviour<Store>) -> Self {
         Self {
-            me,
-            tap: Tap::new(kad).peer_id(me).reporting(),
+            local_peer_id,
+            tap: Tap::new(kad).peer_id(local_peer_id).reporting(),
             connections: Connections::default(),
-            external: ExternalAddresses::default(),
-            elsewhere: Elsewhere::default(),
-            moved: Moved::default(),
-            running: HashMap::new(),
-            open: HashMap::new(),
-            closed: HashMap::new(),
-            announcements: Vec::new(),
-            announcing: Vec::new(),
-            out: VecDeque::new(),
-            taken: 0,
-            look: None,
-            suppressed: HashSet::new(),
-            pause: Pause::default(),
+            external_addresses: ExternalAddresses::default(),
+            address_filter: AddressFilter::default(),
+            moved_peers: MovedPeers::default(),
+            queries: HashMap::new(),
+            requests: HashMap::new(),
+            deferred_closes: HashMap::new(),
+            pending_announcements: Vec::new(),
+            finishing_queries: Vec::new(),
+            pending_events: VecDeque::new(),
+            events_since_yield: 0,
+            timeout_interval: None,
+            suppressed_bootstraps: HashSet::new(),
+            pause: PauseState::default(),
             lies: None,
         }
     }
 
-    /// Returns kad. Start queries with [`start`](Self::start) instead.
+    /// Returns the inner behaviour. To start a query, use [`start`](Self::start) instead.
     pub(super) fn kad(&mut self) -> &mut kad::Behaviour<Store> {
         &mut self.tap
     }
 
+    /// Returns whether `peer` is connected from another machine.
     pub(super) fn is_elsewhere(&self, peer: &PeerId) -> bool {
-        self.elsewhere.has(peer)
+        self.address_filter.is_remote(peer)
     }
 
-    /// Starts a query. It is then known even if it ends before it contacts a peer.
+    /// Starts a query for a command. The query is reported even if it ends without contacting any peer.
     pub(super) fn start<E>(
         &mut self,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, E>,
     ) -> Result<QueryId, E> {
         let id = start(&mut self.tap)?;
         self.tap.note_started();
-        self.read();
-        if let Some(running) = self.running.get_mut(&id) {
-            running.is_commanded = true;
+        self.process_reports();
+        if let Some(query) = self.queries.get_mut(&id) {
+            query.is_commanded = true;
         }
         Ok(id)
     }
 
-    /// Returns whether a query in flight was started by a command, not by kad itself.
+    /// Returns whether a running query was started by a command, as opposed to kad itself.
     pub(super) fn is_commanded(&self, id: QueryId) -> bool {
-        self.running.get(&id).is_some_and(|running| running.is_commanded)
+        self.queries.get(&id).is_some_and(|query| query.is_commanded)
     }
 
+    /// Returns the number of running queries.
     pub(super) fn in_flight(&self) -> usize {
-        self.running.len()
+        self.queries.len()
     }
 
-    /// Ends the automatic bootstrap that kad schedules at the first listening address and at each insertion below 20
-    /// peers.
+    /// Cancels the automatic bootstrap, which kad schedules for the first listen address and for every insertion
+    /// while the routing table has fewer than 20 peers.
     pub(super) fn suppress_bootstrap(&mut self) {
         if let Ok(id) = self.tap.bootstrap() {
-            self.suppressed.insert(id);
+            self.suppressed_bootstraps.insert(id);
             self.finish(id);
         }
     }
 
-    /// Ends the current lookup of a query with the results so far.
+    /// Finishes the current lookup of a query with the results that it has so far.
     pub(super) fn finish(&mut self, id: QueryId) {
         self.tap.finish(id);
     }
 
-    fn report(&mut self, event: Event) {
-        self.out.push_back(ToSwarm::GenerateEvent(event));
+    fn emit(&mut self, event: Event) {
+        self.pending_events.push_back(ToSwarm::GenerateEvent(event));
     }
 
-    /// Handles what a poll of kad returned.
-    fn polled(&mut self, event: ToSwarm<kad::Event, ToHandler>) {
+    /// Handles an event that polling kad returned.
+    fn on_kad_output(&mut self, event: ToSwarm<kad::Event, ToHandler>) {
         match event {
             ToSwarm::GenerateEvent(kad::Event::OutboundQueryProgressed { id, result, step, .. }) => {
                 if !step.last {
-                    self.progressed(id, result);
+                    self.on_query_progressed(id, result);
                 }
             }
-            ToSwarm::GenerateEvent(kad::Event::InboundRequest { .. }) => {} // the tap reports it with its peer
+            // The tap reports inbound requests, and includes the peer.
+            ToSwarm::GenerateEvent(kad::Event::InboundRequest { .. }) => {}
             ToSwarm::NotifyHandler { peer_id, handler, event } => {
-                self.pause.paid(&event);
-                let is_held_back = self.closed.contains_key(&peer_id) && kadscope_tap::outbound(&event).is_some();
-                if !is_held_back {
-                    self.out.push_back(ToSwarm::NotifyHandler { peer_id, handler, event });
+                self.pause.on_outbound_message(&event);
+                let awaits_redial =
+                    self.deferred_closes.contains_key(&peer_id) && kadscope_tap::outbound(&event).is_some();
+                if !awaits_redial {
+                    self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id, handler, event });
                 }
             }
             ToSwarm::Dial { opts } => {
-                let opts = self.dial_to_announce(opts);
-                self.out.push_back(ToSwarm::Dial { opts });
+                let opts = self.force_dial_if_announcing(opts);
+                self.pending_events.push_back(ToSwarm::Dial { opts });
             }
-            other => self.out.push_back(other.map_out(Event::Kad)),
+            other => self.pending_events.push_back(other.map_out(Event::Kad)),
         }
     }
 
-    fn progressed(&mut self, id: QueryId, result: QueryResult) {
-        self.pause.reported(id);
-        if self.suppressed.contains(&id) {
-            return self.finish(id);
+    fn on_query_progressed(&mut self, id: QueryId, result: QueryResult) {
+        self.pause.on_result_reported(id);
+        if self.suppressed_bootstraps.contains(&id) {
+            self.finish(id);
+            return;
         }
-        if matches!(result, QueryResult::Bootstrap(_)) && self.running.get(&id).is_some_and(|running| running.timed_out)
-        {
-            self.finish(id); // this ends its further lookups too
+
+        // A bootstrap consists of several lookups. After a timeout, each of the remaining ones has to be finished too.
+        let timed_out = self.queries.get(&id).is_some_and(|query| query.timed_out);
+        if timed_out && matches!(result, QueryResult::Bootstrap(_)) {
+            self.finish(id);
         }
-        self.report(Event::Found { id, result });
+        self.emit(Event::Found { id, result });
     }
 
-    /// Handles what the tap has read since the last call.
-    fn read(&mut self) {
+    /// Handles the reports that the tap has collected since the last call.
+    fn process_reports(&mut self) {
         for report in self.tap.reports() {
             match report {
                 Report::Started { id, .. } | Report::NextPhase(id) | Report::Rpc { id: Some(id), .. }
-                    if self.suppressed.contains(&id) => {}
-                Report::Ended(end) if self.suppressed.remove(&end.id) => {}
+                    if self.suppressed_bootstraps.contains(&id) => {}
                 Report::Started { id, kind, key, known } => {
-                    let since = Instant::now();
-                    let learned = kind.stores().then(Learned::new);
-                    let running = Running { is_commanded: false, since, begun: since, timed_out: false, learned };
-                    self.running.insert(id, running);
-                    self.report(Event::Started { id, kind, key, known });
+                    let now = Instant::now();
+                    let query = RunningQuery {
+                        is_commanded: false,
+                        started_at: now,
+                        phase_started_at: now,
+                        timed_out: false,
+                        learned_addresses: kind.stores().then(LearnedAddresses::new),
+                    };
+                    self.queries.insert(id, query);
+                    self.emit(Event::Started { id, kind, key, known });
                 }
                 Report::NextPhase(id) => {
-                    self.end_redials(|(of, ..)| *of == id, &Phase::NotSent);
-                    if let Some(running) = self.running.get_mut(&id) {
-                        running.since = Instant::now();
+                    self.cancel_redials(|request| request.query == id, &Phase::NotSent);
+                    if let Some(query) = self.queries.get_mut(&id) {
+                        query.phase_started_at = Instant::now();
                     }
                 }
-                Report::Rpc { id: Some(id), rpc } => self.message(id, rpc),
-                Report::Rpc { id: None, rpc } => self.report(Event::Rpc { id: None, rpc }),
-                Report::Ended(end) => {
-                    let id = end.id;
-                    self.announcing.push(end);
-                    self.release();
-                    self.end_redials(|(of, ..)| *of == id, &Phase::NotSent);
-                }
+                Report::Rpc { id: Some(id), rpc } => self.on_query_rpc(id, rpc),
+                Report::Rpc { id: None, rpc } => self.emit(Event::Rpc { id: None, rpc }),
+                Report::Ended(end) => self.on_query_ended(end),
             }
         }
     }
 
-    /// Handles a message of a query.
-    fn message(&mut self, id: QueryId, mut rpc: Rpc) {
-        let request = (id, rpc.peer, rpc.kind);
-        if rpc.phase == (Phase::Asked { after_dial: false }) && self.redial(rpc.peer) {
-            rpc.phase = Phase::Dialing; // kad takes a closed connection to be open
-            self.wait(request, rpc.key.clone(), Delivery::Redialing);
-        } else {
-            match rpc.phase {
-                Phase::Dialing => self.wait(request, rpc.key.clone(), Delivery::Dialing),
-                Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => {} // it has no response
-                Phase::Asked { after_dial } => {
-                    let delivery = if after_dial { Delivery::SentAfterDial } else { Delivery::Sent };
-                    self.wait(request, rpc.key.clone(), delivery);
-                }
-                Phase::Failed { .. } if rpc.kind == RpcKind::AddProvider && !self.is_announcing(id, rpc.peer) => {}
-                Phase::Answered { .. } | Phase::Failed { .. } | Phase::NotSent => {
-                    if self.open.remove(&request).is_none() {
-                        return; // an announcement that will be sent, or a request that was given up before
-                    }
+    fn on_query_ended(&mut self, end: QueryEnd) {
+        let id = end.id;
+        if self.suppressed_bootstraps.remove(&id) {
+            return;
+        }
+        self.finishing_queries.push(end);
+        self.emit_finished_queries();
+        self.cancel_redials(|request| request.query == id, &Phase::NotSent);
+    }
+
+    /// Tracks the progress of a query's request, and emits it.
+    fn on_query_rpc(&mut self, id: QueryId, mut rpc: Rpc) {
+        let request_id = RequestId { query: id, peer: rpc.peer, kind: rpc.kind };
+        let is_announcement = rpc.kind == RpcKind::AddProvider;
+
+        match rpc.phase {
+            // kad believes that it sent the request, but the connection has closed.
+            Phase::Asked { after_dial: false } if self.deferred_closes.contains_key(&rpc.peer) => {
+                self.redial(rpc.peer);
+                rpc.phase = Phase::Dialing;
+                self.track_request(request_id, rpc.key.clone(), Delivery::Redialing);
+            }
+            Phase::Dialing => self.track_request(request_id, rpc.key.clone(), Delivery::Dialing),
+            // An announcement has no response to wait for.
+            Phase::Asked { .. } if is_announcement => {}
+            Phase::Asked { after_dial } => {
+                let delivery = if after_dial { Delivery::SentAfterDial } else { Delivery::Sent };
+                self.track_request(request_id, rpc.key.clone(), delivery);
+            }
+            Phase::Failed { .. } if is_announcement && !self.has_pending_announcement(id, rpc.peer) => {}
+            Phase::Answered { .. } | Phase::Failed { .. } | Phase::NotSent => {
+                if self.requests.remove(&request_id).is_none() {
+                    // This is either an announcement that will still be sent, or a request that was already abandoned.
+                    return;
                 }
             }
         }
-        self.report(Event::Rpc { id: Some(id), rpc });
+        self.emit(Event::Rpc { id: Some(id), rpc });
     }
 
-    /// Notes a request that waits for a connection or a response.
-    fn wait(&mut self, (id, peer, kind): RequestId, key: Option<Key>, delivery: Delivery) {
-        if kind == RpcKind::AddProvider {
-            self.announcements.push(Announcement { id, peer, key: key.unwrap_or_else(|| Key::new([])) });
+    /// Records a request that is waiting for a connection or a response.
+    fn track_request(&mut self, id: RequestId, key: Option<Key>, delivery: Delivery) {
+        if id.kind == RpcKind::AddProvider {
+            let key = key.unwrap_or_else(|| Key::new([]));
+            self.pending_announcements.push(PendingAnnouncement { query: id.query, peer: id.peer, key });
         } else {
-            self.open.insert((id, peer, kind), InFlight { delivery, key, sent_over: Vec::new() });
+            self.requests.insert(id, InFlightRequest { delivery, key, connections: Vec::new() });
         }
     }
 
-    /// Reports what kad does not know of one of its requests.
-    fn correct(&mut self, (id, peer, kind): RequestId, key: Option<Key>, phase: Phase) {
-        let late = phase == Phase::NotSent || !self.running.contains_key(&id);
+    /// Emits a phase of a request that kad, and therefore the tap, does not know about.
+    fn emit_correction(&mut self, id: RequestId, key: Option<Key>, phase: Phase) {
+        let RequestId { query, peer, kind } = id;
+        let late = phase == Phase::NotSent || !self.queries.contains_key(&query);
         let rpc = Rpc { direction: Direction::Out, kind, phase, peer, key, query: None, late, reply: None };
-        self.report(Event::Rpc { id: Some(id), rpc });
+        self.emit(Event::Rpc { id: Some(query), rpc });
     }
 
-    /// Reports the finished queries whose announcements have left, or never will.
-    fn release(&mut self) {
-        let is_announced = |end: &QueryEnd| self.announcements.iter().all(|waiting| waiting.id != end.id);
-        let (ended, waiting) = std::mem::take(&mut self.announcing).into_iter().partition(is_announced);
-        self.announcing = waiting;
-        for end in ended {
-            let timed_out = self.running.remove(&end.id).is_some_and(|running| running.timed_out);
-            self.report(Event::Finished { end, timed_out });
+    /// Emits [`Event::Finished`] for each finished query whose announcements have all been sent or have failed.
+    fn emit_finished_queries(&mut self) {
+        for end in std::mem::take(&mut self.finishing_queries) {
+            if self.pending_announcements.iter().any(|announcement| announcement.query == end.id) {
+                self.finishing_queries.push(end);
+            } else {
+                let timed_out = self.queries.remove(&end.id).is_some_and(|query| query.timed_out);
+                self.emit(Event::Finished { end, timed_out });
+            }
         }
     }
 
-    /// Handles an event from a peer's handler before kad does.
-    fn heard(&mut self, event: &FromHandler) {
-        self.pause.owes(event);
-        self.note_found(event);
-        self.dial_moved(event);
+    /// Inspects an event from a connection handler before it is passed to kad.
+    fn inspect_handler_event(&mut self, event: &FromHandler) {
+        self.pause.on_inbound_message(event);
+        self.track_unreported_result(event);
+        self.dial_moved_peers(event);
+
         match event {
-            FromHandler::FindNodeRes { closer_peers, query_id } => self.learn(*query_id, closer_peers),
+            FromHandler::FindNodeRes { closer_peers, query_id } => self.learn_addresses(*query_id, closer_peers),
             FromHandler::GetRecordRes { closer_peers, query_id, record: Some(record) } => {
-                self.report(Event::Given { id: *query_id, answer: message_size::of_answer(record, closer_peers) });
+                self.emit(Event::Given { id: *query_id, answer: message_size::of_answer(record, closer_peers) });
             }
             _ => {}
         }

@@ -1,10 +1,12 @@
-//! Repeats requests that were lost with their connection. Either side closes a connection after some idle time, and a
-//! request that left just before is lost, although the peer runs. On a slow link or a busy machine this happens often.
-//! kad would count the peer as failed, and leave it out of its results and of the peers where it stores.
+//! Resends requests that were lost when their connection closed.
 //!
-//! So this behaviour dials once more, and hands all open requests to the new connection. Meanwhile kad does not hear that the
-//! old one closed. Requests are not repeated if the lost connection had been opened for them alone: then the peer itself
-//! hung up.
+//! Either side closes a connection that has been idle for a while, so a request sent just before that is lost even
+//! though the peer is running. This happens often on slow links and busy machines. kad would count the peer as failed,
+//! omit it from the results, and not store anything on it.
+//!
+//! This behaviour therefore redials once and passes all outstanding requests to the new connection. Until then, kad is
+//! not told that the old connection closed. There is no retry if the connection had been opened just for these
+//! requests, because then the peer closed it deliberately.
 
 use kadscope_tap::ToHandler;
 use libp2p::{
@@ -14,56 +16,58 @@ use libp2p::{
     swarm::{ConnectionClosed, ConnectionId, FromSwarm, NetworkBehaviour as _, ToSwarm, dial_opts::DialOpts},
 };
 
-use super::{Kademlia, RequestId, in_flight::Delivery};
+use super::{Kademlia, in_flight::Delivery};
 use crate::dht::RpcKind;
 
-/// A closed connection that kad still takes to be open.
-pub(super) struct Closed {
-    id: ConnectionId,
+/// A closed connection that kad still considers open.
+pub(super) struct DeferredClose {
+    connection_id: ConnectionId,
     endpoint: ConnectedPoint,
 }
 
 impl Kademlia {
-    /// Handles a closed connection. Returns whether its peer is dialed again, because it still owes a response.
-    pub(super) fn redials(&mut self, closed: &ConnectionClosed<'_>) -> bool {
-        let ConnectionClosed { peer_id: peer, connection_id: id, endpoint, remaining_established, .. } = *closed;
+    /// Redials the peer if its last connection closed with requests outstanding.
+    ///
+    /// Returns `true` in that case, and the caller must not pass the event on to kad.
+    pub(super) fn try_defer_close(&mut self, closed: &ConnectionClosed<'_>) -> bool {
+        let ConnectionClosed { peer_id: peer, connection_id, endpoint, remaining_established, .. } = *closed;
         if remaining_established > 0 {
             return false;
         }
-        let wanted = self.tap.wanted_from(peer);
-        let is_unanswered = |(id, to, kind): &RequestId| *to == peer && wanted.contains(&(*id, *kind));
-        let mut unanswered: Vec<&mut Delivery> = self
-            .open
-            .iter_mut()
-            .filter(|(request, _)| is_unanswered(request))
-            .map(|(_, open)| &mut open.delivery)
-            .filter(|delivery| matches!(delivery, Delivery::Sent | Delivery::SentAfterDial))
-            .collect();
-        let is_lost = unanswered.iter().any(|delivery| **delivery == Delivery::Sent);
-        if is_lost {
-            for delivery in &mut unanswered {
-                **delivery = Delivery::Redialing;
-            }
-            self.closed.insert(peer, Closed { id, endpoint: endpoint.clone() });
-            self.redial(peer);
-        }
-        is_lost
-    }
 
-    /// Dials a peer if its connection closed while kad takes it to be open. Returns whether that is so. (The swarm
-    /// never dials a peer twice at the same time.)
-    pub(super) fn redial(&mut self, peer: PeerId) -> bool {
-        let Some(Closed { endpoint, .. }) = self.closed.get(&peer) else { return false };
-        let address = endpoint.is_dialer().then(|| endpoint.get_remote_address().clone());
-        let opts = DialOpts::peer_id(peer).addresses(address.into_iter().collect());
-        self.out.push_back(ToSwarm::Dial { opts: opts.extend_addresses_through_behaviour().build() });
+        let awaited = self.tap.wanted_from(peer);
+        let lost: Vec<_> = self
+            .requests
+            .iter_mut()
+            .filter(|(id, _)| id.peer == peer && awaited.contains(&(id.query, id.kind)))
+            .map(|(_, request)| request)
+            .filter(|request| matches!(request.delivery, Delivery::Sent | Delivery::SentAfterDial))
+            .collect();
+        if !lost.iter().any(|request| request.delivery == Delivery::Sent) {
+            return false;
+        }
+
+        for request in lost {
+            request.delivery = Delivery::Redialing;
+        }
+        self.deferred_closes.insert(peer, DeferredClose { connection_id, endpoint: endpoint.clone() });
+        self.redial(peer);
         true
     }
 
-    /// Reports a closed connection to kad, if that was held back. `remaining_established` counts the peer's connections
-    /// now.
-    pub(super) fn admit_closing(&mut self, peer: PeerId, remaining_established: usize) {
-        let Some(Closed { id: connection_id, endpoint }) = self.closed.remove(&peer) else { return };
+    /// Dials a peer whose close was deferred. Repeated calls are harmless, as the swarm never dials a peer twice at
+    /// the same time.
+    pub(super) fn redial(&mut self, peer: PeerId) {
+        let Some(DeferredClose { endpoint, .. }) = self.deferred_closes.get(&peer) else { return };
+        let addresses = if endpoint.is_dialer() { vec![endpoint.get_remote_address().clone()] } else { Vec::new() };
+        let opts = DialOpts::peer_id(peer).addresses(addresses).extend_addresses_through_behaviour().build();
+        self.pending_events.push_back(ToSwarm::Dial { opts });
+    }
+
+    /// Tells kad about the deferred close of `peer`, if there is one. `remaining_established` is the number of
+    /// connections that the peer has now.
+    pub(super) fn flush_deferred_close(&mut self, peer: PeerId, remaining_established: usize) {
+        let Some(DeferredClose { connection_id, endpoint }) = self.deferred_closes.remove(&peer) else { return };
         self.tap.on_swarm_event(FromSwarm::ConnectionClosed(ConnectionClosed {
             peer_id: peer,
             connection_id,
@@ -73,14 +77,15 @@ impl Kademlia {
         }));
     }
 
-    /// Rebuilds a request of a query's current phase, as kad makes it.
-    pub(super) fn request_again(&self, query_id: QueryId, kind: RpcKind) -> Option<ToHandler> {
+    /// Rebuilds a request for the current phase of a query, exactly as kad would.
+    pub(super) fn rebuild_request(&self, query_id: QueryId, kind: RpcKind) -> Option<ToHandler> {
         let key = || self.tap.key(query_id).map(|key| key.bytes().to_vec());
         Some(match kind {
             RpcKind::FindNode => ToHandler::FindNodeReq { key: key()?, query_id },
             RpcKind::GetProviders => ToHandler::GetProvidersReq { key: key()?.into(), query_id },
             RpcKind::GetValue => ToHandler::GetRecord { key: key()?.into(), query_id },
-            RpcKind::AddProvider => return None, // it has no response, so it is never repeated
+            // An announcement has no response, so it is never resent.
+            RpcKind::AddProvider => return None,
             RpcKind::PutValue => match self.tap.query(&query_id)?.info() {
                 QueryInfo::PutRecord { record, .. } => ToHandler::PutRecord { record: record.clone(), query_id },
                 _ => return None,

@@ -1,7 +1,8 @@
-//! Delivers what a query stores even if a connection has closed since the lookup. For a `PUT_VALUE` kad dials again,
-//! but has forgotten the addresses that the lookup returned. For an `ADD_PROVIDER` it also dials, but has forgotten the
-//! message. So these addresses are kept until the query ends and offered to each dial, the announcement is handed to
-//! the new connection, and only then does the query end.
+//! Delivers what a query stores, even if a connection has closed since the lookup.
+//!
+//! kad redials for a `PUT_VALUE`, but by then it has discarded the addresses that the lookup returned. It also redials
+//! for an `ADD_PROVIDER`, but discards the message. This module therefore keeps the addresses until the query ends and
+//! offers them to every dial. It passes the announcement to the new connection, and the query ends only after that.
 
 use std::collections::HashMap;
 
@@ -15,70 +16,83 @@ use libp2p::{
     },
 };
 
-use super::{Handler, Kademlia};
+use super::{Handler, Kademlia, RequestId};
 use crate::{
     dht::{Key, Phase, RpcKind},
     node::discovery::MAX_ADDRESSES,
 };
 
 /// Addresses of the peers that a lookup returned.
-pub(super) type Learned = HashMap<PeerId, Vec<Multiaddr>>;
+pub(super) type LearnedAddresses = HashMap<PeerId, Vec<Multiaddr>>;
 
-/// An `ADD_PROVIDER` that waits for a connection.
-pub(super) struct Announcement {
-    pub(super) id: QueryId,
+/// An `ADD_PROVIDER` message that is waiting for a connection.
+pub(super) struct PendingAnnouncement {
+    pub(super) query: QueryId,
     pub(super) peer: PeerId,
     pub(super) key: Key,
 }
 
+impl PendingAnnouncement {
+    pub(super) fn request_id(&self) -> RequestId {
+        RequestId { query: self.query, peer: self.peer, kind: RpcKind::AddProvider }
+    }
+}
+
 impl Kademlia {
-    /// Keeps the addresses of returned peers, if the query will store something.
-    pub(super) fn learn(&mut self, id: QueryId, peers: &[KadPeer]) {
-        let Some(learned) = self.running.get_mut(&id).and_then(|running| running.learned.as_mut()) else { return };
+    /// Remembers the addresses of `peers` if the query is going to store something.
+    pub(super) fn learn_addresses(&mut self, id: QueryId, peers: &[KadPeer]) {
+        let Some(query) = self.queries.get_mut(&id) else { return };
+        let Some(learned) = &mut query.learned_addresses else { return };
+
         for peer in peers {
-            let known = learned.entry(peer.node_id).or_default();
+            let addresses = learned.entry(peer.node_id).or_default();
             for address in &peer.multiaddrs {
-                if known.len() < MAX_ADDRESSES && !known.contains(address) {
-                    known.push(address.clone());
+                if addresses.len() < MAX_ADDRESSES && !addresses.contains(address) {
+                    addresses.push(address.clone());
                 }
             }
         }
     }
 
-    /// Returns the addresses that storing queries have learned for a peer.
-    pub(super) fn learned(&self, peer: &PeerId) -> impl Iterator<Item = Multiaddr> {
-        let of_query = |learned: &Learned| learned.get(peer).cloned().unwrap_or_default();
-        self.running.values().filter_map(|running| running.learned.as_ref()).flat_map(of_query)
+    /// Returns the addresses that running queries have learned for `peer`.
+    pub(super) fn learned_addresses(&self, peer: &PeerId) -> impl Iterator<Item = Multiaddr> {
+        self.queries.values().filter_map(|query| query.learned_addresses.as_ref()?.get(peer)).flatten().cloned()
     }
 
-    /// Returns whether an announcement of a query waits for a connection to a peer.
-    pub(super) fn is_announcing(&self, id: QueryId, peer: PeerId) -> bool {
-        self.announcements.iter().any(|waiting| (waiting.id, waiting.peer) == (id, peer))
+    pub(super) fn has_pending_announcement(&self, query: QueryId, peer: PeerId) -> bool {
+        self.pending_announcements.iter().any(|announcement| announcement.query == query && announcement.peer == peer)
     }
 
-    /// Dials for an announcement even if the peer has connected meanwhile: only a new connection takes it.
-    pub(super) fn dial_to_announce(&self, opts: DialOpts) -> DialOpts {
+    /// Makes a dial go ahead even if the peer has connected in the meantime, when an announcement is waiting for it.
+    /// Announcements can only be passed to a new connection.
+    pub(super) fn force_dial_if_announcing(&self, opts: DialOpts) -> DialOpts {
         match opts.get_peer_id() {
-            Some(peer) if self.announcements.iter().any(|waiting| waiting.peer == peer) => {
+            Some(peer) if self.pending_announcements.iter().any(|announcement| announcement.peer == peer) => {
                 DialOpts::peer_id(peer).condition(PeerCondition::NotDialing).build()
             }
             _ => opts,
         }
     }
 
-    /// Hands the announcements for a peer to its new connection.
-    pub(super) fn announce(&mut self, peer: PeerId, handler: &mut Handler) {
-        for Announcement { id, key, .. } in
-            self.announcements.extract_if(.., |waiting| waiting.peer == peer).collect::<Vec<_>>()
-        {
-            let multiaddrs = self.external.as_slice().to_vec();
-            let provider = KadPeer { node_id: self.me, multiaddrs, connection_ty: ConnectionType::Connected };
+    /// Passes the pending announcements for `peer` to the handler of its new connection.
+    pub(super) fn send_announcements(&mut self, peer: PeerId, handler: &mut Handler) {
+        for announcement in self.take_announcements(peer) {
+            let provider = KadPeer {
+                node_id: self.local_peer_id,
+                multiaddrs: self.external_addresses.as_slice().to_vec(),
+                connection_ty: ConnectionType::Connected,
+            };
             handler.on_behaviour_event(ToHandler::AddProvider {
-                key: key.bytes().to_vec().into(),
+                key: announcement.key.bytes().to_vec().into(),
                 provider,
-                query_id: id,
+                query_id: announcement.query,
             });
-            self.correct((id, peer, RpcKind::AddProvider), Some(key), Phase::Asked { after_dial: true });
+            self.emit_correction(announcement.request_id(), Some(announcement.key), Phase::Asked { after_dial: true });
         }
+    }
+
+    /// Removes and returns the pending announcements for `peer`.
+    pub(super) fn take_announcements(&mut self, peer: PeerId) -> Vec<PendingAnnouncement> {
+        self.pending_announcements.extract_if(.., |announcement| announcement.peer == peer).collect()
     }
 }

@@ -1,6 +1,7 @@
-//! Chooses among several connections to a peer. kad takes any of them, even one that the peer has lost; this behaviour takes
-//! the newest. If a connection closes while others are open, it repeats the requests that were sent over it:
-//! otherwise kad would wait for them until they time out.
+//! Chooses among multiple connections to a peer.
+//!
+//! kad uses an arbitrary connection, even one that the peer has already lost, whereas this behaviour uses the newest.
+//! If one connection closes while others remain, its requests are resent. kad would wait for them to time out.
 
 use std::collections::HashMap;
 
@@ -11,15 +12,23 @@ use libp2p::{
     swarm::{ConnectionId, FromSwarm, NotifyHandler, ToSwarm},
 };
 
-use super::{Event, Kademlia, RequestId, in_flight::InFlight};
+use super::{Event, Kademlia, RequestId, in_flight::InFlightRequest};
 use crate::dht::RpcKind;
 
 #[derive(Default)]
 pub(super) struct Connections {
-    /// The open connections, oldest first.
+    /// The open connections of each peer, oldest first.
     by_peer: HashMap<PeerId, Vec<ConnectionId>>,
-    /// Connections over which a second response may arrive, to a request of this kind that was sent over several.
-    second: HashMap<(QueryId, PeerId, ConnectionId), RpcKind>,
+    /// Where a duplicate response may still arrive, and to what kind of request, because the request was resent.
+    expected_duplicates: HashMap<ResponseSource, RpcKind>,
+}
+
+/// A connection on which a query may receive a response.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct ResponseSource {
+    query: QueryId,
+    peer: PeerId,
+    connection: ConnectionId,
 }
 
 impl Connections {
@@ -29,100 +38,133 @@ impl Connections {
 }
 
 impl Kademlia {
-    /// Notes which connections are open.
-    pub(super) fn note_connection(&mut self, event: &FromSwarm<'_>) {
+    /// Keeps track of the open connections.
+    pub(super) fn update_connections(&mut self, event: &FromSwarm<'_>) {
         match event {
-            FromSwarm::ConnectionEstablished(opened) => {
-                self.connections.by_peer.entry(opened.peer_id).or_default().push(opened.connection_id);
+            FromSwarm::ConnectionEstablished(established) => {
+                self.connections.by_peer.entry(established.peer_id).or_default().push(established.connection_id);
             }
             FromSwarm::ConnectionClosed(closed) if closed.remaining_established == 0 => {
                 self.connections.by_peer.remove(&closed.peer_id);
-                self.connections.second.retain(|(_, peer, _), _| *peer != closed.peer_id);
+                self.connections.expected_duplicates.retain(|source, _| source.peer != closed.peer_id);
             }
-            FromSwarm::ConnectionClosed(closed) => {
-                let (peer, id) = (closed.peer_id, closed.connection_id);
-                if let Some(open) = self.connections.by_peer.get_mut(&peer) {
-                    open.retain(|open| *open != id);
-                }
-                self.connections.second.retain(|(.., over), _| *over != id);
-                self.repeat(peer, |open| open.sent_over.contains(&id));
-                for open in self.open.values_mut() {
-                    open.sent_over.retain(|over| *over != id);
-                }
-            }
+            FromSwarm::ConnectionClosed(closed) => self.fail_over(closed.peer_id, closed.connection_id),
             _ => {}
         }
     }
 
-    /// Returns the oldest connections to peers that owe no response, at most so many.
-    pub(in crate::node) fn idle_connections(&self, most: usize) -> Vec<ConnectionId> {
-        let is_busy = |peer: &PeerId| {
-            self.open.keys().any(|(_, to, _)| to == peer) || self.announcements.iter().any(|one| one.peer == *peer)
-        };
-        let idle = self.connections.by_peer.iter().filter(|(peer, _)| !is_busy(peer));
-        let mut idle: Vec<ConnectionId> = idle.flat_map(|(_, connections)| connections).copied().collect();
+    /// Moves the requests of a closed connection to the newest remaining connection of the same peer.
+    fn fail_over(&mut self, peer: PeerId, closed: ConnectionId) {
+        if let Some(connections) = self.connections.by_peer.get_mut(&peer) {
+            connections.retain(|connection| *connection != closed);
+        }
+        self.connections.expected_duplicates.retain(|source, _| source.connection != closed);
+
+        self.resend_requests(peer, |request| request.connections.contains(&closed));
+        for request in self.requests.values_mut() {
+            request.connections.retain(|connection| *connection != closed);
+        }
+    }
+
+    /// Returns up to `limit` connections to peers that have no outstanding requests, oldest first.
+    pub(in crate::node) fn idle_connections(&self, limit: usize) -> Vec<ConnectionId> {
+        let mut idle: Vec<_> = self
+            .connections
+            .by_peer
+            .iter()
+            .filter(|(peer, _)| !self.is_busy(peer))
+            .flat_map(|(_, connections)| connections)
+            .copied()
+            .collect();
         idle.sort_unstable();
-        idle.truncate(most);
+        idle.truncate(limit);
         idle
     }
 
-    /// Repeats a peer's unanswered requests over its newest connection, because it has lost the older ones.
+    fn is_busy(&self, peer: &PeerId) -> bool {
+        self.requests.keys().any(|id| id.peer == *peer)
+            || self.pending_announcements.iter().any(|announcement| announcement.peer == *peer)
+    }
+
+    /// Resends all outstanding requests on the newest connection to `peer`, which has lost its older connections.
     pub(in crate::node) fn replace_older(&mut self, peer: PeerId) {
-        self.repeat(peer, |open| !open.sent_over.is_empty());
+        self.resend_requests(peer, |request| !request.connections.is_empty());
     }
 
-    /// Repeats a peer's unanswered requests if they are `lost`, unless they were sent over its newest connection.
-    fn repeat(&mut self, peer: PeerId, lost: impl Fn(&InFlight) -> bool) {
+    /// Resends the requests to `peer` that match `is_lost`, unless they were already sent on its newest connection.
+    fn resend_requests(&mut self, peer: PeerId, is_lost: impl Fn(&InFlightRequest) -> bool) {
         let Some(newest) = self.connections.newest(&peer) else { return };
-        let wanted = self.tap.wanted_from(peer);
-        let is_lost = |((id, to, kind), open): &(&RequestId, &InFlight)| {
-            *to == peer && wanted.contains(&(*id, *kind)) && lost(open) && !open.sent_over.contains(&newest)
-        };
-        let lost: Vec<(QueryId, RpcKind)> =
-            self.open.iter().filter(is_lost).map(|((id, _, kind), _)| (*id, *kind)).collect();
-        for (id, kind) in lost {
-            if let Some(event) = self.request_again(id, kind) {
-                self.out.push_back(ToSwarm::NotifyHandler { peer_id: peer, handler: NotifyHandler::Any, event });
+        let awaited = self.tap.wanted_from(peer);
+        let lost: Vec<RequestId> = self
+            .requests
+            .iter()
+            .filter(|(id, _)| id.peer == peer && awaited.contains(&(id.query, id.kind)))
+            .filter(|(_, request)| is_lost(request) && !request.connections.contains(&newest))
+            .map(|(id, _)| *id)
+            .collect();
+
+        for id in lost {
+            if let Some(event) = self.rebuild_request(id.query, id.kind) {
+                self.pending_events.push_back(ToSwarm::NotifyHandler {
+                    peer_id: peer,
+                    handler: NotifyHandler::Any,
+                    event,
+                });
             }
         }
     }
 
-    /// Chooses the connection for a message that leaves now.
+    /// Routes an outbound message to the newest connection of its peer. Other events are returned unchanged.
     pub(super) fn choose_connection(&mut self, event: ToSwarm<Event, ToHandler>) -> ToSwarm<Event, ToHandler> {
-        let ToSwarm::NotifyHandler { peer_id, handler: NotifyHandler::Any, event } = event else { return event };
-        let Some(newest) = self.connections.newest(&peer_id) else {
-            return ToSwarm::NotifyHandler { peer_id, handler: NotifyHandler::Any, event };
+        let ToSwarm::NotifyHandler { peer_id: peer, handler: NotifyHandler::Any, event } = event else { return event };
+        let Some(connection) = self.connections.newest(&peer) else {
+            return ToSwarm::NotifyHandler { peer_id: peer, handler: NotifyHandler::Any, event };
         };
-        if let Some((id, kind, _)) = kadscope_tap::outbound(&event).filter(|(_, kind, _)| *kind != RpcKind::AddProvider)
+
+        if let Some((query, kind, _)) = kadscope_tap::outbound(&event)
+            && kind != RpcKind::AddProvider
         {
-            match self.open.get_mut(&(id, peer_id, kind)) {
-                Some(open) => open.sent_over.push(newest),
-                None => _ = self.connections.second.insert((id, peer_id, newest), kind), // answered before it was repeated
+            if let Some(request) = self.requests.get_mut(&RequestId { query, peer, kind }) {
+                request.connections.push(connection);
+            } else {
+                // The response arrived while the request was queued to be resent.
+                self.connections.expected_duplicates.insert(ResponseSource { query, peer, connection }, kind);
             }
         }
-        ToSwarm::NotifyHandler { peer_id, handler: NotifyHandler::One(newest), event }
+        ToSwarm::NotifyHandler { peer_id: peer, handler: NotifyHandler::One(connection), event }
     }
 
-    /// Returns whether kad should not receive a response or an error: another connection has answered the request or may
-    /// still do so, or the error announces that the connection is about to close.
-    pub(super) fn is_superseded(&mut self, peer: PeerId, connection: ConnectionId, event: &FromHandler) -> bool {
-        let Some((id, kind)) = kadscope_tap::response_in(event) else { return false };
-        let second = self.connections.second.get(&(id, peer, connection));
-        if second.is_some_and(|second| kind.is_none_or(|kind| kind == *second)) {
-            self.connections.second.remove(&(id, peer, connection));
-            return true;
+    /// Records a response or an error, and returns whether it should be passed on to kad.
+    ///
+    /// It is withheld if another connection has delivered the response or may still do so, or if the error only means
+    /// that the connection is about to close. Events of any other kind are always passed on.
+    pub(super) fn accept_handler_event(&mut self, peer: PeerId, connection: ConnectionId, event: &FromHandler) -> bool {
+        // An error does not say what kind of request it belongs to.
+        let Some((query, kind)) = kadscope_tap::response_in(event) else { return true };
+
+        let source = ResponseSource { query, peer, connection };
+        if let Some(&duplicate_kind) = self.connections.expected_duplicates.get(&source)
+            && kind.is_none_or(|kind| kind == duplicate_kind)
+        {
+            self.connections.expected_duplicates.remove(&source);
+            return false;
         }
-        let Some(kind) = kind.or_else(|| self.tap.presently_open(id, peer)) else { return false };
-        let Some(open) = self.open.get_mut(&(id, peer, kind)) else { return false };
+
+        let Some(kind) = kind.or_else(|| self.tap.presently_open(query, peer)) else { return true };
+        let Some(request) = self.requests.get_mut(&RequestId { query, peer, kind }) else { return true };
         if let FromHandler::QueryError { error, .. } = event {
             if reason::is_closing(error) {
-                return true;
+                return false;
             }
-            open.sent_over.retain(|over| *over != connection);
-            return !open.sent_over.is_empty();
+            request.connections.retain(|other| *other != connection);
+            return request.connections.is_empty();
         }
-        let others = open.sent_over.iter().filter(|over| **over != connection);
-        self.connections.second.extend(others.map(|over| ((id, peer, *over), kind)));
-        false
+
+        for &other in &request.connections {
+            if other != connection {
+                self.connections.expected_duplicates.insert(ResponseSource { connection: other, ..source }, kind);
+            }
+        }
+        true
     }
 }

@@ -1,4 +1,4 @@
-//! kad as a `NetworkBehaviour`: every method passes its event on to the tap, and adds its part.
+//! Implements `NetworkBehaviour` for [`Kademlia`]. Each method delegates to the tap and does its own bookkeeping.
 
 use std::task::{Context, Poll};
 
@@ -14,9 +14,10 @@ use libp2p::{
 
 use super::{Event, Handler, Kademlia};
 
-/// Events in a row after which `poll` returns `Pending` once. The swarm polls its connections only then; otherwise
-/// responses would wait, and time out, while kad gives up thousands of peers without an address one by one.
-const MAX_TAKEN: usize = 32;
+/// The number of consecutive events after which `poll` returns `Pending` once. The swarm only polls its connections at
+/// that point. Without this limit, responses would time out while kad works through thousands of peers that have no
+/// address.
+const MAX_EVENTS_BEFORE_YIELD: usize = 32;
 
 impl NetworkBehaviour for Kademlia {
     type ConnectionHandler = Handler;
@@ -24,115 +25,144 @@ impl NetworkBehaviour for Kademlia {
 
     fn handle_pending_inbound_connection(
         &mut self,
-        id: ConnectionId,
+        connection_id: ConnectionId,
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<(), ConnectionDenied> {
-        self.tap.handle_pending_inbound_connection(id, local, remote)
+        self.tap.handle_pending_inbound_connection(connection_id, local, remote)
     }
 
     fn handle_established_inbound_connection(
         &mut self,
-        id: ConnectionId,
+        connection_id: ConnectionId,
         peer: PeerId,
         local: &Multiaddr,
         remote: &Multiaddr,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        let mut handler = Handler::new(self.tap.handle_established_inbound_connection(id, peer, local, remote)?);
-        self.elsewhere.connected(peer, remote);
-        self.connected(peer, id, &mut handler);
+        let mut handler =
+            Handler::new(self.tap.handle_established_inbound_connection(connection_id, peer, local, remote)?);
+        self.address_filter.on_connected(peer, remote);
+        self.on_new_connection(peer, connection_id, &mut handler);
         Ok(handler)
     }
 
     fn handle_pending_outbound_connection(
         &mut self,
-        id: ConnectionId,
+        connection_id: ConnectionId,
         peer: Option<PeerId>,
         addresses: &[Multiaddr],
         role: Endpoint,
     ) -> Result<Vec<Multiaddr>, ConnectionDenied> {
-        let mut known = self.tap.handle_pending_outbound_connection(id, peer, addresses, role)?;
-        known.extend(peer.iter().flat_map(|peer| self.learned(peer)));
-        known.extend(peer.iter().flat_map(|peer| self.moved.returned(peer)));
-        Ok(known)
+        let mut known_addresses = self.tap.handle_pending_outbound_connection(connection_id, peer, addresses, role)?;
+        if let Some(peer) = peer {
+            known_addresses.extend(self.learned_addresses(&peer));
+            known_addresses.extend(self.moved_peers.candidates(&peer));
+        }
+        Ok(known_addresses)
     }
 
     fn handle_established_outbound_connection(
         &mut self,
-        id: ConnectionId,
+        connection_id: ConnectionId,
         peer: PeerId,
         address: &Multiaddr,
         role: Endpoint,
-        port: PortUse,
+        port_use: PortUse,
     ) -> Result<THandler<Self>, ConnectionDenied> {
-        let mut handler = Handler::new(self.tap.handle_established_outbound_connection(id, peer, address, role, port)?);
-        self.elsewhere.connected(peer, address);
-        self.connected(peer, id, &mut handler);
+        let mut handler = Handler::new(self.tap.handle_established_outbound_connection(
+            connection_id,
+            peer,
+            address,
+            role,
+            port_use,
+        )?);
+        self.address_filter.on_connected(peer, address);
+        self.on_new_connection(peer, connection_id, &mut handler);
         Ok(handler)
     }
 
-    fn on_connection_handler_event(&mut self, peer: PeerId, id: ConnectionId, mut event: THandlerOutEvent<Self>) {
-        if self.is_superseded(peer, id, &event) {
+    fn on_connection_handler_event(
+        &mut self,
+        peer: PeerId,
+        connection_id: ConnectionId,
+        mut event: THandlerOutEvent<Self>,
+    ) {
+        if !self.accept_handler_event(peer, connection_id, &event) {
             return;
         }
+
         if let Some(lie) = self.lies.as_ref().and_then(|lies| lies.response(&peer, &event)) {
-            self.report(Event::Rpc { id: None, rpc: lie.rpc(peer) });
-            let handler = NotifyHandler::One(id);
-            self.out.extend(lie.message.map(|event| ToSwarm::NotifyHandler { peer_id: peer, handler, event }));
+            self.emit(Event::Rpc { id: None, rpc: lie.rpc(peer) });
+            if let Some(event) = lie.message {
+                self.pending_events.push_back(ToSwarm::NotifyHandler {
+                    peer_id: peer,
+                    handler: NotifyHandler::One(connection_id),
+                    event,
+                });
+            }
             return;
         }
-        self.elsewhere.leave_out_misleading(&peer, &mut event);
-        self.heard(&event);
+
+        self.address_filter.sanitize(&peer, &mut event);
+        self.inspect_handler_event(&event);
+
         self.tap.store_mut().sender = Some(peer);
-        self.tap.on_connection_handler_event(peer, id, event);
+        self.tap.on_connection_handler_event(peer, connection_id, event);
         self.tap.store_mut().sender = None;
-        self.read();
+        self.process_reports();
     }
 
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
-        self.note_connection(&event);
-        self.external.on_swarm_event(&event);
-        self.elsewhere.on_swarm_event(&event);
+        self.update_connections(&event);
+        self.external_addresses.on_swarm_event(&event);
+        self.address_filter.on_swarm_event(&event);
+
         match event {
-            FromSwarm::ConnectionClosed(closed) if self.redials(&closed) => {}
+            FromSwarm::ConnectionClosed(closed) if self.try_defer_close(&closed) => {}
             FromSwarm::ConnectionEstablished(established) => {
-                self.moved.on_connected(&established.peer_id);
+                self.moved_peers.on_connected(&established.peer_id);
                 self.tap.on_swarm_event(event);
-                self.admit_closing(established.peer_id, established.other_established + 1);
+                self.flush_deferred_close(established.peer_id, established.other_established + 1);
             }
-            // The peer is connected all the same. kad would count its pending requests as failed.
+            // The peer is connected despite the failure, but kad would fail its pending requests.
             FromSwarm::DialFailure(DialFailure { peer_id: Some(peer), .. })
                 if self.connections.newest(&peer).is_some() => {}
             FromSwarm::DialFailure(DialFailure { peer_id: Some(peer), error, .. })
                 if !matches!(error, DialError::DialPeerConditionFalse(_)) =>
             {
-                self.moved.on_failure(peer, error);
-                self.not_connected(peer, &reason::of_dial(error)); // first, because the tap does not know of this dial
-                self.admit_closing(peer, 0);
+                self.moved_peers.on_dial_failure(peer, error);
+                // The tap does not know about redials, so their requests have to be failed first.
+                self.on_dial_failure(peer, &reason::of_dial(error));
+                self.flush_deferred_close(peer, 0);
                 self.tap.on_swarm_event(event);
             }
             event => self.tap.on_swarm_event(event),
         }
-        self.read();
+        self.process_reports();
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<Self::ToSwarm, THandlerInEvent<Self>>> {
-        if self.taken == MAX_TAKEN {
-            self.taken = 0;
+        if self.events_since_yield == MAX_EVENTS_BEFORE_YIELD {
+            self.events_since_yield = 0;
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
+
         loop {
-            if let Some(event) = self.out.pop_front() {
-                self.taken += 1;
+            if let Some(event) = self.pending_events.pop_front() {
+                self.events_since_yield += 1;
                 return Poll::Ready(self.choose_connection(event));
             }
-            self.enforce_limit(cx);
-            let goes_on = if self.can_poll() { self.advance(cx) } else { self.step(cx) };
-            // Leave no request in kad's queue: if a dial fails, kad also counts those for that peer that are still there.
-            while self.tap.has_unsent() && self.advance(cx) {}
-            if !goes_on && self.out.is_empty() {
-                self.taken = 0;
+
+            self.poll_timeouts(cx);
+            let made_progress = if self.can_poll_kad() { self.poll_kad(cx) } else { self.try_step(cx) };
+
+            // Drain all requests from kad's queue. If a dial fails, kad also fails the requests to that peer that are
+            // still queued.
+            while self.tap.has_unsent() && self.poll_kad(cx) {}
+
+            if !made_progress && self.pending_events.is_empty() {
+                self.events_since_yield = 0;
                 return Poll::Pending;
             }
         }

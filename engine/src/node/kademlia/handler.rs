@@ -1,14 +1,12 @@
-//! kad's connection handler, with three corrections.
+//! Wraps kad's connection handler to correct three problems.
 //!
-//! Requests have a size limit of their own. kad has one limit for all that it reads; but responses may be large, while a
-//! stranger could leave many large requests unfinished.
-//!
-//! A refused value closes its stream at once. kad marks the stream as closing, but does not wake it, so the sender would wait
-//! for its time limit: Kubo for 20 s. A stream that was not polled since its request is still awake, so kad's handler rests
-//! until the store has decided.
-//!
-//! And records expire. kad sends the time that a record has left in whole seconds, where 0 means "never expires": a copy that
-//! is replicated in its last second would be kept for the full time again.
+//! - kad has a single size limit for everything that it reads. Responses may be large, but with the same limit a
+//!   stranger could leave many large requests unfinished, so requests get a limit of their own.
+//! - When the store refuses a value, kad marks the stream as closing but does not wake it. The sender then waits for
+//!   its timeout, which is 20 s for Kubo. A stream that has not been polled since its request needs no wakeup, so the
+//!   inner handler is not polled until the store has decided.
+//! - kad sends a record's remaining TTL in whole seconds, and 0 means that it never expires. A record replicated in its
+//!   last second would therefore be stored for the full TTL again.
 
 use std::{
     pin::Pin,
@@ -24,30 +22,32 @@ use tokio::time::{Sleep, sleep};
 
 use crate::node::message_size::MAX_REQUEST;
 
-/// The time left below which a record is sent as expired, which kad writes as one second. Longer than one second, because
-/// some time may pass until the message leaves.
-const LAST_MOMENT: Duration = Duration::from_secs(2);
+/// A record with less time left than this is sent as already expired, which kad encodes as one second. The margin is
+/// longer than one second because the message may not be sent right away.
+const EXPIRY_MARGIN: Duration = Duration::from_secs(2);
 
-/// The longest rest. kad answers each value at once, unless the node is overloaded.
-const DECISION_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long to wait for the store's decision. kad responds to each value immediately unless the node is overloaded.
+const STORE_DECISION_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(in crate::node) struct Handler {
-    kad: KadHandler,
-    /// Runs while the store decides on a value.
-    rest: Option<Pin<Box<Sleep>>>,
+    inner: KadHandler,
+    /// Set while the store decides whether to accept a value. The inner handler is not polled during that time.
+    decision_timeout: Option<Pin<Box<Sleep>>>,
 }
 
 impl Handler {
-    pub(super) fn new(kad: KadHandler) -> Self {
-        Self { kad, rest: None }
+    pub(super) fn new(inner: KadHandler) -> Self {
+        Self { inner, decision_timeout: None }
     }
 }
 
-/// Keeps a record that is about to expire from being sent as one that never does.
-fn let_expire(message: &mut ToHandler) {
+/// Prevents a record that is about to expire from being sent as one that never expires.
+fn clamp_expiry(message: &mut ToHandler) {
     if let ToHandler::PutRecord { record, .. } | ToHandler::GetRecordRes { record: Some(record), .. } = message {
         let now = Instant::now();
-        record.expires = record.expires.map(|end| if end < now + LAST_MOMENT { now } else { end });
+        if record.expires.is_some_and(|expires| expires < now + EXPIRY_MARGIN) {
+            record.expires = Some(now);
+        }
     }
 }
 
@@ -60,7 +60,7 @@ impl ConnectionHandler for Handler {
     type OutboundOpenInfo = ();
 
     fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, ()> {
-        self.kad.listen_protocol().map_upgrade(|mut upgrade| {
+        self.inner.listen_protocol().map_upgrade(|mut upgrade| {
             if let Either::Left(protocol) = &mut upgrade {
                 protocol.set_max_packet_size(MAX_REQUEST);
             }
@@ -69,34 +69,37 @@ impl ConnectionHandler for Handler {
     }
 
     fn connection_keep_alive(&self) -> bool {
-        self.kad.connection_keep_alive()
+        self.inner.connection_keep_alive()
     }
 
     fn poll(
         &mut self,
         cx: &mut Context<'_>,
     ) -> Poll<ConnectionHandlerEvent<Self::OutboundProtocol, (), Self::ToBehaviour>> {
-        if let Some(rest) = &mut self.rest {
-            ready!(rest.as_mut().poll(cx));
+        if let Some(timeout) = &mut self.decision_timeout {
+            ready!(timeout.as_mut().poll(cx));
         }
-        let event = self.kad.poll(cx);
-        let is_value =
+
+        let event = self.inner.poll(cx);
+        let is_put_request =
             matches!(event, Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(FromHandler::PutRecord { .. })));
-        self.rest = is_value.then(|| Box::pin(sleep(DECISION_TIMEOUT)));
+        self.decision_timeout = is_put_request.then(|| Box::pin(sleep(STORE_DECISION_TIMEOUT)));
         event
     }
 
     fn poll_close(&mut self, cx: &mut Context<'_>) -> Poll<Option<Self::ToBehaviour>> {
-        self.kad.poll_close(cx)
+        self.inner.poll_close(cx)
     }
 
     fn on_behaviour_event(&mut self, mut event: Self::FromBehaviour) {
-        self.rest.take_if(|_| matches!(event, ToHandler::PutRecordRes { .. } | ToHandler::Reset(_)));
-        let_expire(&mut event);
-        self.kad.on_behaviour_event(event);
+        if matches!(event, ToHandler::PutRecordRes { .. } | ToHandler::Reset(_)) {
+            self.decision_timeout = None;
+        }
+        clamp_expiry(&mut event);
+        self.inner.on_behaviour_event(event);
     }
 
     fn on_connection_event(&mut self, event: ConnectionEvent<'_, Self::InboundProtocol, Self::OutboundProtocol>) {
-        self.kad.on_connection_event(event);
+        self.inner.on_connection_event(event);
     }
 }

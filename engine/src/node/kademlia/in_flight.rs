@@ -1,80 +1,97 @@
-//! The connections over which requests travel, so that a lost one can be sent again. The tap knows only what kad has sent.
+//! Tracks which connection carries each request, so that a lost request can be resent. The tap only knows that kad
+//! sent it.
 
 use libp2p::{
     PeerId,
+    kad::QueryId,
     swarm::{ConnectionHandler as _, ConnectionId, ToSwarm},
 };
 
-use super::{Handler, Kademlia, RequestId};
+use super::{Handler, Kademlia};
 use crate::dht::{Failure, Key, Phase, RpcKind};
 
-/// A request that has neither been answered nor failed.
-pub(super) struct InFlight {
-    pub(super) delivery: Delivery,
-    pub(super) key: Option<Key>,
-    /// The connections over which it was sent: several if it was repeated, none if it has not left.
-    pub(super) sent_over: Vec<ConnectionId>,
+/// Identifies an outbound request.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct RequestId {
+    pub(super) query: QueryId,
+    pub(super) peer: PeerId,
+    pub(super) kind: RpcKind,
 }
 
-/// How far such a request has come.
+/// A request that has neither received a response nor failed.
+pub(super) struct InFlightRequest {
+    pub(super) delivery: Delivery,
+    pub(super) key: Option<Key>,
+    /// The connections on which the request was sent: none if it is still queued, and several if it was resent.
+    pub(super) connections: Vec<ConnectionId>,
+}
+
+/// The progress of an [`InFlightRequest`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Delivery {
-    /// A connection is being opened for it. kad keeps it.
+    /// kad is holding the request until a connection has been opened.
     Dialing,
-    /// Sent over a connection that was already open.
+    /// The request was sent on an existing connection.
     Sent,
-    /// That connection closed, and another is being opened.
+    /// The request's connection closed, and a new one is being opened.
     Redialing,
-    /// Sent over a connection that was opened for it.
+    /// The request was sent on a connection that was opened for it.
     SentAfterDial,
 }
 
 impl Kademlia {
-    /// Returns whether a running query waits for a response, or a message has yet to leave.
-    pub(super) fn is_waiting(&self) -> bool {
-        !self.announcements.is_empty() || self.open.keys().any(|(id, ..)| self.running.contains_key(id))
+    /// Returns whether a running query is waiting for a response, or an announcement has yet to be sent.
+    pub(super) fn has_outstanding_requests(&self) -> bool {
+        !self.pending_announcements.is_empty() || self.requests.keys().any(|id| self.queries.contains_key(&id.query))
     }
 
-    /// Handles a new connection. kad has given the handler the requests that it kept for the peer; this adds the
-    /// others, and drops further dials.
-    pub(super) fn connected(&mut self, peer: PeerId, connection: ConnectionId, handler: &mut Handler) {
-        self.out.retain(|event| !matches!(event, ToSwarm::Dial { opts } if opts.get_peer_id() == Some(peer)));
-        self.read();
-        let mut lost: Vec<(RequestId, Option<Key>)> = Vec::new();
-        for (request, open) in self.open.iter_mut().filter(|((_, to, _), _)| *to == peer) {
-            match open.delivery {
-                Delivery::Redialing => lost.push((*request, open.key.clone())),
-                Delivery::SentAfterDial if open.sent_over.is_empty() => {}
+    /// Cancels the queued dials to `peer`, and gives the new `handler` the messages that were waiting for it.
+    ///
+    /// kad has already given the handler the requests that it was holding itself.
+    pub(super) fn on_new_connection(&mut self, peer: PeerId, connection: ConnectionId, handler: &mut Handler) {
+        self.pending_events
+            .retain(|event| !matches!(event, ToSwarm::Dial { opts } if opts.get_peer_id() == Some(peer)));
+        self.process_reports();
+
+        let mut lost = Vec::new();
+        for (id, request) in self.requests.iter_mut().filter(|(id, _)| id.peer == peer) {
+            match request.delivery {
+                Delivery::Redialing => lost.push((*id, request.key.clone())),
+                // kad has just passed this request to the handler.
+                Delivery::SentAfterDial if request.connections.is_empty() => {}
                 _ => continue,
             }
-            (open.delivery, open.sent_over) = (Delivery::SentAfterDial, vec![connection]);
+            request.delivery = Delivery::SentAfterDial;
+            request.connections = vec![connection];
         }
-        for (request, key) in lost {
-            if let Some(again) = self.request_again(request.0, request.2) {
-                handler.on_behaviour_event(again);
+
+        for (id, key) in lost {
+            if let Some(message) = self.rebuild_request(id.query, id.kind) {
+                handler.on_behaviour_event(message);
             }
-            self.correct(request, key, Phase::Asked { after_dial: true });
+            self.emit_correction(id, key, Phase::Asked { after_dial: true });
         }
-        self.announce(peer, handler);
-        self.release();
+
+        self.send_announcements(peer, handler);
+        self.emit_finished_queries();
     }
 
-    /// Handles a failed dial: what waited for it fails.
-    pub(super) fn not_connected(&mut self, peer: PeerId, failure: &Failure) {
-        let failed = Phase::Failed { failure: failure.clone() };
-        self.end_redials(|(_, to, _)| *to == peer, &failed);
-        for announcement in self.announcements.extract_if(.., |waiting| waiting.peer == peer).collect::<Vec<_>>() {
-            let request = (announcement.id, peer, RpcKind::AddProvider);
-            self.correct(request, Some(announcement.key), failed.clone());
+    /// Fails the requests and announcements that were waiting for a connection to `peer`.
+    pub(super) fn on_dial_failure(&mut self, peer: PeerId, failure: &Failure) {
+        let phase = Phase::Failed { failure: failure.clone() };
+        self.cancel_redials(|id| id.peer == peer, &phase);
+        for announcement in self.take_announcements(peer) {
+            self.emit_correction(announcement.request_id(), Some(announcement.key), phase.clone());
         }
-        self.release();
+        self.emit_finished_queries();
     }
 
-    /// Ends requests that wait for another connection: their dial has failed, or their phase is over.
-    pub(super) fn end_redials(&mut self, is_ended: impl Fn(&RequestId) -> bool, phase: &Phase) {
-        let ended = self.open.extract_if(|request, open| is_ended(request) && open.delivery == Delivery::Redialing);
-        for (request, open) in ended.collect::<Vec<_>>() {
-            self.correct(request, open.key, phase.clone());
+    /// Removes the matching requests that are waiting for a redial, and emits `phase` as their outcome.
+    pub(super) fn cancel_redials(&mut self, predicate: impl Fn(&RequestId) -> bool, phase: &Phase) {
+        let cancelled: Vec<_> =
+            self.requests.extract_if(|id, request| predicate(id) && request.delivery == Delivery::Redialing).collect();
+        for (id, request) in cancelled {
+            self.emit_correction(id, request.key, phase.clone());
         }
     }
 }

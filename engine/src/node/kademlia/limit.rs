@@ -1,36 +1,42 @@
-//! The time limit of queries. kad's own limit is disabled, because it would run on while the node is paused.
+//! Enforces query timeouts. kad's own timeout is disabled, because it would keep running while the node is paused.
 
 use std::{task::Context, time::Duration};
 
 use tokio::time::Instant;
 
-use super::{Kademlia, Running};
+use super::{Kademlia, RunningQuery};
 use crate::node::timing::every;
 
-/// Limit per phase: kad's own default.
-const QUERY_LIMIT: Duration = Duration::from_secs(60);
-/// Limit for all phases together, so that no query stays open for more than 90 seconds, even on a slow machine.
-/// (Redialed announcements have the limits of their dials.)
-const TOTAL_LIMIT: Duration = Duration::from_secs(80);
-/// How often the limits are checked while a query runs. This also wakes kad to notice peers that never respond.
-const LIMIT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The timeout for each phase of a query, which is the same as kad's default.
+const PHASE_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout for all phases together, chosen so that no query takes more than 90 seconds even on a slow machine.
+/// Announcements that need a redial are bounded by the dial timeout instead.
+const TOTAL_TIMEOUT: Duration = Duration::from_secs(80);
+/// How often timeouts are checked while a query is running. The tick also wakes kad, so that it notices peers that
+/// never respond.
+const TIMEOUT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+impl RunningQuery {
+    fn is_overdue(&self, now: Instant) -> bool {
+        now.duration_since(self.phase_started_at) >= PHASE_TIMEOUT
+            || now.duration_since(self.started_at) >= TOTAL_TIMEOUT
+    }
+}
 
 impl Kademlia {
-    /// Ends queries whose phase has run too long; pauses do not count.
-    pub(super) fn enforce_limit(&mut self, cx: &mut Context<'_>) {
-        if self.running.is_empty() || self.pause.is_on() {
-            self.look = None;
+    /// Finishes the queries that have run for too long, not counting pauses.
+    pub(super) fn poll_timeouts(&mut self, cx: &mut Context<'_>) {
+        if self.queries.is_empty() || self.is_paused() {
+            self.timeout_interval = None;
             return;
         }
-        let look = self.look.get_or_insert_with(|| every(LIMIT_CHECK_INTERVAL));
-        while look.poll_tick(cx).is_ready() {
+
+        let interval = self.timeout_interval.get_or_insert_with(|| every(TIMEOUT_CHECK_INTERVAL));
+        while interval.poll_tick(cx).is_ready() {
             let now = Instant::now();
-            let is_over = |running: &Running| {
-                now.duration_since(running.since) >= QUERY_LIMIT || now.duration_since(running.begun) >= TOTAL_LIMIT
-            };
-            for (id, running) in self.running.iter_mut().filter(|(_, running)| is_over(running)) {
-                if self.tap.query(id).is_some() {
-                    running.timed_out = true;
+            for (id, query) in &mut self.queries {
+                if query.is_overdue(now) && self.tap.query(id).is_some() {
+                    query.timed_out = true;
                     self.tap.finish(*id);
                 }
             }

@@ -1,6 +1,8 @@
-//! Finds peers that have moved. kad dials a peer once per lookup, and keeps the last address of an entry even if that
-//! fails. So a peer that restarted elsewhere would stay lost, although its neighbors return its new address. Here such an
-//! address is dialed at once; kad then adds it to the entry.
+//! Reconnects to peers whose address has changed.
+//!
+//! kad dials a peer only once per lookup, and keeps the last address of a routing table entry even if dialing it
+//! fails. A peer that restarted at another address would therefore stay unreachable, although its neighbors return the
+//! new address. This module dials such an address immediately, and kad then adds it to the entry.
 
 use std::collections::HashMap;
 
@@ -14,73 +16,83 @@ use libp2p::{
 use super::Kademlia;
 use crate::dht::without_peer;
 
-/// The most lost peers remembered.
-const MAX_LOST: usize = 200;
-/// The most addresses tried per lost peer.
-const MAX_TRIED: usize = 16;
+/// The maximum number of unreachable peers to track.
+const MAX_LOST_PEERS: usize = 200;
+/// The maximum number of addresses to try for each of them.
+const MAX_ADDRESSES_PER_PEER: usize = 16;
 
-/// The peers that were not reached.
+/// The peers whose last dial failed, and which may therefore have moved.
 #[derive(Default)]
-pub(super) struct Moved(HashMap<PeerId, Lost>);
-
-#[derive(Default)]
-struct Lost {
-    tried: Vec<Multiaddr>,
-    /// Addresses that other peers have returned since.
-    returned: Vec<Multiaddr>,
+pub(super) struct MovedPeers {
+    lost: HashMap<PeerId, LostPeer>,
 }
 
-impl Moved {
-    pub(super) fn on_failure(&mut self, peer: PeerId, error: &DialError) {
-        let DialError::Transport(failed) = error else { return };
-        if self.0.len() >= MAX_LOST && !self.0.contains_key(&peer) {
-            self.0.clear();
+#[derive(Default)]
+struct LostPeer {
+    failed: Vec<Multiaddr>,
+    /// The addresses that other peers have returned since the failure.
+    candidates: Vec<Multiaddr>,
+}
+
+impl MovedPeers {
+    pub(super) fn on_dial_failure(&mut self, peer: PeerId, error: &DialError) {
+        let DialError::Transport(attempts) = error else { return };
+        if self.lost.len() >= MAX_LOST_PEERS && !self.lost.contains_key(&peer) {
+            self.lost.clear();
         }
-        let lost = self.0.entry(peer).or_default();
-        for (address, _) in failed {
+
+        let lost = self.lost.entry(peer).or_default();
+        for (address, _) in attempts {
             let address = without_peer(address.clone());
-            lost.returned.retain(|returned| *returned != address);
-            if !lost.tried.contains(&address) {
-                lost.tried.push(address);
+            lost.candidates.retain(|candidate| *candidate != address);
+            if !lost.failed.contains(&address) {
+                lost.failed.push(address);
             }
         }
     }
 
     pub(super) fn on_connected(&mut self, peer: &PeerId) {
-        self.0.remove(peer);
+        self.lost.remove(peer);
     }
 
-    /// Takes in a peer of a response. Returns the addresses at which it was not tried, if it is lost.
-    fn on_returned(&mut self, peer: &KadPeer) -> Vec<Multiaddr> {
-        let Some(lost) = self.0.get_mut(&peer.node_id) else { return Vec::new() };
-        let addresses = peer.multiaddrs.iter().map(|address| without_peer(address.clone()));
-        let is_new = |address: &Multiaddr| !lost.tried.contains(address) && !lost.returned.contains(address);
-        let room = MAX_TRIED.saturating_sub(lost.tried.len() + lost.returned.len());
-        let new: Vec<Multiaddr> = addresses.filter(is_new).take(room).collect();
-        lost.returned.extend(new.iter().cloned());
-        new
+    /// Returns the addresses that other peers have returned for a lost peer.
+    pub(super) fn candidates(&self, peer: &PeerId) -> Vec<Multiaddr> {
+        self.lost.get(peer).map(|lost| lost.candidates.clone()).unwrap_or_default()
     }
 
-    /// Returns where other peers place a lost peer.
-    pub(super) fn returned(&self, peer: &PeerId) -> Vec<Multiaddr> {
-        self.0.get(peer).map(|lost| lost.returned.clone()).unwrap_or_default()
+    /// Records the addresses of a peer from a response, if that peer is lost. Returns the ones that are new.
+    fn add_candidates(&mut self, peer: &KadPeer) -> Vec<Multiaddr> {
+        let Some(lost) = self.lost.get_mut(&peer.node_id) else { return Vec::new() };
+
+        let remaining = MAX_ADDRESSES_PER_PEER.saturating_sub(lost.failed.len() + lost.candidates.len());
+        let new_addresses: Vec<_> = peer
+            .multiaddrs
+            .iter()
+            .cloned()
+            .map(without_peer)
+            .filter(|address| !lost.failed.contains(address) && !lost.candidates.contains(address))
+            .take(remaining)
+            .collect();
+        lost.candidates.extend_from_slice(&new_addresses);
+        new_addresses
     }
 }
 
 impl Kademlia {
-    /// Dials lost peers in a response that have new addresses.
-    pub(super) fn dial_moved(&mut self, event: &FromHandler) {
+    /// Dials the lost peers for which a response contains new addresses.
+    pub(super) fn dial_moved_peers(&mut self, event: &FromHandler) {
         let (FromHandler::FindNodeRes { closer_peers, .. }
         | FromHandler::GetRecordRes { closer_peers, .. }
         | FromHandler::GetProvidersRes { closer_peers, .. }) = event
         else {
             return;
         };
+
         for peer in closer_peers {
-            let addresses = self.moved.on_returned(peer);
+            let addresses = self.moved_peers.add_candidates(peer);
             if !addresses.is_empty() {
-                self.out
-                    .push_back(ToSwarm::Dial { opts: DialOpts::peer_id(peer.node_id).addresses(addresses).build() });
+                let opts = DialOpts::peer_id(peer.node_id).addresses(addresses).build();
+                self.pending_events.push_back(ToSwarm::Dial { opts });
             }
         }
     }
@@ -96,22 +108,28 @@ mod tests {
 
     #[test]
     fn lost_peer_is_dialed_once_at_each_new_address() {
-        let (node_id, mut moved) = (PeerId::random(), Moved::default());
-        let at = |port: u16| format!("/ip4/127.0.0.1/tcp/{port}").parse::<Multiaddr>().expect("a multiaddr");
-        let returned = |ports: &[u16]| KadPeer {
+        let node_id = PeerId::random();
+        let mut moved = MovedPeers::default();
+        let address = |port: u16| format!("/ip4/127.0.0.1/tcp/{port}").parse::<Multiaddr>().expect("valid multiaddr");
+        let kad_peer = |ports: &[u16]| KadPeer {
             node_id,
-            multiaddrs: ports.iter().map(|port| at(*port)).collect(),
+            multiaddrs: ports.iter().map(|port| address(*port)).collect(),
             connection_ty: ConnectionType::NotConnected,
         };
-        let refused = |port| (at(port), TransportError::Other(io::ErrorKind::ConnectionRefused.into()));
-        assert!(moved.on_returned(&returned(&[1, 2])).is_empty(), "it is not lost");
-        moved.on_failure(node_id, &DialError::Transport(vec![refused(1)]));
-        assert_eq!(moved.on_returned(&returned(&[1, 2])), [at(2)]);
-        assert!(moved.on_returned(&returned(&[1, 2])).is_empty());
-        assert_eq!(moved.returned(&node_id), [at(2)], "a later dial may use it");
-        moved.on_failure(node_id, &DialError::Transport(vec![refused(2)]));
-        assert!(moved.returned(&node_id).is_empty() && moved.on_returned(&returned(&[2])).is_empty());
+        let refused = |port| (address(port), TransportError::Other(io::ErrorKind::ConnectionRefused.into()));
+
+        assert_eq!(moved.add_candidates(&kad_peer(&[1, 2])), [], "no dial has failed yet");
+
+        moved.on_dial_failure(node_id, &DialError::Transport(vec![refused(1)]));
+        assert_eq!(moved.add_candidates(&kad_peer(&[1, 2])), [address(2)]);
+        assert!(moved.add_candidates(&kad_peer(&[1, 2])).is_empty());
+        assert_eq!(moved.candidates(&node_id), [address(2)], "a later dial may use the new address");
+
+        moved.on_dial_failure(node_id, &DialError::Transport(vec![refused(2)]));
+        assert_eq!(moved.candidates(&node_id), []);
+        assert_eq!(moved.add_candidates(&kad_peer(&[2])), []);
+
         moved.on_connected(&node_id);
-        assert!(moved.on_returned(&returned(&[3])).is_empty());
+        assert!(moved.add_candidates(&kad_peer(&[3])).is_empty());
     }
 }

@@ -1,15 +1,16 @@
-//! Pausing and stepping: while paused, kad is polled only if other peers are owed responses, if a response contained a
-//! value or providers, or for a step.
+//! Pauses queries and advances them step by step.
 //!
-//! None of this node's requests can leave along with these: kad advances its queries only when its event queue is empty,
-//! and they are in that queue. A step polls kad until it has nothing more to do, without a break, so
-//! that no response can arrive in between and free a slot for one more request.
+//! While the node is paused, kad is only polled to respond to other peers, to report a value or providers that have
+//! arrived, or to take a step. The first two cannot release any of this node's own requests: their events are already
+//! in kad's queue, and kad only advances its queries when that queue is empty.
+//!
+//! A step polls kad without yielding until it has nothing left to do. Otherwise, a response could arrive in between
+//! and free a slot for an additional request.
 
 use std::{
     future::Future as _,
     pin::Pin,
     task::{Context, Poll},
-    time::Duration,
 };
 
 use kadscope_tap::{FromHandler, ToHandler};
@@ -24,169 +25,196 @@ use super::{Event, Kademlia};
 use crate::dht::{Direction, Phase, Rpc, STEP_TIMEOUT};
 
 #[derive(Default)]
-pub(super) struct Pause {
-    /// When the pause began; none if the node is not paused.
-    since: Option<Instant>,
-    /// Responses that this node owes to other peers.
-    owed: usize,
-    /// The queries to which peers returned a value or providers that kad has not reported.
-    found: Vec<QueryId>,
-    /// Requested steps that have not been made.
-    steps: u64,
-    /// Limits how long the first step of a request waits for responses. It runs since the step before, or since the
-    /// start of the pause. `None` for the further steps, which wait for all responses.
-    first_step_limit: Option<Pin<Box<Sleep>>>,
-    /// Steps made during this pause.
-    made: u64,
+pub(super) struct PauseState {
+    /// When the pause began, or `None` if the node is not paused.
+    paused_at: Option<Instant>,
+    /// The number of inbound requests that kad has not responded to yet.
+    pending_responses: usize,
+    /// One entry for each value or provider list that has arrived for a query, but that kad has not reported yet.
+    unreported_results: Vec<QueryId>,
+    steps_remaining: u64,
+    /// The number of steps taken during this pause.
+    steps_taken: u64,
+    /// Limits how long the first step of a `step` command waits for responses, measured from the previous step or the
+    /// start of the pause. This is `None` for the following steps, which wait for all responses.
+    first_step_timeout: Option<Pin<Box<Sleep>>>,
 }
 
-impl Pause {
-    pub(super) fn is_on(&self) -> bool {
-        self.since.is_some()
-    }
-
-    /// Counts a request from another peer that kad will answer. (`ADD_PROVIDER` has no response.)
-    pub(super) fn owes(&mut self, event: &FromHandler) {
-        self.owed += usize::from(matches!(
+impl PauseState {
+    /// Counts an inbound request that kad will respond to. `ADD_PROVIDER` has no response.
+    pub(super) fn on_inbound_message(&mut self, event: &FromHandler) {
+        if matches!(
             event,
             FromHandler::FindNodeReq { .. }
                 | FromHandler::GetProvidersReq { .. }
                 | FromHandler::GetRecord { .. }
                 | FromHandler::PutRecord { .. }
-        ));
+        ) {
+            self.pending_responses += 1;
+        }
     }
 
-    /// Counts such a response as sent; a `Reset` is one too, when the store refuses a value.
-    pub(super) fn paid(&mut self, event: &ToHandler) {
-        let paid = matches!(
+    /// Counts a response as sent. `Reset` is kad's response when the store refuses a value.
+    pub(super) fn on_outbound_message(&mut self, event: &ToHandler) {
+        if matches!(
             event,
             ToHandler::FindNodeRes { .. }
                 | ToHandler::GetProvidersRes { .. }
                 | ToHandler::GetRecordRes { .. }
                 | ToHandler::PutRecordRes { .. }
                 | ToHandler::Reset(_)
-        );
-        self.owed = self.owed.saturating_sub(usize::from(paid));
-    }
-
-    /// Returns whether kad's queue contains what may not wait for the next step.
-    fn is_pressing(&self) -> bool {
-        self.owed > 0 || !self.found.is_empty()
-    }
-
-    /// Counts a value or providers of this query as reported.
-    pub(super) fn reported(&mut self, id: QueryId) {
-        if let Some(at) = self.found.iter().position(|found| *found == id) {
-            self.found.swap_remove(at);
+        ) {
+            self.pending_responses = self.pending_responses.saturating_sub(1);
         }
     }
 
-    /// Returns whether the next step goes on waiting for responses.
-    fn is_in_time(&mut self, cx: &mut Context<'_>) -> bool {
-        self.first_step_limit.as_mut().is_none_or(|limit| limit.as_mut().poll(cx).is_pending())
+    pub(super) fn on_result_reported(&mut self, id: QueryId) {
+        if let Some(index) = self.unreported_results.iter().position(|query| *query == id) {
+            self.unreported_results.swap_remove(index);
+        }
+    }
+
+    /// Returns whether kad's queue contains events that must not wait for the next step.
+    fn has_urgent_events(&self) -> bool {
+        self.pending_responses > 0 || !self.unreported_results.is_empty()
+    }
+
+    /// Resolves when the next step should stop waiting for responses.
+    fn poll_step_timeout(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        match &mut self.first_step_timeout {
+            Some(timeout) => timeout.as_mut().poll(cx),
+            None => Poll::Pending,
+        }
     }
 }
 
 impl Kademlia {
     pub(in crate::node) fn is_paused(&self) -> bool {
-        self.pause.is_on()
+        self.pause.paused_at.is_some()
     }
 
-    /// Pauses the queries. Requests that kad has already made still leave.
+    /// Pauses all queries. Requests that kad has already issued are still sent.
     pub(in crate::node) fn pause(&mut self) {
-        if !self.is_paused() {
-            let (since, owed, first_step_limit) =
-                (Some(Instant::now()), self.pause.owed, Some(Box::pin(sleep(STEP_TIMEOUT))));
-            self.pause = Pause { since, owed, first_step_limit, ..Pause::default() };
+        if self.is_paused() {
+            return;
         }
+        self.pause = PauseState {
+            paused_at: Some(Instant::now()),
+            pending_responses: self.pause.pending_responses,
+            first_step_timeout: Some(Box::pin(sleep(STEP_TIMEOUT))),
+            ..PauseState::default()
+        };
     }
 
-    /// Requests steps. Each is made when all peers contacted by the step before have responded or failed. The first
-    /// waits for them no longer than [`STEP_TIMEOUT`].
-    pub(in crate::node) fn ask_for_steps(&mut self, steps: u64) {
-        self.pause.steps = self.pause.steps.saturating_add(steps);
+    /// Schedules `count` steps.
+    ///
+    /// Each step is taken once all peers contacted by the previous one have responded or failed. The first step waits
+    /// for at most [`STEP_TIMEOUT`].
+    pub(in crate::node) fn ask_for_steps(&mut self, count: u64) {
+        self.pause.steps_remaining = self.pause.steps_remaining.saturating_add(count);
     }
 
-    /// Resumes. The time of the pause does not count toward the queries' limits.
+    /// Resumes all queries. The pause does not count toward their timeouts.
     pub(in crate::node) fn resume(&mut self) {
-        if let Some(since) = self.pause.since.take() {
+        if let Some(paused_at) = self.pause.paused_at.take() {
             let now = Instant::now();
-            for running in self.running.values_mut() {
-                for clock in [&mut running.since, &mut running.begun] {
-                    let stood: Duration = now.duration_since(since.max(*clock));
-                    *clock += stood;
+            for query in self.queries.values_mut() {
+                for start in [&mut query.phase_started_at, &mut query.started_at] {
+                    let time_paused = now.duration_since(paused_at.max(*start));
+                    *start += time_paused;
                 }
             }
         }
-        self.pause.steps = 0;
+        self.pause.steps_remaining = 0;
     }
 
-    /// Notes that a peer returned a value or providers. kad reports them only if the query still runs.
-    pub(super) fn note_found(&mut self, event: &FromHandler) {
+    /// Records a value or providers that arrived during a pause, if kad is going to report them. It only does so while
+    /// the query is still running.
+    pub(super) fn track_unreported_result(&mut self, event: &FromHandler) {
         let (FromHandler::GetRecordRes { query_id, record: Some(_), .. }
         | FromHandler::GetProvidersRes { query_id, .. }) = event
         else {
             return;
         };
-        let reports = self.tap.query(query_id).is_some_and(|query| match event {
+
+        let will_be_reported = self.tap.query(query_id).is_some_and(|query| match event {
             FromHandler::GetRecordRes { .. } => matches!(query.info(), QueryInfo::GetRecord { .. }),
             _ => matches!(query.info(), QueryInfo::GetProviders { .. }),
         });
-        if reports && self.is_paused() {
-            self.pause.found.push(*query_id);
+        if will_be_reported && self.is_paused() {
+            self.pause.unreported_results.push(*query_id);
         }
     }
 
-    /// Returns whether kad may be polled: it is not paused, something in its queue is pressing, or earlier requests have
-    /// not left.
-    pub(super) fn can_poll(&self) -> bool {
-        !self.is_paused() || self.pause.is_pressing() || self.tap.has_unsent()
+    /// Returns whether kad may be polled. During a pause, it may only be polled for urgent events and unsent requests.
+    pub(super) fn can_poll_kad(&self) -> bool {
+        !self.is_paused() || self.pause.has_urgent_events() || self.tap.has_unsent()
     }
 
-    /// Polls kad once. Returns whether it may have more to do.
-    pub(super) fn advance(&mut self, cx: &mut Context<'_>) -> bool {
-        let polled = self.tap.poll(cx);
-        let more = polled.is_ready();
-        self.read(); // first: reports are about what kad returns
-        match polled {
-            Poll::Ready(event) => self.polled(event),
+    /// Polls kad once, and returns whether it may have more work to do.
+    pub(super) fn poll_kad(&mut self, cx: &mut Context<'_>) -> bool {
+        let poll = self.tap.poll(cx);
+        // The tap's reports describe the event that kad returned, so they have to be handled first.
+        self.process_reports();
+
+        match poll {
+            Poll::Ready(event) => {
+                self.on_kad_output(event);
+                true
+            }
             Poll::Pending => {
-                self.pause.owed = 0;
-                self.pause.found.clear();
+                self.pause.pending_responses = 0;
+                self.pause.unreported_results.clear();
+                false
             }
         }
-        more
     }
 
-    /// Makes a step, if one was requested and the previous one is over. Returns whether it did.
-    pub(super) fn step(&mut self, cx: &mut Context<'_>) -> bool {
-        if self.pause.steps == 0 || (self.is_waiting() && self.pause.is_in_time(cx)) {
+    /// Takes a step if one is scheduled and the previous one is complete. Returns whether a step was taken.
+    pub(super) fn try_step(&mut self, cx: &mut Context<'_>) -> bool {
+        if self.pause.steps_remaining == 0 {
             return false;
         }
-        let before = self.out.len();
-        let mut asks: Vec<PeerId> = Vec::new();
-        for _ in 0..2 {
-            if asks.is_empty() {
-                while self.advance(cx) {} // kad gives up unresponsive peers in one poll, and replaces them in the next
-                asks = self.out.iter().skip(before).filter_map(asked).collect();
-            }
+        if self.has_outstanding_requests() && self.pause.poll_step_timeout(cx).is_pending() {
+            return false;
         }
-        self.pause.steps = if self.running.is_empty() { 0 } else { self.pause.steps - 1 }; // nothing is left to step
-        self.pause.first_step_limit = (self.pause.steps == 0).then(|| Box::pin(sleep(STEP_TIMEOUT)));
-        self.pause.made += 1;
-        let step = self.pause.made;
-        self.report(Event::Stepped { step, asks });
+
+        // kad gives up on unresponsive peers in one pass, and only replaces them in the next.
+        let mut contacted = self.drain_kad(cx);
+        if contacted.is_empty() {
+            contacted = self.drain_kad(cx);
+        }
+
+        if self.queries.is_empty() {
+            self.pause.steps_remaining = 0;
+        } else {
+            self.pause.steps_remaining -= 1;
+        }
+        self.pause.first_step_timeout = (self.pause.steps_remaining == 0).then(|| Box::pin(sleep(STEP_TIMEOUT)));
+        self.pause.steps_taken += 1;
+        self.emit(Event::Stepped { step: self.pause.steps_taken, asks: contacted });
         true
+    }
+
+    /// Polls kad until it has nothing left to do, and returns the peers that it contacted.
+    fn drain_kad(&mut self, cx: &mut Context<'_>) -> Vec<PeerId> {
+        let previous_len = self.pending_events.len();
+        while self.poll_kad(cx) {}
+        self.pending_events.iter().skip(previous_len).filter_map(contacted_peer).collect()
     }
 }
 
-/// Returns the peer that an event reports as contacted.
-fn asked(report: &ToSwarm<Event, ToHandler>) -> Option<PeerId> {
-    match report {
-        ToSwarm::GenerateEvent(Event::Rpc {
-            rpc: Rpc { direction: Direction::Out, phase, peer, late: false, .. },
+/// Returns the recipient if `event` reports a new outbound request.
+fn contacted_peer(event: &ToSwarm<Event, ToHandler>) -> Option<PeerId> {
+    let ToSwarm::GenerateEvent(Event::Rpc { rpc, .. }) = event else { return None };
+    match rpc {
+        Rpc {
+            direction: Direction::Out,
+            phase: Phase::Dialing | Phase::Asked { after_dial: false },
+            late: false,
+            peer,
             ..
-        }) => matches!(phase, Phase::Dialing | Phase::Asked { after_dial: false }).then_some(*peer),
+        } => Some(*peer),
         _ => None,
     }
 }
