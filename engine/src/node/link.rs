@@ -1,25 +1,25 @@
-//! The links of a demo network: latency, loss and partitions, below the encryption, so that everything above behaves as
-//! on a real network.
+//! Simulates latency, packet loss and partitions in a demo network. This happens below the encryption layer, so
+//! everything above it behaves as it would on a real network.
 //!
 //! ```text
 //!   node ─ yamux ─ noise ─ Link ─ queue ═══ memory channel or TCP socket ═══ queue ─ Link ─ noise ─ yamux ─ node
 //! ```
 //!
-//! A link behaves like TCP over a lossy path. Written bytes wait in a queue until they are due: after one latency, plus
-//! the time that lost writes need to be sent again. The order is kept. Across a partition nothing is due: bytes, dials
-//! and closes wait until it is healed.
+//! A link behaves like TCP over a lossy path. Written bytes are queued for the latency of the path, plus the time that
+//! retransmissions would take, and are delivered in order. Nothing crosses a partition: bytes, dials and closes all wait
+//! until it is healed.
 //!
-//! Only the end that dialed knows the other node, because a listener sees only a temporary port. So the dialing end
-//! enforces a partition for both: it holds what it writes, and does not read what the other end wrote. Programs outside
-//! the demo network are never cut off; only what the nodes send to them has latency and loss.
+//! Only the dialer knows which node is at the other end, because a listener just sees an ephemeral port. The dialer
+//! therefore enforces a partition in both directions, by holding back its writes and not reading. Programs outside the
+//! demo network are never partitioned, and only the traffic sent to them has latency and loss.
 //!
-//! | module | what is in it |
+//! | module | contents |
 //! |---|---|
-//! | this | [`Paths`], which the demo network controls, and [`PathEnd`], which a node is started with |
-//! | `path` | the state of a path between two ends, and waiting until it opens |
-//! | `pipe` | a stream behind its queue |
+//! | this one | [`Paths`], which the demo network controls, and [`PathEnd`], which each node is started with |
+//! | `path` | the state of the path between two nodes, and waiting for it to open |
+//! | `pipe` | a stream with a delay queue |
 //! | `linked` | a transport whose streams are links |
-//! | `sleepers` | nodes that start when they are dialed |
+//! | `sleepers` | nodes that are started when they are dialed |
 
 mod linked;
 mod path;
@@ -28,7 +28,7 @@ mod sleepers;
 #[cfg(test)]
 mod tests;
 
-pub(super) use linked::Linked;
+pub(super) use linked::LinkTransport;
 
 use std::{
     any::Any,
@@ -48,213 +48,241 @@ use parking_lot::Mutex;
 use crate::dht::without_peer;
 use sleepers::Sleepers;
 
-/// The paths of one demo network. Clones share them; two demo networks in one process do not.
+/// The simulated conditions of one demo network. Clones share their state; separate networks in a process do not.
 #[derive(Clone)]
-pub struct Paths(Arc<Shaping>);
+pub struct Paths {
+    shared: Arc<SharedState>,
+}
 
-/// The state that all links check. The numbers are atomic because every read and write loads them. To close or open a
-/// path, change them first and then take the wakers, so that no waiting task misses the change.
+/// The state that all links consult. The numbers are atomic because every read and write loads them.
+///
+/// To open or close a path, update the state before taking the wakers, so that no waiting task misses the change.
 #[derive(Default)]
-struct Shaping {
-    /// Whether any latency, loss, partition or muted node exists. If not, bytes pass straight through.
-    shaped: AtomicBool,
+struct SharedState {
+    /// Whether there is any latency, loss, partition or muted node. If not, bytes pass straight through.
+    is_shaped: AtomicBool,
     latency_micros: AtomicU64,
-    loss: AtomicU8,
-    book: Mutex<Book>,
-    waiting: Mutex<HashMap<u64, Waker>>,
-    next_place: AtomicU64,
-    /// Addresses that cannot be dialed, as behind a router.
-    hidden: Mutex<HashSet<Multiaddr>>,
-    /// None if all nodes run.
+    loss_percent: AtomicU8,
+    topology: Mutex<Topology>,
+    /// The tasks that are waiting for a path to open, by waiter ID.
+    wakers: Mutex<HashMap<u64, Waker>>,
+    next_waiter_id: AtomicU64,
+    /// Addresses that cannot be dialed, as if they were behind a NAT.
+    hidden_addresses: Mutex<HashSet<Multiaddr>>,
+    /// This is unset if no node ever sleeps.
     sleepers: OnceLock<Sleepers>,
 }
 
 #[derive(Default)]
-struct Book {
-    /// By address without the peer ID, because another peer may use the address later.
-    lives: HashMap<Multiaddr, Arc<Liveness>>,
-    sides: u32,
-    cut: bool,
-    muted: bool,
-    /// Streams of muted nodes: the other ends must never see them close.
-    silenced: Vec<Box<dyn Any + Send>>,
-    chance: fastrand::Rng,
+struct Topology {
+    /// The node at each address. The keys have no peer ID, because a different peer may use the address later.
+    instances: HashMap<Multiaddr, Arc<NodeInstance>>,
+    /// The number of the most recently created side. Nodes that are not partitioned off are on side 0.
+    last_side: u32,
+    is_partitioned: bool,
+    has_muted_nodes: bool,
+    /// The streams of muted nodes, kept open because their peers must never see them close.
+    muted_streams: Vec<Box<dyn Any + Send>>,
+    rng: fastrand::Rng,
 }
 
-/// One run of a node. A restarted node gets a new one.
+/// One run of a node. A restarted node gets a new instance.
 #[derive(Debug, Default)]
-struct Liveness {
-    mute: AtomicBool,
-    /// The node's side of the partitions. It outlives the node, so that healing also delivers what a killed node had
-    /// sent.
+struct NodeInstance {
+    is_muted: AtomicBool,
+    /// The side of the partition that the node is on. Later instances share it, so that healing also delivers what a
+    /// killed node had sent.
     side: Arc<AtomicU32>,
-    kept: Mutex<HeldBack>,
+    retained: Mutex<RetainedListeners>,
 }
 
-/// The listeners of a muted node that was dropped. A dial from outside must hang, not be refused.
+/// The listeners of a muted node that was dropped. They stay open so that outside dials hang instead of being refused.
 #[derive(Debug, Default)]
-struct HeldBack {
-    /// Whether the node was restarted: its ports are needed again.
-    over: bool,
+struct RetainedListeners {
+    /// Whether the node has been restarted, and so needs its ports back.
+    is_restarted: bool,
     listeners: Vec<Box<dyn Any + Send>>,
 }
 
+/// Attaches one node to the [`Paths`] of its demo network.
 #[derive(Clone, Debug)]
 pub struct PathEnd {
     paths: Paths,
-    life: Arc<Liveness>,
+    instance: Arc<NodeInstance>,
 }
 
 impl Paths {
-    /// Returns paths without latency, loss or partition. The seed decides which writes are lost later.
+    /// Creates paths without latency, loss or partitions. `seed` determines which writes are lost once loss is set.
     pub fn new(seed: u64) -> Self {
-        let book = Book { chance: fastrand::Rng::with_seed(seed), ..Book::default() };
-        Self(Arc::new(Shaping { book: Mutex::new(book), ..Shaping::default() }))
+        let topology = Topology { rng: fastrand::Rng::with_seed(seed), ..Topology::default() };
+        let shared = SharedState { topology: Mutex::new(topology), ..SharedState::default() };
+        Self { shared: Arc::new(shared) }
     }
 
-    /// Sets the one-way latency. Bytes already on the way keep theirs.
+    /// Sets the one-way latency. Bytes that are already in flight are not affected.
     pub fn set_latency(&self, one_way: Duration) {
         let micros = u64::try_from(one_way.as_micros()).unwrap_or(u64::MAX);
-        self.change(|_| self.0.latency_micros.store(micros, Ordering::Relaxed));
+        self.update(|_| self.shared.latency_micros.store(micros, Ordering::Relaxed));
     }
 
-    /// Sets the percentage of writes that are lost and sent again; 100 closes all paths.
+    /// Sets the percentage of writes that are lost and retransmitted. A value of 100 blocks all paths.
     pub fn set_loss(&self, percent: u8) {
-        self.change(|_| self.0.loss.store(percent.min(100), Ordering::Relaxed));
+        self.update(|_| self.shared.loss_percent.store(percent.min(100), Ordering::Relaxed));
     }
 
-    /// Returns the end for the node that listens at an address. A later call for the same address starts a new run
-    /// there: the new node is not muted, but the old connections of a muted predecessor stay so. Call this after the
-    /// old node has ended, so that its ports are free.
+    /// Registers the node that listens on `address`, and returns its end of the paths.
+    ///
+    /// Calling this again for the same address registers a restarted node. The new instance is not muted, but the
+    /// connections of a muted predecessor stay silent. The predecessor must have stopped, so that its ports are free.
     pub fn end(&self, address: &Multiaddr) -> PathEnd {
-        let mut book = self.0.book.lock();
-        let former = book.lives.remove(&without_peer(address.clone()));
-        let side = former.as_ref().map(|former| Arc::clone(&former.side)).unwrap_or_default();
-        let life = Arc::new(Liveness { side, ..Liveness::default() });
-        book.lives.insert(without_peer(address.clone()), Arc::clone(&life));
-        drop(book);
-        if let Some(former) = former {
-            let mut kept = former.kept.lock();
-            kept.over = true;
-            kept.listeners.clear();
+        let address = without_peer(address.clone());
+
+        let mut topology = self.shared.topology.lock();
+        let previous = topology.instances.remove(&address);
+        let side = previous.as_ref().map(|previous| Arc::clone(&previous.side)).unwrap_or_default();
+        let instance = Arc::new(NodeInstance { side, ..NodeInstance::default() });
+        topology.instances.insert(address, Arc::clone(&instance));
+        drop(topology);
+
+        if let Some(previous) = previous {
+            let mut retained = previous.retained.lock();
+            retained.is_restarted = true;
+            retained.listeners.clear();
         }
-        self.wake();
-        PathEnd { paths: self.clone(), life }
+
+        self.wake_all();
+        PathEnd { paths: self.clone(), instance }
     }
 
-    /// Separates the nodes that listen at these addresses from all others, not from each other. Each further partition
-    /// adds a side.
-    pub fn partition<'a>(&self, ends: impl IntoIterator<Item = &'a Multiaddr>) {
-        self.change(|book| {
-            book.sides += 1;
-            book.cut = true;
-            for address in ends {
-                let life = book.lives.entry(without_peer(address.clone())).or_default();
-                life.side.store(book.sides, Ordering::Relaxed);
+    /// Separates the nodes at `addresses` from all others, but not from each other. Each call creates a new side.
+    pub fn partition<'a>(&self, addresses: impl IntoIterator<Item = &'a Multiaddr>) {
+        self.update(|topology| {
+            topology.last_side += 1;
+            topology.is_partitioned = true;
+            let side = topology.last_side;
+            for address in addresses {
+                topology.get_or_insert(address).side.store(side, Ordering::Relaxed);
             }
         });
     }
 
-    /// Ends all partitions: held bytes are delivered.
+    /// Removes all partitions, and delivers the bytes that they held back.
     pub fn heal(&self) {
-        self.change(|book| {
-            book.cut = false;
-            book.lives.values().for_each(|life| life.side.store(0, Ordering::Relaxed));
+        self.update(|topology| {
+            topology.is_partitioned = false;
+            for instance in topology.instances.values() {
+                instance.side.store(0, Ordering::Relaxed);
+            }
         });
     }
 
-    /// Lets dials to these addresses fail from now on, and to no others.
+    /// Replaces the set of addresses that cannot be dialed.
     pub fn hide(&self, addresses: HashSet<Multiaddr>) {
-        *self.0.hidden.lock() = addresses;
+        *self.shared.hidden_addresses.lock() = addresses;
+    }
+
+    /// Permanently mutes the node at `address`. Dials to it hang, and its connections stay open but silent, even after
+    /// the node is dropped.
+    pub fn mute(&self, address: &Multiaddr) {
+        self.update(|topology| {
+            topology.has_muted_nodes = true;
+            topology.get_or_insert(address).is_muted.store(true, Ordering::Relaxed);
+        });
     }
 
     fn is_hidden(&self, address: &Multiaddr) -> bool {
-        let hidden = self.0.hidden.lock();
+        let hidden = self.shared.hidden_addresses.lock();
         !hidden.is_empty() && hidden.contains(&without_peer(address.clone()))
     }
 
-    /// Mutes the node that listens at an address for good: its connections stay open and silent, even after it is
-    /// dropped, and dials to it hang.
-    pub fn mute(&self, address: &Multiaddr) {
-        self.change(|book| {
-            book.muted = true;
-            book.lives.entry(without_peer(address.clone())).or_default().mute.store(true, Ordering::Relaxed);
-        });
+    /// Applies a change under the lock, and then wakes the tasks that it may affect.
+    fn update(&self, change: impl FnOnce(&mut Topology)) {
+        let mut topology = self.shared.topology.lock();
+        change(&mut topology);
+        let is_shaped =
+            topology.is_partitioned || topology.has_muted_nodes || self.loss_percent() > 0 || !self.latency().is_zero();
+        self.shared.is_shaped.store(is_shaped, Ordering::Relaxed);
+        drop(topology);
+
+        self.wake_all();
     }
 
-    fn change(&self, change: impl FnOnce(&mut Book)) {
-        let mut book = self.0.book.lock();
-        change(&mut book);
-        let shaped = book.cut || book.muted || self.loss() > 0 || self.latency() > Duration::ZERO;
-        self.0.shaped.store(shaped, Ordering::Relaxed);
-        drop(book);
-        self.wake();
-    }
-
-    /// Wakes everything that waits for a path, to check again.
-    fn wake(&self) {
-        let waiting = std::mem::take(&mut *self.0.waiting.lock());
-        waiting.into_values().for_each(Waker::wake);
+    /// Wakes all tasks that are waiting for a path to open, so that they check it again.
+    fn wake_all(&self) {
+        let wakers = std::mem::take(&mut *self.shared.wakers.lock());
+        for waker in wakers.into_values() {
+            waker.wake();
+        }
     }
 
     fn is_shaped(&self) -> bool {
-        self.0.shaped.load(Ordering::Relaxed)
+        self.shared.is_shaped.load(Ordering::Relaxed)
     }
 
     fn latency(&self) -> Duration {
-        Duration::from_micros(self.0.latency_micros.load(Ordering::Relaxed))
+        Duration::from_micros(self.shared.latency_micros.load(Ordering::Relaxed))
     }
 
-    fn loss(&self) -> u8 {
-        self.0.loss.load(Ordering::Relaxed)
+    fn loss_percent(&self) -> u8 {
+        self.shared.loss_percent.load(Ordering::Relaxed)
     }
 
-    /// Returns the current run of the node at an address, if it belongs to this network.
-    fn life(&self, address: &Multiaddr) -> Option<Arc<Liveness>> {
-        let mut book = self.0.book.lock();
+    /// Returns the current instance of the node at `address`, if it belongs to this network.
+    fn instance_at(&self, address: &Multiaddr) -> Option<Arc<NodeInstance>> {
+        let mut topology = self.shared.topology.lock();
         if self.may_sleep(address) {
-            return Some(Arc::clone(book.lives.entry(without_peer(address.clone())).or_default()));
+            return Some(Arc::clone(topology.get_or_insert(address)));
         }
-        book.lives.get(&without_peer(address.clone())).cloned()
+        topology.instances.get(&without_peer(address.clone())).cloned()
     }
 
-    fn chance(&self) -> fastrand::Rng {
-        self.0.book.lock().chance.fork()
+    fn fork_rng(&self) -> fastrand::Rng {
+        self.shared.topology.lock().rng.fork()
     }
 }
 
 impl fmt::Debug for Paths {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Paths").field("latency", &self.latency()).field("loss", &self.loss()).finish_non_exhaustive()
+        f.debug_struct("Paths")
+            .field("latency", &self.latency())
+            .field("loss", &self.loss_percent())
+            .finish_non_exhaustive()
     }
 }
 
 impl PathEnd {
-    /// Returns the end for a node outside any demo network: its bytes have no latency.
-    pub(super) fn alone() -> Self {
-        Self { paths: Paths::new(0), life: Arc::default() }
+    /// Creates the end for a node outside any demo network, whose traffic is never delayed.
+    pub(super) fn standalone() -> Self {
+        Self { paths: Paths::new(0), instance: Arc::default() }
     }
 
-    /// Notes another address of this node, such as a port that the system chose.
-    fn listens_at(&self, address: &Multiaddr) {
-        let over = self.life.kept.lock().over;
-        if !over {
-            self.paths.0.book.lock().lives.insert(without_peer(address.clone()), Arc::clone(&self.life));
+    /// Registers an additional address of this node, such as one with a port that the OS assigned.
+    fn add_listen_address(&self, address: &Multiaddr) {
+        let is_restarted = self.instance.retained.lock().is_restarted;
+        if !is_restarted {
+            let mut topology = self.paths.shared.topology.lock();
+            topology.instances.insert(without_peer(address.clone()), Arc::clone(&self.instance));
         }
     }
 
-    /// Keeps a muted node's listener open until the node is restarted.
-    fn keep(&self, listener: impl Any + Send) {
-        let mut kept = self.life.kept.lock();
-        if self.life.is_mute() && !kept.over {
-            kept.listeners.push(Box::new(listener));
+    /// If this node is muted, keeps `listener` open until the node is restarted.
+    fn retain_if_muted(&self, listener: impl Any + Send) {
+        let mut retained = self.instance.retained.lock();
+        if self.instance.is_muted() && !retained.is_restarted {
+            retained.listeners.push(Box::new(listener));
         }
     }
 }
 
-impl Liveness {
-    fn is_mute(&self) -> bool {
-        self.mute.load(Ordering::Relaxed)
+impl Topology {
+    fn get_or_insert(&mut self, address: &Multiaddr) -> &Arc<NodeInstance> {
+        self.instances.entry(without_peer(address.clone())).or_default()
+    }
+}
+
+impl NodeInstance {
+    fn is_muted(&self) -> bool {
+        self.is_muted.load(Ordering::Relaxed)
     }
 
     fn side(&self) -> u32 {

@@ -1,4 +1,4 @@
-//! A transport whose streams are links: dials take the path's time, and accepted streams get a queue.
+//! A transport that wraps each stream in a [`Link`], and delays dials by the round-trip time of the path.
 
 use std::{
     future::pending,
@@ -18,15 +18,15 @@ use parking_lot::Mutex;
 use super::{
     Multiaddr, PathEnd,
     path::Path,
-    pipe::{Link, Stream},
+    pipe::{ByteStream, Link},
 };
 
-/// A memory port at which no node listens.
-const NOBODY: u64 = u64::MAX;
+/// A memory port that no node listens on. Dials to hidden addresses are redirected to it.
+const UNUSED_PORT: u64 = u64::MAX;
 
 /// A transport over the paths of a demo network.
-pub(in crate::node) struct Linked<T: Transport + Send + 'static> {
-    /// Shared with pending dials.
+pub(in crate::node) struct LinkTransport<T: Transport + Send + 'static> {
+    /// Pending dials hold a weak reference to this.
     inner: Arc<Mutex<Inner<T>>>,
     end: PathEnd,
 }
@@ -36,20 +36,20 @@ struct Inner<T: Transport> {
     listeners: Vec<ListenerId>,
 }
 
-impl<T: Transport + Send + 'static> Linked<T> {
+impl<T: Transport + Send + 'static> LinkTransport<T> {
     pub(in crate::node) fn new(transport: T, end: PathEnd) -> Self {
         Self { inner: Arc::new(Mutex::new(Inner { transport, listeners: Vec::new() })), end }
     }
 }
 
-/// Keeps the listeners of a muted node open; nothing accepts their connections.
-impl<T: Transport + Send + 'static> Drop for Linked<T> {
+/// Keeps the listeners of a muted node open, with nothing accepting their connections.
+impl<T: Transport + Send + 'static> Drop for LinkTransport<T> {
     fn drop(&mut self) {
-        self.end.keep(Arc::clone(&self.inner));
+        self.end.retain_if_muted(Arc::clone(&self.inner));
     }
 }
 
-/// Frees the ports: a dropped memory transport would keep them for good.
+/// Frees the ports, which a dropped memory transport would otherwise occupy forever.
 impl<T: Transport> Drop for Inner<T> {
     fn drop(&mut self) {
         for id in std::mem::take(&mut self.listeners) {
@@ -58,9 +58,9 @@ impl<T: Transport> Drop for Inner<T> {
     }
 }
 
-impl<T> Transport for Linked<T>
+impl<T> Transport for LinkTransport<T>
 where
-    T: Transport<Output: Stream, Error: Send, Dial: Send, ListenerUpgrade: Send> + Send + Unpin + 'static,
+    T: Transport<Output: ByteStream, Error: Send, Dial: Send, ListenerUpgrade: Send> + Send + Unpin + 'static,
 {
     type Output = Link<T::Output>;
     type Error = T::Error;
@@ -82,56 +82,61 @@ where
 
     fn dial(&mut self, mut address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<Self::Error>> {
         if self.end.paths.is_hidden(&address) {
-            address = Protocol::Memory(NOBODY).into();
+            address = Protocol::Memory(UNUSED_PORT).into();
         }
-        if self.end.paths.may_sleep(&address) {
-            return Ok(far(Arc::downgrade(&self.inner), self.end.clone(), address, opts).boxed());
+
+        if !self.end.paths.may_sleep(&address) {
+            let dial = self.inner.lock().transport.dial(address.clone(), opts);
+            let path = Path::outbound(&self.end, &address);
+            match dial {
+                // Another transport may support the address, so report this right away.
+                Err(error @ TransportError::MultiaddrNotSupported(_)) => return Err(error),
+                dial if path.is_instant() => return Ok(dial?.map_ok(|stream| Link::new(stream, path)).boxed()),
+                // Any result, even an error, has to come from the far end of the path, so the dial is repeated there.
+                _ => {}
+            }
         }
-        let dial = self.inner.lock().transport.dial(address.clone(), opts);
-        let path = Path::to(&self.end, &address);
-        match dial {
-            // another transport may support it
-            Err(TransportError::MultiaddrNotSupported(address)) => Err(TransportError::MultiaddrNotSupported(address)),
-            dial if path.is_straight() => Ok(dial?.map_ok(|stream| Link::new(stream, path)).boxed()),
-            // the result, even an error, comes from the other end of the path: the dial is repeated from there
-            _ => Ok(far(Arc::downgrade(&self.inner), self.end.clone(), address, opts).boxed()),
-        }
+
+        Ok(delayed_dial(Arc::downgrade(&self.inner), self.end.clone(), address, opts).boxed())
     }
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<TransportEvent<Self::ListenerUpgrade, Self::Error>> {
         let event = ready!(Pin::new(&mut self.inner.lock().transport).poll(cx));
         if let TransportEvent::NewAddress { listen_addr, .. } = &event {
-            self.end.listens_at(listen_addr);
+            self.end.add_listen_address(listen_addr);
         }
+
         Poll::Ready(event.map_upgrade(|upgrade| {
-            let path = Path::new(self.end.clone(), None);
+            let path = Path::inbound(&self.end);
             upgrade.map_ok(|stream| Link::new(stream, path)).boxed()
         }))
     }
 }
 
-/// Dials over a path that takes time: the request travels, the other node is started if it sleeps, the inner transport
-/// dials, and its result travels back.
-async fn far<T>(
+/// Simulates the round trip of a dial. The request travels to `address`, the node there is started if it is asleep, the
+/// inner transport dials, and the result travels back.
+async fn delayed_dial<T>(
     inner: Weak<Mutex<Inner<T>>>,
     end: PathEnd,
     address: Multiaddr,
     opts: DialOpts,
 ) -> Result<Link<T::Output>, T::Error>
 where
-    T: Transport<Output: Stream>,
+    T: Transport<Output: ByteStream>,
 {
-    end.reach(&address).await;
-    let arrival = end.rouse(&address).await;
+    end.wait_for_dial_arrival(&address).await;
+    let guard = end.begin_dial(&address).await;
+
     let dial = inner.upgrade().map(|inner| inner.lock().transport.dial(address.clone(), opts));
-    let path = Path::to(&end, &address);
-    let answer = match dial {
+    let path = Path::outbound(&end, &address);
+    let result = match dial {
         Some(Ok(dial)) => dial.await.map(|stream| Link::new(stream, path)),
         Some(Err(TransportError::Other(error))) => Err(error),
-        // the address was supported before; if the node has ended, nothing waits for this
+        // The address was supported earlier, so this node has shut down and nothing is waiting for the result.
         Some(Err(TransportError::MultiaddrNotSupported(_))) | None => pending().await,
     };
-    drop(arrival);
-    end.return_from(&address).await;
-    answer
+    drop(guard);
+
+    end.wait_for_dial_reply(&address).await;
+    result
 }

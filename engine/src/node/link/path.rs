@@ -1,4 +1,4 @@
-//! The path between two ends: its latency, losses and partitions; and waiting until it opens.
+//! The path between two nodes, with its latency, loss and partitions.
 
 use std::{
     future::poll_fn,
@@ -9,143 +9,155 @@ use std::{
 
 use tokio::time::sleep;
 
-use super::{Liveness, Multiaddr, PathEnd, Paths};
+use super::{Multiaddr, NodeInstance, PathEnd, Paths};
 
-/// How long the first loss delays a write: TCP's minimum retransmission timeout on Linux.
-const RETRY_DELAY: Duration = Duration::from_millis(200);
-/// The longest delay by one loss: TCP's maximum retransmission timeout on Linux.
-const MAX_RETRY_DELAY: Duration = Duration::from_secs(120);
-/// Losses per write, at most. TCP gives up after this many; here the write is then delivered.
-const LOSSES_MAX: u32 = 15;
+/// The delay caused by the first loss of a write, which is TCP's minimum retransmission timeout on Linux.
+const MIN_RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(200);
+/// The longest delay caused by a single loss, which is TCP's maximum retransmission timeout on Linux.
+const MAX_RETRANSMISSION_TIMEOUT: Duration = Duration::from_secs(120);
+/// How often one write can be lost. TCP would give up at this point, whereas a link delivers the write.
+const MAX_RETRANSMISSIONS: u32 = 15;
 
-/// One connection's path, seen from one of its ends.
+/// The path of one connection, as seen from one of its ends.
 #[derive(Debug)]
 pub(super) struct Path {
-    end: PathEnd,
-    /// The other end; known only to the end that dialed, and only inside this network.
-    other: Option<Arc<Liveness>>,
+    local: PathEnd,
+    /// The node at the other end. Only the dialer knows it, and only if it belongs to this network.
+    remote: Option<Arc<NodeInstance>>,
 }
 
 impl Path {
-    pub(super) fn new(end: PathEnd, other: Option<Arc<Liveness>>) -> Self {
-        Self { end, other }
+    /// Returns the path of an accepted connection.
+    pub(super) fn inbound(local: &PathEnd) -> Self {
+        Self { local: local.clone(), remote: None }
     }
 
-    /// Returns the path to the node that currently uses an address.
-    pub(super) fn to(end: &PathEnd, address: &Multiaddr) -> Self {
-        Self { end: end.clone(), other: end.paths.life(address) }
+    /// Returns the path to the node that currently uses `address`.
+    pub(super) fn outbound(local: &PathEnd, address: &Multiaddr) -> Self {
+        Self { local: local.clone(), remote: local.paths.instance_at(address) }
     }
 
     pub(super) fn paths(&self) -> &Paths {
-        &self.end.paths
+        &self.local.paths
     }
 
-    /// Returns whether these paths have no latency, loss, partition or muted node.
-    pub(super) fn is_plain(&self) -> bool {
+    /// Returns whether the whole network is free of latency, loss, partitions and muted nodes.
+    pub(super) fn is_unshaped(&self) -> bool {
         !self.paths().is_shaped()
     }
 
-    /// Returns whether bytes written now arrive without delay.
-    pub(super) fn is_straight(&self) -> bool {
-        self.is_plain() || (self.paths().latency().is_zero() && self.paths().loss() == 0 && !self.is_cut())
+    /// Returns whether bytes written now would arrive without delay.
+    pub(super) fn is_instant(&self) -> bool {
+        let paths = self.paths();
+        self.is_unshaped() || (paths.latency().is_zero() && paths.loss_percent() == 0 && !self.is_cut())
     }
 
-    /// Returns whether nothing passes in either direction.
+    /// Returns whether a partition or a muted node stops traffic in both directions.
     pub(super) fn is_cut(&self) -> bool {
-        let me = &self.end.life;
-        me.is_mute() || self.other.as_ref().is_some_and(|other| other.is_mute() || other.side() != me.side())
+        let local = &self.local.instance;
+        local.is_muted()
+            || self.remote.as_ref().is_some_and(|remote| remote.is_muted() || remote.side() != local.side())
     }
 
-    /// Returns whether nothing that this end writes passes.
-    pub(super) fn is_closed(&self) -> bool {
-        self.is_cut() || self.paths().loss() == 100
+    /// Returns whether writes from this end are held back indefinitely.
+    pub(super) fn is_blocked(&self) -> bool {
+        self.is_cut() || self.paths().loss_percent() == 100
     }
 
-    /// Returns whether the other end is muted: it never sends or receives anything again.
-    pub(super) fn leads_nowhere(&self) -> bool {
-        self.other.as_ref().is_some_and(|other| other.is_mute())
+    /// Returns whether the other end is muted, and so will never send or receive anything again.
+    pub(super) fn is_remote_muted(&self) -> bool {
+        self.remote.as_ref().is_some_and(|remote| remote.is_muted())
     }
 
-    pub(super) fn is_mute_here(&self) -> bool {
-        self.end.life.is_mute()
+    pub(super) fn is_local_muted(&self) -> bool {
+        self.local.instance.is_muted()
     }
 
-    /// Keeps a muted node's stream open as long as these paths exist.
-    pub(super) fn keep(&self, stream: impl std::any::Any + Send) {
-        self.paths().0.book.lock().silenced.push(Box::new(stream));
+    /// Keeps the stream of a muted node open for as long as the network exists.
+    pub(super) fn keep_open(&self, stream: impl std::any::Any + Send) {
+        self.paths().shared.topology.lock().muted_streams.push(Box::new(stream));
     }
 
-    /// Returns the travel time of something sent now, including its losses.
-    pub(super) fn travel(&self, chance: &mut fastrand::Rng) -> Duration {
-        self.paths().latency() + held(self.paths().loss(), chance)
+    /// Draws the delay for something sent now, including retransmissions.
+    pub(super) fn sample_delay(&self, rng: &mut fastrand::Rng) -> Duration {
+        self.paths().latency() + retransmission_delay(self.paths().loss_percent(), rng)
     }
 }
 
-fn held(loss: u8, chance: &mut fastrand::Rng) -> Duration {
-    let (mut held, mut again) = (Duration::ZERO, RETRY_DELAY);
-    if loss < 100 {
-        for _ in 0..LOSSES_MAX {
-            if chance.u8(0..100) >= loss {
-                break;
-            }
-            held += again;
-            again = (again * 2).min(MAX_RETRY_DELAY);
-        }
+/// Draws the total time that one write spends on retransmissions, with exponential backoff.
+fn retransmission_delay(loss_percent: u8, rng: &mut fastrand::Rng) -> Duration {
+    // Total loss blocks the path instead of delaying each write.
+    if loss_percent >= 100 {
+        return Duration::ZERO;
     }
-    held
+
+    let mut delay = Duration::ZERO;
+    let mut timeout = MIN_RETRANSMISSION_TIMEOUT;
+    for _ in 0..MAX_RETRANSMISSIONS {
+        if rng.u8(0..100) >= loss_percent {
+            break;
+        }
+        delay += timeout;
+        timeout = (timeout * 2).min(MAX_RETRANSMISSION_TIMEOUT);
+    }
+    delay
 }
 
 impl PathEnd {
-    /// Waits until a dial to an address has arrived there, whichever run of the node it then finds.
-    pub(super) async fn reach(&self, address: &Multiaddr) {
-        let path = Path::to(self, address);
-        if !path.is_straight() {
-            sleep(path.travel(&mut self.paths.chance())).await;
-            self.open(address).await;
+    /// Waits for a dial to travel to `address`. The node there may be restarted in the meantime.
+    pub(super) async fn wait_for_dial_arrival(&self, address: &Multiaddr) {
+        let path = Path::outbound(self, address);
+        if !path.is_instant() {
+            sleep(path.sample_delay(&mut self.paths.fork_rng())).await;
+            self.wait_until_unblocked(address).await;
         }
     }
 
-    /// Waits until the result of a dial has returned.
-    pub(super) async fn return_from(&self, address: &Multiaddr) {
-        if !Path::to(self, address).is_straight() {
+    /// Waits for the result of a dial to travel back from `address`.
+    pub(super) async fn wait_for_dial_reply(&self, address: &Multiaddr) {
+        if !Path::outbound(self, address).is_instant() {
             sleep(self.paths.latency()).await;
-            self.open(address).await;
+            self.wait_until_unblocked(address).await;
         }
     }
 
-    async fn open(&self, address: &Multiaddr) {
-        let place = WaitPoint::new(&self.paths);
-        poll_fn(|cx| place.poll_until(cx, || !Path::to(self, address).is_closed())).await;
+    async fn wait_until_unblocked(&self, address: &Multiaddr) {
+        let waiter = PathWaiter::new(&self.paths);
+        poll_fn(|cx| waiter.poll_until(cx, || !Path::outbound(self, address).is_blocked())).await;
     }
 }
 
-/// Waits for a path to open. Each one registers at most one waker, and removes it when dropped.
+/// Waits for a path to open. A waiter registers at most one waker, and removes it when dropped.
 #[derive(Debug)]
-pub(super) struct WaitPoint {
+pub(super) struct PathWaiter {
     paths: Paths,
-    number: u64,
+    id: u64,
 }
 
-impl WaitPoint {
+impl PathWaiter {
     pub(super) fn new(paths: &Paths) -> Self {
-        Self { paths: paths.clone(), number: paths.0.next_place.fetch_add(1, Ordering::Relaxed) }
+        Self { paths: paths.clone(), id: paths.shared.next_waiter_id.fetch_add(1, Ordering::Relaxed) }
     }
 
-    /// Checks whether a path is open. If not, the task is woken when it may be.
+    /// Resolves if `is_open` returns `true`. Otherwise, the task is woken the next time any path changes.
     pub(super) fn poll_until(&self, cx: &Context<'_>, is_open: impl Fn() -> bool) -> Poll<()> {
         if is_open() {
             return Poll::Ready(());
         }
-        let former = self.paths.0.waiting.lock().insert(self.number, cx.waker().clone());
-        drop(former); // outside the lock: a waker may own the last reference to its task
-        // it may have opened before the waker was registered
+
+        // Drop the old waker outside the lock, because it may own the last reference to its task.
+        let old_waker = self.paths.shared.wakers.lock().insert(self.id, cx.waker().clone());
+        drop(old_waker);
+
+        // The path may have opened before the waker was registered.
         if is_open() { Poll::Ready(()) } else { Poll::Pending }
     }
 }
 
-impl Drop for WaitPoint {
+impl Drop for PathWaiter {
     fn drop(&mut self) {
-        let waker = self.paths.0.waiting.lock().remove(&self.number);
-        drop(waker); // outside the lock
+        // As in `poll_until`, the waker must be dropped outside the lock.
+        let waker = self.paths.shared.wakers.lock().remove(&self.id);
+        drop(waker);
     }
 }

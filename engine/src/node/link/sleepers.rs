@@ -1,4 +1,4 @@
-//! Nodes that run only while they are needed. A dial to a sleeping node has it started, and waits until it is ready.
+//! Nodes that only run while they are needed. Dialing a sleeping node starts it, and waits until it is ready.
 
 use std::{collections::HashMap, ops::Range};
 
@@ -10,118 +10,133 @@ use super::{Multiaddr, PathEnd, Paths};
 
 /// The nodes of a network that may sleep.
 pub(super) struct Sleepers {
-    /// The memory ports of n0, n1, ….
+    /// The memory ports of the nodes, in order of their index.
     ports: Range<u64>,
-    /// Receives the numbers of nodes that must start.
-    wanted: mpsc::UnboundedSender<usize>,
-    /// The nodes that do not sleep, by number.
-    awake: Mutex<HashMap<usize, Awake>>,
+    /// Tells the network which nodes to start.
+    wake_tx: mpsc::UnboundedSender<usize>,
+    /// The state of each node that is not asleep, by index.
+    states: Mutex<HashMap<usize, WakeState>>,
 }
 
-enum Awake {
-    /// It is starting, or may be about to sleep. These dials wait until that is decided.
-    Undecided(Vec<oneshot::Sender<()>>),
-    /// It runs, or has stopped. This many dials are under way to its port.
-    Dialable(usize),
+enum WakeState {
+    /// The node is starting or may be about to sleep. Dropping the senders releases the dials that wait for the
+    /// outcome.
+    InTransition(Vec<oneshot::Sender<()>>),
+    /// The node is running or has been stopped, so dials can go straight to its port.
+    Dialable { active_dials: usize },
 }
 
-/// A dial under way to the port of a node, which does not fall asleep meanwhile.
-pub(super) struct Arrival<'a> {
+/// Keeps a node from falling asleep while a dial to its port is in progress.
+pub(super) struct DialGuard<'a> {
     sleepers: &'a Sleepers,
-    number: usize,
+    node_index: usize,
 }
 
-impl Drop for Arrival<'_> {
+impl Drop for DialGuard<'_> {
     fn drop(&mut self) {
-        if let Some(Awake::Dialable(dials)) = self.sleepers.awake.lock().get_mut(&self.number) {
-            *dials = dials.saturating_sub(1);
+        if let Some(WakeState::Dialable { active_dials }) = self.sleepers.states.lock().get_mut(&self.node_index) {
+            *active_dials = active_dials.saturating_sub(1);
         }
     }
 }
 
 impl Sleepers {
-    /// Returns the number of the node at an address, if it is one of these.
-    fn number(&self, address: &Multiaddr) -> Option<usize> {
+    /// Returns the index of the node at `address`, or `None` if the address is not one of `ports`.
+    fn node_index_at(&self, address: &Multiaddr) -> Option<usize> {
         let Some(Protocol::Memory(port)) = address.iter().next() else { return None };
-        self.ports.contains(&port).then(|| usize::try_from(port - self.ports.start).ok()).flatten()
+        if !self.ports.contains(&port) {
+            return None;
+        }
+        usize::try_from(port - self.ports.start).ok()
     }
 
-    /// Begins a dial to a node, or returns what it must wait for. A node that sleeps is started.
-    fn call(&self, number: usize) -> Result<Arrival<'_>, oneshot::Receiver<()>> {
-        let mut awake = self.awake.lock();
-        let state = awake.entry(number).or_insert_with(|| {
-            let _ = self.wanted.send(number); // nothing listens when the network ends
-            Awake::Undecided(Vec::new())
+    /// Registers a dial, or returns a receiver to wait on before trying again. Starts the node if it is asleep.
+    fn try_begin_dial(&self, node_index: usize) -> Result<DialGuard<'_>, oneshot::Receiver<()>> {
+        let mut states = self.states.lock();
+        let state = states.entry(node_index).or_insert_with(|| {
+            // The receiver is gone once the network shuts down.
+            let _ = self.wake_tx.send(node_index);
+            WakeState::InTransition(Vec::new())
         });
+
         match state {
-            Awake::Undecided(waiting) => {
-                let (decided, is_decided) = oneshot::channel();
-                waiting.push(decided);
-                Err(is_decided)
+            WakeState::InTransition(waiters) => {
+                let (ready_tx, ready_rx) = oneshot::channel();
+                waiters.push(ready_tx);
+                Err(ready_rx)
             }
-            Awake::Dialable(dials) => {
-                *dials += 1;
-                Ok(Arrival { sleepers: self, number })
+            WakeState::Dialable { active_dials } => {
+                *active_dials += 1;
+                Ok(DialGuard { sleepers: self, node_index })
             }
         }
     }
 }
 
 impl Paths {
-    /// Lets the nodes at these memory ports sleep. When one is dialed, its number is sent to `wanted`.
-    pub fn let_sleep(&self, ports: Range<u64>, wanted: mpsc::UnboundedSender<usize>) {
-        let _ = self.0.sleepers.set(Sleepers { ports, wanted, awake: Mutex::default() }); // a network settles once
+    /// Allows the nodes on the given memory ports to sleep. When one is dialed, its index is sent to `wake_tx`.
+    pub fn let_sleep(&self, ports: Range<u64>, wake_tx: mpsc::UnboundedSender<usize>) {
+        // A network only settles once, so this is never called twice.
+        let _ = self.shared.sleepers.set(Sleepers { ports, wake_tx, states: Mutex::default() });
     }
 
-    /// Lets dials reach a node's port from now on: it is ready, or it has stopped, and the port refuses them.
-    pub fn admit_dials(&self, number: usize) {
-        if let Some(sleepers) = self.0.sleepers.get() {
-            let mut awake = sleepers.awake.lock();
-            if !matches!(awake.get(&number), Some(Awake::Dialable(_))) {
-                let former = awake.insert(number, Awake::Dialable(0));
-                drop(awake);
-                drop(former); // outside the lock: this wakes the dials that wait
-            }
+    /// Lets dials through to a node's port, either because the node is ready or because it has stopped and the port
+    /// should refuse them.
+    pub fn admit_dials(&self, node_index: usize) {
+        let Some(sleepers) = self.shared.sleepers.get() else { return };
+        let mut states = sleepers.states.lock();
+        if matches!(states.get(&node_index), Some(WakeState::Dialable { .. })) {
+            return;
         }
+
+        // Dropping the previous state wakes the waiting dials, so release the lock first.
+        let previous = states.insert(node_index, WakeState::Dialable { active_dials: 0 });
+        drop(states);
+        drop(previous);
     }
 
-    /// Holds back new dials to a node that may fall asleep. Returns false if one is under way.
-    pub fn hold_dials(&self, number: usize) -> bool {
-        let Some(sleepers) = self.0.sleepers.get() else { return false };
-        let mut awake = sleepers.awake.lock();
-        let is_quiet = matches!(awake.get(&number), Some(Awake::Dialable(0)));
-        if is_quiet {
-            awake.insert(number, Awake::Undecided(Vec::new()));
+    /// Holds back new dials to a node that may be about to sleep. Returns `false` and does nothing if a dial is in
+    /// progress.
+    pub fn hold_dials(&self, node_index: usize) -> bool {
+        let Some(sleepers) = self.shared.sleepers.get() else { return false };
+        let mut states = sleepers.states.lock();
+        let is_idle = matches!(states.get(&node_index), Some(WakeState::Dialable { active_dials: 0 }));
+        if is_idle {
+            states.insert(node_index, WakeState::InTransition(Vec::new()));
         }
-        is_quiet
+        is_idle
     }
 
-    /// Notes that a node whose dials were held back has fallen asleep. If there were any, it is wanted again.
-    pub fn fell_asleep(&self, number: usize) {
-        let Some(sleepers) = self.0.sleepers.get() else { return };
-        let mut awake = sleepers.awake.lock();
-        if matches!(awake.get(&number), Some(Awake::Undecided(waiting)) if !waiting.is_empty()) {
-            let _ = sleepers.wanted.send(number);
+    /// Records that a node has fallen asleep. If any dials were held back in the meantime, the node is woken again.
+    pub fn fell_asleep(&self, node_index: usize) {
+        let Some(sleepers) = self.shared.sleepers.get() else { return };
+        let mut states = sleepers.states.lock();
+        if matches!(states.get(&node_index), Some(WakeState::InTransition(waiters)) if !waiters.is_empty()) {
+            let _ = sleepers.wake_tx.send(node_index);
         } else {
-            awake.remove(&number);
+            states.remove(&node_index);
         }
     }
 
     /// Returns whether the node at an address may sleep.
     pub(super) fn may_sleep(&self, address: &Multiaddr) -> bool {
-        self.0.sleepers.get().is_some_and(|sleepers| sleepers.number(address).is_some())
+        self.shared.sleepers.get().is_some_and(|sleepers| sleepers.node_index_at(address).is_some())
     }
 }
 
 impl PathEnd {
-    /// Waits until the node at an address can be dialed. If it sleeps, it is started.
-    pub(super) async fn rouse(&self, address: &Multiaddr) -> Option<Arrival<'_>> {
-        let sleepers = self.paths.0.sleepers.get()?;
-        let number = sleepers.number(address)?;
+    /// Waits until the node at `address` can be dialed, starting it if it is asleep. Returns `None` if it is not a node
+    /// that can sleep.
+    pub(super) async fn begin_dial(&self, address: &Multiaddr) -> Option<DialGuard<'_>> {
+        let sleepers = self.paths.shared.sleepers.get()?;
+        let node_index = sleepers.node_index_at(address)?;
         loop {
-            match sleepers.call(number) {
-                Ok(arrival) => return Some(arrival),
-                Err(is_decided) => _ = is_decided.await, // it is dropped, not sent
+            match sleepers.try_begin_dial(node_index) {
+                Ok(guard) => return Some(guard),
+                Err(ready_rx) => {
+                    // The sender signals by being dropped.
+                    let _ = ready_rx.await;
+                }
             }
         }
     }
