@@ -1,7 +1,9 @@
-//! Peers that announce themselves by mDNS. libp2p's own behaviour sends queries and responses; incoming messages are
-//! read here, because it ignores TXT records among the answers, where js-libp2p puts them, and reports neither when a
-//! peer was last heard nor when its announcement expires. Programs from before 2022 do not understand its responses, so
-//! they get one more.
+//! Tracks the peers that announce themselves by mDNS.
+//!
+//! libp2p's own behaviour sends queries and responses, but incoming messages are parsed here. That behaviour ignores
+//! TXT records in the answer section, where js-libp2p puts them, and it reports neither when a peer was last heard nor
+//! when its announcement expires. Implementations from before 2022 do not understand its responses, so this module
+//! also sends a response in the legacy format.
 //!
 //! ```text
 //!   socket (port 5353) ─► packet (parses messages) ─► Mdns (announced peers, expiry) ─► the node
@@ -29,293 +31,387 @@ use tokio::{sync::mpsc, time::Instant};
 
 use super::{discovery::MAX_ADDRESSES, timing::until, transport};
 use crate::dht::{Announcement, Ignored, Interface, LAPSED_FOR, MdnsReport, Multiaddr, PeerId, Unusable};
-use packet::{Named, Packet};
-use socket::MdnsInput;
-use usable::{has_other_port, usable};
+use packet::{Packet, PeerRecord};
+use socket::{Datagram, SocketEvent, SocketHandle};
+use usable::{differs_only_in_port, usable_addresses};
 
-/// Peers kept: more than a local network has.
+/// The maximum number of peers to track, which is more than a local network has.
 const MAX_PEERS: usize = 1_000;
-/// Ignored messages listed per report.
+/// The maximum number of ignored messages listed in one report.
 const MAX_IGNORED: usize = 20;
-/// The longest accepted TTL. The longest one seen is py-libp2p's, 75 minutes.
+/// Longer TTLs are capped to this. The longest one seen in practice is py-libp2p's, at 75 minutes.
 const MAX_TTL: Duration = Duration::from_secs(2 * 60 * 60);
-/// The delay of a report, which collects what else arrives meanwhile.
-const REPORT_AFTER: Duration = Duration::from_secs(1);
-/// The shortest time between two responses on one interface (RFC 6762, section 6).
-const RESPONSE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a report is delayed, so that it can include other messages that arrive in the meantime.
+const REPORT_DELAY: Duration = Duration::from_secs(1);
+/// The minimum time between two responses on one interface (RFC 6762, section 6).
+const MIN_RESPONSE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Turns received mDNS messages into [`MdnsEvent`]s, and expires announcements.
 pub(super) struct Mdns {
-    me: PeerId,
-    listening: Vec<Multiaddr>,
-    inputs: mpsc::Receiver<MdnsInput>,
-    /// Where responses are sent; none in tests.
-    answers: Option<mpsc::Sender<socket::Datagram>>,
-    /// When the last response was sent on each interface, by its address.
-    answered: HashMap<Ipv4Addr, Instant>,
-    interfaces: Vec<(Ipv4Net, Interface)>,
-    peers: HashMap<PeerId, Announced>,
-    /// Peers that announced themselves since the last report, and unusable messages.
-    heard: Vec<PeerId>,
+    local_peer_id: PeerId,
+    listen_addresses: Vec<Multiaddr>,
+    socket_rx: mpsc::Receiver<SocketEvent>,
+    /// Sends responses to the socket. This is `None` in most tests.
+    response_tx: Option<mpsc::Sender<Datagram>>,
+    /// When the last response was sent, by interface address.
+    last_response_at: HashMap<Ipv4Addr, Instant>,
+    interfaces: Vec<ActiveInterface>,
+    peers: HashMap<PeerId, AnnouncedPeer>,
+    /// The peers that have announced themselves since the last report.
+    unreported_peers: Vec<PeerId>,
+    /// The messages that have been ignored since the last report.
     ignored: Vec<Ignored>,
-    /// Whether another program with this node's identity was reported.
-    has_twin: bool,
-    report_due: Option<Instant>,
-    news: VecDeque<News>,
+    /// Whether [`MdnsEvent::DuplicateIdentity`] has already been emitted.
+    has_reported_duplicate: bool,
+    next_report_at: Option<Instant>,
+    pending_events: VecDeque<MdnsEvent>,
 }
 
-/// A peer that announced itself.
-struct Announced {
-    from: Ipv4Addr,
-    /// Where it can be dialed, newest first, and when each address expires.
-    addresses: Vec<(Multiaddr, Instant)>,
+/// A network interface on which messages are being received.
+struct ActiveInterface {
+    network: Ipv4Net,
+    stats: Interface,
+}
+
+struct AnnouncedPeer {
+    /// The source address of the latest announcement.
+    sender: Ipv4Addr,
+    /// The addresses that can be dialed, newest first.
+    addresses: Vec<ExpiringAddress>,
+    /// The reason why there are no such addresses.
     unusable: Option<Unusable>,
-    heard: Instant,
-    lapses: Instant,
-    is_lapsed: bool,
+    heard_at: Instant,
+    expires_at: Instant,
+    is_expired: bool,
 }
 
-/// What mDNS reports to the node.
+struct ExpiringAddress {
+    address: Multiaddr,
+    expires_at: Instant,
+}
+
 #[derive(Debug)]
-pub(super) enum News {
-    /// A peer announced itself, or announced more addresses.
+pub(super) enum MdnsEvent {
+    /// A peer announced itself, or announced additional addresses.
     Discovered(PeerId, Vec<Multiaddr>),
     /// A peer's announcement expired.
-    Lapsed(PeerId),
-    /// A peer's announcement expired [`LAPSED_FOR`] ago.
+    Expired(PeerId),
+    /// A peer's announcement expired [`LAPSED_FOR`] ago, and the peer is no longer tracked.
     Forgotten(PeerId),
-    /// What was heard since the last report.
+    /// A summary of the messages received since the last report.
     Report(MdnsReport),
-    /// Another program has this node's identity.
-    Twin(Ipv4Addr),
-    /// Messages cannot be received on the interface `at`. If `at` is none, new interfaces are no longer noticed.
-    /// `reason` is the system's.
-    Deaf { at: Option<Ipv4Net>, reason: String },
+    /// Another process, at the given address, uses this node's identity.
+    DuplicateIdentity(Ipv4Addr),
+    /// See [`SocketEvent::ListenFailed`].
+    ListenFailed { network: Option<Ipv4Net>, reason: String },
 }
 
 impl Mdns {
-    pub(super) fn new(me: PeerId) -> io::Result<Self> {
-        let (inputs, answers) = socket::listen()?;
-        Ok(Self { answers: Some(answers), ..Self::hearing(me, inputs) })
+    /// Opens the mDNS socket and starts listening.
+    pub(super) fn new(local_peer_id: PeerId) -> io::Result<Self> {
+        let SocketHandle { event_rx, response_tx } = socket::spawn()?;
+        Ok(Self { response_tx: Some(response_tx), ..Self::from_receiver(local_peer_id, event_rx) })
     }
 
-    fn hearing(me: PeerId, inputs: mpsc::Receiver<MdnsInput>) -> Self {
-        let (listening, interfaces, peers, heard, ignored, has_twin, report_due, news) = Default::default();
-        let (answers, answered) = Default::default();
-        Self { me, listening, inputs, answers, answered, interfaces, peers, heard, ignored, has_twin, report_due, news }
+    fn from_receiver(local_peer_id: PeerId, socket_rx: mpsc::Receiver<SocketEvent>) -> Self {
+        Self {
+            local_peer_id,
+            listen_addresses: Vec::new(),
+            socket_rx,
+            response_tx: None,
+            last_response_at: HashMap::new(),
+            interfaces: Vec::new(),
+            peers: HashMap::new(),
+            unreported_peers: Vec::new(),
+            ignored: Vec::new(),
+            has_reported_duplicate: false,
+            next_report_at: None,
+            pending_events: VecDeque::new(),
+        }
     }
 
-    /// Notes where this node listens. This tells its own responses from those of another program with its identity.
-    pub(super) fn listens(&mut self, at: Vec<Multiaddr>) {
-        self.listening = at;
+    /// Sets the node's listen addresses. They are sent in legacy responses, and distinguish the node's own responses
+    /// from those of another process with the same identity.
+    pub(super) fn listens(&mut self, addresses: Vec<Multiaddr>) {
+        self.listen_addresses = addresses;
     }
 
-    pub(super) async fn next(&mut self) -> News {
+    /// Waits for the next event.
+    pub(super) async fn next(&mut self) -> MdnsEvent {
         loop {
-            if let Some(news) = self.news.pop_front() {
-                return news;
+            if let Some(event) = self.pending_events.pop_front() {
+                return event;
             }
-            let due = self.due();
+
+            let deadline = self.next_deadline();
             tokio::select! {
-                Some(input) = self.inputs.recv() => self.take(input),
-                () = until(due) => self.tick(Instant::now()),
+                Some(event) = self.socket_rx.recv() => self.on_socket_event(event),
+                () = until(deadline) => self.process_deadlines(Instant::now()),
             }
         }
     }
 
-    /// Returns all known peers and a report, for a new observer.
-    pub(super) fn known(&self) -> (Vec<(PeerId, Vec<Multiaddr>)>, MdnsReport) {
+    /// Returns the peers whose announcements have not expired.
+    fn live_peers(&self) -> impl Iterator<Item = (&PeerId, &AnnouncedPeer)> {
+        self.peers.iter().filter(|(_, announced)| !announced.is_expired)
+    }
+
+    /// Returns a report that covers all live peers, instead of only those heard since the last report.
+    fn full_report(&self) -> MdnsReport {
         let now = Instant::now();
-        let present = || self.peers.iter().filter(|(_, announced)| !announced.is_lapsed);
-        let peers = present().map(|(peer, announced)| (*peer, announced.dialed())).collect();
-        let announcements = present().map(|(peer, announced)| announced.announcement(*peer, now)).collect();
-        (peers, MdnsReport { interfaces: self.interfaces(), announcements, ignored: Vec::new() })
+        let announcements = self.live_peers().map(|(peer, announced)| announced.to_announcement(*peer, now)).collect();
+        MdnsReport { interfaces: self.interface_stats(), announcements, ignored: Vec::new() }
     }
 
-    fn interfaces(&self) -> Vec<Interface> {
-        self.interfaces.iter().map(|(_, interface)| *interface).collect()
+    fn interface_stats(&self) -> Vec<Interface> {
+        self.interfaces.iter().map(|interface| interface.stats).collect()
     }
 
-    /// Returns when the next announcement or report is due.
-    fn due(&self) -> Option<Instant> {
-        self.peers.values().map(Announced::due).chain(self.report_due).min()
+    /// Returns the next time at which a peer expires or is forgotten, or a report is due.
+    fn next_deadline(&self) -> Option<Instant> {
+        self.peers.values().map(AnnouncedPeer::deadline).chain(self.next_report_at).min()
     }
 
-    fn take(&mut self, input: MdnsInput) {
+    fn on_socket_event(&mut self, event: SocketEvent) {
         let now = Instant::now();
-        match input {
-            MdnsInput::Up(net) => {
-                let (address, prefix) = (net.addr(), net.prefix_len());
-                self.interfaces.retain(|(known, _)| known.addr() != address);
-                self.interfaces.push((
-                    net,
-                    Interface { address: address.into(), prefix, asked: 0, heard: 0, answered: 0, answers: 0 },
-                ));
-            }
-            MdnsInput::Down(address) => self.interfaces.retain(|(known, _)| known.addr() != address),
-            MdnsInput::Packet(from, Packet::Query) => {
-                let is_here = self.is_here(from);
-                self.count(from, |on| if is_here { &mut on.asked } else { &mut on.heard });
-                self.answer(from, now);
-            }
-            MdnsInput::Deaf { at, reason } => self.news.push_back(News::Deaf { at, reason }),
-            MdnsInput::Packet(from, Packet::Ignored(reason)) => {
-                self.ignore(Ignored { from: from.into(), peer: None, reason });
-            }
-            MdnsInput::Packet(from, Packet::Answer(all)) => {
-                for named in all {
-                    self.named(from, named, now);
+        match event {
+            SocketEvent::InterfaceUp(network) => self.add_interface(network),
+            SocketEvent::InterfaceDown(address) => self.remove_interface(address),
+            SocketEvent::Packet(sender, Packet::Query) => self.on_query(sender, now),
+            SocketEvent::Packet(sender, Packet::Response(records)) => {
+                for record in records {
+                    self.on_peer_record(sender, &record, now);
                 }
             }
+            SocketEvent::Packet(sender, Packet::Ignored(reason)) => self.record_ignored(sender, None, reason),
+            SocketEvent::ListenFailed { network, reason } => {
+                self.pending_events.push_back(MdnsEvent::ListenFailed { network, reason });
+            }
         }
-        self.report_due.get_or_insert(now + REPORT_AFTER);
+        self.next_report_at.get_or_insert(now + REPORT_DELAY);
     }
 
-    /// Responds to a query in the old form, on the interface where it arrived.
-    fn answer(&mut self, from: Ipv4Addr, now: Instant) {
-        let (Some(answers), Some(at)) = (&self.answers, self.interface_of(from)) else { return };
-        let at = at.0.addr();
-        if self.answered.get(&at).is_some_and(|last| now.duration_since(*last) < RESPONSE_INTERVAL) {
+    fn add_interface(&mut self, network: Ipv4Net) {
+        self.remove_interface(network.addr());
+        let stats = Interface {
+            address: network.addr().into(),
+            prefix: network.prefix_len(),
+            asked: 0,
+            heard: 0,
+            answered: 0,
+            answers: 0,
+        };
+        self.interfaces.push(ActiveInterface { network, stats });
+    }
+
+    fn remove_interface(&mut self, address: Ipv4Addr) {
+        self.interfaces.retain(|interface| interface.network.addr() != address);
+    }
+
+    fn on_query(&mut self, sender: Ipv4Addr, now: Instant) {
+        let is_local = self.is_local_address(sender);
+        let Some(interface) = self.interface_for(sender) else { return };
+        if is_local {
+            interface.stats.asked += 1;
+        } else {
+            interface.stats.heard += 1;
+        }
+
+        let interface_address = interface.network.addr();
+        self.send_legacy_response(interface_address, now);
+    }
+
+    /// Sends a response in the legacy format, unless one was sent on the same interface too recently.
+    fn send_legacy_response(&mut self, interface: Ipv4Addr, now: Instant) {
+        let Some(response_tx) = &self.response_tx else { return };
+        if self.last_response_at.get(&interface).is_some_and(|last| now.duration_since(*last) < MIN_RESPONSE_INTERVAL) {
             return;
         }
-        let there = self.listening.iter().filter(|address| transport::ip_of(address) == Some(at.into()));
-        if let Some(answer) = old_form::answer(&self.me, there) {
-            let _ = answers.try_send((at, answer)); // if it is dropped: the peer will query again
-            self.answered.insert(at, now);
+
+        let addresses =
+            self.listen_addresses.iter().filter(|address| transport::ip_of(address) == Some(interface.into()));
+        if let Some(payload) = old_form::encode_response(&self.local_peer_id, addresses) {
+            // Dropping the response is harmless, because the peer will query again.
+            let _ = response_tx.try_send(Datagram { interface, payload });
+            self.last_response_at.insert(interface, now);
         }
     }
 
-    /// Returns the interface whose network a sender is in.
-    fn interface_of(&self, from: Ipv4Addr) -> Option<&(Ipv4Net, Interface)> {
-        self.interfaces.iter().filter(|(net, _)| net.contains(&from)).max_by_key(|(net, _)| net.prefix_len())
-    }
-
-    fn named(&mut self, from: Ipv4Addr, named: Named, now: Instant) {
-        let peer = named.peer;
-        if peer != self.me {
-            self.count(from, |on| &mut on.answers);
-            return match named.ttl {
-                Duration::ZERO => self.on_goodbye(&peer, now),
-                _ => self.announced(from, named, now),
-            };
+    fn on_peer_record(&mut self, sender: Ipv4Addr, record: &PeerRecord, now: Instant) {
+        if record.peer == self.local_peer_id {
+            self.on_own_record(sender, &record.addresses);
+            return;
         }
-        let is_here = self.is_here(from);
-        // a repeater resends this node's response from its own address; a twin listens at other addresses
-        let is_ours = named.addresses.iter().all(|address| self.listening.contains(address));
-        if is_ours || is_here && self.listening.is_empty() {
-            self.count(from, |on| if is_here { &mut on.answered } else { &mut on.answers });
+
+        if let Some(interface) = self.interface_for(sender) {
+            interface.stats.answers += 1;
+        }
+        if record.ttl.is_zero() {
+            self.on_goodbye(&record.peer, now);
         } else {
-            if !std::mem::replace(&mut self.has_twin, true) {
-                self.news.push_back(News::Twin(from));
+            self.on_announcement(sender, record, now);
+        }
+    }
+
+    /// Handles a record with this node's peer ID, which is either its own response or comes from a duplicate.
+    fn on_own_record(&mut self, sender: Ipv4Addr, addresses: &[Multiaddr]) {
+        // The sender does not settle this, because an mDNS repeater forwards responses from its own address. A
+        // duplicate, however, listens on different addresses.
+        let is_local = self.is_local_address(sender);
+        let has_own_addresses = addresses.iter().all(|address| self.listen_addresses.contains(address));
+        let is_own_response = has_own_addresses || (is_local && self.listen_addresses.is_empty());
+
+        if !is_own_response {
+            if !self.has_reported_duplicate {
+                self.has_reported_duplicate = true;
+                self.pending_events.push_back(MdnsEvent::DuplicateIdentity(sender));
             }
-            self.ignore(Ignored { from: from.into(), peer: Some(peer), reason: Unusable::Twin });
+            self.record_ignored(sender, Some(self.local_peer_id), Unusable::Twin);
+            return;
+        }
+
+        let Some(interface) = self.interface_for(sender) else { return };
+        if is_local {
+            interface.stats.answered += 1;
+        } else {
+            interface.stats.answers += 1;
         }
     }
 
-    /// Handles a goodbye: the peer withdraws its announcement.
+    /// Handles a record with a TTL of zero, by which a peer withdraws its announcement.
     fn on_goodbye(&mut self, peer: &PeerId, now: Instant) {
-        if let Some(known) = self.peers.get_mut(peer) {
-            known.lapses = known.lapses.min(now);
+        if let Some(announced) = self.peers.get_mut(peer) {
+            announced.expires_at = announced.expires_at.min(now);
         }
-        self.tick(now);
+        self.process_deadlines(now);
     }
 
-    fn announced(&mut self, from: Ipv4Addr, Named { peer, addresses, ttl }: Named, now: Instant) {
-        let lapses = now + ttl.min(MAX_TTL);
-        let known = self.peers.remove(&peer);
-        let is_back = known.as_ref().is_none_or(|known| known.is_lapsed);
-        let mut before = known.map(|known| known.addresses).unwrap_or_default();
-        before.retain(|(_, lapses)| *lapses > now);
-        let (usable, unusable) = match usable(&addresses, from, self.is_here(from)) {
+    fn on_announcement(&mut self, sender: Ipv4Addr, record: &PeerRecord, now: Instant) {
+        let peer = record.peer;
+        let expires_at = now + record.ttl.min(MAX_TTL);
+
+        let previous = self.peers.remove(&peer);
+        let was_absent = previous.as_ref().is_none_or(|previous| previous.is_expired);
+        let mut old_addresses = previous.map(|previous| previous.addresses).unwrap_or_default();
+        old_addresses.retain(|old| old.expires_at > now);
+
+        // An unusable announcement only matters if no earlier address is still valid.
+        let (usable, unusable) = match usable_addresses(&record.addresses, sender, self.is_local_address(sender)) {
             Ok(usable) => (usable, None),
-            Err(reason) => (Vec::new(), Some(reason).filter(|_| before.is_empty())),
+            Err(reason) if old_addresses.is_empty() => (Vec::new(), Some(reason)),
+            Err(_) => (Vec::new(), None),
         };
-        let is_new = |address: &Multiaddr| !before.iter().any(|(known, _)| known == address);
-        let new: Vec<&Multiaddr> = usable.iter().take(MAX_ADDRESSES).filter(|address| is_new(address)).collect();
-        let has_moved = has_other_port(&new, before.iter().map(|(address, _)| address));
-        let has_news = is_back || !new.is_empty();
-        let mut all: Vec<_> = usable.iter().map(|address| (address.clone(), lapses)).collect();
-        all.extend(before.into_iter().filter(|(address, _)| !usable.contains(address)));
-        all.truncate(MAX_ADDRESSES);
-        if let Some(reason) = unusable.or(has_moved.then_some(Unusable::OtherPort)) {
-            self.ignore(Ignored { from: from.into(), peer: Some(peer), reason });
+
+        let added: Vec<_> = usable
+            .iter()
+            .take(MAX_ADDRESSES)
+            .filter(|address| old_addresses.iter().all(|old| old.address != **address))
+            .collect();
+        let has_changed_port =
+            added.iter().any(|new| old_addresses.iter().any(|old| differs_only_in_port(new, &old.address)));
+        if let Some(reason) = unusable {
+            self.record_ignored(sender, Some(peer), reason);
+        } else if has_changed_port {
+            self.record_ignored(sender, Some(peer), Unusable::OtherPort);
         }
-        let announced = Announced { from, addresses: all, unusable, heard: now, lapses, is_lapsed: false };
-        if has_news {
-            self.news.push_back(News::Discovered(peer, announced.dialed()));
+
+        let mut addresses: Vec<_> =
+            usable.iter().map(|address| ExpiringAddress { address: address.clone(), expires_at }).collect();
+        addresses.extend(old_addresses.into_iter().filter(|old| !usable.contains(&old.address)));
+        addresses.truncate(MAX_ADDRESSES);
+        let announced = AnnouncedPeer { sender, addresses, unusable, heard_at: now, expires_at, is_expired: false };
+
+        if was_absent || !added.is_empty() {
+            self.pending_events.push_back(MdnsEvent::Discovered(peer, announced.multiaddrs()));
         }
-        if !self.heard.contains(&peer) {
-            self.heard.push(peer);
+        if !self.unreported_peers.contains(&peer) {
+            self.unreported_peers.push(peer);
         }
-        self.make_room();
+        self.evict_if_full();
         self.peers.insert(peer, announced);
     }
 
-    /// Removes the peer whose announcement expires first, if the limit is reached.
-    fn make_room(&mut self) {
+    /// Removes the peer whose announcement expires first if [`MAX_PEERS`] has been reached.
+    fn evict_if_full(&mut self) {
         if self.peers.len() < MAX_PEERS {
             return;
         }
-        if let Some(peer) = self.peers.iter().min_by_key(|(_, known)| known.lapses).map(|(peer, _)| *peer) {
+        if let Some((&peer, _)) = self.peers.iter().min_by_key(|(_, announced)| announced.expires_at) {
             self.peers.remove(&peer);
-            self.news.extend([News::Lapsed(peer), News::Forgotten(peer)]);
+            self.pending_events.extend([MdnsEvent::Expired(peer), MdnsEvent::Forgotten(peer)]);
         }
     }
 
-    /// Reports what has become due.
-    fn tick(&mut self, now: Instant) {
-        let news = &mut self.news;
+    /// Expires and forgets peers, and emits a report if one is due.
+    fn process_deadlines(&mut self, now: Instant) {
         self.peers.retain(|peer, announced| {
-            if announced.due() > now {
+            if announced.deadline() > now {
                 return true;
             }
-            let is_over = announced.is_lapsed;
-            news.push_back(if is_over { News::Forgotten(*peer) } else { News::Lapsed(*peer) });
-            announced.is_lapsed = true;
-            !is_over
+            if announced.is_expired {
+                self.pending_events.push_back(MdnsEvent::Forgotten(*peer));
+                return false;
+            }
+            announced.is_expired = true;
+            self.pending_events.push_back(MdnsEvent::Expired(*peer));
+            true
         });
-        if self.report_due.is_some_and(|due| due <= now) {
-            self.report_due = None;
-            let heard = std::mem::take(&mut self.heard);
-            let announcement = |peer: &PeerId| self.peers.get(peer).map(|announced| announced.announcement(*peer, now));
-            let announcements = heard.iter().filter_map(announcement).collect();
-            let ignored = std::mem::take(&mut self.ignored);
-            self.news.push_back(News::Report(MdnsReport { interfaces: self.interfaces(), announcements, ignored }));
+
+        if self.next_report_at.is_some_and(|due| due <= now) {
+            self.next_report_at = None;
+            self.emit_report(now);
         }
     }
 
-    fn ignore(&mut self, ignored: Ignored) {
+    fn emit_report(&mut self, now: Instant) {
+        let announcements = std::mem::take(&mut self.unreported_peers)
+            .into_iter()
+            .filter_map(|peer| Some(self.peers.get(&peer)?.to_announcement(peer, now)))
+            .collect();
+        let ignored = std::mem::take(&mut self.ignored);
+        let report = MdnsReport { interfaces: self.interface_stats(), announcements, ignored };
+        self.pending_events.push_back(MdnsEvent::Report(report));
+    }
+
+    /// Adds an ignored message to the next report.
+    fn record_ignored(&mut self, sender: Ipv4Addr, peer: Option<PeerId>, reason: Unusable) {
+        let ignored = Ignored { from: sender.into(), peer, reason };
         if self.ignored.len() < MAX_IGNORED && !self.ignored.contains(&ignored) {
             self.ignored.push(ignored);
         }
     }
 
-    /// Returns whether a message came from this machine.
-    fn is_here(&self, from: Ipv4Addr) -> bool {
-        self.interfaces.iter().any(|(net, _)| net.addr() == from)
+    /// Returns whether `address` belongs to this machine.
+    fn is_local_address(&self, address: Ipv4Addr) -> bool {
+        self.interfaces.iter().any(|interface| interface.network.addr() == address)
     }
 
-    /// Counts a message at the interface whose network the sender is in.
-    fn count(&mut self, from: Ipv4Addr, which: impl Fn(&mut Interface) -> &mut u64) {
-        let at = self.interface_of(from).map(|(net, _)| *net);
-        if let Some((_, interface)) = self.interfaces.iter_mut().find(|(net, _)| Some(*net) == at) {
-            *which(interface) += 1;
-        }
+    /// Returns the interface with the most specific network that contains `sender`.
+    fn interface_for(&mut self, sender: Ipv4Addr) -> Option<&mut ActiveInterface> {
+        self.interfaces
+            .iter_mut()
+            .filter(|interface| interface.network.contains(&sender))
+            .max_by_key(|interface| interface.network.prefix_len())
     }
 }
 
-impl Announced {
-    /// Returns when it expires; after that, when it is forgotten.
-    fn due(&self) -> Instant {
-        if self.is_lapsed { self.lapses + LAPSED_FOR } else { self.lapses }
+impl AnnouncedPeer {
+    /// Returns when the peer expires or, if it already has, when it will be forgotten.
+    fn deadline(&self) -> Instant {
+        if self.is_expired { self.expires_at + LAPSED_FOR } else { self.expires_at }
     }
 
-    fn dialed(&self) -> Vec<Multiaddr> {
-        self.addresses.iter().map(|(address, _)| address.clone()).collect()
+    fn multiaddrs(&self) -> Vec<Multiaddr> {
+        self.addresses.iter().map(|entry| entry.address.clone()).collect()
     }
 
-    fn announcement(&self, peer: PeerId, now: Instant) -> Announcement {
-        let Self { from, unusable, heard, lapses, .. } = *self;
-        let (ago, lapses_in) = (now.saturating_duration_since(heard), lapses.saturating_duration_since(now));
-        Announcement { peer, from: from.into(), ago, lapses_in, unusable }
+    fn to_announcement(&self, peer: PeerId, now: Instant) -> Announcement {
+        Announcement {
+            peer,
+            from: self.sender.into(),
+            ago: now.saturating_duration_since(self.heard_at),
+            lapses_in: self.expires_at.saturating_duration_since(now),
+            unusable: self.unusable,
+        }
     }
 }

@@ -1,18 +1,17 @@
-//! Handles peers that announce themselves. Anyone can announce anything, so a peer is dialed first, and enters the
-//! routing table only when identify shows that it is a server. A peer without identify enters when the connection has
-//! proved its id.
+//! Applies mDNS events to the node. Anyone can announce anything, so a peer is dialed first, and only enters the
+//! routing table once identify shows that it is a server. A peer that does not support identify enters as soon as a
+//! connection has proved its ID.
 
-use super::{Announced, Mdns, News};
+use super::{AnnouncedPeer, Mdns, MdnsEvent};
 use crate::{
     dht::{ChangeCause, Event, Multiaddr, NodeEvent, PeerId, Via, Warning, in_words},
     node::Node,
 };
 
 impl Node {
-    /// Handles news from mDNS.
-    pub(in crate::node) fn on_news(&mut self, news: News) {
-        match news {
-            News::Discovered(peer, addresses) => {
+    pub(in crate::node) fn on_news(&mut self, event: MdnsEvent) {
+        match event {
+            MdnsEvent::Discovered(peer, addresses) => {
                 if self.reached.get(&peer).is_some_and(|reached| reached.has_no_identify) {
                     self.route(&peer, &addresses, ChangeCause::Announced);
                 }
@@ -22,47 +21,51 @@ impl Node {
                 self.keep_if_wanted(peer);
                 self.say(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses });
             }
-            News::Lapsed(peer) => {
+            MdnsEvent::Expired(peer) => {
                 self.redials.lapsed(peer);
                 self.say(Event::PeerExpired { peer });
             }
-            News::Forgotten(peer) => self.say(Event::PeerForgotten { peer }),
-            News::Report(report) => self.say(Event::Mdns(report)),
-            News::Twin(at) => self.warn(Warning::Twin { at: at.to_string() }),
-            News::Deaf { at, reason } => {
-                let at = at.map(|net| net.to_string());
+            MdnsEvent::Forgotten(peer) => self.say(Event::PeerForgotten { peer }),
+            MdnsEvent::Report(report) => self.say(Event::Mdns(report)),
+            MdnsEvent::DuplicateIdentity(address) => self.warn(Warning::Twin { at: address.to_string() }),
+            MdnsEvent::ListenFailed { network, reason } => {
+                let at = network.map(|network| network.to_string());
                 self.warn(Warning::MdnsDeaf { at, reason });
             }
         }
     }
 
-    /// Handles a connected peer that does not support identify, such as libp2p's classic examples. The addresses that
-    /// it announced by mDNS are used instead.
+    /// Handles a connected peer that does not support identify, such as libp2p's classic examples, by using the
+    /// addresses that it announced by mDNS instead.
     pub(in crate::node) fn lacks_identify(&mut self, peer: PeerId) {
         let Some(reached) = self.reached.get_mut(&peer) else { return };
         reached.has_no_identify = true;
-        let announced = self.announced_at(&peer);
-        if !announced.is_empty() {
-            self.route(&peer, &announced, ChangeCause::Announced);
+
+        let addresses = self.announced_at(&peer);
+        if !addresses.is_empty() {
+            self.route(&peer, &addresses, ChangeCause::Announced);
         }
     }
 
-    /// Returns the addresses that a peer announced.
+    /// Returns the usable addresses that `peer` announced by mDNS.
     pub(in crate::node) fn announced_at(&self, peer: &PeerId) -> Vec<Multiaddr> {
-        let known = self.mdns.as_ref().and_then(|mdns| mdns.peers.get(peer));
-        known.map(Announced::dialed).unwrap_or_default()
+        let announced = self.mdns.as_ref().and_then(|mdns| mdns.peers.get(peer));
+        announced.map(AnnouncedPeer::multiaddrs).unwrap_or_default()
     }
 
-    /// Reports all that mDNS knows, for a new observer.
+    /// Emits the current mDNS state for a new observer.
     pub(in crate::node) fn retell_mdns(&mut self) {
-        let Some((peers, report)) = self.mdns.as_ref().map(|mdns| mdns.known()) else { return };
+        let Some(mdns) = &self.mdns else { return };
+        let report = mdns.full_report();
+        let peers: Vec<_> = mdns.live_peers().map(|(peer, announced)| (*peer, announced.multiaddrs())).collect();
+
         for (peer, addresses) in peers {
             self.say(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses });
         }
         self.say(Event::Mdns(report));
     }
 
-    /// Starts mDNS, or warns that it cannot.
+    /// Starts listening for mDNS messages, or emits a warning if that fails.
     pub(in crate::node) fn listen_to_mdns(&mut self) {
         match Mdns::new(self.me) {
             Ok(mdns) => self.mdns = Some(Box::new(mdns)),

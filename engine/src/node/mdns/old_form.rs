@@ -1,5 +1,5 @@
-//! Responses that programs with libp2p-mdns before 0.34 (2021) understand: the announced name is the peer's id in
-//! base32. They ignore the random names that libp2p-mdns uses now.
+//! Encodes responses for implementations that use libp2p-mdns before 0.34 (2021). They expect the announced name to be
+//! the peer ID in base32, and ignore the random names that libp2p-mdns uses today.
 
 use data_encoding::BASE32_DNSCURVE;
 use hickory_proto::{
@@ -11,52 +11,69 @@ use hickory_proto::{
 };
 use libp2p::multiaddr::Protocol;
 
-use super::packet::{ADDRESS, SERVICE};
+use super::packet::{ADDRESS_PREFIX, SERVICE_NAME};
 use crate::dht::{Multiaddr, PeerId};
 
-/// The TTL in seconds, as in libp2p-mdns.
-const TTL: u32 = 360;
+/// The same TTL as libp2p-mdns uses.
+const TTL_SECS: u32 = 360;
 
-/// Returns the response of a peer that listens at these addresses; none without a TCP address, since such programs
-/// support only TCP.
-pub(super) fn answer<'a>(peer: &PeerId, addresses: impl Iterator<Item = &'a Multiaddr>) -> Option<Vec<u8>> {
-    let service = Name::from_ascii(SERVICE).ok()?;
-    let own = Name::from_ascii(format!("{}.{SERVICE}", BASE32_DNSCURVE.encode(&peer.to_bytes()))).ok()?;
-    let text = |address: &Multiaddr| {
-        let text = [ADDRESS, format!("{address}/p2p/{peer}").as_bytes()].concat();
-        Record::from_rdata(own.clone(), TTL, RData::TXT(TXT::from_bytes(vec![&text])))
-    };
-    let is_tcp = |address: &&Multiaddr| address.iter().any(|part| matches!(part, Protocol::Tcp(_)));
+/// Encodes the response of a peer that listens on `addresses`.
+///
+/// Legacy implementations only support TCP, so this returns `None` if there is no TCP address.
+pub(super) fn encode_response<'a>(peer: &PeerId, addresses: impl Iterator<Item = &'a Multiaddr>) -> Option<Vec<u8>> {
+    let service = Name::from_ascii(SERVICE_NAME).ok()?;
+    let label = BASE32_DNSCURVE.encode(&peer.to_bytes());
+    let peer_name = Name::from_ascii(format!("{label}.{SERVICE_NAME}")).ok()?;
+
+    let txt_records: Vec<_> =
+        addresses.filter(|address| is_tcp(address)).map(|address| txt_record(&peer_name, peer, address)).collect();
+    if txt_records.is_empty() {
+        return None;
+    }
+
     let mut message = Message::new(0, MessageType::Response, OpCode::Query);
-    message.additionals = addresses.filter(is_tcp).map(text).collect();
-    message.answers = vec![Record::from_rdata(service, TTL, RData::PTR(PTR(own.clone())))];
-    (!message.additionals.is_empty()).then(|| message.to_vec().ok())?
+    message.answers = vec![Record::from_rdata(service, TTL_SECS, RData::PTR(PTR(peer_name)))];
+    message.additionals = txt_records;
+    message.to_vec().ok()
+}
+
+fn is_tcp(address: &Multiaddr) -> bool {
+    address.iter().any(|protocol| matches!(protocol, Protocol::Tcp(_)))
+}
+
+fn txt_record(name: &Name, peer: &PeerId, address: &Multiaddr) -> Record {
+    let text = [ADDRESS_PREFIX, format!("{address}/p2p/{peer}").as_bytes()].concat();
+    Record::from_rdata(name.clone(), TTL_SECS, RData::TXT(TXT::from_bytes(vec![&text])))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Reads a response as libp2p-mdns 0.33 does. Returns the peer and its addresses.
-    fn read(bytes: &[u8]) -> Option<(PeerId, Vec<String>)> {
+    /// Decodes a response the way libp2p-mdns 0.33 does, and returns the peer and its TXT records.
+    fn decode_legacy_response(bytes: &[u8]) -> Option<(PeerId, Vec<String>)> {
         let message = Message::from_vec(bytes).ok()?;
         let RData::PTR(target) = &message.answers.first()?.data else { return None };
         let target = target.to_string();
         let name: String = target.trim_end_matches('.').rsplitn(4, '.').last()?.replace('.', "");
         let peer = PeerId::from_bytes(&BASE32_DNSCURVE.decode(name.as_bytes()).ok()?).ok()?;
+
         let texts = message.additionals.iter().filter(|record| record.name.to_string() == target);
         Some((peer, texts.map(|record| record.data.to_string()).collect()))
     }
 
     #[test]
-    fn old_program_reads_peer_and_tcp_addresses() {
+    fn legacy_decoder_reads_peer_and_tcp_addresses() {
         let peer = libp2p::identity::Keypair::generate_ed25519().public().to_peer_id();
         let addresses =
             ["/ip4/10.0.0.2/tcp/4001", "/ip4/10.0.0.2/udp/4001/quic-v1"].map(|text| text.parse().expect(text));
-        let bytes = answer(&peer, addresses.iter()).expect("it has a TCP address");
-        let (read, texts) = read(&bytes).expect("an answer");
-        assert_eq!((read, texts.len()), (peer, 1));
+
+        let bytes = encode_response(&peer, addresses.iter()).expect("the peer has a TCP address");
+        let (decoded_peer, texts) = decode_legacy_response(&bytes).expect("the response should be valid");
+        assert_eq!(decoded_peer, peer);
+        assert_eq!(texts.len(), 1);
         assert!(texts[0].contains(&format!("dnsaddr=/ip4/10.0.0.2/tcp/4001/p2p/{peer}")), "{texts:?}");
-        assert_eq!(answer(&peer, addresses[1..].iter()), None);
+
+        assert_eq!(encode_response(&peer, addresses[1..].iter()), None);
     }
 }

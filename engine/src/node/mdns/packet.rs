@@ -1,5 +1,5 @@
-//! Parses mDNS messages about libp2p. TXT records are read in both sections: the specification puts them into the
-//! additional records, js-libp2p into the answers.
+//! Parses the mDNS messages that concern libp2p. TXT records are accepted in two sections: the specification puts them
+//! in the additional section, but js-libp2p puts them in the answer section.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -10,85 +10,110 @@ use hickory_proto::{
 
 use crate::dht::{Multiaddr, PeerId, Unusable, peer_of, without_peer};
 
-/// The service name of libp2p programs.
-pub(super) const SERVICE: &str = "_p2p._udp.local.";
+/// The DNS-SD service name of libp2p.
+pub(super) const SERVICE_NAME: &str = "_p2p._udp.local.";
 /// The prefix of an address in a TXT record.
-pub(super) const ADDRESS: &[u8] = b"dnsaddr=";
+pub(super) const ADDRESS_PREFIX: &[u8] = b"dnsaddr=";
 
 /// A message about libp2p.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Packet {
     /// A query for peers.
     Query,
-    /// A response with these peers.
-    Answer(Vec<Named>),
-    /// An unusable message.
+    /// A response that announces these peers.
+    Response(Vec<PeerRecord>),
+    /// A message that is meant for libp2p but cannot be used.
     Ignored(Unusable),
 }
 
-/// A peer in a response.
+/// The announcement of one peer, collected from all TXT records of a response.
 #[derive(Clone, PartialEq, Debug)]
-pub(super) struct Named {
+pub(super) struct PeerRecord {
     pub(super) peer: PeerId,
-    /// Without the peer's id.
+    /// The addresses, without their `/p2p` suffix.
     pub(super) addresses: Vec<Multiaddr>,
-    /// Zero for a goodbye.
+    /// The longest TTL of the records. It is zero if the peer is withdrawing its announcement.
     pub(super) ttl: Duration,
 }
 
-/// Parses a message; none if it is not about libp2p.
-pub(super) fn read(bytes: &[u8]) -> Option<Packet> {
+/// An unparsed address from a TXT record.
+struct TxtAddress<'a> {
+    text: &'a [u8],
+    ttl: Duration,
+}
+
+/// Parses a message, or returns `None` if it does not concern libp2p.
+pub(super) fn parse(bytes: &[u8]) -> Option<Packet> {
     let Ok(message) = Message::from_vec(bytes) else {
-        return is_about_libp2p(bytes).then_some(Packet::Ignored(Unusable::Garbled));
+        return mentions_libp2p(bytes).then_some(Packet::Ignored(Unusable::Garbled));
     };
-    let service = Name::from_ascii(SERVICE).ok()?;
+
+    let service = Name::from_ascii(SERVICE_NAME).ok()?;
     if message.metadata.message_type == MessageType::Query {
-        return message.queries.iter().any(|query| *query.name() == service).then_some(Packet::Query);
+        let is_for_service = message.queries.iter().any(|query| *query.name() == service);
+        return is_for_service.then_some(Packet::Query);
     }
-    let records = || message.answers.iter().chain(&message.additionals);
-    // rust-libp2p announces names outside the service; private networks use other services
-    let is_announced = |name: &Name| {
-        let is_target =
-            |record: &Record| record.name == service && matches!(&record.data, RData::PTR(target) if target.0 == *name);
-        service.zone_of(name) || records().any(is_target)
-    };
-    let texts = || records().filter(|record| is_announced(&record.name)).flat_map(addresses);
-    let named = named(texts());
-    match (named.is_empty(), texts().next(), records().any(|record| record.name == service)) {
-        (false, ..) => Some(Packet::Answer(named)),
-        (true, Some(_), _) => Some(Packet::Ignored(Unusable::NoPeer)),
-        (true, None, true) => Some(Packet::Ignored(Unusable::NoTxt)),
-        (true, None, false) => None,
+
+    let records: Vec<_> = message.answers.iter().chain(&message.additionals).collect();
+    let addresses: Vec<_> = records
+        .iter()
+        .filter(|record| belongs_to_service(&record.name, &service, &records))
+        .flat_map(|record| txt_addresses(record))
+        .collect();
+    let peers = group_by_peer(&addresses);
+
+    if !peers.is_empty() {
+        Some(Packet::Response(peers))
+    } else if !addresses.is_empty() {
+        Some(Packet::Ignored(Unusable::NoPeer))
+    } else if records.iter().any(|record| record.name == service) {
+        Some(Packet::Ignored(Unusable::NoTxt))
+    } else {
+        None
     }
 }
 
-/// Returns the peers of these addresses, each once.
-fn named<'a>(texts: impl Iterator<Item = (&'a [u8], u32)>) -> Vec<Named> {
-    let mut peers: BTreeMap<PeerId, Named> = BTreeMap::new();
-    for (text, ttl) in texts {
-        let Some((peer, address)) = address(text) else { continue };
-        let ttl = Duration::from_secs(ttl.into());
-        let named = peers.entry(peer).or_insert(Named { peer, addresses: Vec::new(), ttl });
-        named.addresses.push(address);
-        named.ttl = named.ttl.max(ttl);
+/// Returns whether `name` is within `service`, or is the target of one of its PTR records.
+///
+/// rust-libp2p announces names outside the service. Accepting every name would not do, because private networks use
+/// services of their own.
+fn belongs_to_service(name: &Name, service: &Name, records: &[&Record]) -> bool {
+    let points_to_name =
+        |record: &&Record| record.name == *service && matches!(&record.data, RData::PTR(target) if target.0 == *name);
+    service.zone_of(name) || records.iter().any(points_to_name)
+}
+
+/// Parses `addresses` and groups them by peer ID, skipping those that are invalid or have no peer ID.
+fn group_by_peer(addresses: &[TxtAddress<'_>]) -> Vec<PeerRecord> {
+    let mut peers = BTreeMap::new();
+    for &TxtAddress { text, ttl } in addresses {
+        let Some((peer, address)) = parse_address(text) else { continue };
+        let record = peers.entry(peer).or_insert(PeerRecord { peer, addresses: Vec::new(), ttl });
+        record.addresses.push(address);
+        record.ttl = record.ttl.max(ttl);
     }
     peers.into_values().collect()
 }
 
-/// Returns the addresses in a TXT record, unparsed, and the record's TTL in seconds.
-fn addresses(record: &Record) -> Vec<(&[u8], u32)> {
-    let RData::TXT(text) = &record.data else { return Vec::new() };
-    text.txt_data.iter().filter_map(|text| text.strip_prefix(ADDRESS)).map(|text| (text, record.ttl)).collect()
+/// Returns the addresses in `record`, or none if it is not a TXT record.
+fn txt_addresses(record: &Record) -> Vec<TxtAddress<'_>> {
+    let RData::TXT(txt) = &record.data else { return Vec::new() };
+    let ttl = Duration::from_secs(record.ttl.into());
+    txt.txt_data
+        .iter()
+        .filter_map(|entry| entry.strip_prefix(ADDRESS_PREFIX))
+        .map(|text| TxtAddress { text, ttl })
+        .collect()
 }
 
-fn address(text: &[u8]) -> Option<(PeerId, Multiaddr)> {
+fn parse_address(text: &[u8]) -> Option<(PeerId, Multiaddr)> {
     let address: Multiaddr = std::str::from_utf8(text).ok()?.parse().ok()?;
     Some((peer_of(&address)?, without_peer(address)))
 }
 
-/// Returns whether an invalid message was meant to be about libp2p: other programs use the port too.
-fn is_about_libp2p(bytes: &[u8]) -> bool {
-    bytes.windows(4).any(|part| part == b"_p2p")
+/// Returns whether a malformed message was probably meant for libp2p. Other programs use the same port.
+fn mentions_libp2p(bytes: &[u8]) -> bool {
+    bytes.windows(4).any(|window| window == b"_p2p")
 }
 
 #[cfg(test)]
@@ -103,89 +128,107 @@ mod tests {
 
     use super::*;
 
-    const PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
+    const PEER_ID: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 
     fn name(name: &str) -> Name {
-        Name::from_ascii(name).expect("a name")
+        Name::from_ascii(name).expect("valid name")
     }
 
-    fn pointer() -> Record {
-        Record::from_rdata(name(SERVICE), 120, RData::PTR(PTR(name("label._p2p._udp.local."))))
+    fn ptr_record() -> Record {
+        Record::from_rdata(name(SERVICE_NAME), 120, RData::PTR(PTR(name("label._p2p._udp.local."))))
     }
 
-    fn text(texts: &[String], ttl: u32) -> Record {
-        Record::from_rdata(name("label._p2p._udp.local."), ttl, RData::TXT(TXT::new(texts.to_vec())))
+    fn txt_record(entries: &[String], ttl: u32) -> Record {
+        Record::from_rdata(name("label._p2p._udp.local."), ttl, RData::TXT(TXT::new(entries.to_vec())))
     }
 
-    fn answer(answers: &[Record], additionals: &[Record]) -> Option<Packet> {
+    fn parse_response(answers: &[Record], additionals: &[Record]) -> Option<Packet> {
         let mut message = Message::new(0, MessageType::Response, OpCode::Query);
         message.answers = answers.to_vec();
         message.additionals = additionals.to_vec();
-        read(&message.to_vec().expect("a message"))
+        parse(&message.to_vec().expect("valid message"))
     }
 
-    fn at(address: &str) -> String {
-        format!("dnsaddr={address}/p2p/{PEER}")
+    fn dnsaddr(address: &str) -> String {
+        format!("dnsaddr={address}/p2p/{PEER_ID}")
     }
 
     #[test]
     fn peers_are_read_from_answers_and_additionals() {
-        let texts = [at("/ip4/10.0.0.2/tcp/4001"), at("/ip4/10.0.0.2/udp/4001/quic-v1"), "other=1".to_owned()];
-        let named = Named {
-            peer: PEER.parse().expect("an id"),
+        let entries =
+            [dnsaddr("/ip4/10.0.0.2/tcp/4001"), dnsaddr("/ip4/10.0.0.2/udp/4001/quic-v1"), "other=1".to_owned()];
+        let record = PeerRecord {
+            peer: PEER_ID.parse().expect("valid peer ID"),
             addresses: vec![
-                "/ip4/10.0.0.2/tcp/4001".parse().expect("a multiaddr"),
-                "/ip4/10.0.0.2/udp/4001/quic-v1".parse().expect("a multiaddr"),
+                "/ip4/10.0.0.2/tcp/4001".parse().expect("valid multiaddr"),
+                "/ip4/10.0.0.2/udp/4001/quic-v1".parse().expect("valid multiaddr"),
             ],
             ttl: Duration::from_secs(360),
         };
-        let named = Some(Packet::Answer(vec![named]));
-        assert_eq!(answer(&[pointer(), text(&texts, 360)], &[]), named);
-        assert_eq!(answer(&[pointer()], &[text(&texts, 360)]), named);
-        assert_eq!(answer(&[pointer()], &[text(&texts[..1], 120), text(&texts[1..], 360)]), named);
+        let expected = Some(Packet::Response(vec![record]));
+
+        assert_eq!(parse_response(&[ptr_record(), txt_record(&entries, 360)], &[]), expected);
+        assert_eq!(parse_response(&[ptr_record()], &[txt_record(&entries, 360)]), expected);
+        assert_eq!(
+            parse_response(&[ptr_record()], &[txt_record(&entries[..1], 120), txt_record(&entries[1..], 360)]),
+            expected
+        );
     }
 
     #[test]
     fn unusable_response_has_reason() {
         let ignored = |reason| Some(Packet::Ignored(reason));
-        assert_eq!(answer(&[pointer()], &[]), ignored(Unusable::NoTxt));
-        assert_eq!(answer(&[pointer()], &[text(&["id=7".to_owned()], 120)]), ignored(Unusable::NoTxt));
-        let nobody = ["dnsaddr=/ip4/10.0.0.2/tcp/4001".to_owned(), "dnsaddr=nonsense".to_owned()];
-        assert_eq!(answer(&[pointer()], &[text(&nobody, 120)]), ignored(Unusable::NoPeer));
-        assert_eq!(read(b"\x00\x00\x84\x00\xff\xff_p2p"), ignored(Unusable::Garbled));
+        assert_eq!(parse_response(&[ptr_record()], &[]), ignored(Unusable::NoTxt));
+        assert_eq!(parse_response(&[ptr_record()], &[txt_record(&["id=7".to_owned()], 120)]), ignored(Unusable::NoTxt));
+        let without_peer_id = ["dnsaddr=/ip4/10.0.0.2/tcp/4001".to_owned(), "dnsaddr=nonsense".to_owned()];
+        assert_eq!(parse_response(&[ptr_record()], &[txt_record(&without_peer_id, 120)]), ignored(Unusable::NoPeer));
+        assert_eq!(parse(b"\x00\x00\x84\x00\xff\xff_p2p"), ignored(Unusable::Garbled));
     }
 
     #[test]
     fn outside_names_count_only_if_service_points_there() {
-        let at = at("/ip4/10.0.0.2/tcp/4001");
-        let text = |owner: &str| Record::from_rdata(name(owner), 360, RData::TXT(TXT::new(vec![at.clone()])));
-        let points = |from: &str, to: &str| Record::from_rdata(name(from), 360, RData::PTR(PTR(name(to))));
-        let named = |answers: &[Record], more: &[Record]| matches!(answer(answers, more), Some(Packet::Answer(_)));
-        assert!(named(&[points(SERVICE, "x7k2.")], &[text("x7k2.")]), "as rust-libp2p announces itself");
-        assert!(named(&[], &[text("label._p2p._udp.local.")]));
+        let entry = dnsaddr("/ip4/10.0.0.2/tcp/4001");
+        let txt_record = |owner: &str| Record::from_rdata(name(owner), 360, RData::TXT(TXT::new(vec![entry.clone()])));
+        let ptr_record = |from: &str, to: &str| Record::from_rdata(name(from), 360, RData::PTR(PTR(name(to))));
+        let has_peers = |answers: &[Record], additionals: &[Record]| {
+            matches!(parse_response(answers, additionals), Some(Packet::Response(_)))
+        };
+
+        assert!(
+            has_peers(&[ptr_record(SERVICE_NAME, "x7k2.")], &[txt_record("x7k2.")]),
+            "rust-libp2p announces itself this way"
+        );
+        assert!(has_peers(&[], &[txt_record("label._p2p._udp.local.")]));
+
         let private = "_p2p-f2a1._udp.local.";
-        assert!(!named(&[points(private, "x7k2.")], &[text("x7k2.")]), "the label belongs to a private network");
-        assert!(!named(&[points(private, "a._p2p-f2a1._udp.local.")], &[text("a._p2p-f2a1._udp.local.")]));
-        assert!(!named(&[text("printer.local.")], &[]));
+        assert!(
+            !has_peers(&[ptr_record(private, "x7k2.")], &[txt_record("x7k2.")]),
+            "the label belongs to a private network"
+        );
+        assert!(!has_peers(
+            &[ptr_record(private, "a._p2p-f2a1._udp.local.")],
+            &[txt_record("a._p2p-f2a1._udp.local.")]
+        ));
+        assert!(!has_peers(&[txt_record("printer.local.")], &[]));
     }
 
     #[test]
     fn unrelated_message_is_ignored() {
         let printer = Record::from_rdata(name("_ipp._tcp.local."), 120, RData::PTR(PTR(name("p._ipp._tcp.local."))));
-        assert_eq!(answer(&[printer], &[]), None);
-        assert_eq!(read(b"anything at all"), None);
-        assert_eq!(read(b""), None);
+        assert_eq!(parse_response(&[printer], &[]), None);
+        assert_eq!(parse(b"anything at all"), None);
+        assert_eq!(parse(b""), None);
     }
 
     #[test]
     fn only_queries_for_service_count() {
-        let ask = |service: &str| {
+        let parse_query = |service: &str| {
             let mut message = Message::new(0, MessageType::Query, OpCode::Query);
             message.queries = vec![Query::query(name(service), RecordType::PTR)];
-            read(&message.to_vec().expect("a message"))
+            parse(&message.to_vec().expect("valid message"))
         };
-        assert_eq!(ask(SERVICE), Some(Packet::Query));
-        assert_eq!(ask("_P2P._udp.LOCAL."), Some(Packet::Query));
-        assert_eq!(ask("_ipp._tcp.local."), None);
+        assert_eq!(parse_query(SERVICE_NAME), Some(Packet::Query));
+        assert_eq!(parse_query("_P2P._udp.LOCAL."), Some(Packet::Query));
+        assert_eq!(parse_query("_ipp._tcp.local."), None);
     }
 }

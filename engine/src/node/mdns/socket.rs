@@ -1,4 +1,4 @@
-//! The mDNS socket: receives on every IPv4 interface, and sends responses.
+//! The mDNS socket, which receives messages on every IPv4 interface and sends responses.
 
 use std::{
     io,
@@ -14,118 +14,140 @@ use tokio::{sync::mpsc, time::sleep};
 use super::packet::{self, Packet};
 use crate::dht::in_words;
 
-/// The multicast group (RFC 6762, section 3).
-const GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
-const PORT: u16 = 5353;
-/// The largest message (RFC 6762, section 17).
-const MAX_PACKET: usize = 9_000;
-/// The pause after a socket error.
+/// The mDNS multicast group (RFC 6762, section 3).
+const MULTICAST_GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
+const MDNS_PORT: u16 = 5353;
+/// The maximum size of a message in bytes (RFC 6762, section 17).
+const MAX_PACKET_SIZE: usize = 9_000;
+/// How long to wait after a receive error.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// Received messages that may wait; in a flood the system drops the rest.
-const MAX_WAITING: usize = 64;
-/// Responses that may wait: at most one per interface and second.
-const MAX_UNSENT: usize = 8;
+/// The number of received messages that can be queued. During a flood, the OS drops the rest.
+const EVENT_QUEUE_SIZE: usize = 64;
+/// The number of responses that can be queued. At most one is sent per interface and second.
+const RESPONSE_QUEUE_SIZE: usize = 8;
 
-/// The address of the interface to send on, and the message.
-pub(super) type Datagram = (Ipv4Addr, Vec<u8>);
-
-/// An event on the socket.
+/// A message to send to the multicast group.
 #[derive(Debug)]
-pub(super) enum MdnsInput {
-    /// An interface came up, and messages on it are received.
-    Up(Ipv4Net),
+pub(super) struct Datagram {
+    /// The address of the interface to send it on.
+    pub(super) interface: Ipv4Addr,
+    pub(super) payload: Vec<u8>,
+}
+
+#[derive(Debug)]
+pub(super) enum SocketEvent {
+    /// An interface came up, and the socket is receiving messages on it.
+    InterfaceUp(Ipv4Net),
     /// The interface with this address went down.
-    Down(Ipv4Addr),
-    /// A message, with the sender's address.
+    InterfaceDown(Ipv4Addr),
+    /// A message arrived from the given address.
     Packet(Ipv4Addr, Packet),
-    /// Messages cannot be received on the interface `at`. If `at` is none, new interfaces are no longer noticed.
-    /// `reason` is the system's.
-    Deaf { at: Option<Ipv4Net>, reason: String },
+    /// Messages cannot be received on `network` or, if that is `None`, new interfaces are no longer detected. `reason`
+    /// describes the OS error.
+    ListenFailed { network: Option<Ipv4Net>, reason: String },
 }
 
-/// Listens until the receiver is dropped. Returns the events, and where to send responses.
-pub(super) fn listen() -> io::Result<(mpsc::Receiver<MdnsInput>, mpsc::Sender<Datagram>)> {
-    let (socket, interfaces) = (open()?, IfWatcher::new()?);
-    let (inputs, receiver) = mpsc::channel(MAX_WAITING);
-    let (sender, answers) = mpsc::channel(MAX_UNSENT);
-    tokio::spawn(MdnsSocket { socket, interfaces, inputs, answers }.listen());
-    Ok((receiver, sender))
+/// The channels to the socket task. The task stops when `event_rx` is dropped.
+pub(super) struct SocketHandle {
+    pub(super) event_rx: mpsc::Receiver<SocketEvent>,
+    pub(super) response_tx: mpsc::Sender<Datagram>,
 }
 
-/// Sends a message to the group on the interface with this address.
-async fn send((from, message): Datagram) -> io::Result<()> {
-    let socket = tokio::net::UdpSocket::bind((from, 0)).await?;
-    socket.send_to(&message, (GROUP, PORT)).await.map(drop)
+/// Opens the socket, and spawns a task that serves it.
+pub(super) fn spawn() -> io::Result<SocketHandle> {
+    let socket = bind_shared()?;
+    let interface_watcher = IfWatcher::new()?;
+    let (event_tx, event_rx) = mpsc::channel(EVENT_QUEUE_SIZE);
+    let (response_tx, response_rx) = mpsc::channel(RESPONSE_QUEUE_SIZE);
+
+    tokio::spawn(SocketTask { socket, interface_watcher, event_tx, response_rx }.run());
+    Ok(SocketHandle { event_rx, response_tx })
 }
 
-/// Opens the socket; the port is shared with all other mDNS programs.
-fn open() -> io::Result<tokio::net::UdpSocket> {
+/// Binds the mDNS port in a way that lets other mDNS programs use it too.
+fn bind_shared() -> io::Result<tokio::net::UdpSocket> {
     let socket = Socket::new(Domain::IPV4, Type::DGRAM, Some(Protocol::UDP))?;
     socket.set_reuse_address(true)?;
     #[cfg(unix)]
     socket.set_reuse_port(true)?;
     socket.set_nonblocking(true)?;
-    socket.bind(&SocketAddr::from((Ipv4Addr::UNSPECIFIED, PORT)).into())?;
+    socket.bind(&SocketAddr::from((Ipv4Addr::UNSPECIFIED, MDNS_PORT)).into())?;
     tokio::net::UdpSocket::from_std(UdpSocket::from(socket))
 }
 
-struct MdnsSocket {
-    socket: tokio::net::UdpSocket,
-    interfaces: IfWatcher,
-    inputs: mpsc::Sender<MdnsInput>,
-    answers: mpsc::Receiver<Datagram>,
+async fn send(datagram: Datagram) -> io::Result<()> {
+    let socket = tokio::net::UdpSocket::bind((datagram.interface, 0)).await?;
+    socket.send_to(&datagram.payload, (MULTICAST_GROUP, MDNS_PORT)).await?;
+    Ok(())
 }
 
-impl MdnsSocket {
-    async fn listen(mut self) {
-        let mut bytes = vec![0; MAX_PACKET];
+struct SocketTask {
+    socket: tokio::net::UdpSocket,
+    interface_watcher: IfWatcher,
+    event_tx: mpsc::Sender<SocketEvent>,
+    response_rx: mpsc::Receiver<Datagram>,
+}
+
+impl SocketTask {
+    async fn run(mut self) {
+        let mut buffer = vec![0; MAX_PACKET_SIZE];
         let mut is_watching = true;
+
         loop {
-            let input = tokio::select! {
-                change = self.interfaces.select_next_some(), if is_watching => match change {
-                    Ok(change) => self.interface(change),
+            let event = tokio::select! {
+                change = self.interface_watcher.select_next_some(), if is_watching => match change {
+                    Ok(change) => self.on_interface_change(change),
                     Err(error) => {
-                        is_watching = false; // the error would repeat without end
-                        Some(MdnsInput::Deaf { at: None, reason: in_words(&error) })
+                        // The watcher would return the same error forever.
+                        is_watching = false;
+                        Some(SocketEvent::ListenFailed { network: None, reason: in_words(&error) })
                     }
                 },
-                came = self.socket.recv_from(&mut bytes) => if let Ok((size, from)) = came {
-                    heard(&bytes[..size], from)
-                } else {
-                    sleep(RETRY_DELAY).await; // an interface went down, and may come back
-                    None
-                },
-                Some(answer) = self.answers.recv() => {
-                    let _ = send(answer).await; // the interface may be gone
+                received = self.socket.recv_from(&mut buffer) => {
+                    if let Ok((len, sender)) = received {
+                        parse_datagram(&buffer[..len], sender)
+                    } else {
+                        // An interface went down, and may come back.
+                        sleep(RETRY_DELAY).await;
+                        None
+                    }
+                }
+                Some(response) = self.response_rx.recv() => {
+                    // The interface may have gone away in the meantime.
+                    let _ = send(response).await;
                     None
                 }
-                () = self.inputs.closed() => return,
+                () = self.event_tx.closed() => return,
             };
-            if let Some(input) = input
-                && self.inputs.send(input).await.is_err()
+
+            if let Some(event) = event
+                && self.event_tx.send(event).await.is_err()
             {
                 return;
             }
         }
     }
 
-    fn interface(&self, change: IfEvent) -> Option<MdnsInput> {
+    fn on_interface_change(&self, change: IfEvent) -> Option<SocketEvent> {
         match change {
-            IfEvent::Up(IpNet::V4(net)) if !net.addr().is_loopback() => {
-                match SockRef::from(&self.socket).join_multicast_v4(&GROUP, &net.addr()) {
-                    Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
-                        Some(MdnsInput::Deaf { at: Some(net), reason: in_words(&error) })
-                    }
-                    _ => Some(MdnsInput::Up(net)), // in use: joined through another address of the same interface
-                }
-            }
-            IfEvent::Down(IpNet::V4(net)) => Some(MdnsInput::Down(net.addr())),
+            IfEvent::Up(IpNet::V4(network)) if !network.addr().is_loopback() => Some(self.join_group(network)),
+            IfEvent::Down(IpNet::V4(network)) => Some(SocketEvent::InterfaceDown(network.addr())),
             IfEvent::Up(_) | IfEvent::Down(_) => None,
+        }
+    }
+
+    fn join_group(&self, network: Ipv4Net) -> SocketEvent {
+        match SockRef::from(&self.socket).join_multicast_v4(&MULTICAST_GROUP, &network.addr()) {
+            // `AddrInUse` only means that the group was already joined through another address of this interface.
+            Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
+                SocketEvent::ListenFailed { network: Some(network), reason: in_words(&error) }
+            }
+            _ => SocketEvent::InterfaceUp(network),
         }
     }
 }
 
-fn heard(bytes: &[u8], from: SocketAddr) -> Option<MdnsInput> {
-    let IpAddr::V4(from) = from.ip() else { return None };
-    packet::read(bytes).map(|packet| MdnsInput::Packet(from, packet))
+fn parse_datagram(bytes: &[u8], sender: SocketAddr) -> Option<SocketEvent> {
+    let IpAddr::V4(sender) = sender.ip() else { return None };
+    packet::parse(bytes).map(|packet| SocketEvent::Packet(sender, packet))
 }

@@ -9,29 +9,42 @@ use crate::{
     node::transport,
 };
 
-/// Returns the addresses that may be dialed, the sender's own first; or why there are none.
-pub(super) fn usable(addresses: &[Multiaddr], from: Ipv4Addr, is_here: bool) -> Result<Vec<Multiaddr>, Unusable> {
-    let mut near = transport::placed(addresses, from.into());
-    near.retain(|address| is_here || !transport::is_loopback(address));
-    if near.is_empty() {
+/// Returns the addresses that this node can dial, with those on the sender's own IP address first.
+///
+/// Loopback addresses are only usable if the sender is on this machine.
+pub(super) fn usable_addresses(
+    announced: &[Multiaddr],
+    sender: Ipv4Addr,
+    is_sender_local: bool,
+) -> Result<Vec<Multiaddr>, Unusable> {
+    let mut addresses = transport::placed(announced, sender.into());
+    if !is_sender_local {
+        addresses.retain(|address| !transport::is_loopback(address));
+    }
+    if addresses.is_empty() {
         return Err(Unusable::Loopback);
     }
-    let mut spoken: Vec<Multiaddr> = near.into_iter().filter(|address| Way::of(address) == Way::Spoken).collect();
-    spoken.sort_by_key(|address| address.iter().next() != Some(Protocol::Ip4(from)));
-    if spoken.is_empty() { Err(Unusable::NotSpoken) } else { Ok(spoken) }
+
+    addresses.retain(|address| Way::of(address) == Way::Spoken);
+    if addresses.is_empty() {
+        return Err(Unusable::NotSpoken);
+    }
+
+    addresses.sort_by_key(|address| address.iter().next() != Some(Protocol::Ip4(sender)));
+    Ok(addresses)
 }
 
-/// Returns whether one of `addresses` differs from one of `others` only in its port.
-pub(super) fn has_other_port<'a>(addresses: &[&Multiaddr], others: impl Iterator<Item = &'a Multiaddr>) -> bool {
-    let others: Vec<Multiaddr> = others.map(without_port).collect();
-    addresses.iter().any(|address| others.contains(&without_port(address)))
+pub(super) fn differs_only_in_port(left: &Multiaddr, right: &Multiaddr) -> bool {
+    left != right && with_zero_port(left) == with_zero_port(right)
 }
 
-fn without_port(address: &Multiaddr) -> Multiaddr {
-    let part = |part| match part {
-        Protocol::Tcp(_) => Protocol::Tcp(0),
-        Protocol::Udp(_) => Protocol::Udp(0),
-        other => other,
-    };
-    address.iter().map(part).collect()
+fn with_zero_port(address: &Multiaddr) -> Multiaddr {
+    address
+        .iter()
+        .map(|protocol| match protocol {
+            Protocol::Tcp(_) => Protocol::Tcp(0),
+            Protocol::Udp(_) => Protocol::Udp(0),
+            other => other,
+        })
+        .collect()
 }
