@@ -27,69 +27,77 @@ use libp2p::{
 };
 use socket2::{Domain, Socket, Type};
 
-use super::link::{Linked, PathEnd};
-use dialing::Dialing;
-use names::Names;
+use super::link::{LinkTransport, PathEnd};
+use dialing::DialPolicy;
+use names::ReloadingDns;
 pub(super) use shared::Shared;
 
-/// The time limit for a handshake, dialed or accepted. Without it, silent strangers could use up all connections, and a
-/// dial to an address that drops packets would take as long as the system allows.
+/// The timeout for inbound and outbound handshakes. Without it, silent strangers could use up all connections, and a
+/// dial to an address that drops packets would take as long as the OS allows.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long sent data may stay unacknowledged: as long as kad waits for a response.
+/// How long sent data may remain unacknowledged, which is as long as kad waits for a response.
 #[cfg(any(target_os = "linux", target_os = "android"))]
-const UNACKNOWLEDGED: Duration = Duration::from_secs(10);
+const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The most data that another program may send in one frame. Those of libp2p have up to 64 KiB.
-const MAX_WEB_SOCKET_FRAME: usize = 1 << 20;
+/// The maximum size of an inbound WebSocket frame in bytes. libp2p implementations send up to 64 KiB.
+const MAX_WEB_SOCKET_FRAME_SIZE: usize = 1 << 20;
 
 pub(super) type Connection = (PeerId, StreamMuxerBox);
 pub(super) type Transport = Boxed<Connection>;
 
-/// Returns the transport that these listening addresses need: memory alone, or all. In a demo network,
-/// all but QUIC use its links.
+/// Builds the transport for a node with the given listen addresses: only the memory transport if those are all memory
+/// addresses, and every transport otherwise. In a demo network, all but QUIC go through its simulated links.
 pub(super) fn new(
     identity: &Keypair,
     listen: &[Multiaddr],
     link: Option<&PathEnd>,
     tls: Option<&tls::Config>,
 ) -> io::Result<Transport> {
-    let end = link.cloned().unwrap_or_else(PathEnd::alone);
-    let memory = upgraded(Linked::new(MemoryTransport::new(), end.clone()), identity)?;
+    let end = link.cloned().unwrap_or_else(PathEnd::standalone);
+    let memory = secure_and_multiplex(LinkTransport::new(MemoryTransport::new(), end.clone()), identity)?;
     if is_memory_alone(listen) {
         return Ok(TransportTimeout::new(memory, HANDSHAKE_TIMEOUT).boxed());
     }
-    let named = Names::new(ip(identity, &end)?).map_err(io::Error::other).boxed();
-    let ip = OrTransport::new(web_socket(identity, &end, tls)?, named);
-    let ip = ip.map(|either, _| either.into_inner()).map_err(Either::into_inner).boxed();
-    let all = OrTransport::new(memory, ip).map(|either, _| either.into_inner()).map_err(Either::into_inner);
-    Ok(TransportTimeout::new(Dialing::new(all.boxed(), identity.public().to_peer_id()), HANDSHAKE_TIMEOUT).boxed())
+
+    let tcp_and_quic = ReloadingDns::new(tcp_and_quic_transport(identity, &end)?).map_err(io::Error::other).boxed();
+    let web_socket = web_socket_transport(identity, &end, tls)?;
+    let combined = or_transport(memory, or_transport(web_socket, tcp_and_quic));
+
+    let transport = DialPolicy::new(combined, identity.public().to_peer_id());
+    Ok(TransportTimeout::new(transport, HANDSHAKE_TIMEOUT).boxed())
 }
 
-/// Returns whether a node that listens at these addresses has memory transport alone.
+/// Returns a transport that uses `second` for the addresses that `first` does not support.
+fn or_transport(first: Transport, second: Transport) -> Transport {
+    OrTransport::new(first, second).map(|either, _| either.into_inner()).map_err(Either::into_inner).boxed()
+}
+
+/// Returns whether a node with these listen addresses only needs the memory transport.
 pub(super) fn is_memory_alone(listen: &[Multiaddr]) -> bool {
     !listen.is_empty() && listen.iter().all(is_memory)
 }
 
-/// Returns TCP and QUIC for IP addresses.
-fn ip(identity: &Keypair, end: &PathEnd) -> io::Result<Transport> {
+fn tcp_and_quic_transport(identity: &Keypair, end: &PathEnd) -> io::Result<Transport> {
     let quic = quic::tokio::Transport::new(quic::Config::new(identity))
-        .map_err(Origin)
+        .map_err(SourceError)
         .map(|(peer, connection), _| (peer, StreamMuxerBox::new(connection)));
-    let tcp = upgraded(Linked::new(tcp(), end.clone()), identity)?;
+    let tcp = secure_and_multiplex(LinkTransport::new(tcp_transport(), end.clone()), identity)?;
     Ok(OrTransport::new(quic, tcp).map(|either, _| either.into_inner()).boxed())
 }
 
-fn tcp() -> Boxed<tcp::tokio::TcpStream> {
-    tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)).map(patient).boxed()
+fn tcp_transport() -> Boxed<tcp::tokio::TcpStream> {
+    tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)).map(set_user_timeout).boxed()
 }
 
-/// Returns WebSocket, plain and secure. It resolves names by itself, since a certificate is for a name.
-fn web_socket(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> io::Result<Transport> {
-    let mut web_socket = websocket::Config::new(Names::new(tcp()));
-    web_socket.set_max_data_size(MAX_WEB_SOCKET_FRAME);
+/// Builds the transport for plain and secure WebSocket. It resolves DNS names itself, because it needs the name to
+/// verify the certificate.
+fn web_socket_transport(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> io::Result<Transport> {
+    let mut web_socket = websocket::Config::new(ReloadingDns::new(tcp_transport()));
+    web_socket.set_max_data_size(MAX_WEB_SOCKET_FRAME_SIZE);
     if let Some(tls) = tls {
         web_socket.set_tls_config(tls.clone());
     }
+
     let web_socket = web_socket.map_err(|error| match error {
         websocket::error::Error::Tls(tls::Error::Io(error)) => {
             io::Error::other(format!("the TLS handshake failed: {}", describe_tls_error(&error)))
@@ -97,38 +105,45 @@ fn web_socket(identity: &Keypair, end: &PathEnd, tls: Option<&tls::Config>) -> i
         websocket::error::Error::Handshake(error) => io::Error::new(io::ErrorKind::InvalidData, error),
         other => io::Error::other(other),
     });
-    upgraded(Linked::new(web_socket, end.clone()), identity)
+    secure_and_multiplex(LinkTransport::new(web_socket, end.clone()), identity)
 }
 
-/// Returns why a TLS handshake failed. The texts of rustls are so long that their cause would be cut off.
+/// Describes why a TLS handshake failed. The messages of rustls are so long that the cause would be truncated.
 fn describe_tls_error(error: &io::Error) -> String {
-    use rustls::{CertificateError as E, Error::InvalidCertificate};
-    let Some(InvalidCertificate(flaw)) = error.get_ref().and_then(|inner| inner.downcast_ref()) else {
+    use rustls::{CertificateError, Error::InvalidCertificate};
+
+    let Some(InvalidCertificate(certificate_error)) = error.get_ref().and_then(|inner| inner.downcast_ref()) else {
         return error.to_string();
     };
-    match flaw {
-        E::UnknownIssuer | E::BadSignature => "unknown certificate; trust it with --certificate",
-        E::NotValidForName | E::NotValidForNameContext { .. } => "the certificate is not for this name or IP address",
-        E::Expired | E::ExpiredContext { .. } => "the certificate has expired",
+
+    let description = match certificate_error {
+        CertificateError::UnknownIssuer | CertificateError::BadSignature => {
+            "unknown certificate; trust it with --certificate"
+        }
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
+            "the certificate is not for this name or IP address"
+        }
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => "the certificate has expired",
         _ => "not a valid server certificate, e.g. it has CA:TRUE",
-    }
-    .to_owned()
+    };
+    description.to_owned()
 }
 
-/// Closes a connection when sent data stays unacknowledged for [`UNACKNOWLEDGED`]. Only Linux supports this; elsewhere
-/// pings notice it later.
-fn patient(stream: tcp::tokio::TcpStream, _: ConnectedPoint) -> tcp::tokio::TcpStream {
+/// Makes the connection close when sent data remains unacknowledged for [`TCP_USER_TIMEOUT`]. This is best effort and
+/// only supported on Linux. Elsewhere, pings detect a dead connection a little later.
+fn set_user_timeout(stream: tcp::tokio::TcpStream, _: ConnectedPoint) -> tcp::tokio::TcpStream {
     #[cfg(any(target_os = "linux", target_os = "android"))]
-    let _ = socket2::SockRef::from(&stream.0).set_tcp_user_timeout(Some(UNACKNOWLEDGED)); // optional
+    let _ = socket2::SockRef::from(&stream.0).set_tcp_user_timeout(Some(TCP_USER_TIMEOUT));
     stream
 }
 
-/// An error of the innermost transport. libp2p's outer layers pass on the source of an error, not the error itself.
+/// Exposes an error of the innermost transport as a source, because libp2p's outer layers pass on the source of an
+/// error but not the error itself.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Origin<E: std::error::Error + 'static>(#[source] E);
+struct SourceError<E: std::error::Error + 'static>(#[source] E);
 
-fn upgraded<T>(transport: T, identity: &Keypair) -> io::Result<Transport>
+fn secure_and_multiplex<T>(transport: T, identity: &Keypair) -> io::Result<Transport>
 where
     T: libp2p::Transport + Send + Unpin + 'static,
     T::Output: futures::AsyncRead + futures::AsyncWrite + Send + Unpin + 'static,
@@ -137,45 +152,46 @@ where
     T::ListenerUpgrade: Send + 'static,
 {
     Ok(transport
-        .map_err(Origin)
+        .map_err(SourceError)
         .upgrade(upgrade::Version::V1Lazy)
         .authenticate(noise::Config::new(identity).map_err(io::Error::other)?)
         .multiplex(yamux::Config::default())
         .boxed())
 }
 
-/// Returns whether another program uses a port. libp2p would share a TCP port with other programs of the same user, and
-/// each would get some of the connections.
+/// Returns whether another program is using the port of `address`. libp2p would silently share a TCP port with other
+/// programs of the same user, and each would receive some of the connections.
 pub(super) fn is_taken(address: &Multiaddr) -> bool {
-    obstacle(address) == Some(io::ErrorKind::AddrInUse)
+    bind_error(address) == Some(io::ErrorKind::AddrInUse)
 }
 
-/// Returns whether this machine does not have an IP address, or cannot use it yet.
+/// Returns whether the IP address of `address` is not assigned to this machine, or is not usable yet.
 pub(super) fn is_absent(address: &Multiaddr) -> bool {
-    obstacle(address) == Some(io::ErrorKind::AddrNotAvailable)
+    bind_error(address) == Some(io::ErrorKind::AddrNotAvailable)
 }
 
-/// Returns why no socket can be bound at an address.
-fn obstacle(address: &Multiaddr) -> Option<io::ErrorKind> {
+/// Returns the error that binding a socket to `address` would produce, if any.
+fn bind_error(address: &Multiaddr) -> Option<io::ErrorKind> {
     let ip = ip_of(address)?;
-    let bound = match address.iter().nth(1)? {
-        Protocol::Tcp(port) => bind((ip, port).into(), Type::STREAM),
-        Protocol::Udp(port) => bind((ip, port).into(), Type::DGRAM),
+    let result = match address.iter().nth(1)? {
+        Protocol::Tcp(port) => try_bind((ip, port).into(), Type::STREAM),
+        Protocol::Udp(port) => try_bind((ip, port).into(), Type::DGRAM),
         _ => return None,
     };
-    bound.err().map(|error| error.kind())
+    result.err().map(|error| error.kind())
 }
 
-/// Binds a socket like libp2p, and closes it. A socket at `::` leaves IPv4 to other programs.
-fn bind(at: SocketAddr, kind: Type) -> io::Result<()> {
-    let socket = Socket::new(Domain::for_address(at), kind, None)?;
-    if at.is_ipv6() {
+/// Binds a socket the way libp2p does, and closes it again. A socket bound to `::` leaves IPv4 to other programs.
+fn try_bind(address: SocketAddr, kind: Type) -> io::Result<()> {
+    let socket = Socket::new(Domain::for_address(address), kind, None)?;
+    if address.is_ipv6() {
         socket.set_only_v6(true)?;
     }
     if cfg!(unix) && kind == Type::STREAM {
-        socket.set_reuse_address(true)?; // a recently closed connection still occupies the port
+        // Without this, a recently closed connection would still occupy the port.
+        socket.set_reuse_address(true)?;
     }
-    socket.bind(&at.into())
+    socket.bind(&address.into())
 }
 
 pub(super) fn is_memory(address: &Multiaddr) -> bool {
@@ -186,36 +202,39 @@ pub(super) fn is_loopback(address: &Multiaddr) -> bool {
     ip_of(address).is_some_and(|ip| ip.is_loopback())
 }
 
-/// Returns whether an address is a link-local IPv6 address: it is valid on one interface only, which libp2p cannot
-/// specify.
+/// Returns whether `address` is a link-local IPv6 address. Such an address is only valid on one interface, which libp2p
+/// has no way to specify.
 pub(super) fn is_link_local(address: &Multiaddr) -> bool {
     matches!(ip_of(address), Some(IpAddr::V6(ip)) if ip.is_unicast_link_local())
 }
 
-/// Returns whether an address is on this machine, which listens at these addresses.
+/// Returns whether `address` is on this machine, judging by the addresses in `listeners`.
 pub(super) fn is_here<'a>(address: &Multiaddr, mut listeners: impl Iterator<Item = &'a Multiaddr>) -> bool {
     let ip = ip_of(address);
-    is_loopback(address) || ip.is_some() && listeners.any(|ours| ip_of(ours) == ip)
+    is_loopback(address) || (ip.is_some() && listeners.any(|listener| ip_of(listener) == ip))
 }
 
-/// Returns a peer's addresses with `at`, its IP address, in place of an unspecified one, which py-libp2p announces. An
-/// unspecified IPv4 address of a peer that is reached over IPv6 is left out.
-pub(super) fn placed(addresses: &[Multiaddr], at: IpAddr) -> Vec<Multiaddr> {
-    let part = |part| match (part, at) {
-        (Protocol::Ip4(ip), IpAddr::V4(at)) if ip.is_unspecified() => Protocol::Ip4(at),
-        (Protocol::Ip6(ip), at) if ip.is_unspecified() => at.into(),
+/// Replaces unspecified IP addresses, which py-libp2p announces, with `peer_ip`, and removes duplicates. An unspecified
+/// IPv4 address is dropped if `peer_ip` is an IPv6 address.
+pub(super) fn placed(addresses: &[Multiaddr], peer_ip: IpAddr) -> Vec<Multiaddr> {
+    let substitute = |protocol| match (protocol, peer_ip) {
+        (Protocol::Ip4(ip), IpAddr::V4(peer_ip)) if ip.is_unspecified() => Protocol::Ip4(peer_ip),
+        (Protocol::Ip6(ip), _) if ip.is_unspecified() => peer_ip.into(),
         (other, _) => other,
     };
-    let mut placed: Vec<Multiaddr> = Vec::new();
-    for address in addresses.iter().map(|address| address.iter().map(part).collect()) {
-        if !ip_of(&address).is_some_and(|ip| ip.is_unspecified()) && !placed.contains(&address) {
-            placed.push(address);
+
+    let mut resolved = Vec::new();
+    for address in addresses {
+        let address: Multiaddr = address.iter().map(substitute).collect();
+        let is_unspecified = ip_of(&address).is_some_and(|ip| ip.is_unspecified());
+        if !is_unspecified && !resolved.contains(&address) {
+            resolved.push(address);
         }
     }
-    placed
+    resolved
 }
 
-/// Returns the IP address at the start of an address.
+/// Returns the IP address that `address` starts with, if any.
 pub(super) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
     match address.iter().next()? {
         Protocol::Ip4(ip) => Some(ip.into()),
@@ -231,11 +250,11 @@ mod tests {
     #[test]
     fn unspecified_addresses_become_the_peers_own() {
         let addresses = ["/ip4/0.0.0.0/tcp/1", "/ip4/10.0.0.2/tcp/1", "/ip6/::/tcp/1", "/dns4/host.example/tcp/1"];
-        let addresses = addresses.map(|address| address.parse().expect("a multiaddr"));
-        let at = |ip: &str| -> Vec<String> {
-            placed(&addresses, ip.parse().expect("an IP address")).iter().map(ToString::to_string).collect()
+        let addresses = addresses.map(|address| address.parse().expect("valid multiaddr"));
+        let resolve = |ip: &str| -> Vec<String> {
+            placed(&addresses, ip.parse().expect("valid IP address")).iter().map(ToString::to_string).collect()
         };
-        assert_eq!(at("10.0.0.2"), ["/ip4/10.0.0.2/tcp/1", "/dns4/host.example/tcp/1"]);
-        assert_eq!(at("fd00::2"), ["/ip4/10.0.0.2/tcp/1", "/ip6/fd00::2/tcp/1", "/dns4/host.example/tcp/1"]);
+        assert_eq!(resolve("10.0.0.2"), ["/ip4/10.0.0.2/tcp/1", "/dns4/host.example/tcp/1"]);
+        assert_eq!(resolve("fd00::2"), ["/ip4/10.0.0.2/tcp/1", "/ip6/fd00::2/tcp/1", "/dns4/host.example/tcp/1"]);
     }
 }

@@ -1,14 +1,16 @@
-//! How addresses are dialed. Every dial passes here, whoever makes it: kad, a command, a redial, a direct query or a
-//! crawl. libp2p dials all addresses of a peer at once, and ends the dial at the first that responds, even if another
-//! peer is there. Here each address is judged by itself:
+//! The policy for dialing individual addresses. It applies to every dial, whether from kad, a command, a redial, a
+//! direct query or a crawl.
 //!
-//! - An address with another peer has failed, and the others are still tried. For a while it is not dialed again for
-//!   peers that are not there: after a network was started anew, each old identity would cost a connection, and js-libp2p
-//!   accepts five per second.
-//! - An address that this machine has too is tried last. Any machine with Docker has 172.17.0.1, and homes with the same
-//!   router share 192.168.1.5, so a program on this machine may respond there.
-//! - If another program uses this node's port at another address of this machine, the dial leaves from a new port.
-//! - If all files are open that the system allows, the dial waits until a connection closes.
+//! libp2p dials all addresses of a peer concurrently and stops at the first one that connects, even if a different
+//! peer is there. This transport treats each address separately:
+//!
+//! - An address with the wrong peer counts as failed, so the other addresses are still tried. For a short time, further
+//!   dials that expect someone else there fail immediately. Otherwise, after a network has restarted, each old identity
+//!   would cost a connection, and js-libp2p only accepts five per second.
+//! - An address that this machine also has is tried last, because a local program might respond there. Every machine
+//!   with Docker has 172.17.0.1, and homes with the same router model share addresses such as 192.168.1.5.
+//! - If another program uses this node's port on another address of this machine, the dial uses a new source port.
+//! - If the process is out of file descriptors, the dial waits for a connection to close.
 
 use std::{
     collections::{HashMap, HashSet},
@@ -37,91 +39,107 @@ use crate::{
     node::interfaces,
 };
 
-/// How long a peer's other addresses are tried alone. A peer on this machine may also announce one that never responds.
+/// The head start that a peer's remote addresses get over its local ones. It is limited because a peer on this machine
+/// may also announce an address that never responds.
 const HEAD_START: Duration = Duration::from_millis(500);
-/// How long a dial waits for a file; kad gives a request ten seconds.
-const FILE_TIMEOUT: Duration = Duration::from_secs(3);
-/// How often it tries to open one.
-const FILE_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a dial waits for a free file descriptor. kad allows ten seconds for the whole request.
+const FILE_DESCRIPTOR_TIMEOUT: Duration = Duration::from_secs(3);
+const FILE_DESCRIPTOR_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long it is remembered which peer responds at an address: long enough for the requests of a lookup, and less than
-/// it takes to start another peer there and dial it.
-const REMEMBERED: Duration = Duration::from_secs(3);
-/// The most addresses for which that is remembered.
-const MAX_REMEMBERED: usize = 1_000;
+/// How long to remember an unexpected peer at an address. This covers the requests of one lookup, but is less than it
+/// takes to start another peer there and dial it.
+const WRONG_PEER_TTL: Duration = Duration::from_secs(3);
+const MAX_WRONG_PEERS: usize = 1_000;
 
-pub(super) struct Dialing {
-    /// Shared with pending dials.
+pub(super) struct DialPolicy {
+    /// Pending dials hold a weak reference to this, in order to retry.
     inner: Arc<Mutex<Transport>>,
-    elsewhere: Elsewhere,
-    responding: Responding,
-    me: PeerId,
-    /// Where this node listens. A peer that announced the same address, such as Docker's 172.17.0.1, is not there. A dial
+    remote_dials: RemoteDials,
+    wrong_peers: WrongPeerCache,
+    local_peer_id: PeerId,
+    /// No other peer can be at these addresses, even if it announced one of them, such as Docker's 172.17.0.1. A dial
     /// from the listening port would even connect to itself.
-    listening: HashSet<Multiaddr>,
+    listen_addresses: HashSet<Multiaddr>,
 }
 
-/// Which peer responds at an address where another was expected.
+/// The peers that were recently found at addresses where a different peer was expected.
 #[derive(Clone, Default)]
-struct Responding(Arc<Mutex<HashMap<Multiaddr, (PeerId, Instant)>>>);
+struct WrongPeerCache(Arc<Mutex<HashMap<Multiaddr, PeerSighting>>>);
 
-impl Responding {
-    fn note(&self, address: Multiaddr, found: PeerId) {
-        let mut all = self.0.lock();
-        if all.len() >= MAX_REMEMBERED {
-            all.clear();
+#[derive(Clone, Copy)]
+struct PeerSighting {
+    peer: PeerId,
+    seen_at: Instant,
+}
+
+impl WrongPeerCache {
+    fn insert(&self, address: Multiaddr, peer: PeerId) {
+        let mut sightings = self.0.lock();
+        if sightings.len() >= MAX_WRONG_PEERS {
+            sightings.clear();
         }
-        all.insert(address, (found, Instant::now()));
+        sightings.insert(address, PeerSighting { peer, seen_at: Instant::now() });
     }
 
-    /// Returns the peer at an address, if it is known and not this one.
-    fn other_than(&self, expected: PeerId, address: &Multiaddr) -> Option<PeerId> {
-        let (found, seen) = *self.0.lock().get(address)?;
-        (found != expected && seen.elapsed() < REMEMBERED).then_some(found)
+    /// Returns the peer that was found at `address` within the last [`WRONG_PEER_TTL`].
+    fn get(&self, address: &Multiaddr) -> Option<PeerId> {
+        let PeerSighting { peer, seen_at } = *self.0.lock().get(address)?;
+        (seen_at.elapsed() < WRONG_PEER_TTL).then_some(peer)
     }
 }
 
-/// The pending dials to other machines, by peer. Each holds a read lock, so that a write lock waits for all of them.
+/// The pending dials to other machines, by peer. Each dial holds a read lock, so a write lock waits for all of them.
 #[derive(Default)]
-struct Elsewhere(Arc<Mutex<HashMap<PeerId, Weak<RwLock<()>>>>>);
+struct RemoteDials(Arc<Mutex<HashMap<PeerId, Weak<RwLock<()>>>>>);
 
-impl Elsewhere {
-    /// Notes a dial, which ends when the guard is dropped.
-    fn note(&self, peer: PeerId) -> Option<OwnedRwLockReadGuard<()>> {
-        let mut all = self.0.lock();
-        let lock = all.get(&peer).and_then(Weak::upgrade).unwrap_or_default();
-        all.retain(|_, lock| lock.strong_count() > 0);
-        all.insert(peer, Arc::downgrade(&lock));
-        lock.try_read_owned().ok() // a dial to this machine may be waiting: then it does not wait for this one
+impl RemoteDials {
+    /// Registers a dial until the guard is dropped.
+    ///
+    /// Returns `None` if a local dial is already waiting, which then does not wait for this dial.
+    fn register(&self, peer: PeerId) -> Option<OwnedRwLockReadGuard<()>> {
+        let mut locks = self.0.lock();
+        let lock = locks.get(&peer).and_then(Weak::upgrade).unwrap_or_default();
+        locks.retain(|_, lock| lock.strong_count() > 0);
+        locks.insert(peer, Arc::downgrade(&lock));
+        lock.try_read_owned().ok()
     }
 
-    /// Returns a future that waits until no other machine is being dialed for a peer, or the head start is over. It looks
-    /// only when it is polled: all addresses of a peer are dialed one after another, and only then polled.
+    /// Waits until all remote dials to `peer` have finished, or [`HEAD_START`] has elapsed.
+    ///
+    /// The dials are not looked up until the future is polled. libp2p creates the dials for all addresses of a peer
+    /// before it polls any of them, so they are all registered by then.
     fn wait(&self, peer: PeerId) -> impl Future<Output = ()> + Send + 'static {
-        let all = Arc::clone(&self.0);
+        let locks = Arc::clone(&self.0);
         async move {
-            let others = all.lock().get(&peer).and_then(Weak::upgrade);
-            if let Some(others) = others {
-                let _ = timeout(HEAD_START, others.write()).await;
+            let lock = locks.lock().get(&peer).and_then(Weak::upgrade);
+            if let Some(lock) = lock {
+                let _ = timeout(HEAD_START, lock.write()).await;
             }
         }
     }
 }
 
-impl Dialing {
-    pub(super) fn new(inner: Transport, me: PeerId) -> Self {
-        let (elsewhere, responding, listening) = Default::default();
-        Self { inner: Arc::new(Mutex::new(inner)), elsewhere, responding, me, listening }
+impl DialPolicy {
+    pub(super) fn new(inner: Transport, local_peer_id: PeerId) -> Self {
+        Self {
+            inner: Arc::new(Mutex::new(inner)),
+            remote_dials: RemoteDials::default(),
+            wrong_peers: WrongPeerCache::default(),
+            local_peer_id,
+            listen_addresses: HashSet::new(),
+        }
     }
 
-    /// Returns the peer at an address, if it is known not to be the expected one.
-    fn other_at(&self, expected: PeerId, address: &Multiaddr) -> Option<PeerId> {
-        let is_own = self.listening.contains(address) && expected != self.me;
-        is_own.then_some(self.me).or_else(|| self.responding.other_than(expected, address))
+    /// Returns the peer at `address` if it is already known to differ from `expected`.
+    fn known_wrong_peer(&self, expected: PeerId, address: &Multiaddr) -> Option<PeerId> {
+        if expected != self.local_peer_id && self.listen_addresses.contains(address) {
+            return Some(self.local_peer_id);
+        }
+        self.wrong_peers.get(address).filter(|found| *found != expected)
     }
 }
 
-impl libp2p::Transport for Dialing {
+impl libp2p::Transport for DialPolicy {
     type Output = Connection;
     type Error = io::Error;
     type ListenerUpgrade = <Transport as libp2p::Transport>::ListenerUpgrade;
@@ -137,31 +155,38 @@ impl libp2p::Transport for Dialing {
 
     fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<io::Error>> {
         let is_here = ip_of(&address).is_some_and(interfaces::has_address);
-        let plain = without_peer(address.clone());
-        if let Some(found) = peer_of(&address).and_then(|expected| self.other_at(expected, &plain)) {
+        let expected_peer = peer_of(&address);
+        let bare_address = without_peer(address.clone());
+        if let Some(expected) = expected_peer
+            && let Some(found) = self.known_wrong_peer(expected, &bare_address)
+        {
             return Ok(async move { Err(io::Error::other(OtherPeer { found, is_here })) }.boxed());
         }
-        let first = self.inner.lock().dial(address.clone(), opts)?;
-        let (inner, at) = (Arc::downgrade(&self.inner), address.clone());
-        let again = move |port_use| inner.upgrade()?.lock().dial(at.clone(), DialOpts { port_use, ..opts }).ok();
-        let connected = with_means(first, opts.port_use, again);
-        let Some(expected) = peer_of(&address) else { return Ok(connected.boxed()) }; // whoever responds is right
-        let turn = is_here.then(|| self.elsewhere.wait(expected));
-        let dialing = if is_here { None } else { self.elsewhere.note(expected) };
-        let responding = self.responding.clone();
+
+        let first_attempt = self.inner.lock().dial(address.clone(), opts)?;
+        let inner = Arc::downgrade(&self.inner);
+        let redial = move |port_use| inner.upgrade()?.lock().dial(address.clone(), DialOpts { port_use, ..opts }).ok();
+        let connect = dial_with_retries(first_attempt, opts.port_use, redial);
+
+        // If the address has no peer ID, any peer is acceptable.
+        let Some(expected) = expected_peer else { return Ok(connect.boxed()) };
+
+        let head_start = is_here.then(|| self.remote_dials.wait(expected));
+        let remote_dial_guard = if is_here { None } else { self.remote_dials.register(expected) };
+        let wrong_peers = self.wrong_peers.clone();
         let dial = async move {
-            if let Some(turn) = turn {
-                turn.await;
+            if let Some(head_start) = head_start {
+                head_start.await;
             }
-            let connected = connected.await;
-            drop(dialing);
-            match connected? {
-                (found, _) if found != expected => {
-                    responding.note(plain, found);
-                    Err(io::Error::other(OtherPeer { found, is_here }))
-                }
-                connection => Ok(connection),
+            let result = connect.await;
+            drop(remote_dial_guard);
+
+            let (found, muxer) = result?;
+            if found != expected {
+                wrong_peers.insert(bare_address, found);
+                return Err(io::Error::other(OtherPeer { found, is_here }));
             }
+            Ok((found, muxer))
         };
         Ok(dial.boxed())
     }
@@ -170,32 +195,39 @@ impl libp2p::Transport for Dialing {
         let this = self.get_mut();
         let event = ready!(Pin::new(&mut *this.inner.lock()).poll(cx));
         match &event {
-            TransportEvent::NewAddress { listen_addr, .. } => _ = this.listening.insert(listen_addr.clone()),
-            TransportEvent::AddressExpired { listen_addr, .. } => _ = this.listening.remove(listen_addr),
+            TransportEvent::NewAddress { listen_addr, .. } => {
+                this.listen_addresses.insert(listen_addr.clone());
+            }
+            TransportEvent::AddressExpired { listen_addr, .. } => {
+                this.listen_addresses.remove(listen_addr);
+            }
             _ => {}
         }
         Poll::Ready(event)
     }
 }
 
-/// Dials, and repeats that from a new port if the usual one is taken, and while no file is left.
-async fn with_means<D: Future<Output = io::Result<Connection>>>(
-    first: D,
+/// Awaits a dial, and retries it from a new port if the listening port is taken, or after a delay if the process is out
+/// of file descriptors.
+async fn dial_with_retries<D: Future<Output = io::Result<Connection>>>(
+    first_attempt: D,
     mut port_use: PortUse,
-    again: impl Fn(PortUse) -> Option<D>,
+    redial: impl Fn(PortUse) -> Option<D>,
 ) -> io::Result<Connection> {
-    let begun = Instant::now();
-    let mut connected = first.await;
+    let started_at = Instant::now();
+    let mut result = first_attempt.await;
+
     loop {
-        if port_use == PortUse::Reuse && connected.as_ref().is_err_and(reason::is_port_taken) {
+        if port_use == PortUse::Reuse && result.as_ref().is_err_and(reason::is_port_taken) {
             port_use = PortUse::New;
-        } else if connected.as_ref().is_err_and(is_out_of_files) && begun.elapsed() < FILE_TIMEOUT {
-            sleep(FILE_INTERVAL).await;
+        } else if result.as_ref().is_err_and(is_out_of_files) && started_at.elapsed() < FILE_DESCRIPTOR_TIMEOUT {
+            sleep(FILE_DESCRIPTOR_RETRY_INTERVAL).await;
         } else {
-            return connected;
+            return result;
         }
-        let Some(dial) = again(port_use) else { return connected };
-        connected = dial.await;
+
+        let Some(dial) = redial(port_use) else { return result };
+        result = dial.await;
     }
 }
 

@@ -1,5 +1,8 @@
-//! Dials addresses with DNS names. libp2p reads the system's name servers and hosts only once. Here they are read again
-//! before a dial if they have changed, as in another Wi-Fi, or if a dial to a name has failed, as before the network is up.
+//! Resolves DNS names in addresses.
+//!
+//! libp2p reads the system's name servers and hosts file only once. This transport reloads them before a dial if they
+//! have changed, for example after switching Wi-Fi networks, or if a dial to a name has failed, for example because the
+//! network was not up yet.
 
 use std::{
     fs, io,
@@ -21,69 +24,92 @@ use libp2p::{
 
 use super::{Shared, ip_of};
 
-/// The files with name servers and hosts. Systems without them have their settings elsewhere.
-const FILES: [&str; 2] = ["/etc/resolv.conf", "/etc/hosts"];
+/// The files that configure name resolution. They do not exist on systems that keep these settings elsewhere.
+const CONFIG_FILES: [&str; 2] = ["/etc/resolv.conf", "/etc/hosts"];
 
-type Resolving<C> = dns::tokio::Transport<Shared<C>>;
+type DnsTransport<C> = dns::tokio::Transport<Shared<C>>;
 type Error = dns::Error<io::Error>;
 
-/// `C` is what a dial results in: a stream of bytes, or a whole connection.
-pub(super) struct Names<C> {
-    ip: Shared<C>,
-    resolving: Resolving<C>,
-    /// When the files were changed, and their lengths.
-    read: [Option<(SystemTime, u64)>; 2],
-    /// Whether a dial to a name has failed since.
+/// Adds DNS resolution to a transport for IP addresses. `C` is the result of a dial: a byte stream or a connection.
+pub(super) struct ReloadingDns<C> {
+    inner: Shared<C>,
+    dns: DnsTransport<C>,
+    /// The versions of [`CONFIG_FILES`] when `dns` was built.
+    config_versions: [Option<FileVersion>; 2],
+    /// Whether a dial to a name has failed since `dns` was built.
     has_failed: Arc<AtomicBool>,
 }
 
-impl<C: Send + 'static> Names<C> {
-    /// Adds names to a transport for IP addresses.
-    pub(super) fn new(ip: Boxed<C>) -> Self {
-        let ip = Shared::from(ip);
-        Self { resolving: resolving(&ip), ip, read: files(), has_failed: Arc::default() }
+/// The metadata by which a change to a file is detected.
+#[derive(PartialEq, Eq)]
+struct FileVersion {
+    modified: SystemTime,
+    len: u64,
+}
+
+impl FileVersion {
+    fn read(path: &str) -> Option<Self> {
+        let metadata = fs::metadata(path).ok()?;
+        Some(Self { modified: metadata.modified().ok()?, len: metadata.len() })
     }
 }
 
-/// Returns a transport with the current settings of the system. If it has no name server, dials to names fail: no other
-/// server is used.
-fn resolving<C: Send + 'static>(ip: &Shared<C>) -> Resolving<C> {
-    dns::tokio::Transport::system(ip.clone())
-        .unwrap_or_else(|_| Resolving::custom(ip.clone(), ResolverConfig::default(), ResolverOpts::default()))
+impl<C: Send + 'static> ReloadingDns<C> {
+    pub(super) fn new(inner: Boxed<C>) -> Self {
+        let inner = Shared::from(inner);
+        let dns = system_dns_transport(&inner);
+        Self { inner, dns, config_versions: CONFIG_FILES.map(FileVersion::read), has_failed: Arc::default() }
+    }
+
+    fn reload_if_stale(&mut self) {
+        let config_versions = CONFIG_FILES.map(FileVersion::read);
+        let has_failed = self.has_failed.swap(false, Relaxed);
+        if has_failed || config_versions != self.config_versions {
+            self.dns = system_dns_transport(&self.inner);
+            self.config_versions = config_versions;
+        }
+    }
 }
 
-fn files() -> [Option<(SystemTime, u64)>; 2] {
-    FILES.map(|path| fs::metadata(path).ok().and_then(|file| Some((file.modified().ok()?, file.len()))))
+/// Builds a transport from the system's current DNS settings.
+///
+/// If the system has no name server, dials to names fail. There is deliberately no fallback to a public server.
+fn system_dns_transport<C: Send + 'static>(inner: &Shared<C>) -> DnsTransport<C> {
+    dns::tokio::Transport::system(inner.clone())
+        .unwrap_or_else(|_| DnsTransport::custom(inner.clone(), ResolverConfig::default(), ResolverOpts::default()))
 }
 
-impl<C: Send + 'static> libp2p::Transport for Names<C> {
-    type Output = <Resolving<C> as libp2p::Transport>::Output;
+impl<C: Send + 'static> libp2p::Transport for ReloadingDns<C> {
+    type Output = <DnsTransport<C> as libp2p::Transport>::Output;
     type Error = Error;
-    type ListenerUpgrade = <Resolving<C> as libp2p::Transport>::ListenerUpgrade;
+    type ListenerUpgrade = <DnsTransport<C> as libp2p::Transport>::ListenerUpgrade;
     type Dial = BoxFuture<'static, Result<Self::Output, Error>>;
 
     fn listen_on(&mut self, id: ListenerId, address: Multiaddr) -> Result<(), TransportError<Error>> {
-        self.resolving.listen_on(id, address)
+        self.dns.listen_on(id, address)
     }
 
     fn remove_listener(&mut self, id: ListenerId) -> bool {
-        self.resolving.remove_listener(id)
+        self.dns.remove_listener(id)
     }
 
     fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<Error>> {
         if ip_of(&address).is_some() {
-            return Ok(self.resolving.dial(address, opts)?.boxed());
+            return Ok(self.dns.dial(address, opts)?.boxed());
         }
-        let now = files();
-        if self.has_failed.swap(false, Relaxed) || now != self.read {
-            (self.resolving, self.read) = (resolving(&self.ip), now);
-        }
+
+        self.reload_if_stale();
         let has_failed = Arc::clone(&self.has_failed);
-        let dial = self.resolving.dial(address, opts)?;
-        Ok(dial.inspect(move |dialed| _ = has_failed.fetch_or(dialed.is_err(), Relaxed)).boxed())
+        let dial = self.dns.dial(address, opts)?;
+        let dial = dial.inspect(move |result| {
+            if result.is_err() {
+                has_failed.store(true, Relaxed);
+            }
+        });
+        Ok(dial.boxed())
     }
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<TransportEvent<Self::ListenerUpgrade, Error>> {
-        Pin::new(&mut self.get_mut().resolving).poll(cx)
+        Pin::new(&mut self.get_mut().dns).poll(cx)
     }
 }

@@ -1,4 +1,5 @@
-//! A transport with several owners: it outlives the settings for names, and serves all clients of a crawl.
+//! A cloneable handle to a transport. It lets one transport survive a reload of the DNS settings, and serve all clients
+//! of a crawl.
 
 use std::{
     io,
