@@ -171,7 +171,7 @@ impl Node {
             (Some(FollowUp::IpnsCheck(check)), _) => self.finish_ipns_check(check),
             (Some(FollowUp::Announcement { is_effective }), _) => outcome.is_unused = !is_effective,
             (Some(FollowUp::ReadBack { query, holders }), _) => {
-                follow_up_event = Some(Event::ReadBack { query, holders })
+                follow_up_event = Some(Event::ReadBack { query, holders });
             }
             (Some(FollowUp::Copies(round)), Some(query)) => {
                 outcome.unconfirmed = self.request_copies(query, round, found);
