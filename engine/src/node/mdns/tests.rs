@@ -68,7 +68,7 @@ async fn announced_peer_expires_and_is_forgotten_later() {
     let announcements = harness.report().await.announcements;
     assert_eq!(announcements.len(), 1);
     assert_eq!(announcements[0].peer, peer(7));
-    assert_eq!(announcements[0].from, NEIGHBOR_IP.into());
+    assert_eq!(announcements[0].from, std::net::IpAddr::V4(NEIGHBOR_IP));
     assert_eq!(announcements[0].unusable, None);
     assert_eq!(announcements[0].ago, REPORT_DELAY);
     assert_eq!(announcements[0].lapses_in, Duration::from_secs(119));
@@ -191,7 +191,7 @@ async fn query_gets_legacy_response_once_per_second() {
         let responses: Vec<Datagram> = std::iter::from_fn(|| response_rx.try_recv().ok()).collect();
         assert_eq!(responses.len(), count);
         assert!(
-            responses.iter().addresses(|datagram| datagram.interface == LOCAL_IP),
+            responses.iter().all(|datagram| datagram.interface == LOCAL_IP),
             "the response uses the interface of the query"
         );
     }
