@@ -83,7 +83,13 @@ that you change.";
 
 /// What was asked for on the command line.
 #[derive(Debug, Parser)]
-#[command(name = "kadscope", version, about, args_conflicts_with_subcommands = false, args_override_self = true)]
+#[command(
+    name = "kadscope",
+    version,
+    about = "A full-screen terminal explorer for the libp2p Kademlia DHT",
+    args_conflicts_with_subcommands = false,
+    args_override_self = true
+)]
 pub struct Arguments {
     /// Accepted for scripts of earlier versions: the texts are in English.
     #[arg(long, global = true, hide = true, value_parser = values::parse_language)]

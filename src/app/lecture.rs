@@ -13,7 +13,11 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{caption_to_report, picture::Picture, stopped, use_file};
+use super::{
+    display::DisplayState,
+    event_loop::{run_session_command, settled_caption},
+    shutdown_signal,
+};
 use crate::{
     lifecycle::{self, End, Error},
     script,
@@ -121,14 +125,14 @@ pub async fn export_script(config: Config) -> Result<End, Error> {
     }
     let script = script::open(&script, &|name| session.peer(name))?;
 
-    let stop = stopped()?;
+    let stop = shutdown_signal()?;
     let (Session { mut task, observed, demo, commands }, progress) =
         lifecycle::start(session, record.as_ref(), |hub| Ok(hub.progress()))?;
     let hub = commands.hub.clone();
     let node = observed.borrow().clone();
     let presenter = Presenter {
         ui: Ui { script: Some(script), presents: true, is_web_page: true, pane: Pane::Queries, ..Ui::default() },
-        picture: Picture::new(node, demo, Theme::color(), hub.clone()),
+        display: DisplayState::new(node, demo, Theme::color(), hub.clone()),
         observed,
         commands,
         progress,
@@ -164,7 +168,7 @@ enum CommandStage {
 /// Plays a script like a speaker who presses `PageDown` whenever a step is complete.
 struct Presenter {
     ui: Ui,
-    picture: Picture,
+    display: DisplayState,
     observed: Observed,
     commands: Commands,
     progress: UnboundedReceiver<Progress>,
@@ -177,19 +181,19 @@ struct Presenter {
 impl Presenter {
     async fn play(mut self, ready_timeout: Duration, step_timeout: Duration) -> Result<Page, StepTimeout> {
         // These channels close only if the session fails, which the caller reports.
-        let _ = self.picture.demo.wait_for(|demo| !demo.is_building()).await;
-        let _ = timeout(ready_timeout, self.picture.node.wait_for(|state| state.buckets.entries() > 0)).await;
+        let _ = self.display.demo.wait_for(|demo| !demo.is_building()).await;
+        let _ = timeout(ready_timeout, self.display.node.wait_for(|state| state.buckets.entries() > 0)).await;
 
         let mut page = Page::default();
         let mut status = Waiting::new();
         let mut follows_command = false;
         loop {
             self.settle(page.step_count() + 1, step_timeout, &mut status).await?;
-            if let Some(caption) = self.picture.with(&self.ui, caption_to_report) {
+            if let Some(caption) = self.display.with_scene(&self.ui, settled_caption) {
                 // The event puts the caption into the recording, if there is one.
                 self.commands.hub.say(Event::Caption(caption.into()));
             }
-            self.picture.with(&self.ui, |scene| page.add(scene, follows_command));
+            self.display.with_scene(&self.ui, |scene| page.add(scene, follows_command));
             if page.is_too_long() || self.ui.caption().is_none_or(Script::is_at_end) {
                 return Ok(page);
             }
@@ -208,7 +212,7 @@ impl Presenter {
         while complete_ticks < SETTLE_TICKS {
             self.tick().await;
             status.show(&format!("playing step {number}"));
-            if self.picture.with(&self.ui, |scene| self.is_step_complete(scene)) {
+            if self.display.with_scene(&self.ui, |scene| self.is_step_complete(scene)) {
                 complete_ticks += 1;
             } else if start.elapsed() > time_limit {
                 return Err(StepTimeout { number });
@@ -248,19 +252,19 @@ impl Presenter {
                 Progress::Ended(ended) => {
                     self.pending.remove(&ended.n);
                     if let What::Answered(Answer { detail: Some(Detail::Be(index)), .. }) = ended.what {
-                        self.selected_node = Some(self.picture.demo.borrow().nodes[index].peer);
+                        self.selected_node = Some(self.display.demo.borrow().nodes[index].peer);
                     }
                 }
             }
         }
-        self.picture.node = self.observed.borrow().clone();
+        self.display.node = self.observed.borrow().clone();
         self.perform(Action::Tick);
     }
 
     fn perform(&mut self, action: Action) {
-        match self.picture.update(&mut self.ui, action) {
+        match self.display.update(&mut self.ui, action) {
             Some(Effect::Run { line, command: Command::Session(command) }) => {
-                use_file(line, command, &mut self.ui, &mut self.commands, &self.picture);
+                run_session_command(line, command, &mut self.ui, &mut self.commands, &self.display);
             }
             Some(Effect::Run { line, command }) => {
                 if let Ok(number) = self.commands.give(line, command) {

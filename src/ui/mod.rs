@@ -1,9 +1,10 @@
-//! What the user is doing: pure data, no runtime, no terminal, no clock. [`Ui`] has the focus, selection, open pages,
-//! filter and command line.
+//! The state of the user interface: focus, selection, open pages, filter and command line.
 //!
-//! Written only by the app's loop; actions go through [`Ui::update`]. Selections are held by identity, not by row, so
-//! that they follow when a list moves. `typing` handles typed text, `lists` says what each pane lists, `selection` moves
-//! the selection there.
+//! [`Ui`] is plain data and does not depend on a runtime, terminal or clock. Only the app's event loop modifies it, and
+//! all actions go through [`Ui::update`]. Selections are stored by identity rather than by row index, so they follow
+//! their item when a list changes.
+//!
+//! The `typing` module handles text input, `lists` provides the rows of each pane, and `selection` moves through them.
 
 pub mod action;
 pub mod crawl_list;
@@ -35,7 +36,7 @@ pub use script::{Cue, Progress, Script};
 pub use sort::Sort;
 pub use spotlight::Spotlight;
 
-use std::{collections::HashMap, time::Duration};
+use std::{collections::HashMap, mem, time::Duration};
 
 use action::{Action, Effect};
 use guess::Guess;
@@ -51,7 +52,7 @@ use status_message::StatusMessage;
 use timeline::TimelineColumn;
 use tui_input::InputRequest;
 
-/// Rows per screenful: fewer than any pane has in a large window, so that no row is skipped unseen.
+/// How many rows Page Up and Page Down move. In a large window every pane shows more rows, so none is skipped.
 const SCREENFUL: i32 = 10;
 
 /// Where typed keys go.
@@ -59,34 +60,34 @@ const SCREENFUL: i32 = 10;
 pub enum Focus {
     #[default]
     Prompt,
-    /// The pane in [`Ui::pane`], or the page over it.
+    /// The pane in [`Ui::pane`], or the page that covers it.
     Pane,
-    /// The pane's filter, while it is typed.
+    /// The filter input of the current pane or page.
     Filter,
-    /// The search in the history.
+    /// The history search.
     Search,
 }
 
 impl Focus {
-    /// Returns whether keys go to the command line or the search in its history.
+    /// Returns whether keys go to the command line or its history search.
     pub fn is_at_prompt(self) -> bool {
         matches!(self, Self::Prompt | Self::Search)
     }
 }
 
-/// Letters follow `Esc` faster than `Alt-P`.
+/// If a letter follows `Alt-P` within this time, the user is assumed to have typed `Esc` and `p` instead.
 const AFTER_ESCAPE: Duration = Duration::from_millis(500);
 
-/// The last effect of `Alt-P`, which looks like `Esc` and `p` if both arrive together.
+/// The state needed to undo an `Alt-P`. Terminals send the same bytes for `Esc` followed quickly by `p`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Doubtful {
     at: Timestamp,
     undo: NodeCommand,
-    /// The script before it.
+    /// The state of the script before the key press.
     script: Option<Script>,
 }
 
-/// Things that Esc closes.
+/// A part of the UI that Esc closes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Opened {
     Candidates,
@@ -98,35 +99,35 @@ enum Opened {
     Filter,
     Alone,
     Zoom,
-    /// A typed line, while a script waits.
+    /// Text in the prompt while a script is active.
     Line,
     Script,
 }
 
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own; any may be on with any other")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Ui {
     pub focus: Focus,
-    /// The pane that has or last had the focus; the only one shown in a small window.
+    /// The most recently focused pane. A small window shows only this pane.
     pub pane: Pane,
     /// The selected row of each pane.
     pub selected: HashMap<Pane, Row>,
-    /// Common prefix length of the open bucket: then the selection moves among its peers.
+    /// The common prefix length of the open bucket. While a bucket is open, the selection moves among its peers.
     pub open_bucket: Option<u16>,
-    /// Views and sort orders of the demo network's pane.
+    /// The view and sort order of the Nodes pane.
     pub nodes: NodeListState,
-    /// The pane to return to from one that replaces all others.
+    /// The pane to return to when a full-screen pane is closed.
     pub former: Pane,
-    /// Pages over the panes, the top one last.
+    /// The stack of pages that cover the panes, with the topmost page last.
     pub pages: Vec<OpenPage>,
-    /// The focus before the first of them was opened.
+    /// The focus to restore when the last page is closed.
     pub before_page: Focus,
-    /// Line of the selected row in the pane's list, if the row was clicked; otherwise the row is centered.
+    /// The line of the pane on which the selected row was clicked. If this is `None`, the row is centered.
     pub line: Option<u16>,
     /// How the followed lookup is shown.
     pub lookup_view: LookupView,
     pub timeline_sort: Sort<TimelineColumn>,
-    /// Whether the screen is shown to an audience: no addresses, agents or indexes, and more room for the rest.
+    /// Whether presentation mode is on. It hides addresses, agents and indexes to make room for the rest.
     pub presents: bool,
     /// Whether the views are drawn for a web page, where hints about keys and scrolling do not apply.
     pub is_web_page: bool,
@@ -134,27 +135,27 @@ pub struct Ui {
     pub script: Option<Script>,
     /// Whether the app must resume the queries before the effect of the last action.
     pub resumes_first: bool,
-    /// The last guess of a step, until another step is made.
+    /// The user's most recent guess, which is kept until the next step.
     pub guess: Option<Guess>,
     /// The time of the last action.
     pub now: Timestamp,
     /// Whether the pane fills the screen.
     pub zoomed: bool,
-    /// The focused pane shows only rows that contain this; if empty, all.
+    /// The text that rows of the focused pane must contain. An empty filter matches every row.
     pub filter: String,
     /// Whether the screen is frozen while the node keeps running.
     pub frozen: bool,
     pub prompt: Prompt,
-    /// Feedback to the last key, such as what was copied or why nothing happened.
+    /// Feedback on the last key press, such as what was copied or why nothing happened.
     pub remark: Option<StatusMessage>,
-    /// When `clear` was typed: older notices are hidden.
+    /// When the user last ran `clear`. Older notices are hidden.
     pub cleared: Option<Timestamp>,
-    /// The replay, if a recording is shown.
+    /// The playback state, if the UI shows a recording or is attached to another process.
     pub replay: Option<Replay>,
     /// Whether events are being recorded.
     pub recording: bool,
-    /// Set while a routing table is read from a typed address, to open its page afterwards: the number of the newest
-    /// notice before.
+    /// The sequence number of the newest notice when the user requested a routing table by address. The table's page
+    /// opens once a later notice reports the result.
     pub table_after: Option<u64>,
     /// Whether one more quit key ends the program.
     pub quit_asked: bool,
@@ -166,42 +167,55 @@ pub struct Ui {
 }
 
 impl Ui {
-    /// Applies an action. Returns what the app must do.
+    /// Applies an action and returns the effect that the app must carry out, if any.
     pub fn update(&mut self, action: Action, state: &State, demo: &DemoNetwork, now: Timestamp) -> Option<Effect> {
         self.now = now;
+
         let effect = self.act(action, state, demo);
         self.keep_node_order(state, demo);
-        let line = self.prompt.line();
-        if self.prompt.understood.0 != line {
-            self.prompt.understood = (line.to_owned(), meaning(line, &|word| find(state, demo, word)));
-        }
+        self.refresh_interpretation(state, demo);
         effect
     }
 
-    /// Updates the playback position, and drops feedback that was given while the node was unreachable.
+    /// Reinterprets the command line if it has changed. The result is cached, since it may take a scan of all nodes.
+    fn refresh_interpretation(&mut self, state: &State, demo: &DemoNetwork) {
+        let line = self.prompt.line();
+        let (cached_line, _) = &self.prompt.understood;
+        if cached_line != line {
+            self.prompt.understood = (line.to_owned(), meaning(line, &|word| find(state, demo, word)));
+        }
+    }
+
+    /// Updates the playback state. After a reconnect, it clears any status message from while the node was unreachable.
     pub fn set_replay(&mut self, replay: Option<Replay>) {
-        let link = |replay: Option<&Replay>| replay?.link;
-        if link(self.replay.as_ref()) == Some(Link::Lost) && link(replay.as_ref()) == Some(Link::Connected) {
+        let old_link = self.replay.as_ref().and_then(|playback| playback.link);
+        let new_link = replay.as_ref().and_then(|playback| playback.link);
+        if old_link == Some(Link::Lost) && new_link == Some(Link::Connected) {
             self.remark = None;
         }
         self.replay = replay;
     }
 
     fn act(&mut self, action: Action, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        // A tick is not user input, so it must not reset the state below.
         if action == Action::Tick {
-            let resumed = self.resume_late(state);
-            return resumed.or_else(|| self.show_read_table(state, demo)).or_else(|| self.continue_script(state, demo)); // no key press
+            return self.on_tick(state, demo);
         }
+
         self.table_after = None;
         self.remark = None;
         self.nodes.aim = self.aim(state);
-        let asked = std::mem::take(&mut self.quit_asked);
-        let ends_script = std::mem::take(&mut self.script_end_asked);
-        let pause = self.doubtful_pause.take();
+        let is_quit_confirmed = mem::take(&mut self.quit_asked);
+        let is_script_end_confirmed = mem::take(&mut self.script_end_asked);
+
+        if let Some(alt_p) = self.doubtful_pause.take()
+            && let Action::Edit(request @ InputRequest::InsertChar(character)) = action
+            && character.is_alphabetic()
+        {
+            return self.type_after_escape(request, alt_p);
+        }
+
         match action {
-            Action::Edit(request @ InputRequest::InsertChar(c)) if c.is_alphabetic() && pause.is_some() => {
-                return self.type_after_escape(request, pause?);
-            }
             Action::Edit(request) => self.edit(request),
             Action::Paste(text) => self.paste(&text),
             Action::Submit => return self.submit(state, demo),
@@ -225,12 +239,12 @@ impl Ui {
             Action::First => self.step(Step::First, state, demo),
             Action::Last => self.step(Step::Last, state, demo),
             Action::Open => return self.open(state, demo),
-            Action::Back => self.back(ends_script),
+            Action::Back => self.back(is_script_end_confirmed),
             Action::Zoom => self.zoomed = !self.zoomed,
             Action::NextPicture if self.pane == Pane::Nodes && self.pages.is_empty() => {
                 self.nodes.view = self.nodes.view.next(state, demo);
             }
-            Action::NextPicture if self.followed(state).is_none() => {} // there is no lookup to show
+            Action::NextPicture if self.followed(state).is_none() => {} // There is no lookup to show.
             Action::NextPicture => self.lookup_view = sort::next_variant(self.lookup_view),
             Action::Filter => self.focus = Focus::Filter,
             Action::Search => self.search(),
@@ -238,37 +252,61 @@ impl Ui {
             Action::Freeze => self.frozen = !self.frozen,
             Action::Replay(transport) => return Some(Effect::Play(transport)),
             Action::JumpTo => self.paste("jump "),
-            Action::Pause if self.resumes_at.take().is_some() => {} // pressed again: they stay paused
-            Action::Pause => {
-                let (command, undo) = match state.paused {
-                    Some(_) => (NodeCommand::Resume, NodeCommand::Pause),
-                    None => (NodeCommand::Pause, NodeCommand::Resume),
-                };
-                self.doubtful_pause = Some(Doubtful { at: self.now, undo, script: self.script.clone() });
-                if state.paused.is_some() && self.has_something_open() {
-                    self.resumes_at = Some(self.now.after(AFTER_ESCAPE)); // a resumed lookup could not be taken back
-                    return None;
-                }
-                self.leave_query(&Command::Node(command.clone()));
-                return Some(run(command));
-            }
+            Action::Pause => return self.toggle_pause(state),
             Action::Step => return self.step_on(state),
             Action::Help => self.toggle(Page::Help { topic: None }, state, demo),
             Action::Explain => self.explain(state, demo),
-            Action::Click(spot) => return self.click(spot, state, demo),
-            Action::Wheel(spot, rows) => self.wheel(spot, rows, state, demo),
+            Action::Click(target) => return self.click(target, state, demo),
+            Action::Wheel(target, rows) => self.wheel(target, rows, state, demo),
             Action::View(number) => self.view(number, state, demo),
             Action::Sort => self.sort(false, state, demo),
             Action::SortReversed => self.sort(true, state, demo),
             Action::Redraw => return Some(Effect::Redraw),
             Action::Suspend => return Some(Effect::Suspend),
-            Action::ClearOrQuit => return if self.clear() { None } else { self.quit(asked, demo) },
-            Action::Quit => return self.quit(asked, demo),
+            Action::ClearOrQuit => {
+                let has_cleared_input = self.clear();
+                if !has_cleared_input {
+                    return self.request_quit(is_quit_confirmed, demo);
+                }
+            }
+            Action::Quit => return self.request_quit(is_quit_confirmed, demo),
         }
         None
     }
 
-    /// Returns whether something will happen without a key, so that ticks are needed.
+    fn on_tick(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        if let Some(effect) = self.resume_late(state) {
+            return Some(effect);
+        }
+        if let Some(effect) = self.show_read_table(state, demo) {
+            return Some(effect);
+        }
+        self.continue_script(state, demo)
+    }
+
+    /// Pauses or resumes the queries, and remembers how to undo this in case the key was really `Esc` and `p`.
+    fn toggle_pause(&mut self, state: &State) -> Option<Effect> {
+        // A second press cancels a pending resume, so the queries stay paused.
+        if self.resumes_at.take().is_some() {
+            return None;
+        }
+
+        let is_paused = state.paused.is_some();
+        let undo = if is_paused { NodeCommand::Pause } else { NodeCommand::Resume };
+        self.doubtful_pause = Some(Doubtful { at: self.now, undo, script: self.script.clone() });
+
+        // The user may have pressed Esc to close a layer. Resuming a lookup cannot be undone, so it is deferred.
+        if is_paused && self.has_something_open() {
+            self.resumes_at = Some(self.now.after(AFTER_ESCAPE));
+            return None;
+        }
+
+        let command = if is_paused { NodeCommand::Resume } else { NodeCommand::Pause };
+        self.leave_query(&Command::Node(command.clone()));
+        Some(run(command))
+    }
+
+    /// Returns whether the UI has pending work that is driven by ticks rather than by input.
     pub fn is_waiting(&self) -> bool {
         self.table_after.is_some()
             || self.nodes.kept.is_some()
@@ -276,76 +314,88 @@ impl Ui {
             || self.script.as_ref().is_some_and(Script::needs_ticks)
     }
 
-    /// Returns whether a script asks for a number, which must not be on the screen.
+    /// Returns whether a script is asking a quiz question, whose answer must stay off the screen.
     pub fn asks_for_number(&self) -> bool {
         self.script.as_ref().is_some_and(|script| script.quiz().is_some())
     }
 
-    /// Types a letter after `Alt-P`. If it came at once, that was `Esc` and `p`.
-    fn type_after_escape(&mut self, letter: InputRequest, pause: Doubtful) -> Option<Effect> {
-        let is_escape = self.now.since(pause.at) <= AFTER_ESCAPE;
-        let has_resumed = self.resumes_at.is_none();
-        if is_escape {
-            self.resumes_at = None;
-            if has_resumed {
-                self.script = pause.script;
-            }
-            self.back(false);
-            (self.remark, self.script_end_asked) = (None, false);
-            self.edit(InputRequest::InsertChar('p'));
+    /// Handles a letter that follows `Alt-P`. If it arrived quickly, the `Alt-P` is undone and treated as `Esc` and
+    /// `p`.
+    fn type_after_escape(&mut self, letter: InputRequest, alt_p: Doubtful) -> Option<Effect> {
+        if self.now.since(alt_p.at) > AFTER_ESCAPE {
+            self.edit(letter);
+            return None;
         }
+
+        // A deferred resume has not taken effect yet, so canceling it is enough.
+        let needs_undo = self.resumes_at.take().is_none();
+        if needs_undo {
+            self.script = alt_p.script;
+        }
+
+        self.back(false);
+        self.remark = None;
+        self.script_end_asked = false;
+        self.edit(InputRequest::InsertChar('p'));
         self.edit(letter);
-        (is_escape && has_resumed).then(|| run(pause.undo))
+
+        if needs_undo { Some(run(alt_p.undo)) } else { None }
     }
 
-    /// Resumes the queries once no letter has followed `Alt-P`.
+    /// Resumes the queries if the timeout after `Alt-P` has expired without a letter being typed.
     fn resume_late(&mut self, state: &State) -> Option<Effect> {
         let now = self.now;
-        self.resumes_at.take_if(|at| *at <= now)?;
-        state.paused?;
+        let is_due = self.resumes_at.take_if(|deadline| *deadline <= now).is_some();
+        if !is_due || state.paused.is_none() {
+            return None;
+        }
+
         self.leave_query(&Command::Node(NodeCommand::Resume));
         Some(run(NodeCommand::Resume))
     }
 
     /// Advances paused queries by one step.
     fn step_on(&mut self, state: &State) -> Option<Effect> {
-        if state.paused.is_some() {
-            self.guess = None;
-            return Some(run(NodeCommand::Step { steps: 1 }));
+        if state.paused.is_none() {
+            return self.refuse("not paused: run `pause` first, then press Space for each step");
         }
-        self.refuse("not paused: run `pause` first, then press Space for each step")
+
+        self.guess = None;
+        Some(run(NodeCommand::Step { steps: 1 }))
     }
 
-    /// Says why nothing happens.
-    fn refuse(&mut self, why: impl Into<String>) -> Option<Effect> {
-        self.remark = Some(StatusMessage::bad(why));
+    /// Shows an error in the status line. It always returns `None`, so that handlers can return its result.
+    fn refuse(&mut self, message: impl Into<String>) -> Option<Effect> {
+        self.remark = Some(StatusMessage::bad(message));
         None
     }
 
-    /// Returns the notices that are shown, newest first. An audience sees only results. In the tour, those of queries are in
-    /// the picture. A question for a number hides them, since they may have its answer.
+    /// Returns the visible notices, newest first. Presentations and the tour show only results. Query results are
+    /// hidden during the tour, whose diagram already shows them, and during a quiz, whose answer they could reveal.
     pub fn notices<'a>(&self, state: &'a State) -> impl Iterator<Item = &'a Notice> {
-        let cleared = self.cleared;
+        let cleared_at = self.cleared;
         let shows_only_results = self.presents || self.is_in_tour();
-        let hides_queries = self.is_in_tour() || self.asks_for_number();
-        let is_shown = move |notice: &&Notice| {
-            (!shows_only_results || notice.what.is_result())
-                && !(hides_queries && matches!(notice.what, What::Ended { .. }))
-        };
-        state.notices.newest_first().take_while(move |notice| cleared.is_none_or(|at| notice.at > at)).filter(is_shown)
+        let hides_query_results = self.is_in_tour() || self.asks_for_number();
+
+        state
+            .notices
+            .newest_first()
+            .take_while(move |notice| cleared_at.is_none_or(|time| notice.at > time))
+            .filter(move |notice| !shows_only_results || notice.what.is_result())
+            .filter(move |notice| !(hides_query_results && matches!(notice.what, What::Ended { .. })))
     }
 
-    /// Returns whether Esc does anything: something is open, or a pane has the focus.
+    /// Returns whether Esc has any effect, which is the case if a layer is open or the prompt is not focused.
     pub fn has_way_back(&self) -> bool {
         self.focus != Focus::Prompt || self.innermost().is_some()
     }
 
     /// Returns whether Esc closes something other than a script.
     fn has_something_open(&self) -> bool {
-        self.focus != Focus::Prompt || self.innermost().is_some_and(|open| open != Opened::Script)
+        self.focus != Focus::Prompt || self.innermost().is_some_and(|layer| layer != Opened::Script)
     }
 
-    /// Focuses the next of these panes; from the prompt the first, and after the last the prompt.
+    /// Moves the focus to the next of `panes`. The cycle starts and ends at the prompt.
     fn next_pane(&mut self, panes: impl Iterator<Item = &'static Pane>) {
         let next = match self.focus {
             Focus::Prompt => panes.copied().next(),
@@ -357,7 +407,7 @@ impl Ui {
         }
     }
 
-    /// Focuses a pane, and clears the filter that was typed for another one.
+    /// Focuses a pane and closes all pages. Switching panes also clears the filter.
     fn go(&mut self, pane: Pane) {
         if self.pane != pane {
             self.filter.clear();
@@ -371,21 +421,29 @@ impl Ui {
         self.focus = Focus::Pane;
     }
 
-    /// Shows what a function key stands for. If its pane has the focus already, zooms it, or shows all panes again.
+    /// Shows the view for a function key. Pressing the key of the focused pane toggles its zoom, or leaves it if it is
+    /// a full-screen pane.
     fn view(&mut self, number: u8, state: &State, demo: &DemoNetwork) {
-        let focused = Some(self.pane).filter(|_| self.pages.is_empty() && !self.focus.is_at_prompt());
-        match usize::from(number).checked_sub(1).and_then(|at| VIEWS.get(at).copied()) {
-            Some(Some(pane)) if focused == Some(pane) && pane.is_alone() => self.go(self.former),
-            Some(Some(pane)) if focused == Some(pane) && self.focus == Focus::Pane => self.zoomed = !self.zoomed,
-            Some(Some(pane)) => self.go(pane),
-            Some(None) => self.toggle(Page::Notices, state, demo),
-            None => {} // no key sends another number
+        let view = usize::from(number).checked_sub(1).and_then(|index| VIEWS.get(index).copied());
+        // The keymap only produces numbers that are in range.
+        let Some(view) = view else { return };
+        let Some(pane) = view else {
+            self.toggle(Page::Notices, state, demo);
+            return;
+        };
+
+        let is_focused = self.pane == pane && self.pages.is_empty() && !self.focus.is_at_prompt();
+        if is_focused && pane.is_alone() {
+            self.go(self.former);
+        } else if is_focused && self.focus == Focus::Pane {
+            self.zoomed = !self.zoomed;
+        } else {
+            self.go(pane);
         }
     }
 
-    /// Closes the innermost open thing; if nothing is open, focuses the prompt. A script ends only when asked twice.
-    fn back(&mut self, ends_script: bool) {
-        let focus = self.focus;
+    /// Closes the innermost layer, or focuses the prompt if none is open. Ending a script takes a second Esc.
+    fn back(&mut self, is_script_end_confirmed: bool) {
         match self.innermost() {
             Some(Opened::Candidates) => self.prompt.settle(),
             Some(Opened::TypedFilter) => {
@@ -397,24 +455,28 @@ impl Ui {
             Some(Opened::Bucket) => self.close_bucket(),
             Some(Opened::Filter) => self.filter.clear(),
             Some(Opened::Alone) => {
+                let focus = self.focus;
                 self.go(self.former);
                 self.focus = focus;
             }
             Some(Opened::Zoom) => self.zoomed = false,
             Some(Opened::Line) => self.prompt.clear(),
-            Some(Opened::Script) if ends_script => self.close_script(),
+            Some(Opened::Script) if is_script_end_confirmed => self.close_script(),
             Some(Opened::Script) => {
                 self.script_end_asked = true;
-                let what = self.script.as_ref().map_or("script", |script| script.origin.into());
-                self.refuse(format!("press Esc again to end the {what}"));
+                let script_kind = self.script.as_ref().map_or("script", |script| script.origin.into());
+                self.refuse(format!("press Esc again to end the {script_kind}"));
             }
             Some(Opened::Search) | None => self.focus = Focus::Prompt,
         }
     }
 
-    /// Returns the innermost open thing.
+    /// Returns the layer that Esc would close.
     fn innermost(&self) -> Option<Opened> {
-        [
+        let is_at_script_prompt = self.focus == Focus::Prompt && self.caption().is_some();
+
+        // The layers are ordered from innermost to outermost.
+        let layers = [
             (Opened::Candidates, !self.prompt.candidates.is_empty()),
             (Opened::Search, self.focus == Focus::Search),
             (Opened::TypedFilter, self.focus == Focus::Filter),
@@ -424,31 +486,38 @@ impl Ui {
             (Opened::Filter, !self.filter.is_empty()),
             (Opened::Alone, self.pane.is_alone()),
             (Opened::Zoom, self.zoomed),
-            (Opened::Line, self.focus == Focus::Prompt && self.caption().is_some() && !self.prompt.is_empty()),
-            (Opened::Script, self.focus == Focus::Prompt && self.caption().is_some()),
-        ]
-        .into_iter()
-        .find_map(|(open, is_open)| is_open.then_some(open))
+            (Opened::Line, is_at_script_prompt && !self.prompt.is_empty()),
+            (Opened::Script, is_at_script_prompt),
+        ];
+        layers.into_iter().find(|&(_, is_open)| is_open).map(|(layer, _)| layer)
     }
 
-    /// Returns whether a recording is shown: there is no node that takes commands, neither here nor in another process.
+    /// Returns whether the UI shows a recording, so that no local or remote node can take commands.
     pub fn is_replay(&self) -> bool {
         self.replay.as_ref().is_some_and(|replay| replay.link.is_none())
     }
 
-    fn quit(&mut self, asked: bool, demo: &DemoNetwork) -> Option<Effect> {
-        let lost = match (demo.exists() && self.replay.is_none(), self.recording) {
-            (false, false) => return Some(Effect::Quit),
-            _ if asked => return Some(Effect::Quit),
-            (true, _) => "press again to quit: the demo network will be lost",
-            (false, true) => "press again to quit: the recording will end",
+    /// Quits, or first asks for confirmation if quitting would end a demo network or a recording.
+    fn request_quit(&mut self, is_confirmed: bool, demo: &DemoNetwork) -> Option<Effect> {
+        let owns_demo_network = demo.exists() && self.replay.is_none();
+        let needs_confirmation = owns_demo_network || self.recording;
+        if is_confirmed || !needs_confirmation {
+            return Some(Effect::Quit);
+        }
+
+        let warning = if owns_demo_network {
+            "press again to quit: the demo network will be lost"
+        } else {
+            "press again to quit: the recording will end"
         };
         self.quit_asked = true;
-        self.prompt.error = None; // it would hide the question
-        self.refuse(lost)
+        // An error in the prompt would hide the warning.
+        self.prompt.error = None;
+        self.refuse(warning)
     }
 }
 
+/// Returns the effect that runs `command` as if the user had typed it.
 fn run(command: NodeCommand) -> Effect {
     Effect::typed(Command::Node(command))
 }

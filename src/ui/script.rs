@@ -1,6 +1,6 @@
-//! A script for the screen: its commands with their captions, and how far it has been played.
+//! The model of a script that is played in the UI: its commands, their captions, and the current position.
 
-use std::{sync::Arc, time::Duration};
+use std::{mem, sync::Arc, time::Duration};
 
 use super::{
     Spotlight,
@@ -16,39 +16,41 @@ use kadscope_engine::{
 
 /// The guided tour.
 const TOUR: &str = include_str!("../../assets/tour.txt");
-/// The key of the tour, and another whose position begins with the other bit: one of the two is far from any node, so
-/// that the first lookup needs more than one hop.
+/// The tour's default key and its alternative. Their positions differ in the first bit, so one of them is far from any
+/// given node, and its lookup needs more than one hop.
 const KEYS: [&str; 2] = ["greeting", "message"];
-/// How many of the nodes that keep the value are stopped in the tour.
+/// How many of the nodes that hold the value the tour stops.
 const STOPPED: usize = 2;
-/// What the tour says after that, and what it says instead if they may have been all.
+/// The tour's caption after it has stopped those nodes.
 const SURVIVES: &str =
     "The value survived, because the other nodes still hold it. This is why every value is stored {k} times.";
+/// Replaces that caption if the stopped nodes may have held every copy.
 const MAY_BE_LOST: &str = "{verdict}. More copies would be safer: real networks store 20.";
-/// The caption while a query runs on after the last guess.
+/// The caption shown while a query continues after the last guess.
 const NO_GUESS_LEFT: &str = "Press Enter to finish the lookup step by step.";
-/// The share of the progress bar that a query gets if it is stepped through. Few lookups take more key presses.
+/// The weight of a stepped query in the progress bar. Few lookups take more key presses than this.
 const PRESSES_PER_STEPPED_QUERY: usize = 9;
-/// How long nothing is offered after a query has ended: Enter may have been meant for a further step.
+/// How long Enter is ignored after a query ends, since the user may have meant it for another step.
 pub(super) const REST: Duration = Duration::from_millis(400);
-/// A command that has started no query by then never will.
+/// How long to wait for a command to start its query before assuming that it never will.
 const NO_QUERY: Duration = Duration::from_secs(2);
 
-/// An audience does not wait longer. Scripts that run for hours elsewhere can be played, too.
+/// The longest `wait` that the UI honors. Longer ones are skipped, so that scripts that normally run for hours can
+/// still be presented.
 const LONGEST_WAIT: Duration = Duration::from_secs(60);
 
-/// A line of a script, with the comment above it.
+/// A line of a script together with its caption, which is the comment above it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cue {
     pub caption: String,
-    /// The caption, split at the lines that have only `#`.
+    /// The caption, split into paragraphs at lines that contain only `#`.
     paragraphs: Vec<String>,
-    /// Empty after the last command.
+    /// The command line. It is empty for slides and for the final cue.
     pub line: String,
     pub part: Part,
-    /// What the caption is about, if the script says so with `#! show NAME`.
+    /// The panes to highlight, as set by `#! show NAME`.
     spotlight: Option<Spotlight>,
-    /// Whether the query runs to its end at once, because of `#! no-steps`.
+    /// Whether the query runs to completion without pausing, as set by `#! no-steps`.
     pub(super) skips_steps: bool,
 }
 
@@ -60,12 +62,12 @@ pub struct Progress {
 }
 
 impl Cue {
-    fn new(part: Part) -> Self {
+    fn new(kind: Part) -> Self {
         Self {
             caption: String::new(),
             paragraphs: Vec::new(),
             line: String::new(),
-            part,
+            part: kind,
             spotlight: None,
             skips_steps: false,
         }
@@ -77,12 +79,27 @@ impl Cue {
         }
         self.caption.push_str(comment);
 
-        match self.paragraphs.last_mut().filter(|last| !last.is_empty() && !comment.is_empty()) {
-            Some(last) => {
-                last.push(' ');
-                last.push_str(comment);
-            }
-            None => self.paragraphs.push(comment.to_owned()),
+        if !comment.is_empty()
+            && let Some(paragraph) = self.paragraphs.last_mut()
+            && !paragraph.is_empty()
+        {
+            paragraph.push(' ');
+            paragraph.push_str(comment);
+        } else {
+            self.paragraphs.push(comment.to_owned());
+        }
+    }
+
+    /// Parses this cue's command without resolving node names.
+    fn command(&self) -> Option<Command> {
+        parse(&self.line, &|_| NameMatch::None).ok()
+    }
+
+    /// Returns the quiz question, or an empty string if this cue is not a quiz.
+    fn question(&self) -> &str {
+        match &self.part {
+            Part::Quiz(_, question) => question,
+            _ => "",
         }
     }
 
@@ -90,16 +107,15 @@ impl Cue {
         self.part == Part::Slide
     }
 
-    /// Returns about how many key presses it takes.
+    /// Estimates how many key presses it takes to get past this cue.
     fn weight(&self) -> usize {
-        let is_query =
-            matches!(parse(&self.line, &|_| NameMatch::None), Ok(Command::Node(command)) if command.is_query());
+        let is_query = matches!(self.command(), Some(Command::Node(command)) if command.is_query());
         if is_query && !self.skips_steps { PRESSES_PER_STEPPED_QUERY } else { 1 }
     }
 
-    /// Returns what its command stores or looks for.
+    /// Returns the record that this cue's command stores or looks up.
     fn held(&self) -> Option<Held> {
-        held_by(&parse(&self.line, &|_| NameMatch::None).ok()?)
+        held_by(&self.command()?)
     }
 
     fn says_something(&self) -> bool {
@@ -107,19 +123,20 @@ impl Cue {
     }
 }
 
-/// What a line does on the screen.
+/// How the UI plays a cue.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Part {
-    /// Offers a command.
+    /// Suggests a command in the prompt.
     Command,
-    /// Lets the viewer guess the next step of the query before it.
+    /// Lets the user guess the next step of the preceding query.
     Guess,
-    /// Asks for a number.
+    /// Asks a question whose answer is the value of a variable.
     Quiz(Figure, String),
-    /// Only shows its caption, until Enter is pressed.
+    /// Shows a caption until the user presses Enter.
     Slide,
-    /// Continues after this time.
+    /// Continues automatically after a delay.
     Wait(Duration),
+    /// Follows the last command and holds the closing caption.
     End,
 }
 
@@ -135,158 +152,180 @@ pub(super) enum Origin {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a switch of its own; any may be on with any other")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent of each other")]
 pub struct Script {
     cues: Arc<[Cue]>,
     at: usize,
     pub(super) origin: Origin,
-    /// The response to the viewer's last guess or number.
+    /// Feedback on the user's last guess or quiz answer.
     pub(super) answer: String,
-    /// Whether Enter was pressed without a number: the next one shows the answer.
+    /// Whether the user pressed Enter without answering the quiz. Another Enter reveals the answer.
     pub(super) is_answer_wanted: bool,
-    /// The query of this script that runs.
+    /// The query that the script is running.
     pub(super) playing: Option<Playing>,
-    /// Whether it has paused the queries, and must resume them.
+    /// Whether the script has paused the queries and must resume them.
     pub(super) has_paused: bool,
     pub(super) is_closed: bool,
-    /// Whether the viewer has paused the tour by typing a command.
+    /// Whether the user has paused the tour by typing a command.
     pub(super) is_suspended: bool,
-    /// Whether the viewer has typed a command since the current caption appeared.
+    /// Whether the user has typed a command since the current caption appeared.
     is_exploring: bool,
     /// The name of the lesson.
     name: Option<&'static str>,
-    /// The place of the earlier caption that is shown.
+    /// The index of the earlier cue that the user is reviewing.
     looks_at: Option<usize>,
-    /// Until when nothing is offered.
+    /// When the current cooldown ends. No command is suggested before then.
     pub(super) rests_until: Option<Timestamp>,
-    /// When its `wait` ends.
+    /// When the current `wait` ends.
     pub(super) waits_until: Option<Timestamp>,
-    /// The lesson that Enter starts at its end.
+    /// The lesson that the user can start once this script has ended.
     pub(super) next_lesson: Option<&'static str>,
 }
 
-/// A query of a script.
+/// A query that a script has started or is about to start.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Playing {
-    /// The place of its command in the script.
+    /// The index of the cue that starts the query.
     cue: usize,
-    /// When its command ran; `None` while it waits for the pause.
+    /// When the command ran, or `None` while the script is waiting for the node to pause.
     pub(super) since: Option<Timestamp>,
-    /// The node that runs it, and its newest query before.
+    /// The node that runs the query.
     pub(super) me: Option<PeerId>,
+    /// The newest query on that node before the command ran.
     pub(super) newest: Option<QueryId>,
-    /// The number of steps made when Enter last requested one.
+    /// The node's step count when the user last requested a step.
     pub(super) step_after: Option<u64>,
-    /// Whether its command is offered again afterwards: another command was typed, so it runs on by itself, and the
-    /// viewer does not see its steps.
+    /// Whether to suggest the command again afterwards. This is set when another command interrupts the query, which
+    /// then finishes without showing its steps.
     pub(super) is_offered_again: bool,
-    /// Whether the page is open on which the viewer guesses its next step.
+    /// Whether the page for guessing the next step is open.
     pub(super) is_guessing: bool,
-    /// Whether the script lets the viewer guess no further step.
+    /// Whether no guesses remain for this query.
     pub(super) has_guessed: bool,
 }
 
 impl Script {
-    /// Reads the lines of a script file. Commands that only make sense without a screen are left out.
+    /// Parses the lines of a script file, skipping commands that only apply in headless mode.
     pub fn new(lines: &[impl AsRef<str>]) -> Self {
         let mut cues = Vec::new();
-        let mut next = Cue::new(Part::End);
-        let mut is_after_blank = false;
+        let mut pending = Cue::new(Part::End);
+        let mut follows_blank_line = false;
+
         for line in lines.iter().map(|line| line.as_ref().trim()) {
             if line.is_empty() {
-                is_after_blank = true;
+                follows_blank_line = true;
             } else if let Some(directive) = line.strip_prefix("#!") {
                 // Unknown directives are ignored, and so is the shebang.
-                match directive.split_whitespace().collect::<Vec<_>>()[..] {
-                    ["show", name] => next.spotlight = name.parse().ok(),
-                    ["no-steps"] => next.skips_steps = true,
+                let words: Vec<&str> = directive.split_whitespace().collect();
+                match words[..] {
+                    ["show", name] => pending.spotlight = name.parse().ok(),
+                    ["no-steps"] => pending.skips_steps = true,
                     ["slide"] => {
-                        cues.push(Cue { part: Part::Slide, ..std::mem::replace(&mut next, Cue::new(Part::End)) });
+                        let cue = mem::replace(&mut pending, Cue::new(Part::End));
+                        cues.push(Cue { part: Part::Slide, ..cue });
                     }
                     _ => {}
                 }
             } else if let Some(comment) = line.strip_prefix('#') {
                 // Only the last block of comments above a command is its caption.
-                if std::mem::take(&mut is_after_blank) {
-                    next.caption.clear();
-                    next.paragraphs.clear();
+                if mem::take(&mut follows_blank_line) {
+                    pending.caption.clear();
+                    pending.paragraphs.clear();
                 }
-                next.add_comment(comment.trim());
-            } else if let Some(part) = Part::of(line) {
-                is_after_blank = false;
-                cues.push(Cue { line: line.to_owned(), part, ..std::mem::replace(&mut next, Cue::new(Part::End)) });
+                pending.add_comment(comment.trim());
+            } else if let Some(kind) = Part::of(line) {
+                follows_blank_line = false;
+                let cue = mem::replace(&mut pending, Cue::new(Part::End));
+                cues.push(Cue { line: line.to_owned(), part: kind, ..cue });
             }
         }
-        cues.push(next);
+
+        cues.push(pending);
         Self { cues: cues.into(), ..Self::default() }
     }
 
-    /// Returns a lesson. At its end, Enter starts the next one.
+    /// Creates the script for a lesson, which ends by offering the next lesson.
     pub fn lesson(text: &'static str) -> Self {
-        let (origin, next_lesson) = (Origin::Lesson, lessons::after(text));
-        let rests_until = Some(Timestamp::from(REST)); // a second Enter was meant for the lesson before
+        let lines: Vec<&str> = text.lines().collect();
         Self {
-            origin,
-            rests_until,
-            next_lesson,
+            origin: Origin::Lesson,
             name: lessons::name_of(text),
-            ..Self::new(&text.lines().collect::<Vec<_>>())
+            next_lesson: lessons::after(text),
+            // Ignore a repeated Enter that was meant for the previous lesson.
+            rests_until: Some(Timestamp::from(REST)),
+            ..Self::new(&lines)
         }
     }
 
-    /// Returns whether the tour's usual key is far from a node at this position.
-    pub fn suits_tour(me: &Position) -> bool {
-        Key::new(KEYS[0]).position().common_prefix(me) == 0
+    /// Returns whether the tour's default key is far from a node at `position`.
+    pub fn suits_tour(position: &Position) -> bool {
+        let [default_key, _] = KEYS;
+        Key::new(default_key).position().common_prefix(position) == 0
     }
 
-    /// Returns the guided tour for a node at this position, in a network that keeps `k` copies. At its end, Enter starts
-    /// the first lesson.
-    pub fn tour(me: &Position, k: usize) -> Self {
-        let [usual, other] = KEYS;
-        let text = if Self::suits_tour(me) { TOUR.to_owned() } else { TOUR.replace(usual, other) };
-        let text = if k > STOPPED { text } else { text.replace(SURVIVES, MAY_BE_LOST) };
-        let (origin, next_lesson) = (Origin::Tour, lessons::names().first().copied());
-        Self { origin, next_lesson, ..Self::new(&text.lines().collect::<Vec<_>>()) }
+    /// Creates the guided tour for a node at `position` in a network with replication factor `k`. The tour ends by
+    /// offering the first lesson.
+    pub fn tour(position: &Position, k: usize) -> Self {
+        let [default_key, alternative_key] = KEYS;
+        let mut text = TOUR.to_owned();
+        if !Self::suits_tour(position) {
+            text = text.replace(default_key, alternative_key);
+        }
+        if k <= STOPPED {
+            text = text.replace(SURVIVES, MAY_BE_LOST);
+        }
+
+        let lines: Vec<&str> = text.lines().collect();
+        Self { origin: Origin::Tour, next_lesson: lessons::names().first().copied(), ..Self::new(&lines) }
     }
 
-    /// Returns the script from its start. Queries that it has paused stay so for now.
+    /// Returns the script rewound to its start. Queries that it has paused stay paused for now.
     #[must_use]
     pub(super) fn restarted(self) -> Self {
         let Self { cues, origin, has_paused, name, rests_until, next_lesson, .. } = self;
         Self { cues, origin, has_paused, name, rests_until, next_lesson, ..Self::default() }
     }
 
-    /// Returns the current command with its caption, unless the script was closed.
+    /// Returns the current cue, or `None` if the script is closed.
     pub fn cue(&self) -> Option<&Cue> {
-        self.cues.get(self.at).filter(|_| !self.is_closed)
+        if self.is_closed {
+            return None;
+        }
+        self.cues.get(self.at)
     }
 
-    /// Returns the response to the viewer's last guess or number, the current caption, and the question, if any.
+    /// Returns the index of the cue under review, or else of the current cue.
+    fn displayed_index(&self) -> usize {
+        self.looks_at.unwrap_or(self.at)
+    }
+
+    /// Returns the feedback on the last answer, the current caption, and the quiz question. Missing parts are empty.
     pub fn caption(&self) -> [&str; 3] {
-        if let Some(shown) = self.looks_at {
-            let Cue { caption, part, .. } = &self.cues[shown];
-            return ["", caption, if let Part::Quiz(_, question) = part { question } else { "" }];
+        if let Some(index) = self.looks_at {
+            let cue = &self.cues[index];
+            return ["", &cue.caption, cue.question()];
         }
+
         match self.cue() {
             None => [&self.answer, "", ""],
             Some(Cue { part: Part::Guess, .. }) if !self.wants_guess() => [&self.answer, NO_GUESS_LEFT, ""],
-            Some(Cue { part: Part::Quiz(_, question), caption, .. }) => [&self.answer, caption, question],
-            Some(cue) => [&self.answer, &cue.caption, ""],
+            Some(cue) => [&self.answer, &cue.caption, cue.question()],
         }
     }
 
-    /// Returns the author's paragraphs of the current caption, followed by its question.
+    /// Returns the paragraphs of the displayed caption, followed by the quiz question, if any.
     pub fn paragraphs(&self) -> Vec<&str> {
         let cue = match (self.looks_at, self.cue()) {
-            (Some(shown), _) => &self.cues[shown],
+            (Some(index), _) => &self.cues[index],
             (None, Some(cue)) if cue.part != Part::Guess || self.wants_guess() => cue,
             (None, _) => return Vec::new(),
         };
-        let [.., question] = self.caption();
-        cue.paragraphs.iter().map(String::as_str).chain([question]).filter(|text| !text.is_empty()).collect()
+
+        let paragraphs = cue.paragraphs.iter().map(String::as_str);
+        paragraphs.chain([cue.question()]).filter(|text| !text.is_empty()).collect()
     }
 
-    /// Returns the key of the last query before the current command, and what it stored or looked for.
+    /// Returns the record that was most recently stored or looked up before the current cue.
     pub fn held(&self) -> Option<Held> {
         self.cues[..self.at].iter().rev().find_map(Cue::held)
     }
@@ -306,34 +345,50 @@ impl Script {
 
     /// Returns the progress in key presses, so that it advances with every step of a query too.
     pub fn progress(&self, state: &State) -> Progress {
-        let weight = |cues: &[Cue]| cues.iter().map(Cue::weight).sum::<usize>();
-        let total = weight(&self.cues);
-        let Some(playing) = self.playing.as_ref().filter(|_| self.looks_at.is_none()) else {
-            return Progress { done: weight(&self.cues[..self.looks_at.unwrap_or(self.at)]) + 1, total };
+        let total = total_key_presses(&self.cues);
+        let done = match &self.playing {
+            Some(active_query) if !self.looks_back() => {
+                let before_query = total_key_presses(&self.cues[..active_query.cue]);
+                before_query + self.key_presses_in_query(active_query, state)
+            }
+            _ => total_key_presses(&self.cues[..self.displayed_index()]),
         };
+        Progress { done: done + 1, total }
+    }
 
-        let query = playing.query(state);
-        let steps = query.and_then(Query::lookup).map_or(0, |lookup| usize::from(lookup.steps.last));
+    /// Returns how many key presses the active query has taken so far, including those for guesses.
+    fn key_presses_in_query(&self, active_query: &Playing, state: &State) -> usize {
+        let query = active_query.query(state);
+        let lookup_steps = query.and_then(Query::lookup).map_or(0, |lookup| usize::from(lookup.steps.last));
         let is_storing = query.is_some_and(|query| query.stores > 0);
-        let within_query = (1 + steps + usize::from(is_storing)).min(self.cues[playing.cue].weight() - 1);
-        let guesses = self.at - playing.cue;
-        Progress { done: weight(&self.cues[..playing.cue]) + 1 + within_query + guesses, total }
+        let steps = 1 + lookup_steps + usize::from(is_storing);
+
+        // A long lookup must not advance the progress bar into the next cue.
+        let max_steps = self.cues[active_query.cue].weight() - 1;
+        let guesses = self.at - active_query.cue;
+        steps.min(max_steps) + guesses
     }
 
     /// Returns the query that the script is stepping through.
     pub fn stepped_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        let query = self.playing.as_ref()?.query(state)?;
-        (self.has_paused && self.looks_at.is_none()).then_some(query)
+        if !self.has_paused || self.looks_back() {
+            return None;
+        }
+        self.playing.as_ref()?.query(state)
     }
 
-    /// Returns what the current caption is about, or `None` if the script leaves the screen as it is.
+    /// Returns the panes that the current caption refers to, or `None` if no pane should be dimmed.
     pub(super) fn spotlight(&self, state: &State) -> Option<Spotlight> {
         if self.is_suspended || self.is_exploring {
             return None;
         }
-        let usual = (self.origin != Origin::File).then_some(Spotlight::Queries);
+
+        let default = match self.origin {
+            Origin::File => None,
+            Origin::Lesson | Origin::Tour => Some(Spotlight::Queries),
+        };
         if self.playing.as_ref().is_none_or(|playing| playing.query(state).is_none()) {
-            return self.cue()?.spotlight.or(usual);
+            return self.cue()?.spotlight.or(default);
         }
 
         // The tour introduces the other panes during the first steps of its lookup.
@@ -341,11 +396,12 @@ impl Script {
         match step {
             Some(0) if self.is_tour() => Some(Spotlight::BucketsAndQueries),
             Some(1) if self.is_tour() => Some(Spotlight::PeersAndQueries),
-            _ => usual,
+            _ => default,
         }
     }
 
-    /// Brightens all panes for the result of a command that the viewer typed. The tour also pauses.
+    /// Handles a command that the user typed. This stops dimming panes so that its result is readable, and suspends the
+    /// tour.
     pub(super) fn on_own_command(&mut self) {
         self.is_exploring = true;
         self.is_suspended = self.origin == Origin::Tour;
@@ -355,7 +411,7 @@ impl Script {
         self.is_suspended
     }
 
-    /// Returns whether the current caption only waits for Enter.
+    /// Returns whether the current cue is a slide that is waiting for Enter.
     pub fn is_at_slide(&self) -> bool {
         self.is_ready() && self.cue().is_some_and(|cue| cue.part == Part::Slide)
     }
@@ -365,32 +421,36 @@ impl Script {
         self.takes_enter() && !self.is_suspended && !self.has_ended()
     }
 
-    /// At the end of the script, offers the next lesson only from some time on: an extra Enter would end this network.
+    /// Delays offering the next lesson if the script is at its end, because a stray Enter would shut down the current
+    /// network.
     pub(super) fn rest_before_next_lesson(&mut self, until: Timestamp) {
         if self.is_at_end() && self.next_lesson.is_some() {
             self.rests_until = Some(until);
         }
     }
 
-    /// Returns the number of the current command, counted from 1, and of all commands.
+    /// Returns the one-based number of the displayed cue and the total number of cues.
     pub fn place(&self) -> (usize, usize) {
-        let all = self.cues.len() - 1;
-        ((self.looks_at.unwrap_or(self.at) + 1).min(all), all)
+        // The final cue only marks the end and is not counted.
+        let total = self.cues.len() - 1;
+        let current = (self.displayed_index() + 1).min(total);
+        (current, total)
     }
 
-    /// Returns whether it is the guided tour before its end.
+    /// Returns whether this is the guided tour and it has not reached its end.
     pub fn is_tour(&self) -> bool {
         self.origin == Origin::Tour && self.cue().is_some_and(|cue| cue.part != Part::End)
     }
 
-    /// Returns whether Enter belongs to the script. After the last lesson it still does, so that an extra press opens nothing.
+    /// Returns whether the script handles Enter. It still does after the last lesson, so that a stray press opens
+    /// nothing.
     pub fn takes_enter(&self) -> bool {
         self.cue().is_some_and(|cue| cue.part != Part::End || self.origin != Origin::File)
     }
 
-    /// Returns the lesson that Enter starts now.
+    /// Returns the lesson that pressing Enter would start now.
     pub fn offered_lesson(&self) -> Option<&'static str> {
-        self.next_lesson.filter(|_| self.is_at_end() && self.is_ready())
+        if self.is_at_end() && self.is_ready() { self.next_lesson } else { None }
     }
 
     /// Returns whether no command is left.
@@ -398,94 +458,99 @@ impl Script {
         self.cue().is_some_and(|cue| cue.part == Part::End)
     }
 
-    /// Returns whether Enter has nothing more to do.
+    /// Returns whether the script is finished and has no next lesson to offer.
     pub fn has_ended(&self) -> bool {
         self.is_at_end() && self.is_ready() && self.next_lesson.is_none()
     }
 
-    /// Returns what the viewer can do after the end.
+    /// Returns the message that tells the user what to do after the script has ended.
     pub(super) fn says_end(&self) -> StatusMessage {
-        let what: &str = self.origin.into();
-        let again = if self.origin == Origin::Tour { "tour" } else { "script again" };
-        StatusMessage::bad(format!("the {what} has ended: `{again}` starts it over, `help` lists all commands"))
+        let script_kind: &str = self.origin.into();
+        let restart = if self.origin == Origin::Tour { "tour" } else { "script again" };
+        StatusMessage::bad(format!(
+            "the {script_kind} has ended: `{restart}` starts it over, `help` lists all commands"
+        ))
     }
 
-    /// Returns whether its query runs, or is paused.
+    /// Returns whether the script has started a query, which may be running or paused.
     pub fn has_query(&self) -> bool {
         !self.is_closed && self.playing.as_ref().is_some_and(|playing| playing.since.is_some())
     }
 
-    /// Returns whether its command has run, but its query is not seen yet.
+    /// Returns whether the script has run a command whose query has not appeared in `state` yet.
     pub fn awaits_query(&self, state: &State) -> bool {
         self.playing.as_ref().is_some_and(|playing| playing.since.is_some() && playing.query(state).is_none())
     }
 
-    /// Returns whether Enter lets the viewer guess the next step.
+    /// Returns whether the user is due to guess the next step.
     pub fn wants_guess(&self) -> bool {
         self.playing.as_ref().is_some_and(|playing| playing.cue < self.at && !playing.has_guessed)
     }
 
-    /// Returns whether the page is open on which the viewer guesses the next step.
+    /// Returns whether the page for guessing the next step is open.
     pub fn is_guessing(&self) -> bool {
         self.playing.as_ref().is_some_and(|playing| playing.is_guessing)
     }
 
-    /// Returns the number that it asks for.
+    /// Returns the variable that the current quiz asks for.
     pub fn quiz(&self) -> Option<Figure> {
         match self.cue()?.part {
-            Part::Quiz(figure, _) if self.is_ready() => Some(figure),
+            Part::Quiz(variable, _) if self.is_ready() => Some(variable),
             _ => None,
         }
     }
 
-    /// Returns whether it has something to do without a key.
+    /// Returns whether the script has pending work that is driven by ticks rather than by input.
     pub fn needs_ticks(&self) -> bool {
-        let remaining_wait = self.cue().is_some_and(|cue| matches!(cue.part, Part::Wait(_)));
-        remaining_wait || self.playing.is_some() || self.has_paused || self.rests_until.is_some()
+        let is_at_wait = self.cue().is_some_and(|cue| matches!(cue.part, Part::Wait(_)));
+        is_at_wait || self.playing.is_some() || self.has_paused || self.rests_until.is_some()
     }
 
-    /// Returns whether its query is paused between two steps, and has all responses.
+    /// Returns whether the script's query is paused between two steps and has no responses pending.
     pub fn awaits_step(&self, state: &State, now: Timestamp) -> bool {
         let query = self.playing.as_ref().and_then(|playing| playing.query(state));
         let lookup = query.filter(|query| query.finished.is_none() && query.stores == 0).and_then(Query::lookup);
         state.paused.is_some() && lookup.is_some_and(|lookup| lookup.awaited_at(now) == 0)
     }
 
-    /// Returns the command that it offers.
+    /// Returns the command to suggest in the prompt.
     pub(super) fn offers(&self) -> Option<&str> {
-        let cue = self.cue().filter(|cue| self.is_ready() && cue.part == Part::Command)?;
-        Some(&cue.line)
+        let cue = self.cue()?;
+        if self.is_ready() && cue.part == Part::Command { Some(&cue.line) } else { None }
     }
 
+    /// Returns whether neither a query nor a cooldown is in progress.
     fn is_ready(&self) -> bool {
         self.playing.is_none() && self.rests_until.is_none()
     }
 
-    /// Goes to the next line. Outside of a query, nothing is left to guess.
+    /// Moves to the next cue. Guesses are skipped because they only apply while a query is running.
     pub(super) fn advance(&mut self) {
         self.playing = None;
         self.is_answer_wanted = false;
         self.answer.clear();
         self.waits_until = None;
+        self.is_exploring = false;
+
         self.at += 1;
         while self.cues.get(self.at).is_some_and(|cue| cue.part == Part::Guess) {
             self.at += 1;
         }
         self.at = self.at.min(self.cues.len() - 1);
-        self.is_exploring = false;
     }
 
-    /// Shows the caption before. Its command has run, and does not run again.
+    /// Shows the previous caption without running its command again.
     pub(super) fn look_back(&mut self) {
-        let shown = self.looks_at.unwrap_or(self.at);
-        self.looks_at = self.cues[..shown].iter().rposition(Cue::says_something).or(self.looks_at);
+        let earlier_cues = &self.cues[..self.displayed_index()];
+        if let Some(index) = earlier_cues.iter().rposition(Cue::says_something) {
+            self.looks_at = Some(index);
+        }
     }
 
-    /// Shows the caption after the one that was looked back at. Returns whether there was one.
+    /// Moves a review forward by one caption. Returns `false` if no review was in progress.
     pub(super) fn look_on(&mut self) -> bool {
-        let Some(shown) = self.looks_at else { return false };
-        let after = self.cues[..self.at].iter().skip(shown + 1).position(Cue::says_something);
-        self.looks_at = after.map(|after| shown + 1 + after);
+        let Some(reviewed) = self.looks_at else { return false };
+        self.looks_at = (reviewed + 1..self.at).find(|&index| self.cues[index].says_something());
         true
     }
 
@@ -494,56 +559,67 @@ impl Script {
         self.looks_at.is_some()
     }
 
-    /// Starts the query of the current command.
+    /// Marks the query of the current cue as pending.
     pub(super) fn begin_query(&mut self) {
         self.playing = Some(Playing { cue: self.at, ..Playing::default() });
     }
 
-    /// Ends its query: goes on to the next command, or offers the same again.
+    /// Moves past a query that has ended, or back to its command if the query should be repeated.
     pub(super) fn end_query(&mut self, ended: &Playing) {
         if ended.is_offered_again {
             self.at = ended.cue;
         } else {
-            let answer = std::mem::take(&mut self.answer);
+            let feedback = mem::take(&mut self.answer);
             self.advance();
-            self.answer = answer;
+            self.answer = feedback;
         }
     }
 
-    /// Goes to the next guess of the running query, if there is one.
+    /// Moves to the next guess for the running query, or records that none is left.
     pub(super) fn next_guess(&mut self) {
-        let is_next = self.cues.get(self.at + 1).is_some_and(|cue| cue.part == Part::Guess);
-        self.at += usize::from(is_next);
+        let has_next_guess = self.cues.get(self.at + 1).is_some_and(|cue| cue.part == Part::Guess);
+        if has_next_guess {
+            self.at += 1;
+        }
         if let Some(playing) = &mut self.playing {
-            playing.has_guessed = !is_next;
+            playing.has_guessed = !has_next_guess;
         }
     }
 
-    /// At a `wait`, goes on when its time has passed. Returns whether it did.
+    /// Starts or checks the timer of a `wait` cue. Returns `true` if it has expired and the script has advanced.
     pub(super) fn wait(&mut self, now: Timestamp) -> bool {
-        let Some(&Cue { part: Part::Wait(time), .. }) = self.cue() else { return false };
-        let is_over = self.is_ready() && *self.waits_until.get_or_insert(now.after(time)) <= now;
-        if is_over {
+        let Some(&Cue { part: Part::Wait(duration), .. }) = self.cue() else { return false };
+        if !self.is_ready() {
+            return false;
+        }
+
+        let deadline = *self.waits_until.get_or_insert(now.after(duration));
+        let has_expired = deadline <= now;
+        if has_expired {
             self.advance();
         }
-        is_over
+        has_expired
     }
 
-    /// Returns how long it waits before it goes on by itself.
+    /// Returns the time left in the current `wait`.
     pub fn remaining_wait(&self, now: Timestamp) -> Option<Duration> {
-        self.waits_until.map(|end| end.since(now))
+        self.waits_until.map(|deadline| deadline.since(now))
     }
 }
 
 impl Part {
-    /// Returns what a line does, or `None` if it is left out on the screen, where the viewer sets the pace and sees the
+    /// Classifies a script line. Returns `None` for lines that the UI skips, since the user sets the pace and sees the
     /// results.
     fn of(line: &str) -> Option<Self> {
         match parse(line, &|_| NameMatch::None) {
             Ok(Command::Session(SessionCommand::Guess { peers })) if peers.is_empty() => Some(Self::Guess),
             Ok(Command::Session(SessionCommand::Quiz { figure, text })) => Some(Self::Quiz(figure, text)),
             Ok(Command::Session(SessionCommand::Wait { duration })) => {
-                (duration <= LONGEST_WAIT).then_some(Self::Wait(duration))
+                if duration <= LONGEST_WAIT {
+                    Some(Self::Wait(duration))
+                } else {
+                    None
+                }
             }
             Ok(
                 Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume)
@@ -555,18 +631,28 @@ impl Part {
 }
 
 impl Playing {
-    /// Returns its query, once it has started.
+    /// Returns the query once it has started.
     pub(super) fn query<'a>(&self, state: &'a State) -> Option<&'a Query> {
-        let later = state.queries.iter().filter(|query| query.is_commanded() && Some(query.id) > self.newest);
-        later.min_by_key(|query| query.id).filter(|_| self.since.is_some())
+        self.since?;
+
+        let new_queries = state.queries.iter().filter(|query| query.is_commanded() && Some(query.id) > self.newest);
+        new_queries.min_by_key(|query| query.id)
     }
 
+    /// Returns whether the query has finished, did not start in time, or belongs to a node that is no longer shown.
     pub(super) fn has_ended(&self, state: &State, now: Timestamp) -> bool {
-        let Some(since) = self.since else { return false };
-        let is_same_node = self.me == Some(state.session.peer);
+        let Some(started_at) = self.since else { return false };
+        if self.me != Some(state.session.peer) {
+            return true;
+        }
+
         match self.query(state) {
-            Some(query) if is_same_node => query.finished.is_some(),
-            _ => !is_same_node || now.since(since) > NO_QUERY,
+            Some(query) => query.finished.is_some(),
+            None => now.since(started_at) > NO_QUERY,
         }
     }
+}
+
+fn total_key_presses(cues: &[Cue]) -> usize {
+    cues.iter().map(Cue::weight).sum()
 }

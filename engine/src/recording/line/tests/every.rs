@@ -10,13 +10,13 @@ use std::{
 
 use crate::{
     dht::{
-        Announcement, Answer, Bucket, Caption, CaptionSpan, Cause, Change, ChangeCause, Copies, CopyKind, CrawlCounts, CrawlEnd, CrawlPlan,
-        CrawlSummary, Crawled, DataWarning, Direction, EarlierChange, Entry, Event, Failure, HeldCopy, Ignored,
-        Interface, Key, KeyReport, Kind, LyingPeers, MdnsReport, Mode, Multiaddr, NodeEvent, NodeRoles, Obstacle,
-        Outcome, PeerId, Phase, Pinged, QueryCall, QueryId, QueryReturn, Quorum, RecordOrigin, RegionStored,
-        RemoteBucket, RemoteEntry, RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange, Rpc, RpcKind,
-        SessionInfo, StartedNodes, StoreCheck, StoredProvider, StoredRecord, Truth, Unusable, Via, Warning,
-        verdict::Code,
+        Announcement, Answer, Bucket, Caption, CaptionSpan, Cause, Change, ChangeCause, Copies, CopyKind, CrawlCounts,
+        CrawlEnd, CrawlPlan, CrawlSummary, Crawled, DataWarning, Direction, EarlierChange, Entry, Event, Failure,
+        HeldCopy, Ignored, Interface, Key, KeyReport, Kind, LyingPeers, MdnsReport, Mode, Multiaddr, NodeEvent,
+        NodeRoles, Obstacle, Outcome, PeerId, Phase, Pinged, QueryCall, QueryId, QueryReturn, Quorum, RecordOrigin,
+        RegionStored, RemoteBucket, RemoteEntry, RemoteTable, RemovalReason, Reply, Request, Requests, RoutingChange,
+        Rpc, RpcKind, SessionInfo, StartedNodes, StoreCheck, StoredProvider, StoredRecord, Truth, Unusable, Via,
+        Warning, verdict::Code,
     },
     recording::line::{Derived, FinishedQuery},
 };

@@ -19,25 +19,25 @@ use kadscope_engine::{
     state::{DemoNetwork, State},
 };
 
-pub(super) struct Picture {
+pub(super) struct DisplayState {
     pub(super) node: watch::Receiver<Arc<State>>,
     pub(super) demo: watch::Receiver<DemoNetwork>,
-    frozen: Option<Frozen>,
+    frozen: Option<Snapshot>,
     pub(super) theme: Theme,
-    /// Tells the time.
+    /// The source of the session's time.
     hub: Hub,
-    /// The last frame drawn, to resolve clicks.
+    /// The layout of the last frame, against which clicks are resolved.
     drawn: Drawn,
 }
 
 /// The state at the time of freezing.
-struct Frozen {
+struct Snapshot {
     state: Arc<State>,
     demo: DemoNetwork,
     at: Timestamp,
 }
 
-impl Picture {
+impl DisplayState {
     pub(super) fn new(
         node: watch::Receiver<Arc<State>>,
         demo: watch::Receiver<DemoNetwork>,
@@ -58,35 +58,36 @@ impl Picture {
     /// Applies an action to what is displayed, which may freeze or unfreeze it.
     pub(super) fn update(&mut self, ui: &mut Ui, action: Action) -> Option<Effect> {
         let now = self.hub.now();
-        let done = match &self.frozen {
-            Some(kept) => ui.update(action, &kept.state, &kept.demo, now),
+        let effect = match &self.frozen {
+            Some(snapshot) => ui.update(action, &snapshot.state, &snapshot.demo, now),
             None => ui.update(action, &self.node.borrow(), &self.demo.borrow(), now),
         };
         if !ui.frozen {
             self.frozen = None;
         } else if self.frozen.is_none() {
-            let (state, demo) = (self.node.borrow().clone(), self.demo.borrow().clone());
-            self.frozen = Some(Frozen { state, demo, at: self.hub.now() });
+            let state = self.node.borrow().clone();
+            let demo = self.demo.borrow().clone();
+            self.frozen = Some(Snapshot { state, demo, at: self.hub.now() });
         }
-        done
+        effect
     }
 
     /// Returns the demo node whose page is open.
-    pub(super) fn looks_into(&self, ui: &Ui) -> Option<PeerId> {
+    pub(super) fn inspected_node(&self, ui: &Ui) -> Option<PeerId> {
         ui.looks_into(&self.node.borrow(), &self.demo.borrow())
     }
 
     /// Passes the displayed scene to `read`.
-    pub(super) fn with<T>(&self, ui: &Ui, read: impl FnOnce(&Scene) -> T) -> T {
+    pub(super) fn with_scene<T>(&self, ui: &Ui, read: impl FnOnce(&Scene) -> T) -> T {
         let Self { node, demo, frozen, theme, hub, .. } = self;
-        if let Some(kept) = frozen {
-            return read(&Scene { state: &kept.state, demo: &kept.demo, ui, theme, now: kept.at });
+        if let Some(snapshot) = frozen {
+            return read(&Scene { state: &snapshot.state, demo: &snapshot.demo, ui, theme, now: snapshot.at });
         }
         read(&Scene { state: &node.borrow(), demo: &demo.borrow(), ui, theme, now: hub.now() })
     }
 
     /// Returns the click target under the mouse, if this is a mouse event.
-    pub(super) fn under(&self, event: &Event) -> Option<ClickTarget> {
+    pub(super) fn click_target(&self, event: &Event) -> Option<ClickTarget> {
         let Event::Mouse(mouse) = event else { return None };
         self.drawn.click_target_at(mouse.column, mouse.row).copied()
     }
@@ -98,7 +99,7 @@ impl Picture {
             self.node.mark_unchanged();
             self.demo.mark_unchanged();
         }
-        screen.draw(|frame| self.drawn = self.with(ui, |scene| view::draw(frame, scene)))?;
+        screen.draw(|frame| self.drawn = self.with_scene(ui, |scene| view::draw(frame, scene)))?;
         ui.scrolled_at_most(self.drawn.max_scroll);
         Ok(())
     }

@@ -1,0 +1,349 @@
+//! The explorer's event loop, which waits for input or a change of state, updates the UI, and draws.
+//!
+//! A `watch` guard is held for at most one frame or one key press, and never across an `.await`. Never take two guards of
+//! the same channel: the second read deadlocks if a writer is waiting. The headless runner follows the same rules.
+
+use std::{future::Future, io, mem, path::Path, pin::pin, time::Duration};
+
+use crossterm::event::Event;
+use tokio::{
+    select,
+    sync::{mpsc, watch},
+    time::{Instant, Interval, MissedTickBehavior, interval, sleep_until},
+};
+
+use super::display::DisplayState;
+use crate::{
+    history::History,
+    keymap,
+    lifecycle::{End, Error},
+    log, script,
+    terminal::{self, Screen},
+    ui::{
+        Ui,
+        action::{Action, Effect},
+        status_message::StatusMessage,
+    },
+    view::{self, Scene, Theme, Themes},
+};
+use kadscope_engine::{
+    command::{Command, NodeCommand, ScriptCommand, SessionCommand},
+    dht::{self, Caption},
+    session::{self, Commands, Observed, playback::Replay},
+    state::DemoNetwork,
+};
+
+/// The minimum time between frames. A higher rate would be unreadable, and too much for a slow connection.
+const MIN_FRAME_INTERVAL: Duration = Duration::from_millis(33);
+
+/// An idle screen is redrawn at this interval because it shows ages. Only cells that have changed are written.
+const IDLE_REDRAW_INTERVAL: Duration = Duration::from_secs(1);
+
+const SPINNER_REDRAW_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How often the UI checks a pending timed step, such as a script's `wait`.
+const TICK_INTERVAL: Duration = MIN_FRAME_INTERVAL;
+
+/// The inputs and outputs of the event loop, apart from the screen. Tests supply their own.
+pub struct Channels {
+    /// Key presses, mouse events, pastes and resizes.
+    pub events: mpsc::Receiver<Event>,
+    pub observed: Observed,
+    pub demo: watch::Receiver<DemoNetwork>,
+    pub commands: Commands,
+    /// The playback position, if a recording is being played.
+    pub replay: Option<watch::Receiver<Replay>>,
+    pub history: History,
+    pub theme: Theme,
+    /// The themes that the `theme` command offers.
+    pub themes: Themes,
+}
+
+/// Runs the event loop until the user quits, `shutdown` completes or the node stops.
+///
+/// The loop never waits for the network: a command that does not fit into the node's inbox is refused with a message.
+/// A frame that is due has priority but is rate-limited, so drawing, input and state changes cannot starve each other.
+///
+/// # Errors
+/// Returns an error if writing to the terminal fails.
+pub async fn run(
+    screen: &mut impl Screen,
+    ui: &mut Ui,
+    channels: Channels,
+    shutdown: impl Future<Output = Result<End, Error>>,
+) -> Result<End, Error> {
+    let Channels { mut events, mut observed, demo, commands, mut replay, history, theme, themes } = channels;
+    let node = observed.borrow_and_update().clone();
+    let mut app = App {
+        screen,
+        ui,
+        display: DisplayState::new(node, demo, theme, commands.hub.clone()),
+        commands,
+        history,
+        themes,
+        recorded_caption: Caption::default(),
+        needs_redraw: true,
+        was_resized: false,
+    };
+
+    let mut shutdown = pin!(shutdown);
+    let mut frames = delayed_interval(MIN_FRAME_INTERVAL);
+    let mut ticks = delayed_interval(TICK_INTERVAL);
+    let mut last_frame = Instant::now();
+    loop {
+        let redraw_interval = if app.display.is_animated() { SPINNER_REDRAW_INTERVAL } else { IDLE_REDRAW_INTERVAL };
+        select! {
+            biased;
+            result = &mut shutdown => return result,
+            _ = frames.tick(), if app.needs_redraw => {
+                app.on_frame()?;
+                last_frame = Instant::now();
+            }
+            event = events.recv() => {
+                let Some(event) = event else { return Ok(End::Closed) };
+                if let Some(exit_reason) = app.on_input(event)? {
+                    return Ok(exit_reason);
+                }
+            }
+            _ = ticks.tick(), if app.ui.is_waiting() => app.on_tick()?,
+            Ok(()) = observed.changed() => {
+                app.display.node = observed.borrow_and_update().clone();
+                app.on_state_changed();
+            }
+            changed = app.display.node.changed(), if !app.needs_redraw => match changed {
+                Ok(()) => app.on_state_changed(),
+                Err(_) => return Ok(End::Closed),
+            },
+            changed = app.display.demo.changed(), if !app.needs_redraw => match changed {
+                Ok(()) => app.on_state_changed(),
+                Err(_) => return Ok(End::Closed),
+            },
+            () = playback_changed(&mut replay), if !app.needs_redraw => {
+                app.ui.set_replay(replay.as_ref().map(|replay| replay.borrow().clone()));
+                app.needs_redraw = true;
+            }
+            () = app.commands.closed() => return Ok(End::Closed),
+            () = sleep_until(last_frame + redraw_interval), if !app.display.is_frozen() && !app.needs_redraw => {
+                app.needs_redraw = true;
+            }
+        }
+    }
+}
+
+/// The state that the loop's event handlers share.
+struct App<'a, S> {
+    screen: &'a mut S,
+    ui: &'a mut Ui,
+    display: DisplayState,
+    commands: Commands,
+    history: History,
+    themes: Themes,
+    /// The last caption that was emitted as an event.
+    recorded_caption: Caption,
+    needs_redraw: bool,
+    was_resized: bool,
+}
+
+impl<S: Screen> App<'_, S> {
+    fn on_frame(&mut self) -> io::Result<()> {
+        let is_recording = self.commands.is_recording();
+        if is_recording && !self.ui.recording {
+            // A recording that has just started needs the current caption too.
+            self.recorded_caption = Caption::default();
+        }
+        self.ui.recording = is_recording;
+        self.refresh_status_message();
+
+        if mem::take(&mut self.was_resized) {
+            // A window that was briefly smaller has lost part of its content.
+            self.screen.clear()?;
+        }
+        self.display.draw(self.screen, self.ui)?;
+
+        self.commands.look_into(self.display.inspected_node(self.ui));
+        if self.ui.replay.is_none() {
+            self.commands.hub.check_time_of_day();
+            self.record_caption();
+        }
+        self.needs_redraw = false;
+        Ok(())
+    }
+
+    fn refresh_status_message(&mut self) {
+        // This error replaces the current message, which may say that the recording has started.
+        if let Some(error) = self.commands.remote().and_then(session::Remote::recording_failed) {
+            self.ui.remark = Some(error.into());
+        }
+
+        let says_command_is_queued = self.ui.remark.as_ref().is_some_and(|message| message.awaits_turn);
+        if says_command_is_queued && self.commands.has_last_command_begun() {
+            self.ui.remark = None;
+        }
+        if self.ui.remark.is_none() {
+            self.ui.remark = self.history.problem().or_else(log::problem).map(StatusMessage::bad);
+        }
+    }
+
+    /// Emits the script's caption if it has changed. In a recording, it must follow the command that led to it.
+    fn record_caption(&mut self) {
+        let Some(caption) = self.display.with_scene(self.ui, settled_caption) else { return };
+        if caption != self.recorded_caption && self.commands.has_last_command_begun() {
+            self.recorded_caption.clone_from(&caption);
+            self.commands.hub.say(dht::Event::Caption(caption.into()));
+        }
+    }
+
+    /// Handles an event from the terminal. Returns the reason to exit, if there is one.
+    fn on_input(&mut self, event: Event) -> io::Result<Option<End>> {
+        if self.needs_redraw && matches!(event, Event::Mouse(_)) {
+            // The click has to be resolved against an up-to-date frame.
+            self.display.draw(self.screen, self.ui)?;
+        }
+        if matches!(event, Event::Resize(..)) {
+            self.was_resized = true;
+            self.needs_redraw = true;
+        }
+
+        for event in keymap::apart(event, self.ui) {
+            if let Some(action) = keymap::action(&event, self.ui, self.display.click_target(&event))
+                && let Some(exit_reason) = self.on_action(action)?
+            {
+                return Ok(Some(exit_reason));
+            }
+        }
+        Ok(None)
+    }
+
+    fn on_action(&mut self, action: Action) -> io::Result<Option<End>> {
+        self.needs_redraw = true;
+        let effect = self.display.update(self.ui, action);
+
+        for line in self.ui.prompt.unsaved.drain(..) {
+            self.history.add(&line);
+        }
+        if mem::take(&mut self.ui.resumes_first) {
+            // If this is refused, the next command is refused too, and reports it.
+            let _ = self.commands.give_in_turn("resume".to_owned(), Command::Node(NodeCommand::Resume));
+        }
+        match effect {
+            Some(effect) => self.perform(effect),
+            None => Ok(None),
+        }
+    }
+
+    fn on_tick(&mut self) -> io::Result<()> {
+        let script_before = self.ui.script.clone();
+        let effect = self.display.update(self.ui, Action::Tick);
+        if effect.is_some() || !self.ui.is_waiting() || self.ui.script != script_before {
+            self.needs_redraw = true;
+        }
+        if let Some(effect) = effect {
+            self.perform(effect)?;
+        }
+        Ok(())
+    }
+
+    fn on_state_changed(&mut self) {
+        if !self.display.is_frozen() {
+            self.needs_redraw = true;
+        }
+    }
+
+    /// Performs the side effect of an action. Returns the reason to exit, if there is one.
+    fn perform(&mut self, effect: Effect) -> io::Result<Option<End>> {
+        match effect {
+            Effect::Run { line, command: Command::Session(command) } => {
+                run_session_command(line, command, self.ui, &mut self.commands, &self.display);
+            }
+            Effect::Run { line, command } => self.submit(line, command),
+            Effect::Play(control) => self.commands.play(control),
+            Effect::Theme(name) => self.ui.remark = Some(self.change_theme(name).into()),
+            Effect::Copy(text) => self.screen.copy(&text)?,
+            Effect::Mouse(is_captured) => self.screen.set_mouse(is_captured)?,
+            Effect::Redraw => self.screen.clear()?,
+            Effect::Suspend => self.screen.suspend()?,
+            Effect::Learn(lesson) => return Ok(Some(End::Lesson(lesson))),
+            Effect::Quit => return Ok(Some(End::Done)),
+        }
+        Ok(None)
+    }
+
+    /// Sends a command to the node, and tells the user if it was queued or refused.
+    fn submit(&mut self, line: String, command: Command) {
+        match self.commands.give_in_turn(line, command) {
+            Ok(None) => {}
+            Ok(Some(reason_for_waiting)) => {
+                self.ui.remark = Some(StatusMessage { awaits_turn: true, ..StatusMessage::good(reason_for_waiting) });
+            }
+            Err(refusal) => self.ui.remark = Some(StatusMessage::bad(refusal)),
+        }
+    }
+
+    /// Switches to a theme, or lists the themes if no name is given. Returns the message for the user.
+    fn change_theme(&mut self, name: Option<String>) -> Result<String, String> {
+        let available = self.themes.names().join(", ");
+        let Some(name) = name else { return Ok(format!("themes: {available}")) };
+        let Some(colors) = self.themes.get(&name) else {
+            return Err(format!("unknown theme {name}. Available: {available}"));
+        };
+
+        terminal::force_color();
+        self.display.theme = self.display.theme.with_colors(&colors.limited(terminal::color_count()));
+        Ok(format!("theme {name}"))
+    }
+}
+
+/// Runs a command that reads a script or writes a file.
+pub(super) fn run_session_command(
+    line: String,
+    command: SessionCommand,
+    ui: &mut Ui,
+    commands: &mut Commands,
+    display: &DisplayState,
+) {
+    if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
+        let demo = display.demo.borrow().clone();
+        match script::open(path, &|name| demo.node(name)) {
+            Ok(script) => ui.play(script),
+            Err(error) => ui.remark = Some(StatusMessage::bad(error.to_string())),
+        }
+        return;
+    }
+
+    let (width, height) = terminal::size();
+    let export = |file: &Path, lines: Option<&str>| {
+        display.with_scene(ui, |scene| session::document(file, (scene.state, scene.demo, scene.now), lines))
+    };
+    let screenshot = |format| display.with_scene(ui, |scene| view::capture(scene, format, width, height));
+    let receipt = session::perform(commands, line, command, &export, &screenshot);
+
+    // Replays and presentations do not show the command's notice.
+    if ui.replay.is_some() || ui.presents {
+        ui.remark = receipt.answer.map(StatusMessage::from);
+    }
+}
+
+/// Returns a timer that does not catch up on missed ticks.
+fn delayed_interval(period: Duration) -> Interval {
+    let mut timer = interval(period);
+    timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    timer
+}
+
+/// Completes when the playback position changes, or never if no recording is being played.
+async fn playback_changed(replay: &mut Option<watch::Receiver<Replay>>) {
+    if let Some(replay) = replay
+        && replay.changed().await.is_ok()
+    {
+        return;
+    }
+    std::future::pending::<()>().await;
+}
+
+/// Returns the current caption, or `None` while the script is waiting for its query to start.
+pub(super) fn settled_caption(scene: &Scene) -> Option<Caption> {
+    if scene.ui.script.as_ref().is_some_and(|script| script.awaits_query(scene.state)) {
+        return None;
+    }
+    Some(view::recorded_caption(scene))
+}

@@ -1,0 +1,144 @@
+//! Opens a recording or a remote node without blocking signals, since a pipe or a large file can take arbitrarily long.
+
+use std::{
+    io::ErrorKind,
+    path::{Path, PathBuf},
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::{Duration, Instant},
+};
+
+use tokio::{select, task::spawn_blocking, time::sleep};
+
+use crate::{
+    lifecycle::Error,
+    stderr::{SILENCE, Waiting, say},
+};
+use kadscope_engine::{
+    recording::Unreadable,
+    session::{self, Place, Replayed},
+};
+
+/// How often to check whether the observed program has started.
+const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+
+/// A socket that stays silent for this long gets a hint. The tap's own warning about its swarm is printed earlier.
+const SILENT_SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
+const SILENT_SOCKET_HINT: &str =
+    "connected, but nothing was sent. A program with the tap needs `Tap::new(kad).peer_id(me)`";
+
+/// A source of events other than a node in this process.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Shown {
+    Recording(PathBuf),
+    /// A recording that another process is still writing.
+    Growing(PathBuf),
+    /// A node in another process.
+    Remote(Place),
+}
+
+impl Shown {
+    /// Returns the source for a path at which another process publishes its events: a socket or a file.
+    pub fn at(path: PathBuf) -> Self {
+        let is_socket = is_socket(&path) || !path.exists() && !session::other_instances(&path).is_empty();
+        if is_socket { Self::Remote(Place::Socket(path)) } else { Self::Growing(path) }
+    }
+
+    fn name(&self) -> String {
+        match self {
+            Self::Recording(path) | Self::Growing(path) => path.display().to_string(),
+            Self::Remote(place) => place.name(),
+        }
+    }
+
+    /// Returns the name without its directory, for the progress line.
+    fn short_name(&self) -> String {
+        match self {
+            Self::Recording(path) | Self::Growing(path) => {
+                path.file_name().unwrap_or(path.as_os_str()).display().to_string()
+            }
+            Self::Remote(place) => place.name(),
+        }
+    }
+}
+
+#[cfg(unix)]
+fn is_socket(path: &Path) -> bool {
+    use std::os::unix::fs::FileTypeExt as _;
+    path.metadata().is_ok_and(|file| file.file_type().is_socket())
+}
+
+/// Without Unix sockets, only the name shows that the user meant one. Any other missing file is waited for.
+#[cfg(not(unix))]
+fn is_socket(path: &Path) -> bool {
+    let suffix = path.extension().or(path.file_name()).unwrap_or_default();
+    !path.is_file() && ["socket", "sock"].iter().any(|word| suffix.eq_ignore_ascii_case(word))
+}
+
+/// Opens a recording or a connection, waiting for the observed program to start if necessary.
+///
+/// In a presentation, the recording of a lecture waits for a key press at each caption.
+pub(super) async fn open(mut source: Shown, is_presentation: bool) -> Result<Replayed, Error> {
+    let mut progress = Waiting::new();
+    loop {
+        let result = try_open(source.clone(), is_presentation, &mut progress).await;
+        let is_waiting = matches!(&result, Err(Error::Unreadable { reason, .. }) if is_not_running(reason));
+        let path = match &source {
+            Shown::Growing(path) | Shown::Remote(Place::Socket(path)) if is_waiting => path.clone(),
+            _ => return result,
+        };
+
+        progress.show(&format!("start the program: nothing at {}", source.short_name()));
+        sleep(RETRY_INTERVAL).await;
+        source = Shown::at(path);
+    }
+}
+
+/// Returns whether an error means that the observed program has not started yet.
+fn is_not_running(error: &Unreadable) -> bool {
+    match error {
+        Unreadable::Missing => true,
+        Unreadable::NotConnected(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused),
+        _ => false,
+    }
+}
+
+/// Opens the source on a blocking thread, and shows the progress meanwhile.
+async fn try_open(source: Shown, is_presentation: bool, progress: &mut Waiting) -> Result<Replayed, Error> {
+    let name = source.name();
+    let short_name = source.short_name();
+    let is_socket = matches!(source, Shown::Remote(Place::Socket(_)));
+    let mut hint_deadline = is_socket.then(|| Instant::now() + SILENT_SOCKET_TIMEOUT);
+
+    let bytes_unpacked = Arc::new(AtomicU64::new(0));
+    let counter = Arc::clone(&bytes_unpacked);
+    let mut task = spawn_blocking(move || match source {
+        Shown::Recording(file) => session::replay(&file, is_presentation, &|bytes| counter.store(bytes, Relaxed)),
+        Shown::Growing(file) => session::attach(&file),
+        Shown::Remote(place) => session::look_into(place),
+    });
+
+    let result = loop {
+        select! {
+            joined = &mut task => break joined.map_err(|_| Error::Panicked)?,
+            () = sleep(SILENCE) => progress.show(&format_progress(&short_name, bytes_unpacked.load(Relaxed))),
+        }
+        if hint_deadline.is_some_and(|deadline| deadline <= Instant::now()) {
+            hint_deadline = None;
+            // Dropping the progress line erases it.
+            *progress = Waiting::new();
+            say(&format!("{name}: {SILENT_SOCKET_HINT}"));
+        }
+    };
+    result.map_err(|reason| Error::Unreadable { file: name, reason })
+}
+
+fn format_progress(name: &str, bytes_unpacked: u64) -> String {
+    if bytes_unpacked == 0 {
+        format!("opening {name}")
+    } else {
+        format!("opening {name}, {} MB unpacked", bytes_unpacked / 1_000_000)
+    }
+}
