@@ -16,7 +16,7 @@ mod common;
 
 use std::{env, time::Duration};
 
-use common::churn::{Cost, Weather, rain};
+use common::churn::{ChurnConfig, ResourceUsage, run_churn_test};
 
 const DEFAULT_DURATION_SECS: u64 = 600;
 
@@ -27,41 +27,41 @@ const LAST_INTERVAL: usize = 19;
 #[tokio::main]
 async fn main() {
     let seconds = env::args().skip(1).find_map(|argument| argument.parse().ok()).unwrap_or(DEFAULT_DURATION_SECS);
-    let conditions = Weather {
-        nodes: 500,
-        churn: 60,
-        loss: 5,
+    let conditions = ChurnConfig {
+        node_count: 500,
+        churn_per_minute: 60,
+        loss_percent: 5,
         latency: Duration::from_millis(100),
-        length: Duration::from_secs(seconds),
+        duration: Duration::from_secs(seconds),
     };
-    let report = rain(conditions).await;
+    let report = run_churn_test(conditions).await;
 
-    println!("in {seconds} s: {} values stored, {} lookups of them found", report.stored, report.found);
-    for (cause, count) in &report.causes {
+    println!("in {seconds} s: {} values stored, {} lookups of them found", report.values_stored, report.values_found);
+    for (cause, count) in &report.explained_misses {
         println!("    {count:>4} not found: {cause}");
     }
-    println!("    {:>4} queries ended while another node was looked at", report.unseen);
-    println!("longest query {:.1} s", report.longest.as_secs_f64());
-    print_memory_use(&report.cost);
+    println!("    {:>4} queries ended while another node was looked at", report.unobserved_queries);
+    println!("longest query {:.1} s", report.longest_query.as_secs_f64());
+    print_memory_use(&report.resource_usage);
 
-    report.must_be_clean();
+    report.assert_passed();
 }
 
-fn print_memory_use(samples: &[Cost]) {
-    let format_series = |metric: fn(&Cost) -> usize| {
+fn print_memory_use(samples: &[ResourceUsage]) {
+    let format_series = |metric: fn(&ResourceUsage) -> usize| {
         let values: Vec<_> = samples.iter().map(|sample| metric(sample).to_string()).collect();
         values.join(" ")
     };
-    println!("memory, MB in each twentieth of the time: {}", format_series(|sample| sample.memory));
-    println!("ends of connections in the same parts:    {}", format_series(|sample| sample.ends));
+    println!("memory, MB in each twentieth of the time: {}", format_series(|sample| sample.memory_mb));
+    println!("ends of connections in the same parts:    {}", format_series(|sample| sample.connection_ends));
 
     let middle = samples[MIDDLE_INTERVAL];
     let last = samples[LAST_INTERVAL];
-    println!("in the middle {} MB at {} ends of connections", middle.memory, middle.ends);
-    println!("at the end    {} MB at {} ends of connections", last.memory, last.ends);
+    println!("in the middle {} MB at {} ends of connections", middle.memory_mb, middle.connection_ends);
+    println!("at the end    {} MB at {} ends of connections", last.memory_mb, last.connection_ends);
 
-    let added_kb = last.memory.saturating_sub(middle.memory) * 1024;
-    let added_ends = last.ends.saturating_sub(middle.ends);
+    let added_kb = last.memory_mb.saturating_sub(middle.memory_mb) * 1024;
+    let added_ends = last.connection_ends.saturating_sub(middle.connection_ends);
     if let Some(kb_per_end) = added_kb.checked_div(added_ends) {
         println!("it grew by {kb_per_end} kB for each end more");
     }

@@ -13,7 +13,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use common::{Watched, memory::resident};
+use common::{NodeHarness, memory::resident_memory_kb};
 use kadscope::{
     ui::{
         Focus, Page, Pane, Ui,
@@ -49,7 +49,7 @@ async fn main() {
 
 async fn measure(node_count: usize) {
     let node_config = node::Config::new(Keypair::generate_ed25519());
-    let mut network = Watched::demo_with(demo::Config::new(node_count, 7, node_config)).await;
+    let mut network = NodeHarness::start_demo_with_config(demo::Config::new(node_count, 7, node_config)).await;
     println!("{node_count} nodes");
 
     // This crawl is not measured, because it opens the first connections.
@@ -61,18 +61,18 @@ async fn measure(node_count: usize) {
     measure_crawls_with_dead_nodes(&mut network, node_count * 3 / 10).await;
 }
 
-async fn measure_healthy_crawls(network: &mut Watched) {
-    let memory_before = resident();
+async fn measure_healthy_crawls(network: &mut NodeHarness) {
+    let memory_before = resident_memory_kb();
     let table_before = routing_table(network);
 
     print_summary("crawl", &run_crawl(network, "crawl").await);
     print_summary("crawl --tables", &run_crawl(network, "crawl --tables").await);
 
-    println!("  {:<34} {} MB more", "two crawls are kept", resident().saturating_sub(memory_before) / 1024);
+    println!("  {:<34} {} MB more", "two crawls are kept", resident_memory_kb().saturating_sub(memory_before) / 1024);
     println!("  {:<34} {}", "our table is as it was", table_before == routing_table(network));
 }
 
-fn measure_views(network: &Watched) {
+fn measure_views(network: &NodeHarness) {
     let list = Ui {
         pane: Pane::Nodes,
         focus: Focus::Pane,
@@ -84,15 +84,15 @@ fn measure_views(network: &Watched) {
     measure_frames("a frame of the census", network, &Ui { pages: vec![Page::Census.into()], ..list });
 }
 
-async fn measure_lookups_during_crawl(network: &mut Watched) {
+async fn measure_lookups_during_crawl(network: &mut NodeHarness) {
     let idle_time = median_lookup_time(network).await;
 
-    network.type_line("crawl --tables").await;
-    network.until(|event| matches!(event, Event::CrawlStarted(_))).await;
+    network.submit("crawl --tables").await;
+    network.wait_for_event(|event| matches!(event, Event::CrawlStarted(_))).await;
     let busy_time = median_lookup_time(network).await;
     let is_still_crawling = network.state.crawls.is_running();
     if is_still_crawling {
-        network.until(|event| matches!(event, Event::CommandFinished { .. })).await;
+        network.wait_for_event(|event| matches!(event, Event::CommandFinished { .. })).await;
     }
 
     let overlap = if is_still_crawling { "to its end" } else { "which ended before them" };
@@ -100,13 +100,13 @@ async fn measure_lookups_during_crawl(network: &mut Watched) {
     println!("  {:<34} {busy_time:?}", format!("during a crawl, {overlap}"));
 }
 
-async fn measure_crawls_with_dead_nodes(network: &mut Watched, dead_count: usize) {
-    network.line(&format!("kill random:{dead_count}")).await;
+async fn measure_crawls_with_dead_nodes(network: &mut NodeHarness, dead_count: usize) {
+    network.run(&format!("kill random:{dead_count}")).await;
     print_summary(&format!("crawl, {dead_count} dead"), &run_crawl(network, "crawl").await);
     print_summary(&format!("crawl --tables, {dead_count} dead"), &run_crawl(network, "crawl --tables").await);
 
-    let crawl = network.state.crawls.last.as_ref().expect("a crawl has run");
-    for (failure, count) in Census::of(crawl, &network.state.position).failures {
+    let crawl = network.state.crawls.latest.as_ref().expect("a crawl has run");
+    for (failure, count) in Census::from_crawl(crawl, &network.state.position).failures {
         println!("  {failure:<34} {count}");
     }
 }
@@ -115,8 +115,8 @@ fn print_summary(label: &str, summary: &CrawlSummary) {
     let counts = summary.counts;
     println!(
         "  {label:<34} {:>6.2} s: {} known, {} reached, {} answered, {} requests",
-        summary.took.as_secs_f64(),
-        counts.known,
+        summary.elapsed.as_secs_f64(),
+        counts.discovered,
         counts.reachable,
         summary.answered,
         counts.requests
@@ -124,7 +124,7 @@ fn print_summary(label: &str, summary: &CrawlSummary) {
 }
 
 /// Prints the average time it takes to draw a frame.
-fn measure_frames(label: &str, network: &Watched, ui: &Ui) {
+fn measure_frames(label: &str, network: &NodeHarness, ui: &Ui) {
     let mut terminal = Terminal::new(TestBackend::new(160, 48)).expect("a test backend cannot fail");
     let demo = network.demo.borrow().clone();
 
@@ -136,25 +136,26 @@ fn measure_frames(label: &str, network: &Watched, ui: &Ui) {
     println!("  {label:<34} {:?}", start.elapsed() / FRAME_COUNT);
 }
 
-async fn run_crawl(network: &mut Watched, line: &str) -> CrawlSummary {
-    network.line(line).await;
+async fn run_crawl(network: &mut NodeHarness, line: &str) -> CrawlSummary {
+    network.run(line).await;
     network.events.clear();
-    let (_, summary) = network.state.crawls.ended().and_then(|crawl| crawl.finished).expect("the crawl has finished");
+    let (_, summary) =
+        network.state.crawls.latest_finished().and_then(|crawl| crawl.finished).expect("the crawl has finished");
     summary
 }
 
 /// Looks up unused keys one after another, and returns the median time.
-async fn median_lookup_time(network: &mut Watched) -> Duration {
+async fn median_lookup_time(network: &mut NodeHarness) -> Duration {
     let mut times = Vec::new();
     for index in 0..LOOKUP_COUNT {
         let start = Instant::now();
-        network.line(&format!("closest key{index}")).await;
+        network.run(&format!("closest key{index}")).await;
         times.push(start.elapsed());
     }
     times.sort_unstable();
     times[LOOKUP_COUNT / 2]
 }
 
-fn routing_table(network: &Watched) -> Vec<PeerId> {
+fn routing_table(network: &NodeHarness) -> Vec<PeerId> {
     network.state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect()
 }

@@ -22,11 +22,11 @@ use kadscope_engine::{
     command::NodeCommand,
     demo,
     dht::{Event, Key, NodeEvent, SessionInfo, Timestamp},
-    node::{self, GivenCommand, Observer},
+    node::{self, Observer, SubmittedCommand},
     state::DemoNetwork,
 };
 use libp2p::identity::Keypair;
-use memory::resident;
+use memory::resident_memory_kb;
 use tokio::{
     sync::{mpsc, watch},
     time::timeout,
@@ -107,7 +107,7 @@ struct Network {
 /// Forwards the events of the observed node.
 struct EventForwarder(mpsc::UnboundedSender<Event>);
 
-impl demo::Observers for EventForwarder {
+impl demo::ObserverFactory for EventForwarder {
     fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
         let sender = self.0.clone();
         Box::new(move |event| _ = sender.send(event))
@@ -125,14 +125,14 @@ async fn measure(node_count: usize, formation: Formation) {
     let config = demo::Config { join, ..demo::Config::new(node_count, 7, node_config) };
     let (orders_tx, orders_rx) = mpsc::channel(MAX_CONCURRENT_LOOKUPS);
     let (events_tx, events_rx) = mpsc::unbounded_channel();
-    let (demo_tx, demo_rx) = watch::channel(DemoNetwork::of(node_count));
+    let (demo_tx, demo_rx) = watch::channel(DemoNetwork::new(node_count));
     let task = tokio::spawn(demo::run(config, demo_tx, orders_rx, Box::new(EventForwarder(events_tx))));
     let mut network = Network { orders: orders_tx, events: events_rx, demo: demo_rx };
 
     network.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
     let timed_out = join && timeout(FORMING_TIMEOUT, network.wait_until_formed()).await.is_err();
     let startup_time = start.elapsed();
-    let memory_kb = resident();
+    let memory_kb = resident_memory_kb();
 
     let put_ms = network.median_put_time().await.as_secs_f64() * 1e3;
     let accuracy = network.lookup_accuracy().await;
@@ -162,14 +162,14 @@ impl Network {
     /// Waits until every node is running and knows enough peers to start a full lookup.
     async fn wait_until_formed(&mut self) {
         let is_formed = |demo: &DemoNetwork| {
-            let min_peers = 20.min(demo.wanted - 1);
-            !demo.is_building() && demo.nodes.iter().all(|node| node.table >= min_peers)
+            let min_peers = 20.min(demo.initial_size - 1);
+            !demo.is_starting() && demo.nodes.iter().all(|node| node.table_size >= min_peers)
         };
         self.demo.wait_for(is_formed).await.expect("the network should be running");
     }
 
     async fn send(&self, command: NodeCommand) {
-        let order = demo::DemoOrder::Node(GivenCommand { n: 1, line: String::new(), command });
+        let order = demo::DemoOrder::Node(SubmittedCommand { command_id: 1, line: String::new(), command });
         self.orders.send(order).await.expect("the network should be running");
     }
 

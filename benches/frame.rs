@@ -16,19 +16,19 @@ use kadscope::{
     ui::{
         Focus, LookupView, Page, Pane, Row, Sort, Ui,
         action::Action,
-        node_list::{NodesView, SortKey},
+        node_list::{NodeColumn, NodesView},
     },
     view::{self, Scene, Theme},
 };
 use kadscope_engine::{
     dht::{
-        Bucket, Cause, CrawlPlan, Crawled, Direction, Entry, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase,
-        Position, QueryId, Rpc, RpcKind, SessionInfo, Timestamp, Via, Warning,
+        Bucket, Cause, CrawlPlan, Direction, Entry, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, Position,
+        QueryId, Rpc, RpcKind, SessionInfo, Timestamp, Via, VisitedPeer, Warning,
     },
     state::{
         DemoNetwork, Query, State,
-        demo::{DemoNode, Holding, Life},
-        find,
+        demo::{DemoNode, LifecycleState, RecordKind},
+        resolve_peer_name,
     },
 };
 use ratatui::{Terminal, backend::TestBackend};
@@ -69,7 +69,7 @@ impl Fixture {
             let address = format!("/ip4/10.1.2.3/tcp/{}", 1 + index % 60_000).parse().expect("a valid multiaddr");
             self.apply(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: vec![address] });
 
-            let cpl = self.state.position.common_prefix(&Position::of_peer(&peer));
+            let cpl = self.state.position.common_prefix(&Position::from_peer(&peer));
             let bucket = buckets.entry(cpl).or_insert_with(|| Bucket { cpl, entries: Vec::new(), pending: false });
             if bucket.entries.len() < BUCKET_SIZE {
                 bucket.entries.push(Entry { peer, connected: index % 3 == 0 });
@@ -91,7 +91,7 @@ impl Fixture {
         let mut now = Timestamp(0);
         loop {
             let lookup = self.state.queries.get(LATEST_QUERY).and_then(Query::lookup).expect("the query has started");
-            let next = lookup.next(now);
+            let next = lookup.next_peers(now);
             if next.is_empty() {
                 break;
             }
@@ -99,7 +99,7 @@ impl Fixture {
                 self.report_request(now, *peer, Phase::Asked { after_dial: false });
             }
             for peer in next {
-                let cpl = Position::of_peer(&peer).common_prefix(&target);
+                let cpl = Position::from_peer(&peer).common_prefix(&target);
                 let count = (LARGE_COUNT >> (cpl + 3).min(20)).max(BUCKET_SIZE);
                 let indices = self.demo.closest(&target, count, None).into_iter().rev().take(BUCKET_SIZE);
                 let closer = indices.map(|index| self.demo.nodes[index].peer).filter(|other| *other != peer).collect();
@@ -108,7 +108,7 @@ impl Fixture {
             }
         }
 
-        let Query { asked, answered, failed, .. } =
+        let Query { requests: asked, responses: answered, failures: failed, .. } =
             *self.state.queries.get(LATEST_QUERY).expect("the query has started");
         let finished =
             NodeEvent::QueryFinished { query: LATEST_QUERY, asked, answered, failed, outcome: Outcome::default() };
@@ -155,7 +155,7 @@ impl Fixture {
 
 /// Returns a node in a real network, with 100 running queries.
 fn node_with_peers(count: usize) -> Fixture {
-    let mut fixture = Fixture::new(SessionInfo { mdns: true, ..SessionInfo::of(PeerId::random()) });
+    let mut fixture = Fixture::new(SessionInfo { mdns: true, ..SessionInfo::new(PeerId::random()) });
     fixture.discover(std::iter::repeat_with(PeerId::random).take(count));
     for id in 0..100 {
         fixture.start_query(QueryId(id), Kind::Get, Key::new(format!("key {id}")), Vec::new());
@@ -166,12 +166,12 @@ fn node_with_peers(count: usize) -> Fixture {
 /// Returns the first node of a large demo network, before any query.
 fn large_demo_network() -> Fixture {
     let peers: Vec<PeerId> = std::iter::repeat_with(PeerId::random).take(LARGE_COUNT).collect();
-    let mut fixture = Fixture::new(SessionInfo { nodes: LARGE_COUNT, ..SessionInfo::of(peers[0]) });
-    fixture.demo = DemoNetwork::of(LARGE_COUNT);
-    fixture.demo.started = LARGE_COUNT;
-    fixture.demo.extend(peers.iter().copied().map(DemoNode::of));
+    let mut fixture = Fixture::new(SessionInfo { nodes: LARGE_COUNT, ..SessionInfo::new(peers[0]) });
+    fixture.demo = DemoNetwork::new(LARGE_COUNT);
+    fixture.demo.started_count = LARGE_COUNT;
+    fixture.demo.extend(peers.iter().copied().map(DemoNode::new));
     for index in 0..LARGE_COUNT {
-        fixture.demo.set_life(index, Life::Alive);
+        fixture.demo.set_state(index, LifecycleState::Running);
     }
 
     // A node knows few distant nodes, and all of its neighbors.
@@ -226,7 +226,7 @@ fn demo_network(criterion: &mut Criterion) {
 
     let key = Key::new("greeting");
     for index in fixture.demo.closest(&key.position(), BUCKET_SIZE, Some(&fixture.state.session.peer)) {
-        fixture.demo.holds(index, Holding::Value, &key, true);
+        fixture.demo.set_holder(index, RecordKind::Value, &key, true);
     }
     fixture.run_lookup(&key);
     measure(&mut fixture, "network map", focused_on(Pane::Nodes));
@@ -239,15 +239,15 @@ fn demo_network(criterion: &mut Criterion) {
     );
 
     for (case, column, filter) in [
-        ("by number", SortKey::Node, ""),
-        ("by nearness", SortKey::Near, ""),
-        ("by connections", SortKey::Connections, ""),
-        ("by nearness, filtered", SortKey::Near, "n1"),
-        ("a filter that nothing matches", SortKey::Near, "no such node"),
+        ("by number", NodeColumn::Node, ""),
+        ("by nearness", NodeColumn::Distance, ""),
+        ("by connections", NodeColumn::Connections, ""),
+        ("by nearness, filtered", NodeColumn::Distance, "n1"),
+        ("a filter that nothing matches", NodeColumn::Distance, "no such node"),
     ] {
         let mut ui = Ui { filter: filter.to_owned(), ..focused_on(Pane::Nodes) };
         ui.nodes.view = NodesView::List;
-        ui.nodes.sort = Some(Sort { by: column, is_reversed: false });
+        ui.nodes.sort = Some(Sort { column, is_reversed: false });
         ui.selected.insert(Pane::Nodes, Row::Peer(fixture.demo.nodes[5_000].peer));
         measure(&mut fixture, case, ui);
     }
@@ -258,7 +258,7 @@ fn crawl(criterion: &mut Criterion) {
     let mut fixture = node_with_peers(100);
     fixture.apply(Event::CrawlStarted(CrawlPlan { limit: 100_000, ..CrawlPlan::default() }));
     for agent in ["kubo/0.30.0", "js-libp2p/1.0.0", "go-libp2p/0.36"].into_iter().cycle().take(LARGE_COUNT) {
-        fixture.apply(Event::Crawled(Box::new(Crawled {
+        fixture.apply(Event::Crawled(Box::new(VisitedPeer {
             peer: PeerId::random(),
             is_reachable: true,
             address: None,
@@ -288,7 +288,7 @@ fn longest_lock(_: &mut Criterion) {
         longest_frame = longest_frame.max(fixture.draw(&ui));
 
         let start = Instant::now();
-        black_box(find(&fixture.state, &fixture.demo, "nobody"));
+        black_box(resolve_peer_name(&fixture.state, &fixture.demo, "nobody"));
         fixture.perform(&mut ui, Action::Move(1));
         longest_key = longest_key.max(start.elapsed());
     }

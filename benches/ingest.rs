@@ -24,7 +24,7 @@ use kadscope_engine::{
     },
     state::State,
 };
-use memory::resident;
+use memory::resident_memory_kb;
 
 /// The number of peers in the simulated network.
 const PEER_COUNT: usize = 1_000;
@@ -44,7 +44,7 @@ fn main() {
     let mut workload = EventGenerator::new(local_id, peers).into_workload();
     print_event_mix(&workload.cycle);
 
-    let mut state = State::new(SessionInfo::of(local_id));
+    let mut state = State::new(SessionInfo::new(local_id));
     let baseline_mb = resident_mb();
     let mut total_time = Duration::ZERO;
     let mut best_time = Duration::MAX;
@@ -72,12 +72,12 @@ fn main() {
          Target: 1000000 events/s, the same memory twice",
         state.peers.len(),
         state.queries.len(),
-        state.keys.len(),
+        state.known_keys.len(),
     );
 }
 
 fn resident_mb() -> f64 {
-    resident() as f64 / 1024.0
+    resident_memory_kb() as f64 / 1024.0
 }
 
 /// An endless sequence of events, made by repeating a cycle.
@@ -189,7 +189,7 @@ impl EventGenerator {
                 addresses: (0..4).map(|_| self.random_address()).collect(),
             },
             92..97 => {
-                let cpl = Position::of_peer(&self.local_id).common_prefix(&Position::of_peer(&peer));
+                let cpl = Position::from_peer(&self.local_id).common_prefix(&Position::from_peer(&peer));
                 NodeEvent::RoutingChanged(Box::new(RoutingChange { peer, cpl, change: Change::Updated, cause: None }))
             }
             _ => NodeEvent::PeerDiscovered { peer, via: Via::Kad, addresses: vec![self.random_address()] },

@@ -24,7 +24,7 @@ use kadscope_engine::{
     },
     state::{DemoNetwork, State},
 };
-use memory::resident;
+use memory::resident_memory_kb;
 use ratatui::{Terminal, backend::TestBackend};
 
 const RECORD_COUNT: usize = 100_000;
@@ -34,7 +34,7 @@ const FRAME_COUNT: usize = 1_000;
 fn main() {
     let peers: Vec<PeerId> = (0..400).map(|_| PeerId::random()).collect();
     let local_id = PeerId::random();
-    let mut state = State::new(SessionInfo::of(local_id));
+    let mut state = State::new(SessionInfo::new(local_id));
     state.apply(&Event::Node(NodeEvent::RoutingTable { buckets: build_buckets(&local_id, &peers) }), Timestamp(0));
 
     measure_records(&mut state, &peers);
@@ -43,13 +43,13 @@ fn main() {
 }
 
 fn measure_records(state: &mut State, peers: &[PeerId]) {
-    let memory_before = resident();
+    let memory_before = resident_memory_kb();
     let start = Instant::now();
     for index in 0..RECORD_COUNT {
         state.apply(&record_event(index, peers), Timestamp(index as u64 * 100));
     }
     let elapsed = start.elapsed();
-    let added_mb = (resident() - memory_before) / 1024;
+    let added_mb = (resident_memory_kb() - memory_before) / 1024;
     println!("{RECORD_COUNT} records: {elapsed:?}, {added_mb} MB more (target 64)");
 
     let middle_row = state.records.iter().nth(RECORD_COUNT / 2).map(|(id, _)| (Pane::Records, Row::Record(id)));
@@ -62,13 +62,13 @@ fn measure_records(state: &mut State, peers: &[PeerId]) {
 }
 
 fn measure_requests(state: &mut State, peers: &[PeerId]) {
-    let memory_before = resident();
+    let memory_before = resident_memory_kb();
     let start = Instant::now();
     for index in 0..REQUEST_COUNT {
         state.apply(&request_event(index, peers), Timestamp(index as u64 * 100));
     }
     let elapsed = start.elapsed();
-    let added_mb = resident().saturating_sub(memory_before) / 1024;
+    let added_mb = resident_memory_kb().saturating_sub(memory_before) / 1024;
     println!("{REQUEST_COUNT} requests, in and out: {elapsed:?}, {added_mb} MB more (target 64)");
 
     let unfiltered = Ui { pane: Pane::Requests, focus: Focus::Pane, ..Ui::default() };
@@ -118,7 +118,7 @@ fn measure_frames(label: &str, state: &State, mut ui: Ui) {
 fn build_buckets(local_id: &PeerId, peers: &[PeerId]) -> Vec<Bucket> {
     let mut buckets: Vec<Bucket> = Vec::new();
     for peer in peers {
-        let cpl = Position::of_peer(local_id).common_prefix(&Position::of_peer(peer));
+        let cpl = Position::from_peer(local_id).common_prefix(&Position::from_peer(peer));
         let entry = Entry { peer: *peer, connected: false };
         match buckets.iter_mut().find(|bucket| bucket.cpl == cpl) {
             Some(bucket) if bucket.entries.len() < 20 => bucket.entries.push(entry),
@@ -137,7 +137,7 @@ fn record_event(index: usize, peers: &[PeerId]) -> Event {
         expires_in: Some(Duration::from_secs(48 * 60 * 60)),
         how: Some(RecordOrigin::Put),
         from,
-        ..StoredRecord::of(Key::new(format!("the key of record {index}")), 22)
+        ..StoredRecord::new(Key::new(format!("the key of record {index}")), 22)
     })))
 }
 

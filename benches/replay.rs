@@ -23,12 +23,12 @@ use kadscope_engine::{
     dht::{Cause, Event, NodeEvent, Rpc, Timestamp},
     recording::{
         Player,
-        line::{Derived, Encoder, Read, read},
+        line::{DecodedLine, Derived, Encoder, decode_line},
         stream,
     },
-    session::Past,
+    session::ReplayModel,
 };
-use memory::resident;
+use memory::resident_memory_kb;
 
 /// The number of events in the recording.
 const EVENT_COUNT: u64 = 1_000_000;
@@ -50,22 +50,22 @@ fn main() {
 }
 
 fn measure_player(path: &Path) {
-    let memory_before = resident();
+    let memory_before = resident_memory_kb();
     let start = Instant::now();
-    let mut player = Player::open(path, Past::default()).expect("failed to open recording");
+    let mut player = Player::open(path, ReplayModel::default()).expect("failed to open recording");
     let open_time = start.elapsed();
-    player.to_end();
+    player.seek_to_end();
     let play_time = start.elapsed();
-    assert_eq!(player.place().0, EVENT_COUNT, "not all events were played");
+    assert_eq!(player.position().0, EVENT_COUNT, "not all events were played");
     println!("opened after {open_time:.1?}, played to the end after {play_time:.2?}; target: 2 s");
-    println!("memory: {} MB more", resident().saturating_sub(memory_before) / 1024);
+    println!("memory: {} MB more", resident_memory_kb().saturating_sub(memory_before) / 1024);
 
     let mut rng = fastrand::Rng::with_seed(7);
     let mut seek_times = Vec::with_capacity(SEEK_COUNT);
     for _ in 0..SEEK_COUNT {
         let target = rng.u64(..EVENT_COUNT);
         let start = Instant::now();
-        player.to_event(target);
+        player.seek_to_event(target);
         seek_times.push(start.elapsed());
     }
 
@@ -73,7 +73,7 @@ fn measure_player(path: &Path) {
     let median = seek_times[SEEK_COUNT / 2];
     let max = seek_times[SEEK_COUNT - 1];
     println!("jumps: half within {median:.1?}, all within {max:.1?}; target: 300 ms");
-    println!("memory: {} MB more", resident().saturating_sub(memory_before) / 1024);
+    println!("memory: {} MB more", resident_memory_kb().saturating_sub(memory_before) / 1024);
 }
 
 /// Compares the time of `kadscope check` with the time it takes just to read the file.
@@ -82,13 +82,12 @@ fn measure_check(path: &Path) {
     let lines = stream(File::open(path).expect("failed to open file")).expect("failed to open recording").count();
     let read_time = start.elapsed();
 
-    let memory_before = resident();
+    let memory_before = resident_memory_kb();
     let start = Instant::now();
-    let config =
-        Config { files: vec![path.to_owned()], rules: None, k: None, alpha: None, is_json: false, is_quiet: true };
+    let config = Config { files: vec![path.to_owned()], rules: None, k: None, alpha: None, json: false, quiet: true };
     let outcome = check::run(&config, io::stdout()).expect("failed to write to stdout");
     let check_time = start.elapsed();
-    let added_mb = resident().saturating_sub(memory_before) / 1024;
+    let added_mb = resident_memory_kb().saturating_sub(memory_before) / 1024;
 
     println!(
         "{lines} lines read in {read_time:.2?}, checked in {check_time:.2?} ({outcome:?}), with {added_mb} MB more"
@@ -113,8 +112,8 @@ fn read_events(path: &Path) -> Vec<(Timestamp, Event)> {
     let bytes = std::fs::read(path).expect("failed to read file");
     bytes
         .split_inclusive(|byte| *byte == b'\n')
-        .filter_map(|line| match read(line) {
-            Ok(Read::Event(time, event)) => Some((time, event)),
+        .filter_map(|line| match decode_line(line) {
+            Ok(DecodedLine::Event(time, event)) => Some((time, event)),
             _ => None,
         })
         .collect()
@@ -140,7 +139,7 @@ fn write_repeated(events: &[(Timestamp, Event)], path: &Path) -> u64 {
         let mut event = event.clone();
         offset_ids(&mut event, repetition * IDS_PER_REPETITION);
 
-        let line = encoder.lines(Timestamp(time.0 + repetition * end_time.0), &event, &Derived::Nothing);
+        let line = encoder.encode(Timestamp(time.0 + repetition * end_time.0), &event, &Derived::Nothing);
         size += line.len() as u64;
         writer.write_all(line).expect("failed to write file");
     }
@@ -151,7 +150,7 @@ fn write_repeated(events: &[(Timestamp, Event)], path: &Path) -> u64 {
 /// Adds `offset` to the query and command IDs in an event.
 fn offset_ids(event: &mut Event, offset: u64) {
     match event {
-        Event::Command { n: command_id, .. } => *command_id += offset,
+        Event::Command { command_id, .. } => *command_id += offset,
         Event::Node(NodeEvent::QueryStarted { query, cause, .. }) => {
             query.0 += offset;
             if let Cause::Command(command_id) = cause {

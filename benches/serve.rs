@@ -24,8 +24,8 @@ use std::{
 };
 
 use common::{
-    hand::{FIND_NODE, KEY, ScriptedClient, field, message},
-    memory::resident_of,
+    memory::process_resident_memory_kb,
+    scripted::{FIND_NODE, KEY_FIELD, ScriptedClient, encode_field, encode_message},
 };
 use futures::{StreamExt as _, stream};
 
@@ -73,9 +73,11 @@ async fn main() {
     let client = ScriptedClient::connect(address.parse().expect("valid multiaddr")).await;
     let start = Instant::now();
     for batch in 1..=BATCH_COUNT {
-        let request = |index: u64| message(FIND_NODE, &[field(KEY, format!("key {batch} {index}").into_bytes())]);
+        let request = |index: u64| {
+            encode_message(FIND_NODE, &[encode_field(KEY_FIELD, format!("key {batch} {index}").into_bytes())])
+        };
         stream::iter(0..request_count / BATCH_COUNT)
-            .map(|index| client.ask(request(index)))
+            .map(|index| client.request(request(index)))
             .buffer_unordered(MAX_CONCURRENT_REQUESTS)
             .for_each(|_| async {})
             .await;
@@ -84,7 +86,7 @@ async fn main() {
             "{:>9} requests after {:>4} s: {} MB, {} lines seen, longest lag {} ms",
             batch * request_count / BATCH_COUNT,
             start.elapsed().as_secs(),
-            resident_of(&server.id().to_string()) / 1024,
+            process_resident_memory_kb(&server.id().to_string()) / 1024,
             stats.lines.load(Relaxed),
             stats.max_lag_micros.swap(0, Relaxed) / 1000,
         );

@@ -13,12 +13,12 @@ mod common;
 
 use std::{env, time::Duration};
 
-use common::Watched;
+use common::NodeHarness;
 use kadscope_engine::{
     demo,
     dht::{Event, Kind, NodeEvent},
     node::{Config, Policy},
-    state::{Query, demo::Holding},
+    state::{Query, demo::RecordKind},
 };
 use libp2p::identity::Keypair;
 
@@ -44,9 +44,11 @@ async fn main() {
         "nodes", "idle", "before steps", "", "of those asked", "are held"
     );
     for node_count in sizes {
-        for (idle, step_delay) in
-            [(Policy::DEMO.idle, None), (Policy::DEMO.idle, Some(STEP_DELAY)), (SHORT_IDLE_TIMEOUT, None)]
-        {
+        for (idle, step_delay) in [
+            (Policy::DEMO.idle_timeout, None),
+            (Policy::DEMO.idle_timeout, Some(STEP_DELAY)),
+            (SHORT_IDLE_TIMEOUT, None),
+        ] {
             measure(node_count, idle, step_delay).await;
         }
     }
@@ -55,22 +57,22 @@ async fn main() {
 async fn measure(node_count: usize, idle: Duration, step_delay: Option<Duration>) {
     let mut config = demo::Config::new(node_count, 7, Config::new(Keypair::generate_ed25519()));
     config.latency = ONE_WAY_LATENCY;
-    config.node.policy.idle = idle;
-    let mut network = Watched::demo_with(config).await;
+    config.node.policy.idle_timeout = idle;
+    let mut network = NodeHarness::start_demo_with_config(config).await;
 
     match step_delay {
         None => store_sequentially(&mut network).await,
         Some(step_delay) => store_with_stepping(&mut network, step_delay).await,
     }
-    network.wait(SETTLE_TIME).await;
+    network.process_events_for(SETTLE_TIME).await;
 
-    for (kind, holding) in [(Kind::Put, Holding::Value), (Kind::Provide, Holding::Provider)] {
+    for (kind, holding) in [(Kind::Put, RecordKind::Value), (Kind::Provide, RecordKind::Provider)] {
         let mut attempted = 0;
         let mut reported = 0;
         let mut held = 0;
         for query in network.state.queries.iter().filter(|query| query.kind == kind) {
-            attempted += query.stores as usize;
-            reported += query.stored.len();
+            attempted += query.store_requests as usize;
+            reported += query.stored_at.len();
             held += count_actual_holders(&network, query, holding);
         }
 
@@ -85,35 +87,35 @@ async fn measure(node_count: usize, idle: Duration, step_delay: Option<Duration>
 }
 
 /// Returns how many of the peers that the query reports as successful really hold the record.
-fn count_actual_holders(network: &Watched, query: &Query, holding: Holding) -> usize {
+fn count_actual_holders(network: &NodeHarness, query: &Query, holding: RecordKind) -> usize {
     let demo = network.demo.borrow();
     let holders: Vec<_> = demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect();
-    query.stored.iter().filter(|peer| holders.contains(peer)).count()
+    query.stored_at.iter().filter(|peer| holders.contains(peer)).count()
 }
 
-async fn store_sequentially(network: &mut Watched) {
+async fn store_sequentially(network: &mut NodeHarness) {
     for index in 0..RECORD_COUNT {
-        network.line(&format!("put value{index} x")).await;
-        network.line(&format!("provide talk{index}")).await;
+        network.run(&format!("put value{index} x")).await;
+        network.run(&format!("provide talk{index}")).await;
     }
 }
 
 /// Starts all queries on a paused node, and steps through them with a delay that lets their connections close.
-async fn store_with_stepping(network: &mut Watched, step_delay: Duration) {
-    network.line("pause").await;
+async fn store_with_stepping(network: &mut NodeHarness, step_delay: Duration) {
+    network.run("pause").await;
     for index in 0..RECORD_COUNT {
         for line in [format!("put value{index} x"), format!("provide talk{index}")] {
-            network.type_line(&line).await;
-            network.until(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. }))).await;
+            network.submit(&line).await;
+            network.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. }))).await;
         }
     }
 
     loop {
-        network.wait(step_delay).await;
+        network.process_events_for(step_delay).await;
         if network.state.queries.iter().all(|query| query.finished.is_some()) {
             return;
         }
-        network.type_line("step").await;
-        network.until(|event| matches!(event, Event::Stepped { .. })).await;
+        network.submit("step").await;
+        network.wait_for_event(|event| matches!(event, Event::Stepped { .. })).await;
     }
 }

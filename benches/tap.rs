@@ -41,10 +41,10 @@ use futures::StreamExt as _;
 use kadscope::metrics::Listener;
 use kadscope_engine::{
     command::{Command, DialTarget, DirectQuery, ModeChoice, NodeCommand},
-    demo::Tables,
+    demo::SettledTables,
     dht::{Event, Key, Multiaddr, NodeEvent, PROTOCOL, PeerId, Position, Timestamp},
-    node::{self, GivenCommand, NodeOrder, Policy},
-    session::{self, Commands, Observed, Progress, Session},
+    node::{self, NodeMessage, Policy, SubmittedCommand},
+    session::{self, CommandSender, ObservedState, Progress, Session},
     state::State,
 };
 use kadscope_tap::Tap;
@@ -86,7 +86,7 @@ async fn main() {
     let mut session = SessionNode::start(&network, 5, Recording::Off).await;
     let mut kadscope = EngineNode::start(&network, 0, EventHandling::ApplyToState, Policy::DEMO).await;
     let mut stateless = EngineNode::start(&network, 1, EventHandling::Discard, Policy::DEMO).await;
-    let mut plain = EngineNode::start(&network, 4, EventHandling::ApplyToState, Policy::PLAIN).await;
+    let mut plain = EngineNode::start(&network, 4, EventHandling::ApplyToState, Policy::REGULAR).await;
     let mut probing = ProbingNode::start(&network, 6).await;
 
     let dir = tempfile::tempdir().expect("failed to create temp dir");
@@ -239,15 +239,15 @@ impl Identity {
     }
 
     fn position(&self) -> Position {
-        Position::of_peer(&self.peer)
+        Position::from_peer(&self.peer)
     }
 
     fn node_config(&self, table: Vec<(PeerId, Multiaddr)>) -> node::Config {
         let mut config = node::Config::new(self.keypair.clone());
         config.listen = vec![self.address.clone()];
-        config.nodes = NETWORK_SIZE;
+        config.demo_node_count = NETWORK_SIZE;
         config.policy = Policy::DEMO;
-        config.table = Some(table);
+        config.initial_table = Some(table);
         config
     }
 }
@@ -257,7 +257,7 @@ struct Network {
     measured: Vec<Identity>,
     table: Vec<(PeerId, Multiaddr)>,
     /// Each node stops when its sender is dropped.
-    _inboxes: Vec<mpsc::Sender<NodeOrder>>,
+    _inboxes: Vec<mpsc::Sender<NodeMessage>>,
 }
 
 impl Network {
@@ -269,9 +269,9 @@ impl Network {
         }
 
         let mut positions: Vec<_> = members.iter().map(Identity::position).collect();
-        let tables = Tables::new(positions.clone(), 7);
-        let routing_table = |tables: &Tables, node_index: usize| -> Vec<(PeerId, Multiaddr)> {
-            tables.of(node_index, 20).map(|index| (members[index].peer, members[index].address.clone())).collect()
+        let tables = SettledTables::new(positions.clone(), 7);
+        let routing_table = |tables: &SettledTables, node_index: usize| -> Vec<(PeerId, Multiaddr)> {
+            tables.entries(node_index, 20).map(|index| (members[index].peer, members[index].address.clone())).collect()
         };
 
         let (ready_tx, mut ready_rx) = mpsc::unbounded_channel();
@@ -297,7 +297,7 @@ impl Network {
 
         // The measured nodes all use the routing table that the first of them would have as a member.
         positions.push(measured[0].position());
-        let table = routing_table(&Tables::new(positions, 7), NETWORK_SIZE);
+        let table = routing_table(&SettledTables::new(positions, 7), NETWORK_SIZE);
         Self { measured, table, _inboxes: inboxes }
     }
 
@@ -331,7 +331,7 @@ enum EventHandling {
 
 /// A kadscope node that runs without a session.
 struct EngineNode {
-    orders: mpsc::Sender<NodeOrder>,
+    orders: mpsc::Sender<NodeMessage>,
     /// Receives the request count of each finished query.
     finished: mpsc::UnboundedReceiver<u32>,
 }
@@ -344,7 +344,7 @@ impl EngineNode {
         let (finished_tx, finished_rx) = mpsc::unbounded_channel();
         let (ready_tx, ready_rx) = oneshot::channel();
 
-        let mut state = State::new(config.session());
+        let mut state = State::new(config.session_info());
         let mut ready_tx = Some(ready_tx);
         let start = Instant::now();
         let on_event = move |event: Event| {
@@ -370,7 +370,7 @@ impl EngineNode {
     }
 
     async fn send(&self, command_id: u64, command: NodeCommand) {
-        let order = NodeOrder::Perform(GivenCommand { n: command_id, line: String::new(), command });
+        let order = NodeMessage::RunCommand(SubmittedCommand { command_id, line: String::new(), command });
         assert!(self.orders.send(order).await.is_ok(), "the node has stopped");
     }
 }
@@ -419,9 +419,9 @@ enum Recording {
 
 /// A kadscope node that runs in a session.
 struct SessionNode {
-    commands: Commands,
+    commands: CommandSender,
     progress: mpsc::UnboundedReceiver<Progress>,
-    observed: Observed,
+    observed: ObservedState,
     _dir: tempfile::TempDir,
 }
 
@@ -433,18 +433,18 @@ impl SessionNode {
         let start = Instant::now();
         let clock = Arc::new(move || Timestamp::from(start.elapsed()));
 
-        let (Session { mut observed, commands, .. }, progress) = session::start_with(config, clock, |hub| {
+        let (Session { mut observed, commands, .. }, progress) = session::start(config, clock, |hub| {
             let result = match recording {
-                Recording::ToFile => hub.record(&path, None, None),
+                Recording::ToFile => hub.start_recording(&path, None, None),
                 Recording::Off => Ok(()),
             };
-            result.map(|()| hub.progress())
+            result.map(|()| hub.subscribe_progress())
         })
         .expect("failed to start recording");
 
         let mut state = observed.borrow_and_update().clone();
         state
-            .wait_for(|state| state.buckets.entries() == network.table.len())
+            .wait_for(|state| state.buckets.entry_count() == network.table.len())
             .await
             .expect("the node should be running");
         Self { commands, progress, observed, _dir: dir }
@@ -454,12 +454,12 @@ impl SessionNode {
 impl MeasuredNode for SessionNode {
     async fn run_query(&mut self, command: NodeCommand) -> QueryCost {
         let start = Instant::now();
-        self.commands.give(String::new(), Command::Node(command)).expect("the node should be running");
+        self.commands.submit(String::new(), Command::Node(command)).expect("the node should be running");
         while let Progress::Started(_) = self.progress.recv().await.expect("the node should be running") {}
         let duration = start.elapsed();
 
         let state = self.observed.borrow();
-        let requests = state.borrow().queries.iter().next().map_or(0, |query| query.asked);
+        let requests = state.borrow().queries.iter().next().map_or(0, |query| query.requests);
         QueryCost { duration, requests }
     }
 }
@@ -539,7 +539,7 @@ impl SwarmNode {
             .multiplex(yamux::Config::default())
             .boxed();
         let transport = TransportTimeout::new(transport, Duration::from_secs(15)).boxed();
-        let config = swarm::Config::with_tokio_executor().with_idle_connection_timeout(Policy::DEMO.idle);
+        let config = swarm::Config::with_tokio_executor().with_idle_connection_timeout(Policy::DEMO.idle_timeout);
         let mut swarm = Swarm::new(transport, NodeBehaviour::new(identity, wrap), identity.peer, config);
 
         swarm.listen_on(identity.address.clone()).expect("the memory port should be free");

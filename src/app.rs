@@ -11,7 +11,7 @@ use tokio::{select, sync::watch};
 
 use crate::{
     history::History,
-    lifecycle::{self, End, Error},
+    lifecycle::{self, Error, ExitReason},
     metrics, script, stderr,
     terminal::{self, Screen, Tty},
     ui::{Focus, Pane, Prompt, Script, Ui},
@@ -19,12 +19,12 @@ use crate::{
 };
 pub use event_loop::{Channels, run};
 use kadscope_engine::{
-    command::Drawing,
+    command::ScreenFormat,
     dht::{Position, SessionInfo, Timestamp},
-    session::{self, RecordTo, Replayed, Session, Signal, playback::Replay},
+    session::{self, RecordingOptions, ReplaySession, Session, Signal, playback::PlaybackState},
     state::{DemoNetwork, State},
 };
-pub use source::Shown;
+pub use source::EventSource;
 
 /// The width of screenshots that are taken without a terminal.
 const HEADLESS_WIDTH: u16 = 120;
@@ -33,7 +33,7 @@ const HEADLESS_HEIGHT: u16 = 40;
 
 /// A script to play at startup.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Opening {
+pub enum StartupScript {
     Tour,
     /// The text of a built-in lesson.
     Lesson(&'static str),
@@ -47,9 +47,9 @@ pub struct Settings {
     /// The theme that the user chose. It takes precedence over `NO_COLOR`.
     pub theme: Option<Colors>,
     /// Whether to leave clicks and scrolling to the terminal.
-    pub leaves_mouse: bool,
+    pub no_mouse: bool,
     /// Whether to show the reduced screen for an audience.
-    pub presents: bool,
+    pub is_presentation: bool,
     /// Whether to draw lines and symbols in ASCII, regardless of the locale.
     pub is_ascii: bool,
 }
@@ -57,10 +57,10 @@ pub struct Settings {
 pub struct Config {
     pub settings: Settings,
     pub session: session::Config,
-    pub opening: Option<Opening>,
-    pub record: Option<RecordTo>,
+    pub script: Option<StartupScript>,
+    pub record: Option<RecordingOptions>,
     /// The command line that recreates the demo network. It is printed on exit.
-    pub again: Option<String>,
+    pub rerun_command: Option<String>,
     pub metrics: Option<metrics::Listener>,
 }
 
@@ -68,32 +68,32 @@ pub struct Config {
 ///
 /// # Errors
 /// Returns an error if the session, the recording or the terminal fails.
-pub async fn start(config: Config) -> Result<End, Error> {
+pub async fn start(config: Config) -> Result<ExitReason, Error> {
     let shutdown = shutdown_signal()?;
-    let script = match config.opening {
-        Some(Opening::Tour) => {
-            let SessionInfo { peer, k, .. } = config.session.session();
-            Some(Script::tour(&Position::of_peer(&peer), k))
+    let script = match config.script {
+        Some(StartupScript::Tour) => {
+            let SessionInfo { peer, k, .. } = config.session.session_info();
+            Some(Script::tour(&Position::from_peer(&peer), k))
         }
-        Some(Opening::Lesson(text)) => Some(Script::lesson(text)),
-        Some(Opening::File(path)) => Some(script::open(&path, &|name| config.session.peer(name))?),
+        Some(StartupScript::Lesson(text)) => Some(Script::lesson(text)),
+        Some(StartupScript::File(path)) => Some(script::load(&path, &|name| config.session.peer_by_name(name))?),
         None => None,
     };
     // A small window shows only this pane.
     let pane = if script.is_some() { Pane::Queries } else { Pane::Peers };
 
     // The recording starts first, so that its errors are printed before the screen opens.
-    let (session, ()) = lifecycle::start(config.session, config.record.as_ref(), |_| Ok(()))?;
+    let (session, ()) = lifecycle::start_session(config.session, config.record.as_ref(), |_| Ok(()))?;
     if let Some(listener) = config.metrics {
         listener.serve(session.observed.clone())?;
     }
 
     let ui = Ui { pane, script, ..Ui::default() };
     let exit_reason = run_in_terminal(config.settings, ui, session, None, shutdown).await?;
-    if matches!(exit_reason, End::Done)
-        && let Some(command_line) = config.again
+    if matches!(exit_reason, ExitReason::Done)
+        && let Some(command_line) = config.rerun_command
     {
-        stderr::say(&format!("to start the same network again: {command_line}"));
+        stderr::print_message(&format!("to start the same network again: {command_line}"));
     }
     Ok(exit_reason)
 }
@@ -102,16 +102,16 @@ pub async fn start(config: Config) -> Result<End, Error> {
 ///
 /// # Errors
 /// Returns an error if the source cannot be opened, or if the terminal fails.
-pub async fn replay(settings: Settings, source: Shown) -> Result<End, Error> {
+pub async fn replay(settings: Settings, source: EventSource) -> Result<ExitReason, Error> {
     let mut shutdown = pin!(shutdown_signal()?);
-    let Replayed { session, replay } = select! {
+    let ReplaySession { session, playback: replay } = select! {
         biased;
         result = &mut shutdown => return result,
-        opened = source::open(source, settings.presents) => opened?,
+        opened = source::open(source, settings.is_presentation) => opened?,
     };
 
     let mut ui = Ui { replay: Some(replay.borrow().clone()), ..Ui::default() };
-    if ui.is_replay() && !settings.presents {
+    if ui.is_replay() && !settings.is_presentation {
         // Few commands work in a replay, so the playback keys are more useful than the prompt.
         ui.focus = Focus::Pane;
     }
@@ -123,41 +123,41 @@ async fn run_in_terminal(
     settings: Settings,
     mut ui: Ui,
     Session { task, observed, demo, commands }: Session,
-    replay: Option<watch::Receiver<Replay>>,
-    shutdown: impl Future<Output = Result<End, Error>>,
-) -> Result<End, Error> {
+    replay: Option<watch::Receiver<PlaybackState>>,
+    shutdown: impl Future<Output = Result<ExitReason, Error>>,
+) -> Result<ExitReason, Error> {
     let history = History::load();
     ui.prompt = Prompt::with_history(history.lines().to_vec());
-    ui.presents = settings.presents;
+    ui.is_presenting = settings.is_presentation;
     let hub = commands.hub.clone();
     let remote = commands.remote().cloned();
 
     let mut tty = Tty::enter()?;
-    if settings.leaves_mouse {
+    if settings.no_mouse {
         tty.set_mouse(false)?;
     }
     let theme = initial_theme(&settings);
-    let events = terminal::events()?;
+    let events = terminal::spawn_event_reader()?;
     let channels = Channels { events, observed, demo, commands, replay, history, theme, themes: settings.themes };
     let loop_result = run(&mut tty, &mut ui, channels, shutdown).await;
 
     // Printing is safe from here on. The node is stopping, because `run` has dropped its inbox.
     drop(tty);
-    if let Some(warning) = remote.and_then(|remote| remote.end()) {
-        stderr::say(&warning);
+    if let Some(warning) = remote.and_then(|remote| remote.close()) {
+        stderr::print_message(&warning);
     }
-    let session_result = lifecycle::finish(task, &hub).await;
+    let session_result = lifecycle::finish_session(task, &hub).await;
 
     match loop_result {
         // A hangup may first show as the end of input or as a failed write, before its signal arrives.
-        Ok(End::Closed) | Err(Error::Io(_)) if terminal::is_gone() => Ok(End::Signal(Signal::HANGUP)),
+        Ok(ExitReason::Closed) | Err(Error::Io(_)) if terminal::has_hung_up() => Ok(ExitReason::Signal(Signal::HANGUP)),
         Ok(exit_reason) => session_result.map(|()| exit_reason),
         Err(error) => Err(error),
     }
 }
 
 fn initial_theme(settings: &Settings) -> Theme {
-    let charset = if !terminal::has_utf8() {
+    let charset = if !terminal::supports_utf8() {
         Charset::Ascii
     } else if settings.is_ascii {
         Charset::AsciiSymbols
@@ -169,30 +169,30 @@ fn initial_theme(settings: &Settings) -> Theme {
         terminal::force_color();
     }
     let mut theme = if settings.theme.is_some() || terminal::wants_color() {
-        let default_colors = if settings.presents { Colors::PROJECTOR } else { Colors::TERMINAL };
+        let default_colors = if settings.is_presentation { Colors::PROJECTOR } else { Colors::TERMINAL };
         Theme::new(&settings.theme.unwrap_or(default_colors).limited(terminal::color_count()))
     } else {
         Theme::plain()
     };
-    if settings.presents {
+    if settings.is_presentation {
         theme = theme.undimmed();
     }
     theme.with_charset(charset)
 }
 
 /// Renders the screen that the explorer would show, for a session that has no terminal.
-pub fn picture(state: &State, demo: &DemoNetwork, now: Timestamp, format: Drawing) -> String {
+pub fn headless_screenshot(state: &State, demo: &DemoNetwork, now: Timestamp, format: ScreenFormat) -> String {
     let scene = Scene { state, demo, ui: &Ui::default(), theme: &Theme::plain(), now };
     view::capture(&scene, format, HEADLESS_WIDTH, HEADLESS_HEIGHT)
 }
 
 /// Returns a future that completes when a termination signal arrives or any task panics.
-fn shutdown_signal() -> io::Result<impl Future<Output = Result<End, Error>>> {
-    let signal = session::stopped()?;
+fn shutdown_signal() -> io::Result<impl Future<Output = Result<ExitReason, Error>>> {
+    let signal = session::shutdown_signal()?;
     Ok(async move {
         select! {
-            signal = signal => Ok(End::Signal(signal)),
-            () = terminal::panicked() => Err(Error::Panicked),
+            signal = signal => Ok(ExitReason::Signal(signal)),
+            () = terminal::wait_for_panic() => Err(Error::Panicked),
         }
     })
 }

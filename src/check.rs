@@ -1,7 +1,7 @@
 //! `kadscope check`: verifies that the lookups in recordings follow the rules of Kademlia.
 //!
 //! The command is meant for courses in which students write their own node, and for authors of other implementations.
-//! The rules themselves are in `engine/src/state/lookup/broken.rs`. This module replays each file once, and prints each
+//! The rules themselves are in `engine/src/state/lookup/violations.rs`. This module replays each file once, and prints each
 //! lookup when it ends.
 
 mod lines;
@@ -18,9 +18,12 @@ use serde::Serialize;
 
 use crate::stderr;
 use kadscope_engine::{
-    dht::{Cause, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, verdict::Code, visible},
-    recording::{Entry, Replayable as _, Unreadable, stream},
-    session::Past,
+    dht::{
+        Cause, Direction, Event, NodeEvent, QueryId, Rpc, SessionInfo, Timestamp, escape_unsafe_chars,
+        verdict::OutcomeCode,
+    },
+    recording::{OpenError, Replayable as _, StreamEntry, stream},
+    session::ReplayModel,
     state::{DemoNetwork, Query, lookup::RuleSet},
 };
 use lines::LookupLines;
@@ -43,18 +46,18 @@ pub struct Config {
     /// Overrides the recorded value of alpha.
     pub alpha: Option<usize>,
     /// Whether to print JSON Lines instead of text.
-    pub is_json: bool,
+    pub json: bool,
     /// Whether to print only the totals of each file.
-    pub is_quiet: bool,
+    pub quiet: bool,
 }
 
 /// The overall result, ordered from best to worst. The discriminant is the exit code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Outcome {
     /// Every lookup follows the rules.
-    Kept = 0,
+    Passed = 0,
     /// At least one lookup breaks a rule.
-    Broken = 1,
+    Failed = 1,
     /// A file cannot be read, or contains no lookup.
     NotChecked = 2,
 }
@@ -96,14 +99,14 @@ impl Totals {
 /// Returns an error if writing to `out` fails for any other reason.
 pub fn run(config: &Config, out: impl Write) -> io::Result<Outcome> {
     let mut printer = Printer::new(config.clone(), out);
-    let mut worst = Outcome::Kept;
+    let mut worst = Outcome::Passed;
 
     for path in &config.files {
         let checker = FileChecker::new(config, &mut printer, path);
         let outcome = match open_recording(path) {
             Ok(entries) => checker.run(entries)?,
             Err(error) => {
-                stderr::say(&format!("{}: {error}", visible(&checker.file_name)));
+                stderr::print_message(&format!("{}: {error}", escape_unsafe_chars(&checker.file_name)));
                 Outcome::NotChecked
             }
         };
@@ -116,9 +119,9 @@ fn is_stdin(path: &Path) -> bool {
     path.as_os_str() == "-"
 }
 
-fn open_recording(path: &Path) -> Result<impl Iterator<Item = Entry>, Unreadable> {
+fn open_recording(path: &Path) -> Result<impl Iterator<Item = StreamEntry>, OpenError> {
     if path.is_dir() {
-        return Err(Unreadable::Folder);
+        return Err(OpenError::IsDirectory);
     }
     let reader: Box<dyn Read + Send> = if is_stdin(path) { Box::new(io::stdin()) } else { Box::new(File::open(path)?) };
     stream(reader)
@@ -130,7 +133,7 @@ struct FileChecker<'a, W> {
     printer: &'a mut Printer<W>,
     file_name: String,
     is_stdin: bool,
-    replay: Past,
+    replay: ReplayModel,
     /// The most recent session event, which describes the node.
     session_event: Option<Event>,
     /// The lookups that have not been printed yet.
@@ -149,7 +152,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
             printer,
             file_name: if is_stdin { "standard input".to_owned() } else { path.display().to_string() },
             is_stdin,
-            replay: Past::judged_by(config.rules),
+            replay: ReplayModel::with_rule_set(config.rules),
             session_event: None,
             pending_lookups: HashMap::new(),
             pending_commands: BTreeMap::new(),
@@ -158,12 +161,12 @@ impl<'a, W: Write> FileChecker<'a, W> {
         }
     }
 
-    fn run(mut self, entries: impl Iterator<Item = Entry>) -> io::Result<Outcome> {
+    fn run(mut self, entries: impl Iterator<Item = StreamEntry>) -> io::Result<Outcome> {
         let mut has_events = false;
         let mut error_count = 0;
         let mut end_time = Timestamp::default();
 
-        for Entry { line, event } in entries {
+        for StreamEntry { line_number: line, event } in entries {
             match event {
                 // Standard input may come from a live node and never end, so stop once nobody reads the results.
                 Ok(_) if self.is_stdin && self.printer.is_closed() => break,
@@ -195,31 +198,31 @@ impl<'a, W: Write> FileChecker<'a, W> {
             self.warn("no lookup in it has ended");
             return Ok(Outcome::NotChecked);
         }
-        Ok(if self.totals.broken > 0 { Outcome::Broken } else { Outcome::Kept })
+        Ok(if self.totals.broken > 0 { Outcome::Failed } else { Outcome::Passed })
     }
 
     fn warn(&self, message: &str) {
-        stderr::say(&format!("{}: {}", visible(&self.file_name), visible(message)));
+        stderr::print_message(&format!("{}: {}", escape_unsafe_chars(&self.file_name), escape_unsafe_chars(message)));
     }
 
     fn on_event(&mut self, mut event: Event, at: Timestamp, line_number: u64) -> io::Result<()> {
         match &mut event {
             Event::Node(NodeEvent::Session(session)) => self.on_session(session, at)?,
             Event::Node(NodeEvent::QueryStarted { query, .. }) => self.on_query_started(*query, at, line_number)?,
-            Event::Command { n: command_id, line } => {
+            Event::Command { command_id, line } => {
                 self.pending_commands.insert(*command_id, line.clone());
                 if self.pending_commands.len() > MAX_PENDING_COMMANDS {
                     self.pending_commands.pop_first();
                 }
             }
-            Event::CommandFinished { n: command_id, answer } => {
+            Event::CommandFinished { command_id, answer } => {
                 if let Some(command) = self.pending_commands.remove(command_id) {
                     self.printer.print_command(&self.file_name, &command, answer.code, at)?;
                 }
             }
             Event::Stepped { .. } => {
                 if let Some((_, command)) = self.pending_commands.pop_last() {
-                    self.printer.print_command(&self.file_name, &command, Code::Ok, at)?;
+                    self.printer.print_command(&self.file_name, &command, OutcomeCode::Ok, at)?;
                 }
             }
             _ => {}
@@ -270,9 +273,9 @@ impl<'a, W: Write> FileChecker<'a, W> {
             return Ok(());
         };
         if let Some(lines) = self.pending_lookups.get_mut(&id) {
-            lines.record_violations(&query.broken, line_number);
+            lines.record_violations(&query.violations, line_number);
         }
-        if query.finished.is_some() && !query.is_being_checked() {
+        if query.finished.is_some() && !query.has_pending_checks() {
             self.finish_lookup(id, at)?;
         }
         Ok(())
@@ -286,7 +289,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
     /// Prints all pending lookups, and discards the replayed state.
     fn reset(&mut self, at: Timestamp) -> io::Result<()> {
         self.finish_all_lookups(at)?;
-        self.replay = Past::judged_by(self.config.rules);
+        self.replay = ReplayModel::with_rule_set(self.config.rules);
         Ok(())
     }
 
@@ -309,7 +312,7 @@ impl<'a, W: Write> FileChecker<'a, W> {
             Cause::Command(command_id) => self.pending_commands.remove(&command_id),
             Cause::Automatic => None,
         };
-        let judgment = Judgment::new(query, state.rules());
+        let judgment = Judgment::new(query, state.effective_rules());
         self.totals.add(judgment);
         self.has_unfinished_lookup |= judgment == Judgment::Unfinished;
 
@@ -347,7 +350,7 @@ impl Judgment {
             Self::HasGaps
         } else if rules == RuleSet::Unknown {
             Self::UnknownRules
-        } else if !query.broken.is_empty() {
+        } else if !query.violations.is_empty() {
             Self::Failed
         } else if query.finished.is_none() && query.values.is_empty() {
             Self::Unfinished

@@ -1,17 +1,17 @@
 //! Parses the command line into a [`Task`], and reports invalid arguments before anything starts.
 
-mod again;
 mod certificate;
 mod check;
 mod compare;
 mod complete;
 mod config;
-mod contradiction;
-mod first_line;
+mod conflicts;
 mod man;
 mod networks;
 mod options;
 mod peers;
+mod rerun;
+mod shebang;
 mod values;
 
 use std::{
@@ -24,22 +24,22 @@ use clap::{Args, CommandFactory, Parser, Subcommand, builder::TypedValueParser a
 use clap_complete::Shell;
 
 use crate::{
-    app::{self, Opening, Shown},
+    app::{self, EventSource, StartupScript},
     headless::{self, ScriptSource},
     lessons,
     lifecycle::Error,
     metrics::{BindError, Listener},
     serve,
-    stderr::say,
+    stderr::print_message,
     ui,
 };
 pub use complete::complete;
 pub use config::ConfigLocation;
 use kadscope_engine::{
-    data::User,
-    dht::{Position, visible},
-    files::typed_path,
-    session::{self, Place, RecordTo},
+    data::LockOwner,
+    dht::{Position, escape_unsafe_chars},
+    files::expand_tilde,
+    session::{self, AttachTarget, RecordingOptions},
 };
 
 use config::{ConfigFile, SectionName};
@@ -180,8 +180,8 @@ struct Demo {
     #[arg(long)]
     expert: bool,
     /// Play this script instead of the guided tour: each Enter continues it. Its first line may name options
-    #[arg(long, value_name = "FILE", value_parser = path_parser().map(Opening::File))]
-    script: Option<Opening>,
+    #[arg(long, value_name = "FILE", value_parser = path_parser().map(StartupScript::File))]
+    script: Option<StartupScript>,
     #[command(flatten)]
     setup: DemoOptions,
     #[command(flatten)]
@@ -192,7 +192,7 @@ struct Demo {
 struct Learn {
     /// Lesson to play, or a file with one; without it, list the lessons
     #[arg(value_name = "NAME|FILE", value_parser = parse_lesson)]
-    lesson: Option<Opening>,
+    lesson: Option<StartupScript>,
     #[command(flatten)]
     setup: DemoOptions,
     #[command(flatten)]
@@ -278,7 +278,7 @@ pub enum Task {
     /// Starts a node or a demo network, and opens the explorer.
     Explore(app::Config),
     /// Opens the explorer on a recording, or on a node in another process.
-    Show { settings: app::Settings, shown: Shown },
+    Show { settings: app::Settings, shown: EventSource },
     /// Plays a script and saves it as a web page.
     ExportScript(app::lecture::Config),
     /// Saves a recording as a web page.
@@ -286,7 +286,7 @@ pub enum Task {
     /// Connects standard input and output to the socket of a running node.
     Forward(PathBuf),
     /// Runs commands on a node in another process, and prints their results.
-    RunRemote { place: Place, commands: Vec<String> },
+    RunRemote { place: AttachTarget, commands: Vec<String> },
     /// Runs a script without a screen.
     Run(headless::Config),
     /// Runs the same commands in many demo networks.
@@ -383,12 +383,12 @@ fn parse_args(args: &[OsString]) -> Result<Arguments, clap::Error> {
 }
 
 /// Parses the name of a built-in lesson, or the path of a lesson file.
-fn parse_lesson(name: &str) -> Result<Opening, String> {
-    if let Some(text) = lessons::text(name) {
-        return Ok(Opening::Lesson(text));
+fn parse_lesson(name: &str) -> Result<StartupScript, String> {
+    if let Some(text) = lessons::script(name) {
+        return Ok(StartupScript::Lesson(text));
     }
     if name.contains(['.', '/', '\\']) || Path::new(name).exists() {
-        return Ok(Opening::File(typed_path(name)));
+        return Ok(StartupScript::File(expand_tilde(name)));
     }
     Err(format!("neither a lesson nor a file; the lessons are {}", lessons::names().join(", ")))
 }
@@ -468,7 +468,7 @@ impl Arguments {
             && self.config_file.themes.get(name).is_none()
         {
             let names = self.config_file.themes.names().join(", ");
-            let message = format!("--theme: unknown theme {}; expected one of: {names}", visible(name));
+            let message = format!("--theme: unknown theme {}; expected one of: {names}", escape_unsafe_chars(name));
             return Err(Self::command().error(ErrorKind::InvalidValue, message));
         }
         Ok(())
@@ -522,43 +522,45 @@ impl Arguments {
     ///
     /// # Errors
     /// Returns an error if the port, the folder or the file cannot be used.
-    pub fn task(self) -> Result<Task, Error> {
+    pub fn into_task(self) -> Result<Task, Error> {
         if self.lists_networks() {
             return Ok(Task::Print(networks::format_list(&self.config_file.networks)));
         }
         if let Some(path) = &self.config_file.empty_file {
-            say(&format!("{} is empty: all settings have their defaults", path.display()));
+            print_message(&format!("{} is empty: all settings have their defaults", path.display()));
         }
 
-        let record = self.options.record.clone().map(|file| RecordTo { file, max_bytes: self.options.record_max });
+        let record =
+            self.options.record.clone().map(|file| RecordingOptions { path: file, max_bytes: self.options.record_max });
         let metrics = self.bind_metrics()?;
         let cli_theme = self.theme.as_deref().and_then(|name| self.config_file.themes.get(name));
         let settings = app::Settings {
             theme: cli_theme.or(self.config_file.theme),
-            leaves_mouse: self.config_file.is_mouse_disabled(),
+            no_mouse: self.config_file.is_mouse_disabled(),
             themes: self.config_file.themes,
-            presents: self.present,
+            is_presentation: self.present,
             is_ascii: self.ascii,
         };
         let options = self.options;
-        let explorer = User::this("kadscope", None);
+        let explorer = LockOwner::current_process("kadscope", None);
 
         let task = match self.subcommand {
             None => {
                 let session = options.into_session(&explorer, None)?;
-                Task::Explore(app::Config { settings, session, opening: None, record, again: None, metrics })
+                Task::Explore(app::Config { settings, session, script: None, record, rerun_command: None, metrics })
             }
             Some(Subcommands::Demo(demo)) => {
                 let DemoSession { session, opening, rerun_command } =
                     demo.into_session(options, &explorer, &self.raw_args)?;
-                Task::Explore(app::Config { settings, session, opening, record, again: rerun_command, metrics })
+                Task::Explore(app::Config { settings, session, script: opening, record, rerun_command, metrics })
             }
             Some(Subcommands::Inspect(Inspect { address, .. })) => {
                 let session = options.into_inspect_session(address);
-                Task::Explore(app::Config { settings, session, opening: None, record, again: None, metrics })
+                Task::Explore(app::Config { settings, session, script: None, record, rerun_command: None, metrics })
             }
             Some(Subcommands::Serve(Serve { socket, read_only, .. })) => {
-                let mut session = options.into_session(&User::this("kadscope serve", socket.as_deref()), None)?;
+                let mut session =
+                    options.into_session(&LockOwner::current_process("kadscope serve", socket.as_deref()), None)?;
                 if let session::Config::Node(node) = &mut session {
                     node.policy.awaits_addresses = true;
                 }
@@ -568,15 +570,15 @@ impl Arguments {
                 Task::ExportRecording { recording: file, page: app::lecture::PageOptions { path, title } }
             }
             Some(Subcommands::Replay { file, html: None, .. }) => {
-                Task::Show { settings, shown: Shown::Recording(file) }
+                Task::Show { settings, shown: EventSource::Recording(file) }
             }
             Some(Subcommands::Attach(attach)) => attach.into_task(settings),
             Some(Subcommands::Check(check)) => Task::Check(check.into_config(&options)),
             Some(Subcommands::Compare(compare)) => {
-                let ascii = self.ascii || !crate::terminal::has_utf8();
+                let ascii = self.ascii || !crate::terminal::supports_utf8();
                 Task::Compare(compare.into_config(ascii))
             }
-            Some(Subcommands::Learn(_)) => Task::Print(lessons::list()),
+            Some(Subcommands::Learn(_)) => Task::Print(lessons::format_list()),
             Some(Subcommands::Config) => Task::Print(config::TEMPLATE.to_owned()),
             Some(Subcommands::Completions { shell }) => Task::Print(complete::registration_script(shell)),
             Some(Subcommands::Man) => Task::Print(man::render()),
@@ -601,18 +603,18 @@ impl Arguments {
 /// The parts of the explorer's configuration that `kadscope demo` determines.
 struct DemoSession {
     session: session::Config,
-    opening: Option<Opening>,
+    opening: Option<StartupScript>,
     /// The command line that starts the same network again.
     rerun_command: Option<String>,
 }
 
 impl Demo {
-    fn into_session(self, mut options: Options, user: &User, raw_args: &[String]) -> Result<DemoSession, Error> {
+    fn into_session(self, mut options: Options, user: &LockOwner, raw_args: &[String]) -> Result<DemoSession, Error> {
         let opening = match self.script {
-            None if !self.expert => Some(Opening::Tour),
+            None if !self.expert => Some(StartupScript::Tour),
             script => script,
         };
-        let uses_tour_k = opening == Some(Opening::Tour) && options.allows_tour_k(&self.setup);
+        let uses_tour_k = opening == Some(StartupScript::Tour) && options.allows_tour_k(&self.setup);
         if uses_tour_k {
             options.k = Some(options::TOUR_K);
         }
@@ -625,12 +627,12 @@ impl Demo {
         let mut session = options.into_session(user, Some(setup))?;
         if uses_tour_k && let session::Config::Demo(demo) = &mut session {
             // The tour uses the same key as the README, so the seed has to fit the key.
-            while !ui::Script::suits_tour(&Position::of_peer(&demo.session().peer)) {
+            while !ui::Script::is_default_tour_key_far(&Position::from_peer(&demo.session_info().peer)) {
                 demo.seed = fastrand::u64(..);
             }
         }
 
-        let rerun_command = again::rerun_command(raw_args, &session, uses_tour_k);
+        let rerun_command = rerun::rerun_command(raw_args, &session, uses_tour_k);
         Ok(DemoSession { session, opening, rerun_command })
     }
 }
@@ -640,11 +642,13 @@ impl Attach {
         match self.place {
             Some(socket) if self.lines => Task::Forward(socket),
             Some(socket) if !self.run.is_empty() => {
-                Task::RunRemote { place: Place::Socket(socket), commands: self.run }
+                Task::RunRemote { place: AttachTarget::Socket(socket), commands: self.run }
             }
-            None if !self.run.is_empty() => Task::RunRemote { place: Place::Command(self.command), commands: self.run },
-            Some(path) => Task::Show { settings, shown: Shown::at(path) },
-            None => Task::Show { settings, shown: Shown::Remote(Place::Command(self.command)) },
+            None if !self.run.is_empty() => {
+                Task::RunRemote { place: AttachTarget::Command(self.command), commands: self.run }
+            }
+            Some(path) => Task::Show { settings, shown: EventSource::from_path(path) },
+            None => Task::Show { settings, shown: EventSource::Remote(AttachTarget::Command(self.command)) },
         }
     }
 }
@@ -653,7 +657,7 @@ impl Run {
     fn into_task(
         self,
         options: Options,
-        record: Option<RecordTo>,
+        record: Option<RecordingOptions>,
         metrics: Option<Listener>,
         has_network_options: bool,
     ) -> Result<Task, Error> {
@@ -664,7 +668,7 @@ impl Run {
 
         let demo =
             self.demo.map(|node_count| DemoSetup { node_count, options: self.setup, default_latency: Duration::ZERO });
-        let session = options.into_session(&User::this("kadscope run", None), demo)?;
+        let session = options.into_session(&LockOwner::current_process("kadscope run", None), demo)?;
 
         let script = match (self.script, self.html) {
             (Some(script), Some(path)) => {
@@ -688,7 +692,7 @@ impl Run {
             waits_for_late_peers: self.ready.is_some(),
             record,
             metrics,
-            render_screen: app::picture,
+            render_screen: app::headless_screenshot,
         }))
     }
 }

@@ -17,11 +17,11 @@ use tokio::{
 };
 
 use crate::{
-    lifecycle::{self, End, Error},
-    stderr::{SILENCE, Waiting, say},
+    lifecycle::{self, Error, ExitReason},
+    stderr::{PROGRESS_DELAY, ProgressLine, print_message},
 };
 use kadscope_engine::{
-    dht::{Kind, times, visible},
+    dht::{Kind, escape_unsafe_chars, pluralize},
     session,
 };
 use kadscope_tap::field::millis;
@@ -195,10 +195,10 @@ enum RunOutcome {
 ///
 /// # Errors
 /// Returns an error if a run rejects its arguments, or if the summary cannot be printed.
-pub async fn run(config: Config) -> Result<End, Error> {
+pub async fn run(config: Config) -> Result<ExitReason, Error> {
     let config = &config;
-    let mut stop_signal = pin!(session::stopped()?);
-    let mut progress = Waiting::new();
+    let mut stop_signal = pin!(session::shutdown_signal()?);
+    let mut progress = ProgressLine::new();
 
     // Going seed by seed keeps the number of runs about equal in all rows, in case the user interrupts.
     let schedule = (1..=config.runs).flat_map(|seed| (0..config.conditions.len()).map(move |row| (row, seed)));
@@ -215,12 +215,12 @@ pub async fn run(config: Config) -> Result<End, Error> {
         progress.show(&format_progress(completed, total));
         let next_run = select! {
             biased;
-            signal = &mut stop_signal => break End::Signal(signal),
-            () = sleep(SILENCE) => continue,
+            signal = &mut stop_signal => break ExitReason::Signal(signal),
+            () = sleep(PROGRESS_DELAY) => continue,
             next_run = runs.next() => next_run,
         };
         let Some((row, seed, outcome)) = next_run else {
-            break if discarded.is_empty() { End::Done } else { End::CommandFailed };
+            break if discarded.is_empty() { ExitReason::Done } else { ExitReason::CommandFailed };
         };
 
         completed += 1;
@@ -238,7 +238,11 @@ pub async fn run(config: Config) -> Result<End, Error> {
     drop(progress);
 
     if let Some(example) = discarded.first() {
-        say(&format!("{} left out, such as {}", times(discarded.len(), "run"), visible(example)));
+        print_message(&format!(
+            "{} left out, such as {}",
+            pluralize(discarded.len(), "run"),
+            escape_unsafe_chars(example)
+        ));
     }
     lifecycle::print(&table::render(&config.conditions, rows, config.format))?;
     Ok(end)

@@ -8,10 +8,10 @@
 //! queries are paused, the runner only waits for a query to start. Its result is printed after `resume`.
 
 mod expect;
+mod mdns_warning;
 mod ready;
 mod runner;
 mod script;
-mod strangers;
 mod summary;
 
 pub use script::ScriptSource;
@@ -33,14 +33,14 @@ use tokio::{
 };
 
 use crate::{
-    lifecycle::{self, End, Error, SHUTDOWN_TIMEOUT},
+    lifecycle::{self, Error, ExitReason, SHUTDOWN_TIMEOUT},
     metrics, stderr,
 };
 use kadscope_engine::{
-    command::Drawing,
+    command::ScreenFormat,
     dht::{Timestamp, Warning},
-    recording::{Beginning, Out, Tape, WriteError},
-    session::{self, Finish, Hub, RecordTo, Session},
+    recording::{Preamble, RecordingOutput, RecordingWriter, WriteError},
+    session::{self, Hub, RecordingOptions, Session, ShutdownReport},
     state::{DemoNetwork, State},
 };
 use ready::PeerSources;
@@ -51,7 +51,7 @@ use script::spawn_stdin_reader;
 const OUTPUT_STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A function that renders the screen as the explorer would show it.
-pub type RenderScreen = fn(&State, &DemoNetwork, Timestamp, Drawing) -> String;
+pub type RenderScreen = fn(&State, &DemoNetwork, Timestamp, ScreenFormat) -> String;
 
 pub struct Config {
     pub session: session::Config,
@@ -66,7 +66,7 @@ pub struct Config {
     /// Whether to wait for all of `ready_timeout` even if no configured peer can be reached, since they may start
     /// later.
     pub waits_for_late_peers: bool,
-    pub record: Option<RecordTo>,
+    pub record: Option<RecordingOptions>,
     pub metrics: Option<metrics::Listener>,
     pub render_screen: RenderScreen,
 }
@@ -75,7 +75,7 @@ pub struct Config {
 ///
 /// # Errors
 /// Returns an error if the script is invalid, the session fails, or the output cannot be written.
-pub async fn run(config: Config) -> Result<End, Error> {
+pub async fn run(config: Config) -> Result<ExitReason, Error> {
     let is_lecture = matches!(config.script, ScriptSource::Lecture(_));
     let quiz_answers = if is_lecture { Some(spawn_stdin_reader(|_| true)?) } else { None };
 
@@ -83,23 +83,24 @@ pub async fn run(config: Config) -> Result<End, Error> {
     let script = config.script.load(&config.session)?;
     if script.is_empty() {
         if !config.runs_without_commands {
-            stderr::say(&format!("{script_name} has no commands in it, so nothing was started"));
-            return Ok(End::Done);
+            stderr::print_message(&format!("{script_name} has no commands in it, so nothing was started"));
+            return Ok(ExitReason::Done);
         }
-        stderr::say(&format!("{script_name} has no commands in it"));
+        stderr::print_message(&format!("{script_name} has no commands in it"));
     }
 
-    let mut stop_signal = pin!(session::stopped()?);
+    let mut stop_signal = pin!(session::shutdown_signal()?);
     let stdout_status = Arc::new(StdoutStatus::default());
     let peer_sources =
         if config.waits_for_late_peers { PeerSources::UNLIMITED } else { PeerSources::new(&config.session) };
 
-    let (session, (progress, mut warnings)) = lifecycle::start(config.session, config.record.as_ref(), |hub| {
-        if config.json {
-            hub.write_lines(io::stdout(), stdout_status.error_handler())?;
-        }
-        Ok((hub.progress(), hub.warnings()))
-    })?;
+    let (session, (progress, mut warnings)) =
+        lifecycle::start_session(config.session, config.record.as_ref(), |hub| {
+            if config.json {
+                hub.start_json_output(io::stdout(), stdout_status.error_handler())?;
+            }
+            Ok((hub.subscribe_progress(), hub.subscribe_warnings()))
+        })?;
     let Session { mut task, observed, demo, commands } = session;
     if let Some(listener) = config.metrics {
         listener.serve(observed.clone())?;
@@ -140,32 +141,33 @@ pub async fn run(config: Config) -> Result<End, Error> {
         task_result = timeout(SHUTDOWN_TIMEOUT, task).await.ok();
     }
     if let Some(result) = task_result {
-        lifecycle::of_task(result)?;
+        lifecycle::flatten_task_result(result)?;
     }
     let is_flushed = spawn_blocking(move || flush_output(&hub, output, warning_printer)).await.unwrap_or(false);
 
     // After a hangup, writes to the terminal fail at once, but the signal may arrive a little later.
     if let Some(signal) = signal.or_else(|| stop_signal.now_or_never()) {
-        Ok(End::Signal(signal))
+        Ok(ExitReason::Signal(signal))
     } else if let Some(reason) = stdout_status.error.get() {
         Err(Error::Stdout(reason.clone()))
     } else if !all_succeeded {
-        Ok(End::CommandFailed)
+        Ok(ExitReason::CommandFailed)
     } else if !is_flushed {
         Err(Error::OutputClosed)
     } else {
-        Ok(End::Done)
+        Ok(ExitReason::Done)
     }
 }
 
 /// Starts the thread that writes text results to standard output.
-fn spawn_text_output(status: &Arc<StdoutStatus>) -> io::Result<Tape> {
-    Tape::new(Out::Stream(Box::new(io::stdout())), Beginning::default(), status.error_handler())
+fn spawn_text_output(status: &Arc<StdoutStatus>) -> io::Result<RecordingWriter> {
+    RecordingWriter::new(RecordingOutput::Stream(Box::new(io::stdout())), Preamble::default(), status.error_handler())
 }
 
 /// Blocks until the recording and standard output are written. Returns whether all output reached its reader.
-fn flush_output(hub: &Hub, output: Option<Tape>, mut warning_printer: WarningPrinter) -> bool {
-    let Finish { is_printed, missing } = hub.finish(OUTPUT_STALL_TIMEOUT);
+fn flush_output(hub: &Hub, output: Option<RecordingWriter>, mut warning_printer: WarningPrinter) -> bool {
+    let ShutdownReport { is_output_complete: is_printed, recording_warning: missing } =
+        hub.finish(OUTPUT_STALL_TIMEOUT);
     if let Some(warning) = missing {
         warning_printer.print_once(&warning);
     }
@@ -190,7 +192,7 @@ impl WarningPrinter {
     fn print_once(&mut self, warning: &Warning) {
         let message = warning.to_string();
         if self.printed.insert(message.clone()) {
-            stderr::say(&message);
+            stderr::print_message(&message);
         }
     }
 }

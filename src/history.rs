@@ -11,8 +11,8 @@ use std::{
 use etcetera::BaseStrategy;
 
 use kadscope_engine::{
-    dht::in_words,
-    files::{self, PRIVATE, typed_path},
+    dht::plain_error_message,
+    files::{self, PRIVATE_FILE_MODE, expand_tilde},
     text,
 };
 
@@ -77,20 +77,20 @@ impl History {
     }
 
     /// Takes the warning that explains why the history is not saved, if there is one.
-    pub fn problem(&mut self) -> Option<String> {
+    pub fn take_warning(&mut self) -> Option<String> {
         self.warning.take()
     }
 }
 
 fn format_warning(path: &Path, error: &io::Error) -> String {
-    format!("the command history is not saved: {}: {}", path.display(), in_words(error))
+    format!("the command history is not saved: {}: {}", path.display(), plain_error_message(error))
 }
 
 /// Returns the path in `KADSCOPE_HISTORY`, or else the platform's default path.
 fn default_path() -> Option<PathBuf> {
     match env::var_os(HISTORY_ENV_VAR) {
         Some(path) if path.is_empty() => None,
-        Some(path) => Some(typed_path(path)),
+        Some(path) => Some(expand_tilde(path)),
         None => {
             let base_dirs = etcetera::choose_base_strategy().ok()?;
             let state_dir = base_dirs.state_dir().unwrap_or_else(|| base_dirs.data_dir());
@@ -119,8 +119,8 @@ fn read_and_compact(path: &Path) -> io::Result<Contents> {
     }
 
     let mut file = File::open(path)?;
-    let bytes = text::read(&file, MAX_FILE_BYTES)?;
-    let needs_conversion = !text::is_clean(&bytes);
+    let bytes = text::read_limited(&file, MAX_FILE_BYTES)?;
+    let needs_conversion = !text::is_normalized(&bytes);
     let text = match text::decode(&bytes) {
         Some(text) => text,
         // A lossy conversion would damage the file when it is written back.
@@ -170,7 +170,7 @@ fn append(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if let Some(dir) = path.parent() {
         fs::create_dir_all(dir)?;
     }
-    files::append(path, PRIVATE, Duration::ZERO)?.write_all(bytes)
+    files::open_append(path, PRIVATE_FILE_MODE, Duration::ZERO)?.write_all(bytes)
 }
 
 #[cfg(test)]
@@ -190,7 +190,7 @@ mod tests {
         assert_eq!(open_history(&path).lines(), ["put a b"]);
         first.add("get a");
         assert_eq!(open_history(&path).lines(), ["put a b", "get a"]);
-        assert_eq!(first.problem(), None);
+        assert_eq!(first.take_warning(), None);
     }
 
     #[test]
@@ -265,7 +265,7 @@ mod tests {
         fs::write(&path, mixed_encodings).expect("write the file");
         let mut history = open_history(&path);
         history.add("get b");
-        assert!(history.problem().is_some());
+        assert!(history.take_warning().is_some());
         assert_eq!(fs::read(&path).expect("the file exists"), mixed_encodings);
     }
 
@@ -274,7 +274,7 @@ mod tests {
         let mut history = History::default();
         history.add("get a");
         assert!(history.lines().is_empty(), "{:?}", history.lines());
-        assert_eq!(history.problem(), None);
+        assert_eq!(history.take_warning(), None);
     }
 
     #[test]
@@ -284,9 +284,9 @@ mod tests {
         let mut history = open_history(&path);
         fs::write(dir.path().join("folder"), "").expect("write the file");
         history.add("get a");
-        assert!(history.problem().is_some());
+        assert!(history.take_warning().is_some());
         history.add("get b");
-        assert_eq!(history.problem(), None);
+        assert_eq!(history.take_warning(), None);
         assert_eq!(fs::read_dir(dir.path()).expect("list the folder").count(), 1);
     }
 
@@ -299,9 +299,9 @@ mod tests {
         std::os::unix::fs::symlink(&path, &path).expect("create a symlink");
 
         let mut history = open_history(&path);
-        assert!(history.problem().is_some());
+        assert!(history.take_warning().is_some());
         history.add("get a");
-        assert_eq!(history.problem(), None);
+        assert_eq!(history.take_warning(), None);
         assert!(fs::symlink_metadata(&path).expect("the file exists").is_symlink());
     }
 

@@ -2,9 +2,9 @@
 //!
 //! The file is created on first use and never overwritten.
 
-mod forms;
+mod formats;
 
-pub use forms::KeyError;
+pub use formats::KeyError;
 
 use std::{
     fs::{self, File},
@@ -14,7 +14,7 @@ use std::{
 
 use libp2p::identity::Keypair;
 
-use kadscope_engine::{dht::system, text};
+use kadscope_engine::{dht::describe_io_error, text};
 
 /// The size limit for an identity file. It is more than any configuration file with a key needs.
 const MAX_FILE_BYTES: u64 = 1024 * 1024;
@@ -22,13 +22,13 @@ const MAX_FILE_BYTES: u64 = 1024 * 1024;
 /// An error while loading or creating an identity file.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("cannot read the identity file {}: {}", path.display(), system(source))]
+    #[error("cannot read the identity file {}: {}", path.display(), describe_io_error(source))]
     Read { path: PathBuf, source: io::Error },
     #[error("the identity file {} is empty: delete it, and kadscope creates a new key", path.display())]
     Empty { path: PathBuf },
     #[error("{} does not contain a libp2p private key: {source}", path.display())]
     NotAKey { path: PathBuf, source: KeyError },
-    #[error("cannot create the identity file {}: {}", path.display(), system(source))]
+    #[error("cannot create the identity file {}: {}", path.display(), describe_io_error(source))]
     Create { path: PathBuf, source: io::Error },
 }
 
@@ -37,7 +37,7 @@ pub enum Error {
 /// # Errors
 /// Returns an error if the file cannot be read or created, or does not contain a private key.
 pub fn load_or_create(path: &Path) -> Result<Keypair, Error> {
-    let bytes = match File::open(path).and_then(|file| text::read(&file, MAX_FILE_BYTES)) {
+    let bytes = match File::open(path).and_then(|file| text::read_limited(&file, MAX_FILE_BYTES)) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             return create(path).map_err(|source| Error::Create { path: path.to_owned(), source });
@@ -48,7 +48,7 @@ pub fn load_or_create(path: &Path) -> Result<Keypair, Error> {
     if bytes.trim_ascii().is_empty() && path.is_file() {
         return Err(Error::Empty { path: path.to_owned() });
     }
-    forms::parse_key(&bytes).map_err(|source| Error::NotAKey { path: path.to_owned(), source })
+    formats::parse_key(&bytes).map_err(|source| Error::NotAKey { path: path.to_owned(), source })
 }
 
 /// Generates a key, and saves it in a new file that only its owner can read.

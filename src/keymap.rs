@@ -17,14 +17,29 @@ const ROWS_PER_WHEEL_NOTCH: i32 = 3;
 const MAX_FOOTER_HINTS: usize = 6;
 
 /// Hints that control a script, a query or playback. They come first in the footer.
-const LEADING_HINTS: &[Does] =
-    &[Does::Unfreeze, Does::Next, Does::Step, Does::Play, Does::Stop, Does::Hold, Does::Connect];
-const REPLAY_HINTS: &[Does] = &[Does::Event, Does::Query, Does::StartOrNow, Does::StartOrEnd];
-const PROMPT_HINTS: &[Does] = &[Does::NextPane, Does::History, Does::Help, Does::Pause];
-const LIST_HINTS: &[Does] =
-    &[Does::Open, Does::SwitchTo, Does::Mark, Does::Filter, Does::Search, Does::Copy, Does::Sort, Does::View];
+const LEADING_HINTS: &[HintLabel] = &[
+    HintLabel::Unfreeze,
+    HintLabel::Next,
+    HintLabel::Step,
+    HintLabel::Play,
+    HintLabel::Stop,
+    HintLabel::Hold,
+    HintLabel::Connect,
+];
+const REPLAY_HINTS: &[HintLabel] = &[HintLabel::Event, HintLabel::Query, HintLabel::StartOrNow, HintLabel::StartOrEnd];
+const PROMPT_HINTS: &[HintLabel] = &[HintLabel::NextPane, HintLabel::History, HintLabel::Help, HintLabel::Pause];
+const LIST_HINTS: &[HintLabel] = &[
+    HintLabel::Open,
+    HintLabel::SwitchTo,
+    HintLabel::Mark,
+    HintLabel::Filter,
+    HintLabel::Search,
+    HintLabel::Copy,
+    HintLabel::Sort,
+    HintLabel::View,
+];
 /// Hints for leaving the current view. The footer ends with the first one that is available.
-const EXIT_HINTS: &[Does] = &[Does::Back, Does::ShowAll, Does::Close, Does::Quit];
+const EXIT_HINTS: &[HintLabel] = &[HintLabel::Back, HintLabel::ShowAll, HintLabel::Close, HintLabel::Quit];
 
 /// The input mode in which a key binding applies.
 ///
@@ -34,9 +49,9 @@ pub enum Scope {
     /// In every mode, even while typing.
     Everywhere,
     /// The command line is not empty. It then receives all editing keys, regardless of the focus.
-    Line,
+    CommandLine,
     /// The command line is empty, regardless of the focus.
-    Idle,
+    EmptyLine,
     /// The command line is empty and the prompt has the focus.
     Prompt,
     /// The command line is empty and a pane or page has the focus.
@@ -80,12 +95,12 @@ impl Precondition {
         match self {
             Self::Always => true,
             Self::PageOpen => !ui.pages.is_empty(),
-            Self::QueryPage => matches!(ui.page(), Some(Page::Query(_))),
+            Self::QueryPage => matches!(ui.top_page(), Some(Page::Query(_))),
             Self::NoPage => ui.pages.is_empty(),
-            Self::HelpPage => matches!(ui.page(), Some(Page::Help { topic: None } | Page::Words(_))),
-            Self::SharedScreen => ui.pages.is_empty() && !ui.pane.is_alone(),
+            Self::HelpPage => matches!(ui.top_page(), Some(Page::Help { topic: None } | Page::Glossary(_))),
+            Self::SharedScreen => ui.pages.is_empty() && !ui.pane.is_full_screen(),
             Self::NodesPane => ui.pages.is_empty() && ui.pane == Pane::Nodes,
-            Self::TimelineShown => match ui.page() {
+            Self::TimelineShown => match ui.top_page() {
                 Some(page) => matches!(page, Page::Query(_)),
                 None => ui.pane == Pane::Queries,
             },
@@ -103,7 +118,7 @@ impl Precondition {
 /// During a presentation, the script keeps the key after its last command, so that an extra press only reports that
 /// the script has ended.
 fn script_handles_enter(ui: &Ui) -> bool {
-    ui.script.as_ref().is_some_and(Script::takes_enter) || (ui.presents && ui.caption().is_some())
+    ui.script.as_ref().is_some_and(Script::handles_enter) || (ui.is_presenting && ui.active_script().is_some())
 }
 
 /// Returns whether a recording is being presented to an audience.
@@ -113,7 +128,7 @@ fn is_lecture(ui: &Ui) -> bool {
 
 /// Returns whether the UI is attached to a node in another process.
 fn is_attached(ui: &Ui) -> bool {
-    ui.replay.as_ref().is_some_and(|replay| replay.place.is_some())
+    ui.replay.as_ref().is_some_and(|replay| replay.source_name.is_some())
 }
 
 /// A key, its modifiers and the action it triggers. Shift is omitted if it only produces a different character.
@@ -124,9 +139,9 @@ pub struct Binding {
     /// The keys as the help page shows them, such as `↑ ↓`.
     pub keys: &'static str,
     /// The description on the help page.
-    pub about: &'static str,
-    pub place: Scope,
-    pub when: Precondition,
+    pub description: &'static str,
+    pub scope: Scope,
+    pub condition: Precondition,
     /// The entry in the footer, if any.
     pub hint: Option<Hint>,
     /// The keys as crossterm reports them. This is empty for the entries that stand for "any character".
@@ -137,34 +152,34 @@ pub struct Binding {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Hint {
     pub key: &'static str,
-    pub does: Does,
+    pub label: HintLabel,
 }
 
 impl Hint {
-    const fn new(key: &'static str, label: Does) -> Self {
-        Self { key, does: label }
+    const fn new(key: &'static str, label: HintLabel) -> Self {
+        Self { key, label }
     }
 }
 
 /// Returns the hints that are most relevant to the current focus.
 pub fn footer_hints(ui: &Ui, state: &State) -> Vec<Hint> {
-    let mut available = hints(ui, state);
+    let mut available = available_hints(ui, state);
     let is_typing = !matches!(ui.focus, Focus::Prompt | Focus::Pane) || !ui.prompt.is_empty();
     if is_typing {
         available.truncate(MAX_FOOTER_HINTS);
         return available;
     }
 
-    let has_views = ui.page().is_some() || matches!(ui.pane, Pane::Queries | Pane::Nodes);
+    let has_views = ui.top_page().is_some() || matches!(ui.pane, Pane::Queries | Pane::Nodes);
     if !has_views {
-        available.retain(|hint| hint.does != Does::View);
+        available.retain(|hint| hint.label != HintLabel::View);
     }
     // At the prompt, Esc would end the script, which the footer should not suggest.
-    if ui.focus == Focus::Prompt && ui.caption().is_some() {
-        available.retain(|hint| hint.does != Does::Back);
+    if ui.focus == Focus::Prompt && ui.active_script().is_some() {
+        available.retain(|hint| hint.label != HintLabel::Back);
     }
 
-    let find_hint = |label: &Does| available.iter().find(|hint| hint.does == *label).copied();
+    let find_hint = |label: &HintLabel| available.iter().find(|hint| hint.label == *label).copied();
     let labels = LEADING_HINTS.iter().chain(focus_hint_groups(ui).iter().copied().flatten());
     let mut footer: Vec<Hint> = labels.filter_map(find_hint).take(MAX_FOOTER_HINTS - 1).collect();
     footer.extend(EXIT_HINTS.iter().find_map(find_hint));
@@ -172,25 +187,25 @@ pub fn footer_hints(ui: &Ui, state: &State) -> Vec<Hint> {
 }
 
 /// Returns the groups of hints for the middle of the footer, in order of priority.
-fn focus_hint_groups(ui: &Ui) -> &'static [&'static [Does]] {
-    let has_selection = ui.page().is_some() || ui.selected.contains_key(&ui.pane) || ui.pane.is_alone();
+fn focus_hint_groups(ui: &Ui) -> &'static [&'static [HintLabel]] {
+    let has_selection = ui.top_page().is_some() || ui.selected.contains_key(&ui.pane) || ui.pane.is_full_screen();
     match ui.focus {
-        Focus::Pane if has_selection => &[LIST_HINTS, &[Does::Select, Does::Scroll, Does::Explain]],
-        _ if ui.replay.is_some() => &[REPLAY_HINTS, &[Does::Help, Does::Explain]],
-        Focus::Pane => &[&[Does::Select], LIST_HINTS, &[Does::Explain]],
+        Focus::Pane if has_selection => &[LIST_HINTS, &[HintLabel::Select, HintLabel::Scroll, HintLabel::Explain]],
+        _ if ui.replay.is_some() => &[REPLAY_HINTS, &[HintLabel::Help, HintLabel::Explain]],
+        Focus::Pane => &[&[HintLabel::Select], LIST_HINTS, &[HintLabel::Explain]],
         _ => &[PROMPT_HINTS],
     }
 }
 
 /// Returns the hints for all keys that currently have an effect, in table order.
-pub fn hints(ui: &Ui, state: &State) -> Vec<Hint> {
+pub fn available_hints(ui: &Ui, state: &State) -> Vec<Hint> {
     let mut hints: Vec<Hint> = Vec::new();
     for hint in active_bindings(ui).filter_map(|binding| binding.hint) {
-        if !has_effect(hint.does, ui, state) {
+        if !has_effect(hint.label, ui, state) {
             continue;
         }
-        let label = current_label(hint.does, ui);
-        if !hints.iter().any(|other| other.does == label) {
+        let label = current_label(hint.label, ui);
+        if !hints.iter().any(|other| other.label == label) {
             hints.push(Hint::new(hint.key, label));
         }
     }
@@ -198,20 +213,20 @@ pub fn hints(ui: &Ui, state: &State) -> Vec<Hint> {
 }
 
 /// Returns whether the key with this label would do anything in the current state.
-fn has_effect(label: Does, ui: &Ui, state: &State) -> bool {
+fn has_effect(label: HintLabel, ui: &Ui, state: &State) -> bool {
     match label {
-        Does::Step => state.paused.is_some() && !script_handles_enter(ui),
-        Does::Back => ui.has_way_back(),
-        Does::UseSuggestion => ui.prompt.suggestion().is_some(),
-        Does::Open => ui.can_open(state),
-        Does::Sort => (ui.pane == Pane::Nodes || ui.followed(state).is_some()) && !ui.is_guessing(),
-        Does::View => ui.pane == Pane::Nodes || (!ui.pane.is_alone() && ui.followed(state).is_some()),
+        HintLabel::Step => state.paused.is_some() && !script_handles_enter(ui),
+        HintLabel::Back => ui.can_go_back(),
+        HintLabel::UseSuggestion => ui.prompt.suggestion().is_some(),
+        HintLabel::Open => ui.can_open(state),
+        HintLabel::Sort => (ui.pane == Pane::Nodes || ui.followed_query(state).is_some()) && !ui.is_guessing(),
+        HintLabel::View => ui.pane == Pane::Nodes || (!ui.pane.is_full_screen() && ui.followed_query(state).is_some()),
         _ => true,
     }
 }
 
 /// Returns the action for a terminal event, if any. `target` is the element under the mouse pointer.
-pub fn action(event: &Event, ui: &Ui, target: Option<ClickTarget>) -> Option<Action> {
+pub fn action_for_event(event: &Event, ui: &Ui, target: Option<ClickTarget>) -> Option<Action> {
     match event {
         Event::Key(key) if key.kind != KeyEventKind::Release => key_action(key, ui),
         Event::Paste(text) => Some(Action::Paste(text.clone())),
@@ -224,7 +239,7 @@ pub fn action(event: &Event, ui: &Ui, target: Option<ClickTarget>) -> Option<Act
 ///
 /// When Esc and the next key arrive together, as they do in tmux and over slow connections, the terminal reports them
 /// as that key with Alt.
-pub fn apart(event: Event, ui: &Ui) -> Vec<Event> {
+pub fn split_escape_prefix(event: Event, ui: &Ui) -> Vec<Event> {
     match event {
         Event::Key(key) if may_follow_escape(&key) && bound_action(&key, ui).is_none() => {
             let plain_key = KeyEvent { modifiers: key.modifiers - KeyModifiers::ALT, ..key };
@@ -245,25 +260,25 @@ fn may_follow_escape(key: &KeyEvent) -> bool {
 }
 
 /// Returns the scopes that currently apply.
-fn scopes(ui: &Ui) -> &'static [Scope] {
+fn active_scopes(ui: &Ui) -> &'static [Scope] {
     match ui.focus {
         Focus::Filter => &[Scope::Filter, Scope::Everywhere],
         Focus::Search => &[Scope::Search, Scope::Everywhere],
-        _ if !ui.prompt.is_empty() => &[Scope::Line, Scope::Everywhere],
-        Focus::Prompt => &[Scope::Prompt, Scope::Idle, Scope::Everywhere],
-        Focus::Pane => &[Scope::Panes, Scope::Idle, Scope::Everywhere],
+        _ if !ui.prompt.is_empty() => &[Scope::CommandLine, Scope::Everywhere],
+        Focus::Prompt => &[Scope::Prompt, Scope::EmptyLine, Scope::Everywhere],
+        Focus::Pane => &[Scope::Panes, Scope::EmptyLine, Scope::Everywhere],
     }
 }
 
 fn mouse_action(mouse: MouseEvent, ui: &Ui, target: ClickTarget) -> Option<Action> {
     match (mouse.kind, target) {
-        (MouseEventKind::Down(MouseButton::Left), ClickTarget::Key(key)) => {
+        (MouseEventKind::Down(MouseButton::Left), ClickTarget::FooterHint(key)) => {
             let binding = active_bindings(ui).find(|binding| binding.hint.is_some_and(|hint| hint.key == key))?;
             binding.chords.first().map(|(_, _, action)| action.clone())
         }
         (MouseEventKind::Down(MouseButton::Left), _) => Some(Action::Click(target)),
-        (MouseEventKind::ScrollDown, _) => Some(Action::Wheel(target, ROWS_PER_WHEEL_NOTCH)),
-        (MouseEventKind::ScrollUp, _) => Some(Action::Wheel(target, -ROWS_PER_WHEEL_NOTCH)),
+        (MouseEventKind::ScrollDown, _) => Some(Action::Scroll(target, ROWS_PER_WHEEL_NOTCH)),
+        (MouseEventKind::ScrollUp, _) => Some(Action::Scroll(target, -ROWS_PER_WHEEL_NOTCH)),
         _ => None,
     }
 }
@@ -272,7 +287,7 @@ fn key_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
     if let Some(action) = bound_action(key, ui) {
         return Some(action);
     }
-    match chord(key) {
+    match normalize_key(key) {
         (KeyCode::Char(character), modifiers) if inserts_text(modifiers) => {
             Some(Action::Edit(InputRequest::InsertChar(character)))
         }
@@ -282,7 +297,7 @@ fn key_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
 
 /// Returns the action that a key is currently bound to.
 fn bound_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
-    let pressed = chord(key);
+    let pressed = normalize_key(key);
     active_bindings(ui)
         .flat_map(|binding| binding.chords)
         .find(|(code, modifiers, _)| (*code, *modifiers) == pressed)
@@ -290,7 +305,7 @@ fn bound_action(key: &KeyEvent, ui: &Ui) -> Option<Action> {
 }
 
 fn active_bindings(ui: &Ui) -> impl Iterator<Item = &'static Binding> {
-    BINDINGS.iter().filter(|binding| scopes(ui).contains(&binding.place) && binding.when.is_met(ui))
+    BINDINGS.iter().filter(|binding| active_scopes(ui).contains(&binding.scope) && binding.condition.is_met(ui))
 }
 
 /// Returns whether a character key with these modifiers inserts text. Windows reports `AltGr` as Ctrl and Alt.
@@ -300,7 +315,7 @@ fn inserts_text(modifiers: KeyModifiers) -> bool {
 
 /// Normalizes a key to the form used in [`BINDINGS`]. Terminals differ in whether they report Shift along with the
 /// shifted key.
-fn chord(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
+fn normalize_key(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
     let without_shift = key.modifiers - KeyModifiers::SHIFT;
     match key.code {
         KeyCode::Char(_) if without_shift.is_empty() => (key.code, without_shift),
@@ -312,29 +327,29 @@ fn chord(key: &KeyEvent) -> (KeyCode, KeyModifiers) {
 }
 
 /// Adapts the label of a key whose effect depends on the current state, such as a toggle.
-fn current_label(label: Does, ui: &Ui) -> Does {
+fn current_label(label: HintLabel, ui: &Ui) -> HintLabel {
     match label {
-        Does::Freeze if ui.frozen => Does::Unfreeze,
-        Does::Play => match &ui.replay {
-            Some(replay) if replay.has_lost_node() => Does::Connect,
-            Some(replay) if replay.playing && is_attached(ui) => Does::Hold,
-            Some(replay) if replay.playing => Does::Stop,
-            _ => Does::Play,
+        HintLabel::Freeze if ui.frozen => HintLabel::Unfreeze,
+        HintLabel::Play => match &ui.replay {
+            Some(replay) if replay.is_disconnected() => HintLabel::Connect,
+            Some(replay) if replay.is_playing && is_attached(ui) => HintLabel::Hold,
+            Some(replay) if replay.is_playing => HintLabel::Stop,
+            _ => HintLabel::Play,
         },
-        Does::StartOrEnd if is_attached(ui) => Does::StartOrNow,
+        HintLabel::StartOrEnd if is_attached(ui) => HintLabel::StartOrNow,
         // Quitting a viewer leaves the node running.
-        Does::Quit if is_attached(ui) => Does::Close,
-        Does::Zoom if ui.zoomed => Does::Unzoom,
-        Does::NextPane if ui.pane == Pane::Nodes && ui.focus == Focus::Prompt => Does::Network,
-        Does::NextPane if ui.pane.is_alone() && ui.pages.is_empty() => Does::Prompt,
-        Does::Open if ui.is_script_guess_complete() => Does::Next,
-        Does::Open if ui.is_guessing() => Does::Mark,
-        Does::Open if matches!(ui.page_row(), Some(Row::SwitchTo(_))) => Does::SwitchTo,
-        Does::Scroll if matches!(ui.page(), Some(Page::Query(_) | Page::Notices)) => Does::Select,
-        Does::Explain if ui.topic().is_none() => Does::Help,
-        Does::Back if ui.focus == Focus::Filter => Does::ShowAll,
-        Does::Back if !ui.pages.is_empty() && !ui.typed_filter().is_empty() => Does::ShowAll,
-        Does::Back if !ui.pages.is_empty() => Does::Close,
+        HintLabel::Quit if is_attached(ui) => HintLabel::Close,
+        HintLabel::Zoom if ui.zoomed => HintLabel::Unzoom,
+        HintLabel::NextPane if ui.pane == Pane::Nodes && ui.focus == Focus::Prompt => HintLabel::Network,
+        HintLabel::NextPane if ui.pane.is_full_screen() && ui.pages.is_empty() => HintLabel::Prompt,
+        HintLabel::Open if ui.is_script_guess_complete() => HintLabel::Next,
+        HintLabel::Open if ui.is_guessing() => HintLabel::Mark,
+        HintLabel::Open if matches!(ui.selected_page_row(), Some(Row::SwitchTo(_))) => HintLabel::SwitchTo,
+        HintLabel::Scroll if matches!(ui.top_page(), Some(Page::Query(_) | Page::Notices)) => HintLabel::Select,
+        HintLabel::Explain if ui.glossary_topic().is_none() => HintLabel::Help,
+        HintLabel::Back if ui.focus == Focus::Filter => HintLabel::ShowAll,
+        HintLabel::Back if !ui.pages.is_empty() && !ui.active_filter().is_empty() => HintLabel::ShowAll,
+        HintLabel::Back if !ui.pages.is_empty() => HintLabel::Close,
         _ => label,
     }
 }
@@ -342,7 +357,7 @@ fn current_label(label: Does, ui: &Ui) -> Does {
 /// The label of a key in the footer. If two keys have the same label, the footer shows only the first.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
-pub enum Does {
+pub enum HintLabel {
     Run,
     Complete,
     Help,

@@ -29,28 +29,28 @@ pub fn names() -> [&'static str; LESSONS.len()] {
 }
 
 /// Returns the script of the lesson with the given name, ignoring case.
-pub fn text(name: &str) -> Option<&'static str> {
+pub fn script(name: &str) -> Option<&'static str> {
     LESSONS.iter().find(|lesson| lesson.name.eq_ignore_ascii_case(name)).map(|lesson| lesson.script)
 }
 
 /// Returns the name and the one-line summary of each lesson.
-pub fn aims() -> impl Iterator<Item = (&'static str, &'static str)> {
+pub fn summaries() -> impl Iterator<Item = (&'static str, &'static str)> {
     LESSONS.iter().map(|lesson| (lesson.name, lesson.summary()))
 }
 
 /// Returns the name of the lesson with the given script.
-pub fn name_of(script: &str) -> Option<&'static str> {
+pub fn name_for_script(script: &str) -> Option<&'static str> {
     LESSONS.iter().find(|lesson| lesson.script == script).map(|lesson| lesson.name)
 }
 
 /// Returns the name of the lesson that follows the one with the given script.
-pub fn after(script: &str) -> Option<&'static str> {
+pub fn next_lesson_name(script: &str) -> Option<&'static str> {
     let index = LESSONS.iter().position(|lesson| lesson.script == script)?;
     LESSONS.get(index + 1).map(|lesson| lesson.name)
 }
 
 /// Formats the list of lessons that `kadscope learn` prints.
-pub fn list() -> String {
-    let lines: Vec<String> = aims().map(|(name, summary)| format!("{name:11}{summary}")).collect();
+pub fn format_list() -> String {
+    let lines: Vec<String> = summaries().map(|(name, summary)| format!("{name:11}{summary}")).collect();
     format!("{}\n\nStart one with `kadscope learn NAME`, e.g. kadscope learn distance\n", lines.join("\n"))
 }

@@ -13,12 +13,14 @@ use tokio::{
 };
 use tracing_subscriber::filter::ParseError;
 
-use crate::{check::Outcome, identity, metrics::BindError, script::ScriptError, stderr::say, terminal::NoTerminal};
+use crate::{
+    check::Outcome, identity, metrics::BindError, script::ScriptError, stderr::print_message, terminal::NoTerminal,
+};
 use kadscope_engine::{
     data,
-    dht::{Failure, Timestamp, in_words, system},
-    recording::Unreadable,
-    session::{self, Hub, RecordTo, Session, Signal},
+    dht::{Failure, Timestamp, describe_io_error, plain_error_message},
+    recording::OpenError,
+    session::{self, Hub, RecordingOptions, Session, Signal},
 };
 
 /// How long to wait for the node to stop, and then for its recording to be written.
@@ -28,7 +30,7 @@ pub(crate) const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The reason why a command ended without an error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum End {
+pub enum ExitReason {
     /// The work is complete, or the user quit.
     Done,
     /// At least one command of a script failed.
@@ -45,7 +47,7 @@ pub enum End {
     ServiceStopped(Signal),
 }
 
-impl End {
+impl ExitReason {
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Done | Self::Lesson(_) | Self::Closed | Self::ServiceStopped(_) => 0,
@@ -68,12 +70,12 @@ pub enum Error {
     Data(#[from] data::Error),
     #[error(transparent)]
     Metrics(#[from] BindError),
-    #[error("cannot listen at {}: {}", (.0).display(), in_words(.1))]
+    #[error("cannot listen at {}: {}", (.0).display(), plain_error_message(.1))]
     BindSocket(PathBuf, io::Error),
-    #[error("cannot write the log file {}: {}", (.0).display(), system(.1))]
+    #[error("cannot write the log file {}: {}", (.0).display(), describe_io_error(.1))]
     OpenLog(PathBuf, io::Error),
-    #[error("{} not saved: {}", (.0).display(), in_words(.1))]
-    Page(PathBuf, io::Error),
+    #[error("{} not saved: {}", (.0).display(), plain_error_message(.1))]
+    SavePage(PathBuf, io::Error),
     #[error("KADSCOPE_LOG is not a valid filter: {0}")]
     LogFilter(#[from] ParseError),
     /// The recording could not be started.
@@ -85,11 +87,11 @@ pub enum Error {
     #[error(transparent)]
     Script(#[from] ScriptError),
     #[error("{file}: {reason}")]
-    Unreadable { file: String, reason: Unreadable },
+    ReadEvents { file: String, reason: OpenError },
     #[error(transparent)]
     Session(#[from] session::Error),
     /// The terminal does not respond, or a thread or a signal handler could not be created.
-    #[error("cannot continue: {}", system(.0))]
+    #[error("cannot continue: {}", describe_io_error(.0))]
     Io(#[from] io::Error),
     #[error("output was closed before everything was written")]
     OutputClosed,
@@ -120,7 +122,7 @@ impl Error {
 pub fn print(text: &str) -> Result<(), Error> {
     let mut stdout = io::stdout();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::Stdout(in_words(&error))),
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::Stdout(plain_error_message(&error))),
         _ => Ok(()),
     }
 }
@@ -128,18 +130,18 @@ pub fn print(text: &str) -> Result<(), Error> {
 /// Starts a session and, if `record` is set, its recording.
 ///
 /// `prepare` is called before the first event, so it can subscribe to the hub without missing anything.
-pub(crate) fn start<T>(
+pub(crate) fn start_session<T>(
     config: session::Config,
-    record: Option<&RecordTo>,
+    record: Option<&RecordingOptions>,
     prepare: impl FnOnce(&Hub) -> io::Result<T>,
 ) -> Result<(Session, T), Error> {
     let started_at = Instant::now();
     let clock = Arc::new(move || Timestamp::from(started_at.elapsed()));
 
-    session::start_with(config, clock, |hub| {
+    session::start(config, clock, |hub| {
         let prepared = prepare(hub)?;
         if let Some(record) = record {
-            hub.record(&record.file, None, record.max_bytes).map_err(Error::StartRecording)?;
+            hub.start_recording(&record.path, None, record.max_bytes).map_err(Error::StartRecording)?;
         }
         Ok(prepared)
     })
@@ -148,19 +150,19 @@ pub(crate) fn start<T>(
 /// Waits until the node has stopped and its recording is written.
 ///
 /// The caller must drop the node's command sender first, because that is what stops the node.
-pub(crate) async fn finish(task: JoinHandle<Result<(), session::Error>>, hub: &Hub) -> Result<(), Error> {
+pub(crate) async fn finish_session(task: JoinHandle<Result<(), session::Error>>, hub: &Hub) -> Result<(), Error> {
     let result = match timeout(SHUTDOWN_TIMEOUT, task).await {
-        Ok(joined) => of_task(joined),
+        Ok(joined) => flatten_task_result(joined),
         Err(_elapsed) => Ok(()),
     };
-    if let Some(warning) = hub.finish(SHUTDOWN_TIMEOUT).missing {
-        say(&warning.to_string());
+    if let Some(warning) = hub.finish(SHUTDOWN_TIMEOUT).recording_warning {
+        print_message(&warning.to_string());
     }
     result
 }
 
 /// Converts the result of joining a node's task. A task that was canceled counts as a success.
-pub(crate) fn of_task(joined: Result<Result<(), session::Error>, JoinError>) -> Result<(), Error> {
+pub(crate) fn flatten_task_result(joined: Result<Result<(), session::Error>, JoinError>) -> Result<(), Error> {
     match joined {
         Ok(result) => result.map_err(Error::Session),
         Err(error) if error.is_panic() => Err(Error::Panicked),

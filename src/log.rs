@@ -15,8 +15,8 @@ use std::{
 use parking_lot::Mutex;
 
 use kadscope_engine::{
-    dht::in_words,
-    files::{self, PUBLIC, WRITE_TIMEOUT},
+    dht::plain_error_message,
+    files::{self, DEFAULT_FILE_MODE, WRITE_TIMEOUT},
 };
 
 /// The log of this process. Like the `tracing` subscriber, it is global.
@@ -40,7 +40,7 @@ struct Output {
 
 impl Output {
     fn open(path: &Path) -> io::Result<Self> {
-        let file = files::append(path, PUBLIC, WRITE_TIMEOUT)?;
+        let file = files::open_append(path, DEFAULT_FILE_MODE, WRITE_TIMEOUT)?;
         let is_own_terminal = files::is_own_terminal(&file);
         Ok(Self { file, is_own_terminal })
     }
@@ -69,7 +69,7 @@ pub(crate) fn reopen() -> Result<(), String> {
 }
 
 /// Takes the warning that explains why the log is incomplete. The warning is returned only once.
-pub fn problem() -> Option<String> {
+pub fn take_warning() -> Option<String> {
     let warning = WARNING.get()?;
     let already_taken = WARNING_TAKEN.swap(true, Relaxed);
     if already_taken { None } else { Some(warning.clone()) }
@@ -77,7 +77,7 @@ pub fn problem() -> Option<String> {
 
 impl Log {
     fn format_warning(&self, error: &io::Error) -> String {
-        format!("the log is incomplete: {}: {}", self.path.display(), in_words(error))
+        format!("the log is incomplete: {}: {}", self.path.display(), plain_error_message(error))
     }
 }
 
@@ -85,7 +85,7 @@ impl Write for &Log {
     /// Never returns an error, because `tracing-subscriber` would print it over the explorer's screen.
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let mut output = self.output.lock();
-        let result = if output.is_own_terminal && files::is_drawn_on() {
+        let result = if output.is_own_terminal && files::is_terminal_in_use() {
             Err(io::Error::other("the explorer uses this terminal"))
         } else {
             output.file.write_all(bytes)

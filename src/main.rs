@@ -12,15 +12,15 @@ use kadscope::{
     app, check,
     cli::{self, Task},
     compare, headless,
-    lifecycle::{self, End, Error},
+    lifecycle::{self, Error, ExitReason},
     log, serve,
-    stderr::say,
+    stderr::print_message,
     terminal::{self, guard},
 };
 use kadscope_engine::{
-    dht::{in_words, visible},
+    dht::{escape_unsafe_chars, plain_error_message},
     node::open_files,
-    session::{self, Place},
+    session::{self, AttachTarget},
 };
 use tracing_subscriber::EnvFilter;
 
@@ -35,19 +35,19 @@ fn main() -> ExitCode {
     cli::complete();
 
     let result = run(parse_or_exit(env::args_os()));
-    if let Some(warning) = log::problem() {
-        say(&warning);
+    if let Some(warning) = log::take_warning() {
+        print_message(&warning);
     }
 
     match result {
         Ok(end) => {
-            if let End::Signal(signal) | End::ServiceStopped(signal) = end {
-                say(&format!("stopped by {}", signal.name));
+            if let ExitReason::Signal(signal) | ExitReason::ServiceStopped(signal) = end {
+                print_message(&format!("stopped by {}", signal.name));
             }
             ExitCode::from(end.exit_code())
         }
         Err(error) => {
-            say(&error.to_string());
+            print_message(&error.to_string());
             ExitCode::from(error.exit_code())
         }
     }
@@ -58,11 +58,11 @@ fn parse_or_exit(args: impl IntoIterator<Item = OsString>) -> cli::Arguments {
 }
 
 /// Runs the command, and then each lesson that the user starts from the explorer.
-fn run(mut arguments: cli::Arguments) -> Result<End, Error> {
+fn run(mut arguments: cli::Arguments) -> Result<ExitReason, Error> {
     loop {
         let display_args = arguments.display_args();
         match run_command(arguments)? {
-            End::Lesson(name) => {
+            ExitReason::Lesson(name) => {
                 let args = ["kadscope", "learn", name].map(OsString::from);
                 arguments = parse_or_exit(args.into_iter().chain(display_args));
             }
@@ -71,7 +71,7 @@ fn run(mut arguments: cli::Arguments) -> Result<End, Error> {
     }
 }
 
-fn run_command(arguments: cli::Arguments) -> Result<End, Error> {
+fn run_command(arguments: cli::Arguments) -> Result<ExitReason, Error> {
     open_files::raise_limit();
     if arguments.needs_terminal() {
         terminal::ensure_interactive()?;
@@ -80,7 +80,7 @@ fn run_command(arguments: cli::Arguments) -> Result<End, Error> {
         init_logging(path)?;
     }
 
-    let task = arguments.task()?;
+    let task = arguments.into_task()?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
     let result = match task {
         Task::Explore(config) => runtime.block_on(app::start(config)),
@@ -91,11 +91,11 @@ fn run_command(arguments: cli::Arguments) -> Result<End, Error> {
         Task::RunRemote { place, commands } => run_remote(&place, &commands),
         Task::Run(config) => runtime.block_on(headless::run(config)),
         Task::Compare(config) => runtime.block_on(compare::run(config)),
-        Task::Serve(config) => runtime.block_on(serve::run(config)).map(End::ServiceStopped),
-        Task::Check(config) => {
-            check::run(&config, io::stdout()).map(End::Checked).map_err(|error| Error::Stdout(in_words(&error)))
-        }
-        Task::Print(text) => lifecycle::print(&text).map(|()| End::Done),
+        Task::Serve(config) => runtime.block_on(serve::run(config)).map(ExitReason::ServiceStopped),
+        Task::Check(config) => check::run(&config, io::stdout())
+            .map(ExitReason::Checked)
+            .map_err(|error| Error::Stdout(plain_error_message(&error))),
+        Task::Print(text) => lifecycle::print(&text).map(|()| ExitReason::Done),
     };
 
     // The remaining tasks have nothing left to report, so the process does not wait for them.
@@ -104,21 +104,21 @@ fn run_command(arguments: cli::Arguments) -> Result<End, Error> {
 }
 
 /// Connects standard input and output to the node behind `socket`.
-fn forward(socket: &Path) -> Result<End, Error> {
-    session::pass_on(socket, |line| say(&format!("sent to the node: {}", visible(line))))
-        .map_err(|reason| Error::Unreadable { file: socket.display().to_string(), reason })?;
-    Ok(End::Done)
+fn forward(socket: &Path) -> Result<ExitReason, Error> {
+    session::relay_stdio(socket, |line| print_message(&format!("sent to the node: {}", escape_unsafe_chars(line))))
+        .map_err(|reason| Error::ReadEvents { file: socket.display().to_string(), reason })?;
+    Ok(ExitReason::Done)
 }
 
 /// Runs commands on a node in another process, and prints their results.
-fn run_remote(place: &Place, commands: &[String]) -> Result<End, Error> {
+fn run_remote(place: &AttachTarget, commands: &[String]) -> Result<ExitReason, Error> {
     let mut print_result = |result: &str| {
         // The commands continue even if standard output has been closed.
-        let _ = writeln!(io::stdout(), "{}", visible(result));
+        let _ = writeln!(io::stdout(), "{}", escape_unsafe_chars(result));
     };
-    let all_succeeded = session::ask(place, commands, &mut print_result)
-        .map_err(|reason| Error::Unreadable { file: place.name(), reason })?;
-    Ok(if all_succeeded { End::Done } else { End::CommandFailed })
+    let all_succeeded = session::run_remote_commands(place, commands, &mut print_result)
+        .map_err(|reason| Error::ReadEvents { file: place.name(), reason })?;
+    Ok(if all_succeeded { ExitReason::Done } else { ExitReason::CommandFailed })
 }
 
 /// Sends libp2p's log to a file. Without this call, logging is off and costs nothing.

@@ -20,7 +20,7 @@ use tokio::sync::watch;
 
 use kadscope_engine::{
     dht::{Direction, Failure, PeerId, RpcKind},
-    session::Observed,
+    session::ObservedState,
     state::{RequestLog, State},
 };
 
@@ -30,7 +30,7 @@ struct Metrics {
 }
 
 impl Metrics {
-    fn new(observed: Observed) -> Self {
+    fn new(observed: ObservedState) -> Self {
         let mut registry = Registry::with_prefix("kadscope");
         registry.register_collector(Box::new(NodeCollector::new(observed)));
         Self { registry }
@@ -47,7 +47,7 @@ impl Metrics {
 /// Collects the metrics of one node, even if `be` selects another demo node later.
 #[derive(Debug)]
 struct NodeCollector {
-    observed: Observed,
+    observed: ObservedState,
     peer: PeerId,
     /// The most recent state channel of the node. The channel can change when the node is selected again.
     state: Mutex<watch::Receiver<Arc<State>>>,
@@ -55,7 +55,7 @@ struct NodeCollector {
 
 impl NodeCollector {
     /// Creates a collector for the node that is currently selected.
-    fn new(observed: Observed) -> Self {
+    fn new(observed: ObservedState) -> Self {
         let state = observed.borrow().clone();
         let peer = state.borrow().session.peer;
         Self { observed, peer, state: Mutex::new(state) }
@@ -86,7 +86,7 @@ fn encode_state(encoder: &mut DescriptorEncoder, state: &State) -> fmt::Result {
     encode_family(encoder, Gauge, "routing_table_peers", help, bucket_sizes)?;
 
     let [values, providers] = state.records.counts();
-    let lost_peers = state.peers.iter().filter(|peer| peer.lost.is_some()).count();
+    let lost_peers = state.peers.iter().filter(|peer| peer.lost_at.is_some()).count();
     for (name, help, count) in [
         ("records", "Values in the store", values),
         ("provider_records", "Provider records in the store", providers),

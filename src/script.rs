@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::ui::{Script, figures::find_misspelled_variable};
+use crate::ui::{Script, variables::find_misspelled_variable};
 use kadscope_engine::{
     command::{
-        Command, DemoCommand, MIN_TAIL, NameMatch, ParseError, bare_line, has_command, hint, node_number, parse,
+        Command, DemoCommand, MIN_PEER_SUFFIX_LEN, NameMatch, ParseError, command_for_line, has_command, parse,
+        parse_node_index, strip_decorations,
     },
-    dht::{PeerId, name::address, peer_of, printable},
-    recording::is_recorded,
+    dht::{PeerId, name::parse_typed_address, peer_id_from_address, sanitize_input},
+    recording::is_recording_file,
     text::{LineError, Lines},
 };
 
@@ -42,7 +43,7 @@ pub enum InvalidLine {
     Parse(ParseError),
     #[error("{0}: needs a demo network: start one with --demo")]
     NeedsDemo(DemoCommand),
-    #[error("{{{}}} is not a number that can be shown: did you mean {{{suggestion}}}?", printable(.name))]
+    #[error("{{{}}} is not a number that can be shown: did you mean {{{suggestion}}}?", sanitize_input(.name))]
     UnknownVariable { name: String, suggestion: &'static str },
 }
 
@@ -53,14 +54,14 @@ type NodeResolver<'a> = dyn Fn(&str) -> Option<PeerId> + 'a;
 ///
 /// # Errors
 /// Fails if the path is not a regular file, or if the file is too large, unreadable or invalid.
-pub fn open(path: &Path, resolve_node: &NodeResolver) -> Result<Script, ScriptError> {
+pub fn load(path: &Path, resolve_node: &NodeResolver) -> Result<Script, ScriptError> {
     if let Ok(metadata) = path.metadata()
         && (!metadata.is_file() || metadata.len() > MAX_PLAYABLE_BYTES)
     {
         return Err(ScriptError::NotPlayable(path.to_owned()));
     }
 
-    let lines = read_lecture(path, resolve_node)?;
+    let lines = read_with_captions(path, resolve_node)?;
     Ok(Script::new(&lines))
 }
 
@@ -68,10 +69,10 @@ pub fn open(path: &Path, resolve_node: &NodeResolver) -> Result<Script, ScriptEr
 ///
 /// # Errors
 /// Fails if the file cannot be read, or if a line has an invalid command or a misspelled variable.
-pub fn read_lecture(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
+pub fn read_with_captions(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
     let lines = read(path, resolve_node)?;
     for (line_number, line) in (1..).zip(&lines) {
-        let is_displayed = !has_command(line) || hint(line).is_some_and(|spec| spec.name == "quiz");
+        let is_displayed = !has_command(line) || command_for_line(line).is_some_and(|spec| spec.name == "quiz");
         if is_displayed && let Some(typo) = find_misspelled_variable(line) {
             let error = InvalidLine::UnknownVariable { name: typo.name.to_owned(), suggestion: typo.suggestion };
             return Err(ScriptError::at_line(path, line_number, error));
@@ -86,7 +87,7 @@ pub fn read_lecture(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<Stri
 /// Fails if the file cannot be read, or at the first line that is not a valid command.
 pub fn read(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, ScriptError> {
     match read_lines(path, resolve_node) {
-        Err(_) if is_recorded(path) => Err(ScriptError::IsRecording(path.to_owned())),
+        Err(_) if is_recording_file(path) => Err(ScriptError::IsRecording(path.to_owned())),
         result => result,
     }
 }
@@ -97,10 +98,10 @@ fn read_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, S
     let mut lines = Vec::new();
     for line in Lines::open(path).map_err(read_error)? {
         let (line_number, line) = line.map_err(read_error)?;
-        check(&line, resolve_node).map_err(|error| ScriptError::at_line(path, line_number, error))?;
+        check_line(&line, resolve_node).map_err(|error| ScriptError::at_line(path, line_number, error))?;
 
         if has_command(&line) || line.trim_start().starts_with('#') {
-            lines.push(bare_line(&line).to_owned());
+            lines.push(strip_decorations(&line).to_owned());
         } else {
             lines.push(String::new());
         }
@@ -114,16 +115,17 @@ fn read_lines(path: &Path, resolve_node: &NodeResolver) -> Result<Vec<String>, S
 ///
 /// # Errors
 /// Fails if the line does not parse, or if it needs a demo network and there is none.
-pub fn check(line: &str, resolve_node: &NodeResolver) -> Result<(), InvalidLine> {
+pub fn check_line(line: &str, resolve_node: &NodeResolver) -> Result<(), InvalidLine> {
     if !has_command(line) {
         return Ok(());
     }
 
-    let peer_in_address = line.split_whitespace().filter_map(address).find_map(|address| peer_of(&address));
+    let peer_in_address =
+        line.split_whitespace().filter_map(parse_typed_address).find_map(|address| peer_id_from_address(&address));
     let placeholder_peer = peer_in_address.unwrap_or_else(PeerId::random);
     let find_peer = |word: &str| match resolve_node(word) {
         Some(peer) => NameMatch::One(peer),
-        None if word.len() < MIN_TAIL || node_number(word).is_some() => NameMatch::None,
+        None if word.len() < MIN_PEER_SUFFIX_LEN || parse_node_index(word).is_some() => NameMatch::None,
         None => NameMatch::One(placeholder_peer),
     };
 
@@ -147,7 +149,7 @@ mod tests {
         let file = tempfile::NamedTempFile::new().expect("failed to create a temporary file");
         let try_open = |text: &str| {
             fs::write(file.path(), text).expect("failed to write the script");
-            open(file.path(), &|_| None).map(|_| ()).map_err(|error| error.to_string())
+            load(file.path(), &|_| None).map(|_| ()).map_err(|error| error.to_string())
         };
 
         let error = try_open("# {node} nodes\nget a").expect_err("the typo should be rejected");

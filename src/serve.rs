@@ -20,11 +20,12 @@ use crate::{
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, parse},
-    dht::{Answer, Event, Warning, in_words, visible},
-    session::{self, Commands, Hub, Observed, RecordTo, Session, Signal},
+    dht::{CommandReply, Event, Warning, escape_unsafe_chars, plain_error_message},
+    session::{self, CommandSender, Hub, ObservedState, RecordingOptions, Session, Signal},
     state::{
-        DemoNetwork, State, find,
-        notices::{Notice, What},
+        DemoNetwork, State,
+        notices::{Notice, NoticeKind},
+        resolve_peer_name,
     },
     time_of_day,
 };
@@ -40,7 +41,7 @@ const VIEWER_QUEUE_CAPACITY: usize = 64;
 
 pub struct Config {
     pub session: session::Config,
-    pub record: Option<RecordTo>,
+    pub record: Option<RecordingOptions>,
     /// The path of the socket that viewers connect to.
     pub socket: Option<PathBuf>,
     /// Whether commands from viewers are rejected.
@@ -54,11 +55,11 @@ pub struct Config {
 /// Returns an error if the service cannot start, or if the node stops on its own.
 pub async fn run(config: Config) -> Result<Signal, Error> {
     let Config { session, record, socket: socket_path, read_only, metrics } = config;
-    let (stop_signal, mut hangups) = session::stopped_service()?;
+    let (stop_signal, mut hangups) = session::service_shutdown_signal()?;
     let mut stop_signal = pin!(stop_signal);
 
     let socket = socket_path.as_deref().map(bind_socket).transpose()?;
-    let (session, ()) = lifecycle::start(session, record.as_ref(), |_| Ok(()))?;
+    let (session, ()) = lifecycle::start_session(session, record.as_ref(), |_| Ok(()))?;
     let Session { mut task, observed, demo, commands } = session;
     let hub = commands.hub.clone();
 
@@ -69,7 +70,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
 
     stderr::enable_log_format();
     if time_of_day::is_zone_unknown() {
-        stderr::say(
+        stderr::print_message(
             "times are in UTC: this system does not know its time zone. The package tzdata has the zones, and TZ names one",
         );
     }
@@ -86,13 +87,13 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
             signal = &mut stop_signal => break signal,
             result = &mut task => {
                 notices.log_new(&observed);
-                lifecycle::of_task(result)?;
+                lifecycle::flatten_task_result(result)?;
                 // A node only stops when it is told to, so this is a bug even without a panic.
                 return Err(Error::Panicked);
             }
-            () = hangups.next() => reopen_files(&hub, record.as_ref()),
+            () = hangups.recv() => reopen_files(&hub, record.as_ref()),
             _ = ticks.tick() => {
-                hub.check_time_of_day();
+                hub.check_wall_clock();
                 controller.resume_if_abandoned();
                 notices.log_new(&observed);
             }
@@ -112,7 +113,7 @@ pub async fn run(config: Config) -> Result<Signal, Error> {
 
     // Dropping the command sender stops the node. Errors no longer matter, because the service ends in any case.
     drop(controller);
-    let _ = lifecycle::finish(task, &hub).await;
+    let _ = lifecycle::finish_session(task, &hub).await;
     notices.log_new(&observed);
     Ok(signal)
 }
@@ -122,44 +123,44 @@ fn bind_socket(path: &Path) -> Result<Socket, Error> {
 }
 
 /// Serves metrics as soon as this machine has their address, and logs the URL.
-async fn serve_metrics(listener: metrics::Listener, observed: Observed) {
+async fn serve_metrics(listener: metrics::Listener, observed: ObservedState) {
     let address = listener.address();
     if !listener.is_bound() {
         let wildcard_ip = if address.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
         let wildcard = SocketAddr::new(wildcard_ip, address.port());
         let warning = Warning::AddressMissing { address: address.to_string(), any: wildcard.to_string() };
-        stderr::say(&warning.to_string());
+        stderr::print_message(&warning.to_string());
     }
 
     let result = match listener.wait_until_bound().await {
-        Ok(listener) => listener.serve(observed).map_err(|error| in_words(&error)),
+        Ok(listener) => listener.serve(observed).map_err(|error| plain_error_message(&error)),
         Err(error) => Err(error.to_string()),
     };
     match result {
         Ok(()) => stderr::log("✓", &format!("metrics are at http://{address}/metrics")),
-        Err(message) => stderr::say(&message),
+        Err(message) => stderr::print_message(&message),
     }
 }
 
 /// Reopens the log and the recording, in case they have been rotated. A recording that has stopped is restarted.
-fn reopen_files(hub: &Hub, record: Option<&RecordTo>) {
+fn reopen_files(hub: &Hub, record: Option<&RecordingOptions>) {
     if let Err(message) = log::reopen() {
-        stderr::say(&message);
+        stderr::print_message(&message);
     }
 
-    hub.renew_recording(None);
-    if hub.recording().is_none()
+    hub.rotate_recording(None);
+    if hub.recording_path().is_none()
         && let Some(record) = record
-        && let Err(message) = hub.record(&record.file, None, record.max_bytes)
+        && let Err(message) = hub.start_recording(&record.path, None, record.max_bytes)
     {
-        stderr::say(&message);
+        stderr::print_message(&message);
     }
 }
 
 /// Passes commands from viewers to the node, and keeps track of who has paused it.
 struct Controller {
-    commands: Commands,
-    observed: Observed,
+    commands: CommandSender,
+    observed: ObservedState,
     read_only: bool,
     pause_owner: PauseOwner,
 }
@@ -171,7 +172,8 @@ impl Controller {
 
     /// Submits a command from a viewer. Returns whether it was a `pause` that the node accepted.
     fn submit(&mut self, line: String, demo: &DemoNetwork) -> bool {
-        let command = session::read_state(&self.observed, |state| parse(&line, &|word| find(state, demo, word)));
+        let command =
+            session::read_state(&self.observed, |state| parse(&line, &|word| resolve_peer_name(state, demo, word)));
         match command {
             Ok(_) if self.read_only => {
                 self.reject(line, "this node takes no commands: it runs with --read-only".to_owned());
@@ -191,7 +193,7 @@ impl Controller {
 
     /// Queues a command, and returns whether it was accepted. Its result is an event, which all viewers receive.
     fn enqueue(&mut self, line: String, command: Command) -> bool {
-        match self.commands.give_in_turn(line.clone(), command) {
+        match self.commands.submit_in_key_order(line.clone(), command) {
             Ok(delay_notice) => {
                 if let Some(message) = delay_notice {
                     self.emit_warning(Warning::Recorded(message));
@@ -206,7 +208,7 @@ impl Controller {
     }
 
     fn reject(&mut self, line: String, reason: String) {
-        self.commands.answer(line, || Answer::failed(reason));
+        self.commands.run_local(line, || CommandReply::failed(reason));
     }
 
     /// Records who has paused the queries. `viewer` is `None` for a script.
@@ -228,7 +230,7 @@ impl Controller {
     }
 
     fn emit_warning(&self, warning: Warning) {
-        self.commands.hub.say(Event::Notice { warning });
+        self.commands.hub.emit(Event::Notice { warning });
     }
 }
 
@@ -240,11 +242,11 @@ struct NoticeLogger {
 }
 
 impl NoticeLogger {
-    fn log_new(&mut self, observed: &Observed) {
+    fn log_new(&mut self, observed: &ObservedState) {
         let mut notices = session::read_state(observed, |state| self.new_notices(state));
         for notice in &notices {
             for line in self.format_lines(notice) {
-                stderr::log(notice.what.tells().mark(), &visible(&line));
+                stderr::log(notice.kind.tone().symbol(), &escape_unsafe_chars(&line));
             }
         }
 
@@ -263,7 +265,7 @@ impl NoticeLogger {
 
     fn is_new(&self, notice: &Notice) -> bool {
         let Some(last) = &self.last_logged else { return true };
-        notice.number > last.number || (notice.number == last.number && notice.what != last.what)
+        notice.number > last.number || (notice.number == last.number && notice.kind != last.kind)
     }
 
     /// Formats the part of a notice that has not been logged yet.
@@ -273,28 +275,30 @@ impl NoticeLogger {
     fn format_lines(&self, notice: &Notice) -> Vec<String> {
         // Peers are only ever appended to a notice, so those that were logged come first.
         let logged_version = self.last_logged.as_ref().filter(|last| last.number == notice.number);
-        let logged_peers = match logged_version.map(|last| &last.what) {
-            Some(What::Lost { peers, .. } | What::Back { peers }) => peers.len(),
+        let logged_peers = match logged_version.map(|last| &last.kind) {
+            Some(NoticeKind::PeersLost { peers, .. } | NoticeKind::PeersReconnected { peers }) => peers.len(),
             _ => 0,
         };
 
-        match &notice.what {
-            What::Lost { peers, failure } => peers
+        match &notice.kind {
+            NoticeKind::PeersLost { peers, failure } => peers
                 .iter()
                 .skip(logged_peers)
-                .map(|peer| What::Lost { peers: vec![peer.clone()], failure: failure.clone() }.said())
+                .map(|peer| NoticeKind::PeersLost { peers: vec![peer.clone()], failure: failure.clone() }.text())
                 .collect(),
-            What::Back { peers } => {
-                peers.iter().skip(logged_peers).map(|peer| What::Back { peers: vec![peer.clone()] }.said()).collect()
-            }
-            other => vec![other.said()],
+            NoticeKind::PeersReconnected { peers } => peers
+                .iter()
+                .skip(logged_peers)
+                .map(|peer| NoticeKind::PeersReconnected { peers: vec![peer.clone()] }.text())
+                .collect(),
+            other => vec![other.text()],
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use kadscope_engine::dht::{Failure, PeerId, Timestamp, tail};
+    use kadscope_engine::dht::{Failure, PeerId, Timestamp, short_id};
 
     use super::*;
 
@@ -302,8 +306,8 @@ mod tests {
     fn each_lost_peer_has_one_line() {
         let peers: Vec<_> = (0..30).map(|_| (PeerId::random(), None)).collect();
         let lost_notice = |count: usize| {
-            let what = What::Lost { peers: peers[..count].to_vec(), failure: Failure::Refused };
-            Notice { number: 7, what, at: Timestamp::default() }
+            let what = NoticeKind::PeersLost { peers: peers[..count].to_vec(), failure: Failure::Refused };
+            Notice { number: 7, kind: what, at: Timestamp::default() }
         };
 
         let mut logger = NoticeLogger::default();
@@ -315,7 +319,7 @@ mod tests {
 
         assert_eq!(lines.len(), 30);
         for (line, (peer, _)) in lines.iter().zip(&peers) {
-            assert!(line.starts_with(&format!("lost {}", tail(peer))), "{line}");
+            assert!(line.starts_with(&format!("lost {}", short_id(peer))), "{line}");
         }
     }
 }

@@ -11,7 +11,7 @@ use kadscope_engine::time_of_day;
 use tokio::time::Instant;
 
 /// How long an operation must take before its progress is shown.
-pub(crate) const SILENCE: Duration = Duration::from_secs(1);
+pub(crate) const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
 /// The length at which the text of a progress line is truncated.
 const MAX_PROGRESS_CHARS: usize = 60;
@@ -28,7 +28,7 @@ static REDRAW_DISABLED: AtomicBool = AtomicBool::new(false);
 /// Prints a message to standard error.
 ///
 /// Unlike `eprintln!`, this does not panic if standard error is gone after a hangup.
-pub fn say(message: &str) {
+pub fn print_message(message: &str) {
     if USES_LOG_FORMAT.load(Relaxed) {
         log("!", message);
     } else {
@@ -48,7 +48,7 @@ pub(crate) fn disable_redraw() {
 
 /// Prints a log line. It has no timestamp if it goes to the systemd journal, which adds its own.
 pub(crate) fn log(symbol: &str, message: &str) {
-    let timestamp = if is_journal() { String::new() } else { time_of_day::date_and_time(time_of_day::now()) + " " };
+    let timestamp = if is_journal() { String::new() } else { time_of_day::format_date_time(time_of_day::now()) + " " };
     let _ = writeln!(io::stderr(), "{timestamp}{symbol} {message}");
 }
 
@@ -69,12 +69,12 @@ fn is_journal() -> bool {
 /// A progress line that is updated in place, and erased when it is dropped.
 ///
 /// If redrawing is disabled or the terminal does not support it, the line is printed only once.
-pub(crate) struct Waiting {
+pub(crate) struct ProgressLine {
     started_at: Instant,
     is_shown: bool,
 }
 
-impl Waiting {
+impl ProgressLine {
     pub(crate) fn new() -> Self {
         Self { started_at: Instant::now(), is_shown: false }
     }
@@ -82,7 +82,7 @@ impl Waiting {
     /// Shows `status` and the elapsed time, once the operation has taken long enough.
     pub(crate) fn show(&mut self, status: &str) {
         let elapsed = self.started_at.elapsed();
-        if elapsed < SILENCE || !is_foreground_terminal() {
+        if elapsed < PROGRESS_DELAY || !is_foreground_terminal() {
             return;
         }
 
@@ -90,13 +90,13 @@ impl Waiting {
         if can_redraw() {
             let _ = write!(io::stderr(), "{ERASE_LINE}{status}: {} s", elapsed.as_secs());
         } else if !self.is_shown {
-            say(&format!("{status} …"));
+            print_message(&format!("{status} …"));
         }
         self.is_shown = true;
     }
 }
 
-impl Drop for Waiting {
+impl Drop for ProgressLine {
     fn drop(&mut self) {
         if self.is_shown && can_redraw() {
             let _ = write!(io::stderr(), "{ERASE_LINE}");

@@ -172,12 +172,12 @@ fn size_with_fallback((columns, rows): (u16, u16), get_var: impl Fn(&str) -> Opt
 }
 
 /// Returns whether the terminal has hung up.
-pub fn is_gone() -> bool {
+pub fn has_hung_up() -> bool {
     cfg!(unix) && terminal::window_size().is_err()
 }
 
 /// Returns whether the locale uses UTF-8. If no locale is set, UTF-8 is assumed.
-pub fn has_utf8() -> bool {
+pub fn supports_utf8() -> bool {
     locale_is_utf8(|name| env::var(name).ok())
 }
 
@@ -194,7 +194,7 @@ fn locale_is_utf8(get_var: impl Fn(&str) -> Option<String>) -> bool {
 ///
 /// # Errors
 /// Returns an error if the thread cannot be spawned.
-pub fn events() -> io::Result<mpsc::Receiver<Event>> {
+pub fn spawn_event_reader() -> io::Result<mpsc::Receiver<Event>> {
     let (sender, receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
     thread::Builder::new().name("keys".to_owned()).spawn(move || forward_events(&sender))?;
     Ok(receiver)
@@ -214,14 +214,14 @@ fn forward_events(sender: &mpsc::Sender<Event>) {
             if sender.blocking_send(event).is_err() {
                 return;
             }
-        } else if is_gone() {
+        } else if has_hung_up() {
             return;
         }
     }
 }
 
 /// Waits until any thread panics while the explorer is open.
-pub async fn panicked() {
+pub async fn wait_for_panic() {
     PANIC_NOTIFY.notified().await;
 }
 

@@ -24,12 +24,12 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    dht::{CopyKind, DataWarning, Key, PeerId, Warning, field, system},
-    files::{self, PRIVATE, WRITE_TIMEOUT},
-    text::{MAX_LINE, NormalizingReader, UTF8_BOM},
+    dht::{CopyKind, DataWarning, Key, PeerId, Warning, describe_io_error, field},
+    files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT},
+    text::{MAX_LINE_BYTES, NormalizingReader, UTF8_BOM},
     time_of_day,
 };
-pub use lock::User;
+pub use lock::LockOwner;
 use lock::{DirLock, LockError, LockFn};
 
 /// The version of the journal format. Future versions must start with the same header line, with a higher number.
@@ -43,10 +43,10 @@ const COMPACTION_SLACK_BYTES: u64 = 1024 * 1024;
 /// An error that prevents a data directory from being used.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    #[error("cannot use the data folder {}: {}", path.display(), system(source))]
+    #[error("cannot use the data folder {}: {}", path.display(), describe_io_error(source))]
     Io { path: PathBuf, source: io::Error },
     #[error("{}", lock::in_use_message(dir, owner.as_ref()))]
-    InUse { dir: PathBuf, owner: Option<User> },
+    InUse { dir: PathBuf, owner: Option<LockOwner> },
     #[error("{} was written by a later version of kadscope. Use that version, or another data folder", .0.display())]
     NewerVersion(PathBuf),
     #[error(
@@ -183,13 +183,13 @@ impl OwnRecords {
 }
 
 /// A data directory that is shared between the parts of a node.
-pub type SharedData = Arc<Mutex<Data>>;
+pub type SharedDataDir = Arc<Mutex<DataDir>>;
 
 /// An open data directory. No other process can open it at the same time, provided that its file system has locks.
 ///
 /// If a method that changes a record fails, the directory is left as it was.
 #[derive(Debug)]
-pub struct Data {
+pub struct DataDir {
     dir: PathBuf,
     records: OwnRecords,
     journal: JournalFile,
@@ -201,7 +201,7 @@ pub struct Data {
     lock: DirLock,
 }
 
-impl Data {
+impl DataDir {
     /// Opens and locks a data directory, creating it if it does not exist.
     ///
     /// If the journal is damaged, its readable lines are used and the original is kept as a backup.
@@ -209,11 +209,11 @@ impl Data {
     /// # Errors
     /// Returns an error if the directory is inaccessible, is in use, or was written by a newer version. Its files are
     /// then left unchanged.
-    pub fn open(dir: &Path, owner: &User) -> Result<Self, Error> {
-        Self::open_with_lock(dir, owner, files::lock)
+    pub fn open(dir: &Path, owner: &LockOwner) -> Result<Self, Error> {
+        Self::open_with_lock(dir, owner, files::try_lock)
     }
 
-    fn open_with_lock(dir: &Path, owner: &User, lock_file: LockFn) -> Result<Self, Error> {
+    fn open_with_lock(dir: &Path, owner: &LockOwner, lock_file: LockFn) -> Result<Self, Error> {
         let io_error = |source| Error::Io { path: dir.to_owned(), source };
 
         create_private_dir(dir).map_err(io_error)?;
@@ -267,12 +267,12 @@ impl Data {
     }
 
     /// Returns the path of the node's private key.
-    pub fn identity(&self) -> PathBuf {
+    pub fn identity_path(&self) -> PathBuf {
         self.dir.join("identity")
     }
 
     /// Returns the path of the journal.
-    pub fn file(&self) -> PathBuf {
+    pub fn journal_path(&self) -> PathBuf {
         self.dir.join(JOURNAL_FILE)
     }
 
@@ -280,7 +280,7 @@ impl Data {
     ///
     /// # Errors
     /// Returns an error if there are more than `limit` values, or more than `limit` provided keys.
-    pub fn check_room(&self, limit: usize) -> Result<(), Error> {
+    pub fn check_capacity(&self, limit: usize) -> Result<(), Error> {
         let count = self.records.count(CopyKind::Value).max(self.records.count(CopyKind::Provider));
         if count > limit {
             return Err(Error::TooManyRecords { path: self.dir.clone(), count, limit });
@@ -296,12 +296,13 @@ impl Data {
     /// Rewrites the journal if another program has moved or modified it, so that it is there for the next start.
     ///
     /// This should be called periodically.
-    pub fn check(&mut self) {
+    pub fn check_journal(&mut self) {
         let result = self.restore_if_changed();
         if let Err(error) = &result
             && !self.is_failing
         {
-            let warning = DataWarning::NotWritten { file: display_path(&self.file()), reason: system(error) };
+            let warning =
+                DataWarning::NotWritten { file: display_path(&self.journal_path()), reason: describe_io_error(error) };
             self.warnings.push(Warning::Data(warning));
         }
         self.is_failing = result.is_err();
@@ -377,7 +378,7 @@ impl Data {
     ///
     /// # Errors
     /// Returns an error if the journal cannot be written.
-    pub fn sent(&mut self, kind: CopyKind, key: &Key, publisher: PeerId) -> io::Result<()> {
+    pub fn mark_sent(&mut self, kind: CopyKind, key: &Key, publisher: PeerId) -> io::Result<()> {
         if self.records.get(kind, key).is_none() {
             return Ok(());
         }
@@ -401,7 +402,7 @@ impl Data {
 
     /// Rewrites the journal if another program has moved, deleted or modified it, for example to rotate logs.
     fn restore_if_changed(&mut self) -> io::Result<()> {
-        let path = self.file();
+        let path = self.journal_path();
         let on_disk = fs::metadata(&path).ok();
         if on_disk.as_ref().is_some_and(|metadata| self.journal.matches(metadata)) {
             return Ok(());
@@ -428,7 +429,7 @@ impl Data {
         let has_our_records = self.records.by_key.keys().all(|key| on_disk.by_key.contains_key(key));
         self.records.by_key.extend(on_disk.by_key);
 
-        if has_our_records && let Some(journal) = JournalFile::reopen(&self.file(), length) {
+        if has_our_records && let Some(journal) = JournalFile::reopen(&self.journal_path(), length) {
             self.journal = journal;
             return Ok(());
         }
@@ -462,7 +463,7 @@ impl JournalFile {
     ///
     /// The two differ if an editor has saved the file in a different encoding.
     fn reopen(path: &Path, length: u64) -> Option<Self> {
-        let file = files::append(path, PRIVATE, WRITE_TIMEOUT).ok()?;
+        let file = files::open_append(path, PRIVATE_FILE_MODE, WRITE_TIMEOUT).ok()?;
         (file.metadata().ok()?.len() == length).then_some(Self { file, length })
     }
 
@@ -481,7 +482,7 @@ impl JournalFile {
             contents.extend(entry.encode()?);
         }
 
-        let mut file = files::append(&next_path, PRIVATE, WRITE_TIMEOUT)?;
+        let mut file = files::open_append(&next_path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
         if let Err(error) = file.write_all(&contents).and_then(|()| file.sync_all()) {
             // The disk may be full, so the space is released.
             let _ = fs::remove_file(&next_path);
@@ -497,7 +498,7 @@ impl JournalFile {
         {
             *old_file = file.try_clone()?;
             rename_result = fs::rename(&next_path, &path);
-            *old_file = files::append(&path, PRIVATE, WRITE_TIMEOUT)?;
+            *old_file = files::open_append(&path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
         }
         rename_result?;
 
@@ -525,7 +526,7 @@ impl JournalFile {
     /// Returns `true` if `on_disk` describes this same file, with the expected length.
     fn matches(&self, on_disk: &Metadata) -> bool {
         on_disk.len() == self.length
-            && self.file.metadata().is_ok_and(|metadata| files::identity(&metadata) == files::identity(on_disk))
+            && self.file.metadata().is_ok_and(|metadata| files::file_id(&metadata) == files::file_id(on_disk))
     }
 }
 
@@ -557,7 +558,7 @@ fn read_journal(file: File) -> io::Result<Option<JournalContents>> {
     for line_number in 1.. {
         let is_first_line = line_number == 1;
         line.clear();
-        let bytes_read = reader.by_ref().take(MAX_LINE as u64).read_until(b'\n', &mut line)?;
+        let bytes_read = reader.by_ref().take(MAX_LINE_BYTES as u64).read_until(b'\n', &mut line)?;
         if bytes_read == 0 {
             // Even a journal without records has a header.
             if is_first_line {

@@ -13,9 +13,9 @@ use std::{
 };
 
 /// The mode of an ordinary new file, before the umask is applied.
-pub const PUBLIC: u32 = 0o666;
+pub const DEFAULT_FILE_MODE: u32 = 0o666;
 /// The mode of a new file that only its owner may read and write.
-pub const PRIVATE: u32 = 0o600;
+pub const PRIVATE_FILE_MODE: u32 = 0o600;
 
 /// How long a pipe may have no reader, or accept no data, before a write to it fails.
 pub const WRITE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -28,7 +28,7 @@ const FILE_IN_USE: &str = "a recording is being written to this file";
 const PIPE_WITHOUT_READER: &str = "no program reads from this pipe";
 
 /// Expands a leading `~` to the home directory, for paths that have not passed through a shell.
-pub fn typed_path(path: impl Into<PathBuf>) -> PathBuf {
+pub fn expand_tilde(path: impl Into<PathBuf>) -> PathBuf {
     let path = path.into();
     match (path.strip_prefix("~"), env::home_dir()) {
         (Ok(rest), Some(home)) => home.join(rest),
@@ -49,12 +49,12 @@ pub fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
     };
 
     if !metadata.is_file() || is_descriptor_path(&target) {
-        let file = append(&target, PUBLIC, WRITE_TIMEOUT)?;
-        return Patient { file, time_limit: WRITE_TIMEOUT }.write_all(contents);
+        let file = open_append(&target, DEFAULT_FILE_MODE, WRITE_TIMEOUT)?;
+        return TimeoutWriter { file, timeout: WRITE_TIMEOUT }.write_all(contents);
     }
 
     // A rename would bypass the permissions and locks of the file, so they are checked first.
-    lock(&OpenOptions::new().write(true).open(&target)?)?;
+    try_lock(&OpenOptions::new().write(true).open(&target)?)?;
 
     if !has_multiple_links(&metadata) && write_atomically(&target, contents, Some(&metadata)).is_ok() {
         return Ok(());
@@ -69,9 +69,9 @@ pub fn replace(path: &Path, contents: &[u8]) -> io::Result<()> {
 ///
 /// # Errors
 /// Returns an error if the file cannot be opened, is a pipe without a reader, or is the terminal of the explorer.
-pub fn append(path: &Path, mode: u32, timeout: Duration) -> io::Result<File> {
+pub fn open_append(path: &Path, mode: u32, timeout: Duration) -> io::Result<File> {
     let file = open_nonblocking(path, mode, timeout)?;
-    if is_own_terminal(&file) && is_drawn_on() {
+    if is_own_terminal(&file) && is_terminal_in_use() {
         return Err(io::Error::other("the explorer uses this terminal"));
     }
     Ok(file)
@@ -101,7 +101,7 @@ pub(crate) fn open_append_exclusive(path: &Path, timeout: Duration) -> io::Resul
             Err(error) => Err(error),
         };
     }
-    append(path, PUBLIC, timeout)
+    open_append(path, DEFAULT_FILE_MODE, timeout)
 }
 
 #[cfg(unix)]
@@ -158,7 +158,7 @@ pub fn is_own_terminal(_file: &File) -> bool {
 }
 
 /// Returns `true` if the explorer is drawing on the terminal, so that any other output would garble the screen.
-pub fn is_drawn_on() -> bool {
+pub fn is_terminal_in_use() -> bool {
     crossterm::terminal::is_raw_mode_enabled().unwrap_or(false)
 }
 
@@ -169,7 +169,7 @@ pub fn is_drawn_on() -> bool {
 /// # Errors
 /// Returns an error if the file is already locked, which means that a recording is being written to it.
 #[cfg(unix)]
-pub fn lock(file: &File) -> io::Result<bool> {
+pub fn try_lock(file: &File) -> io::Result<bool> {
     use rustix::{
         fs::{FlockOperation, flock},
         io::Errno,
@@ -187,24 +187,24 @@ pub fn lock(file: &File) -> io::Result<bool> {
 /// # Errors
 /// Never fails on this platform.
 #[cfg(not(unix))]
-pub fn lock(_file: &File) -> io::Result<bool> {
+pub fn try_lock(_file: &File) -> io::Result<bool> {
     Ok(true)
 }
 
 /// A writer for a non-blocking file, such as a pipe with a slow reader, that retries until a timeout expires.
-pub struct Patient {
+pub struct TimeoutWriter {
     pub file: File,
     /// How long the file may accept no data before a write fails.
-    pub time_limit: Duration,
+    pub timeout: Duration,
 }
 
-impl Write for Patient {
+impl Write for TimeoutWriter {
     fn write(&mut self, buf: &[u8]) -> io::Result<usize> {
         let start = Instant::now();
         loop {
             match self.file.write(buf) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
-                    if start.elapsed() > self.time_limit {
+                    if start.elapsed() > self.timeout {
                         return Err(io::Error::other(PIPE_WITHOUT_READER));
                     }
                     thread::sleep(PIPE_RETRY_INTERVAL);
@@ -231,7 +231,7 @@ pub fn temporary_dir() -> PathBuf {
 ///
 /// # Errors
 /// Returns an error if the file cannot be created.
-pub fn temporary() -> io::Result<File> {
+pub fn temporary_file() -> io::Result<File> {
     tempfile::tempfile_in(temporary_dir())
 }
 
@@ -262,7 +262,7 @@ fn write_atomically(path: &Path, contents: &[u8], existing: Option<&Metadata>) -
 
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
-    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(PUBLIC));
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(DEFAULT_FILE_MODE));
     let mut temp_file = builder.prefix(".").suffix(".part").tempfile_in(dir).map_err(|error| error.kind())?;
 
     if let Some(existing) = existing {
@@ -298,14 +298,14 @@ fn overwrite_in_place(path: &Path, contents: &[u8]) -> io::Result<()> {
 
 /// Returns a value that distinguishes a file from another one that replaces it at the same path.
 #[cfg(unix)]
-pub fn identity(metadata: &Metadata) -> impl PartialEq + use<> {
+pub fn file_id(metadata: &Metadata) -> impl PartialEq + use<> {
     use std::os::unix::fs::MetadataExt as _;
     (metadata.dev(), metadata.ino())
 }
 
 /// Returns a value that distinguishes a file from another one that replaces it at the same path.
 #[cfg(not(unix))]
-pub fn identity(metadata: &Metadata) -> impl PartialEq + use<> {
+pub fn file_id(metadata: &Metadata) -> impl PartialEq + use<> {
     metadata.created().ok()
 }
 

@@ -6,13 +6,13 @@ use std::sync::LazyLock;
 const DEFINITION_SEPARATOR: &str = " = ";
 
 /// A term and its definition. The term may be a comma-separated list of synonyms.
-pub type Meaning = (&'static str, &'static str);
+pub type GlossaryEntry = (&'static str, &'static str);
 
 /// The terms that belong to one pane, page or diagram.
 pub struct Section {
     topic: &'static str,
     pub title: String,
-    pub meanings: Vec<Meaning>,
+    pub entries: Vec<GlossaryEntry>,
 }
 
 impl Section {
@@ -24,7 +24,7 @@ impl Section {
             .lines()
             .map(|line| line.split_once(DEFINITION_SEPARATOR).expect("every line has a definition"))
             .collect();
-        Self { topic, title: format!("Glossary: {topic}"), meanings: entries }
+        Self { topic, title: format!("Glossary: {topic}"), entries }
     }
 }
 
@@ -43,7 +43,7 @@ pub fn section(topic: &str) -> &'static Section {
 /// Searches the glossary, ignoring case, and returns the best matches with their sections.
 ///
 /// Exact matches of a term are preferred, then terms that contain the query, and then definitions that mention it.
-pub fn entries(query: &str) -> Vec<(&'static Section, &'static Meaning)> {
+pub fn search(query: &str) -> Vec<(&'static Section, &'static GlossaryEntry)> {
     let query = query.to_lowercase();
 
     let mut matches = filter_entries(|(term, _)| term.to_lowercase().split(',').any(|name| name.trim() == query));
@@ -56,25 +56,25 @@ pub fn entries(query: &str) -> Vec<(&'static Section, &'static Meaning)> {
     matches
 }
 
-fn filter_entries(predicate: impl Fn(&Meaning) -> bool) -> Vec<(&'static Section, &'static Meaning)> {
+fn filter_entries(predicate: impl Fn(&GlossaryEntry) -> bool) -> Vec<(&'static Section, &'static GlossaryEntry)> {
     GLOSSARY
         .iter()
-        .flat_map(|section| section.meanings.iter().map(move |entry| (section, entry)))
+        .flat_map(|section| section.entries.iter().map(move |entry| (section, entry)))
         .filter(|(_, entry)| predicate(entry))
         .collect()
 }
 
 /// Returns the entries for exactly this term, ignoring case.
-pub fn exact(term: &str) -> impl Iterator<Item = &'static Meaning> {
+pub fn exact_matches(term: &str) -> impl Iterator<Item = &'static GlossaryEntry> {
     GLOSSARY
         .iter()
-        .flat_map(|section| &section.meanings)
+        .flat_map(|section| &section.entries)
         .filter(move |(names, _)| names.split(',').any(|name| name.trim().eq_ignore_ascii_case(term)))
 }
 
 /// Returns `true` if the glossary defines exactly this term, ignoring case.
 pub fn has_term(term: &str) -> bool {
-    exact(term).next().is_some()
+    exact_matches(term).next().is_some()
 }
 
 /// Returns `true` if `text` contains `word` as a whole word, ignoring case.
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn terms_are_found_exactly_or_by_part() {
-        let terms = |word| entries(word).iter().map(|(_, (term, _))| *term).collect::<Vec<_>>();
+        let terms = |word| search(word).iter().map(|(_, (term, _))| *term).collect::<Vec<_>>();
         assert_eq!(terms("Bucket"), ["bucket"]);
         assert_eq!(terms("least recently"), ["least recently connected first"]);
         assert!(terms("frob").is_empty());

@@ -10,12 +10,12 @@ use std::{
     path::Path,
 };
 
-use crate::dht::system;
+use crate::dht::describe_io_error;
 
 /// The byte order mark, encoded as UTF-8.
 pub const UTF8_BOM: &[u8] = "\u{feff}".as_bytes();
 /// Limit on the length of a line, in bytes. It is more than any command or address needs.
-pub const MAX_LINE: usize = 1024 * 1024;
+pub const MAX_LINE_BYTES: usize = 1024 * 1024;
 
 const BOM: char = '\u{feff}';
 /// The byte that replaces invalid UTF-16. It never occurs in UTF-8, so the line is rejected instead of altered.
@@ -51,7 +51,7 @@ impl Encoding {
 /// Returns `true` if text that starts with `prefix` can be read without a [`NormalizingReader`].
 ///
 /// That is the case if it is UTF-8 and its first line does not end in a lone CR.
-pub fn is_clean(prefix: &[u8]) -> bool {
+pub fn is_normalized(prefix: &[u8]) -> bool {
     let line_end = prefix.iter().position(|byte| matches!(byte, b'\r' | b'\n'));
     let has_lone_cr = line_end.is_some_and(|index| matches!(prefix[index..], [b'\r', next, ..] if next != b'\n'));
     Encoding::detect(prefix) == Encoding::Utf8 && !has_lone_cr
@@ -61,7 +61,7 @@ pub fn is_clean(prefix: &[u8]) -> bool {
 ///
 /// # Errors
 /// Returns an error if the file cannot be read, or if it is larger than `max_bytes`.
-pub fn read(file: &File, max_bytes: u64) -> io::Result<Vec<u8>> {
+pub fn read_limited(file: &File, max_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.take(max_bytes + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > max_bytes {
@@ -196,11 +196,11 @@ impl LineEndingConverter {
 /// An error from reading a line. The numbers are one-based line numbers.
 #[derive(Debug, thiserror::Error)]
 pub enum LineError {
-    #[error("line {0} is longer than {limit} MiB", limit = MAX_LINE >> 20)]
+    #[error("line {0} is longer than {limit} MiB", limit = MAX_LINE_BYTES >> 20)]
     TooLong(usize),
     #[error("line {0} is not UTF-8 text; save the file as UTF-8")]
-    NotText(usize),
-    #[error("cannot read the file: {}", system(.0))]
+    NotUtf8(usize),
+    #[error("cannot read the file: {}", describe_io_error(.0))]
     Io(#[from] io::Error),
 }
 
@@ -236,7 +236,7 @@ impl<R: BufRead> Lines<R> {
         }
 
         let mut line = Vec::new();
-        let limit_with_newline = MAX_LINE as u64 + 1;
+        let limit_with_newline = MAX_LINE_BYTES as u64 + 1;
         if self.reader.by_ref().take(limit_with_newline).read_until(b'\n', &mut line)? == 0 {
             return Ok(None);
         }
@@ -244,12 +244,12 @@ impl<R: BufRead> Lines<R> {
 
         if line.ends_with(b"\n") {
             line.pop();
-        } else if line.len() > MAX_LINE {
+        } else if line.len() > MAX_LINE_BYTES {
             self.is_in_long_line = true;
             return Err(LineError::TooLong(self.line_number));
         }
 
-        let line = String::from_utf8(line).map_err(|_| LineError::NotText(self.line_number))?;
+        let line = String::from_utf8(line).map_err(|_| LineError::NotUtf8(self.line_number))?;
         Ok(Some((self.line_number, line.trim_start_matches(BOM).to_owned())))
     }
 }
@@ -317,15 +317,16 @@ mod tests {
         for bytes in [&b"gr\xfcn"[..], b"\xff\xfea\0\0\xd8a\0", b"\xff\xfea\0b", b"\xff\xfea\0\0\xd8"] {
             assert_eq!(decode(bytes), None, "{bytes:?}");
             let first = Lines::new(bytes).next();
-            assert!(matches!(first, Some(Err(LineError::NotText(1)))), "{bytes:?}: {first:?}");
+            assert!(matches!(first, Some(Err(LineError::NotUtf8(1)))), "{bytes:?}: {first:?}");
         }
     }
 
     #[test]
     fn overlong_line_is_skipped() {
-        let text = [vec![b'x'; MAX_LINE], b"\n".to_vec(), vec![b'x'; MAX_LINE + 9], b"\nnext".to_vec()].concat();
+        let text =
+            [vec![b'x'; MAX_LINE_BYTES], b"\n".to_vec(), vec![b'x'; MAX_LINE_BYTES + 9], b"\nnext".to_vec()].concat();
         let mut lines = Lines::new(&text[..]);
-        assert_eq!(lines.next().and_then(Result::ok).map(|(_, line)| line.len()), Some(MAX_LINE));
+        assert_eq!(lines.next().and_then(Result::ok).map(|(_, line)| line.len()), Some(MAX_LINE_BYTES));
         assert!(matches!(lines.next(), Some(Err(LineError::TooLong(2)))));
         assert_eq!(lines.next().and_then(Result::ok), Some((3, "next".to_owned())));
         assert!(lines.next().is_none());
@@ -348,7 +349,7 @@ mod tests {
         for (prefix, expected) in
             [("{}\n", true), ("\u{feff}{}\r\n{}\r\n", true), ("{}\r{}\r", false), ("{}\r", true), ("{\0}\0", false)]
         {
-            assert_eq!(is_clean(prefix.as_bytes()), expected, "{prefix:?}");
+            assert_eq!(is_normalized(prefix.as_bytes()), expected, "{prefix:?}");
         }
     }
 }

@@ -26,17 +26,17 @@ pub fn now() -> SystemTime {
 }
 
 /// Formats the local date, time and UTC offset, as in `2026-03-01 14:05:09 +01:00`.
-pub fn date_and_time(time: SystemTime) -> String {
+pub fn format_date_time(time: SystemTime) -> String {
     to_local(time).strftime("%Y-%m-%d %H:%M:%S %:z").to_string()
 }
 
 /// Formats the local time without its date, as in `14:05:09`.
-pub fn clock(time: SystemTime) -> String {
+pub fn format_time(time: SystemTime) -> String {
     to_local(time).strftime("%H:%M:%S").to_string()
 }
 
 /// Returns the last moment, no later than `end`, at which the local clock showed `since_midnight`.
-pub fn latest(since_midnight: Duration, end: SystemTime) -> Option<SystemTime> {
+pub fn latest_occurrence(since_midnight: Duration, end: SystemTime) -> Option<SystemTime> {
     let date = to_local(end).date();
     let on_same_day = from_local(date, since_midnight)?;
     if on_same_day <= end {
@@ -70,17 +70,18 @@ mod tests {
 
     #[test]
     fn time_has_date_and_zone() {
-        let text = date_and_time(SystemTime::UNIX_EPOCH + Duration::from_secs(86_400));
+        let text = format_date_time(SystemTime::UNIX_EPOCH + Duration::from_secs(86_400));
         assert_eq!(text.len(), "1970-01-02 00:00:00 +00:00".len(), "{text}");
-        assert!(text.contains(&clock(SystemTime::UNIX_EPOCH)), "{text}");
+        assert!(text.contains(&format_time(SystemTime::UNIX_EPOCH)), "{text}");
     }
 
     #[test]
     fn latest_occurrence_is_within_last_day() {
         let end = SystemTime::UNIX_EPOCH + Duration::from_secs(1_750_000_000);
         for hour in 0..24 {
-            let occurrence = latest(Duration::from_secs(hour * 3_600), end).expect("the time occurs every day");
-            assert_eq!(clock(occurrence), format!("{hour:02}:00:00"));
+            let occurrence =
+                latest_occurrence(Duration::from_secs(hour * 3_600), end).expect("the time occurs every day");
+            assert_eq!(format_time(occurrence), format!("{hour:02}:00:00"));
 
             // A day has 25 hours when daylight saving time ends.
             let age = end.duration_since(occurrence).expect("the time is not after the end");

@@ -11,7 +11,7 @@ use crate::{
         ClickTarget, Ui,
         action::{Action, Effect},
     },
-    view::{self, Drawn, Scene, Theme},
+    view::{self, FrameInfo, Scene, Theme},
 };
 use kadscope_engine::{
     dht::{PeerId, Timestamp},
@@ -27,7 +27,7 @@ pub(super) struct DisplayState {
     /// The source of the session's time.
     hub: Hub,
     /// The layout of the last frame, against which clicks are resolved.
-    drawn: Drawn,
+    drawn: FrameInfo,
 }
 
 /// The state at the time of freezing.
@@ -44,7 +44,7 @@ impl DisplayState {
         theme: Theme,
         hub: Hub,
     ) -> Self {
-        Self { node, demo, frozen: None, theme, hub, drawn: Drawn::default() }
+        Self { node, demo, frozen: None, theme, hub, drawn: FrameInfo::default() }
     }
 
     pub(super) fn is_frozen(&self) -> bool {
@@ -74,7 +74,7 @@ impl DisplayState {
 
     /// Returns the demo node whose page is open.
     pub(super) fn inspected_node(&self, ui: &Ui) -> Option<PeerId> {
-        ui.looks_into(&self.node.borrow(), &self.demo.borrow())
+        ui.inspected_node(&self.node.borrow(), &self.demo.borrow())
     }
 
     /// Passes the displayed scene to `read`.
@@ -100,7 +100,7 @@ impl DisplayState {
             self.demo.mark_unchanged();
         }
         screen.draw(|frame| self.drawn = self.with_scene(ui, |scene| view::draw(frame, scene)))?;
-        ui.scrolled_at_most(self.drawn.max_scroll);
+        ui.clamp_scroll(self.drawn.max_scroll);
         Ok(())
     }
 }

@@ -16,7 +16,7 @@ use super::display::DisplayState;
 use crate::{
     history::History,
     keymap,
-    lifecycle::{End, Error},
+    lifecycle::{Error, ExitReason},
     log, script,
     terminal::{self, Screen},
     ui::{
@@ -29,7 +29,7 @@ use crate::{
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand},
     dht::{self, Caption},
-    session::{self, Commands, Observed, playback::Replay},
+    session::{self, CommandSender, ObservedState, playback::PlaybackState},
     state::DemoNetwork,
 };
 
@@ -48,11 +48,11 @@ const TICK_INTERVAL: Duration = MIN_FRAME_INTERVAL;
 pub struct Channels {
     /// Key presses, mouse events, pastes and resizes.
     pub events: mpsc::Receiver<Event>,
-    pub observed: Observed,
+    pub observed: ObservedState,
     pub demo: watch::Receiver<DemoNetwork>,
-    pub commands: Commands,
+    pub commands: CommandSender,
     /// The playback position, if a recording is being played.
-    pub replay: Option<watch::Receiver<Replay>>,
+    pub replay: Option<watch::Receiver<PlaybackState>>,
     pub history: History,
     pub theme: Theme,
     /// The themes that the `theme` command offers.
@@ -70,8 +70,8 @@ pub async fn run(
     screen: &mut impl Screen,
     ui: &mut Ui,
     channels: Channels,
-    shutdown: impl Future<Output = Result<End, Error>>,
-) -> Result<End, Error> {
+    shutdown: impl Future<Output = Result<ExitReason, Error>>,
+) -> Result<ExitReason, Error> {
     let Channels { mut events, mut observed, demo, commands, mut replay, history, theme, themes } = channels;
     let node = observed.borrow_and_update().clone();
     let mut app = App {
@@ -100,29 +100,29 @@ pub async fn run(
                 last_frame = Instant::now();
             }
             event = events.recv() => {
-                let Some(event) = event else { return Ok(End::Closed) };
+                let Some(event) = event else { return Ok(ExitReason::Closed) };
                 if let Some(exit_reason) = app.on_input(event)? {
                     return Ok(exit_reason);
                 }
             }
-            _ = ticks.tick(), if app.ui.is_waiting() => app.on_tick()?,
+            _ = ticks.tick(), if app.ui.needs_ticks() => app.on_tick()?,
             Ok(()) = observed.changed() => {
                 app.display.node = observed.borrow_and_update().clone();
                 app.on_state_changed();
             }
             changed = app.display.node.changed(), if !app.needs_redraw => match changed {
                 Ok(()) => app.on_state_changed(),
-                Err(_) => return Ok(End::Closed),
+                Err(_) => return Ok(ExitReason::Closed),
             },
             changed = app.display.demo.changed(), if !app.needs_redraw => match changed {
                 Ok(()) => app.on_state_changed(),
-                Err(_) => return Ok(End::Closed),
+                Err(_) => return Ok(ExitReason::Closed),
             },
             () = playback_changed(&mut replay), if !app.needs_redraw => {
                 app.ui.set_replay(replay.as_ref().map(|replay| replay.borrow().clone()));
                 app.needs_redraw = true;
             }
-            () = app.commands.closed() => return Ok(End::Closed),
+            () = app.commands.closed() => return Ok(ExitReason::Closed),
             () = sleep_until(last_frame + redraw_interval), if !app.display.is_frozen() && !app.needs_redraw => {
                 app.needs_redraw = true;
             }
@@ -135,7 +135,7 @@ struct App<'a, S> {
     screen: &'a mut S,
     ui: &'a mut Ui,
     display: DisplayState,
-    commands: Commands,
+    commands: CommandSender,
     history: History,
     themes: Themes,
     /// The last caption that was emitted as an event.
@@ -147,11 +147,11 @@ struct App<'a, S> {
 impl<S: Screen> App<'_, S> {
     fn on_frame(&mut self) -> io::Result<()> {
         let is_recording = self.commands.is_recording();
-        if is_recording && !self.ui.recording {
+        if is_recording && !self.ui.is_recording {
             // A recording that has just started needs the current caption too.
             self.recorded_caption = Caption::default();
         }
-        self.ui.recording = is_recording;
+        self.ui.is_recording = is_recording;
         self.refresh_status_message();
 
         if mem::take(&mut self.was_resized) {
@@ -160,9 +160,9 @@ impl<S: Screen> App<'_, S> {
         }
         self.display.draw(self.screen, self.ui)?;
 
-        self.commands.look_into(self.display.inspected_node(self.ui));
+        self.commands.inspect(self.display.inspected_node(self.ui));
         if self.ui.replay.is_none() {
-            self.commands.hub.check_time_of_day();
+            self.commands.hub.check_wall_clock();
             self.record_caption();
         }
         self.needs_redraw = false;
@@ -171,30 +171,30 @@ impl<S: Screen> App<'_, S> {
 
     fn refresh_status_message(&mut self) {
         // This error replaces the current message, which may say that the recording has started.
-        if let Some(error) = self.commands.remote().and_then(session::Remote::recording_failed) {
-            self.ui.remark = Some(error.into());
+        if let Some(error) = self.commands.remote().and_then(session::RemoteNode::take_finished_recording) {
+            self.ui.status = Some(error.into());
         }
 
-        let says_command_is_queued = self.ui.remark.as_ref().is_some_and(|message| message.awaits_turn);
-        if says_command_is_queued && self.commands.has_last_command_begun() {
-            self.ui.remark = None;
+        let says_command_is_queued = self.ui.status.as_ref().is_some_and(|message| message.clears_when_command_starts);
+        if says_command_is_queued && self.commands.has_last_command_started() {
+            self.ui.status = None;
         }
-        if self.ui.remark.is_none() {
-            self.ui.remark = self.history.problem().or_else(log::problem).map(StatusMessage::bad);
+        if self.ui.status.is_none() {
+            self.ui.status = self.history.take_warning().or_else(log::take_warning).map(StatusMessage::error);
         }
     }
 
     /// Emits the script's caption if it has changed. In a recording, it must follow the command that led to it.
     fn record_caption(&mut self) {
         let Some(caption) = self.display.with_scene(self.ui, settled_caption) else { return };
-        if caption != self.recorded_caption && self.commands.has_last_command_begun() {
+        if caption != self.recorded_caption && self.commands.has_last_command_started() {
             self.recorded_caption.clone_from(&caption);
-            self.commands.hub.say(dht::Event::Caption(caption.into()));
+            self.commands.hub.emit(dht::Event::Caption(caption.into()));
         }
     }
 
     /// Handles an event from the terminal. Returns the reason to exit, if there is one.
-    fn on_input(&mut self, event: Event) -> io::Result<Option<End>> {
+    fn on_input(&mut self, event: Event) -> io::Result<Option<ExitReason>> {
         if self.needs_redraw && matches!(event, Event::Mouse(_)) {
             // The click has to be resolved against an up-to-date frame.
             self.display.draw(self.screen, self.ui)?;
@@ -204,8 +204,8 @@ impl<S: Screen> App<'_, S> {
             self.needs_redraw = true;
         }
 
-        for event in keymap::apart(event, self.ui) {
-            if let Some(action) = keymap::action(&event, self.ui, self.display.click_target(&event))
+        for event in keymap::split_escape_prefix(event, self.ui) {
+            if let Some(action) = keymap::action_for_event(&event, self.ui, self.display.click_target(&event))
                 && let Some(exit_reason) = self.on_action(action)?
             {
                 return Ok(Some(exit_reason));
@@ -214,16 +214,16 @@ impl<S: Screen> App<'_, S> {
         Ok(None)
     }
 
-    fn on_action(&mut self, action: Action) -> io::Result<Option<End>> {
+    fn on_action(&mut self, action: Action) -> io::Result<Option<ExitReason>> {
         self.needs_redraw = true;
         let effect = self.display.update(self.ui, action);
 
-        for line in self.ui.prompt.unsaved.drain(..) {
+        for line in self.ui.prompt.unsaved_history.drain(..) {
             self.history.add(&line);
         }
-        if mem::take(&mut self.ui.resumes_first) {
+        if mem::take(&mut self.ui.resume_before_effect) {
             // If this is refused, the next command is refused too, and reports it.
-            let _ = self.commands.give_in_turn("resume".to_owned(), Command::Node(NodeCommand::Resume));
+            let _ = self.commands.submit_in_key_order("resume".to_owned(), Command::Node(NodeCommand::Resume));
         }
         match effect {
             Some(effect) => self.perform(effect),
@@ -234,7 +234,7 @@ impl<S: Screen> App<'_, S> {
     fn on_tick(&mut self) -> io::Result<()> {
         let script_before = self.ui.script.clone();
         let effect = self.display.update(self.ui, Action::Tick);
-        if effect.is_some() || !self.ui.is_waiting() || self.ui.script != script_before {
+        if effect.is_some() || !self.ui.needs_ticks() || self.ui.script != script_before {
             self.needs_redraw = true;
         }
         if let Some(effect) = effect {
@@ -250,32 +250,35 @@ impl<S: Screen> App<'_, S> {
     }
 
     /// Performs the side effect of an action. Returns the reason to exit, if there is one.
-    fn perform(&mut self, effect: Effect) -> io::Result<Option<End>> {
+    fn perform(&mut self, effect: Effect) -> io::Result<Option<ExitReason>> {
         match effect {
             Effect::Run { line, command: Command::Session(command) } => {
                 run_session_command(line, command, self.ui, &mut self.commands, &self.display);
             }
             Effect::Run { line, command } => self.submit(line, command),
-            Effect::Play(control) => self.commands.play(control),
-            Effect::Theme(name) => self.ui.remark = Some(self.change_theme(name).into()),
+            Effect::Play(control) => self.commands.control_player(control),
+            Effect::SetTheme(name) => self.ui.status = Some(self.change_theme(name).into()),
             Effect::Copy(text) => self.screen.copy(&text)?,
-            Effect::Mouse(is_captured) => self.screen.set_mouse(is_captured)?,
+            Effect::SetMouseCapture(is_captured) => self.screen.set_mouse(is_captured)?,
             Effect::Redraw => self.screen.clear()?,
             Effect::Suspend => self.screen.suspend()?,
-            Effect::Learn(lesson) => return Ok(Some(End::Lesson(lesson))),
-            Effect::Quit => return Ok(Some(End::Done)),
+            Effect::StartLesson(lesson) => return Ok(Some(ExitReason::Lesson(lesson))),
+            Effect::Quit => return Ok(Some(ExitReason::Done)),
         }
         Ok(None)
     }
 
     /// Sends a command to the node, and tells the user if it was queued or refused.
     fn submit(&mut self, line: String, command: Command) {
-        match self.commands.give_in_turn(line, command) {
+        match self.commands.submit_in_key_order(line, command) {
             Ok(None) => {}
             Ok(Some(reason_for_waiting)) => {
-                self.ui.remark = Some(StatusMessage { awaits_turn: true, ..StatusMessage::good(reason_for_waiting) });
+                self.ui.status = Some(StatusMessage {
+                    clears_when_command_starts: true,
+                    ..StatusMessage::success(reason_for_waiting)
+                });
             }
-            Err(refusal) => self.ui.remark = Some(StatusMessage::bad(refusal)),
+            Err(refusal) => self.ui.status = Some(StatusMessage::error(refusal)),
         }
     }
 
@@ -298,28 +301,28 @@ pub(super) fn run_session_command(
     line: String,
     command: SessionCommand,
     ui: &mut Ui,
-    commands: &mut Commands,
+    commands: &mut CommandSender,
     display: &DisplayState,
 ) {
     if let SessionCommand::Script(ScriptCommand::Play(path)) = &command {
         let demo = display.demo.borrow().clone();
-        match script::open(path, &|name| demo.node(name)) {
-            Ok(script) => ui.play(script),
-            Err(error) => ui.remark = Some(StatusMessage::bad(error.to_string())),
+        match script::load(path, &|name| demo.peer_by_name(name)) {
+            Ok(script) => ui.play_script(script),
+            Err(error) => ui.status = Some(StatusMessage::error(error.to_string())),
         }
         return;
     }
 
     let (width, height) = terminal::size();
     let export = |file: &Path, lines: Option<&str>| {
-        display.with_scene(ui, |scene| session::document(file, (scene.state, scene.demo, scene.now), lines))
+        display.with_scene(ui, |scene| session::export_document(file, (scene.state, scene.demo, scene.now), lines))
     };
     let screenshot = |format| display.with_scene(ui, |scene| view::capture(scene, format, width, height));
-    let receipt = session::perform(commands, line, command, &export, &screenshot);
+    let receipt = session::run_file_command(commands, line, command, &export, &screenshot);
 
     // Replays and presentations do not show the command's notice.
-    if ui.replay.is_some() || ui.presents {
-        ui.remark = receipt.answer.map(StatusMessage::from);
+    if ui.replay.is_some() || ui.is_presenting {
+        ui.status = receipt.answer.map(StatusMessage::from);
     }
 }
 
@@ -331,7 +334,7 @@ fn delayed_interval(period: Duration) -> Interval {
 }
 
 /// Completes when the playback position changes, or never if no recording is being played.
-async fn playback_changed(replay: &mut Option<watch::Receiver<Replay>>) {
+async fn playback_changed(replay: &mut Option<watch::Receiver<PlaybackState>>) {
     if let Some(replay) = replay
         && replay.changed().await.is_ok()
     {
@@ -342,7 +345,7 @@ async fn playback_changed(replay: &mut Option<watch::Receiver<Replay>>) {
 
 /// Returns the current caption, or `None` while the script is waiting for its query to start.
 pub(super) fn settled_caption(scene: &Scene) -> Option<Caption> {
-    if scene.ui.script.as_ref().is_some_and(|script| script.awaits_query(scene.state)) {
+    if scene.ui.script.as_ref().is_some_and(|script| script.is_awaiting_query(scene.state)) {
         return None;
     }
     Some(view::recorded_caption(scene))

@@ -19,9 +19,9 @@ use super::{
     shutdown_signal,
 };
 use crate::{
-    lifecycle::{self, End, Error},
+    lifecycle::{self, Error, ExitReason},
     script,
-    stderr::{Waiting, say},
+    stderr::{ProgressLine, print_message},
     ui::{
         Pane, Script, Ui,
         action::{Action, Effect},
@@ -33,10 +33,12 @@ use crate::{
 };
 use kadscope_engine::{
     command::Command,
-    dht::{Answer, Detail, Event, PeerId, times},
+    dht::{CommandReply, Event, PeerId, ReplyDetail, pluralize},
     files,
-    session::{self, Commands, LectureStop, Observed, Progress, RecordTo, Session, playback::Replay},
-    state::notices::What,
+    session::{
+        self, CommandSender, LectureStop, ObservedState, Progress, RecordingOptions, Session, playback::PlaybackState,
+    },
+    state::notices::NoticeKind,
 };
 
 const TICK_INTERVAL: Duration = Duration::from_millis(10);
@@ -61,7 +63,7 @@ impl PageOptions {
         }
     }
 
-    fn save(&self, page: &Page) -> Result<End, Error> {
+    fn save(&self, page: &Page) -> Result<ExitReason, Error> {
         if page.is_too_long() {
             return Err(
                 self.error(&format!("it would have more than {MAX_STEPS} steps. Use a shorter recording or script"))
@@ -71,13 +73,13 @@ impl PageOptions {
         let file_name = self.path.file_stem().unwrap_or_default().to_string_lossy();
         let title = self.title.as_deref().filter(|title| !title.trim().is_empty()).unwrap_or(&file_name);
         let (html, step_count) = page.render(title);
-        files::replace(&self.path, html.as_bytes()).map_err(|error| Error::Page(self.path.clone(), error))?;
-        say(&format!("saved {}: {}", self.path.display(), times(step_count, "step")));
-        Ok(End::Done)
+        files::replace(&self.path, html.as_bytes()).map_err(|error| Error::SavePage(self.path.clone(), error))?;
+        print_message(&format!("saved {}: {}", self.path.display(), pluralize(step_count, "step")));
+        Ok(ExitReason::Done)
     }
 
     fn error(&self, reason: &str) -> Error {
-        Error::Page(self.path.clone(), io::Error::other(reason))
+        Error::SavePage(self.path.clone(), io::Error::other(reason))
     }
 }
 
@@ -86,7 +88,7 @@ pub struct Config {
     pub session: session::Config,
     pub script: PathBuf,
     pub page: PageOptions,
-    pub record: Option<RecordTo>,
+    pub record: Option<RecordingOptions>,
     /// How long to wait for the first peer.
     pub ready: Duration,
     /// The time limit for each step.
@@ -97,9 +99,9 @@ pub struct Config {
 ///
 /// # Errors
 /// Returns an error if the recording cannot be read or the page cannot be written.
-pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<End, Error> {
+pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<ExitReason, Error> {
     options.check_extension()?;
-    let ui = Ui { replay: Some(Replay::default()), presents: true, is_web_page: true, ..Ui::default() };
+    let ui = Ui { replay: Some(PlaybackState::default()), is_presenting: true, is_web_page: true, ..Ui::default() };
     let theme = Theme::color();
 
     let mut page = Page::default();
@@ -108,8 +110,8 @@ pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<End, 
         page.add(&Scene { state, demo, ui: &ui, theme: &theme, now }, follows_command);
         !page.is_too_long()
     };
-    session::each_stop(recording, add_step)
-        .map_err(|reason| Error::Unreadable { file: recording.display().to_string(), reason })?;
+    session::for_each_stop(recording, add_step)
+        .map_err(|reason| Error::ReadEvents { file: recording.display().to_string(), reason })?;
     options.save(&page)
 }
 
@@ -117,21 +119,21 @@ pub fn export_recording(recording: &Path, options: &PageOptions) -> Result<End, 
 ///
 /// # Errors
 /// Returns an error if the script cannot be played or the page cannot be written.
-pub async fn export_script(config: Config) -> Result<End, Error> {
+pub async fn export_script(config: Config) -> Result<ExitReason, Error> {
     let Config { session, script, page: options, record, ready, timeout } = config;
     options.check_extension()?;
     if script.as_os_str() == "-" {
         return Err(options.error("give the script as a file, not on standard input"));
     }
-    let script = script::open(&script, &|name| session.peer(name))?;
+    let script = script::load(&script, &|name| session.peer_by_name(name))?;
 
     let stop = shutdown_signal()?;
     let (Session { mut task, observed, demo, commands }, progress) =
-        lifecycle::start(session, record.as_ref(), |hub| Ok(hub.progress()))?;
+        lifecycle::start_session(session, record.as_ref(), |hub| Ok(hub.subscribe_progress()))?;
     let hub = commands.hub.clone();
     let node = observed.borrow().clone();
     let presenter = Presenter {
-        ui: Ui { script: Some(script), presents: true, is_web_page: true, pane: Pane::Queries, ..Ui::default() },
+        ui: Ui { script: Some(script), is_presenting: true, is_web_page: true, pane: Pane::Queries, ..Ui::default() },
         display: DisplayState::new(node, demo, Theme::color(), hub.clone()),
         observed,
         commands,
@@ -147,9 +149,9 @@ pub async fn export_script(config: Config) -> Result<End, Error> {
             Ok(page) => options.save(&page),
             Err(error) => Err(options.error(&error.to_string())),
         },
-        ended = &mut task => return lifecycle::of_task(ended).and(Err(Error::Panicked)),
+        ended = &mut task => return lifecycle::flatten_task_result(ended).and(Err(Error::Panicked)),
     };
-    lifecycle::finish(task, &hub).await.and(result)
+    lifecycle::finish_session(task, &hub).await.and(result)
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -169,8 +171,8 @@ enum CommandStage {
 struct Presenter {
     ui: Ui,
     display: DisplayState,
-    observed: Observed,
-    commands: Commands,
+    observed: ObservedState,
+    commands: CommandSender,
     progress: UnboundedReceiver<Progress>,
     /// The commands that have not ended, by number.
     pending: HashMap<u64, CommandStage>,
@@ -181,32 +183,37 @@ struct Presenter {
 impl Presenter {
     async fn play(mut self, ready_timeout: Duration, step_timeout: Duration) -> Result<Page, StepTimeout> {
         // These channels close only if the session fails, which the caller reports.
-        let _ = self.display.demo.wait_for(|demo| !demo.is_building()).await;
-        let _ = timeout(ready_timeout, self.display.node.wait_for(|state| state.buckets.entries() > 0)).await;
+        let _ = self.display.demo.wait_for(|demo| !demo.is_starting()).await;
+        let _ = timeout(ready_timeout, self.display.node.wait_for(|state| state.buckets.entry_count() > 0)).await;
 
         let mut page = Page::default();
-        let mut status = Waiting::new();
+        let mut status = ProgressLine::new();
         let mut follows_command = false;
         loop {
             self.settle(page.step_count() + 1, step_timeout, &mut status).await?;
             if let Some(caption) = self.display.with_scene(&self.ui, settled_caption) {
                 // The event puts the caption into the recording, if there is one.
-                self.commands.hub.say(Event::Caption(caption.into()));
+                self.commands.hub.emit(Event::Caption(caption.into()));
             }
             self.display.with_scene(&self.ui, |scene| page.add(scene, follows_command));
-            if page.is_too_long() || self.ui.caption().is_none_or(Script::is_at_end) {
+            if page.is_too_long() || self.ui.active_script().is_none_or(Script::is_at_end) {
                 return Ok(page);
             }
 
             // A command that was refused is still in the prompt.
             self.ui.prompt.clear();
-            follows_command = self.ui.script_line().is_some();
+            follows_command = self.ui.suggested_script_line().is_some();
             self.advance().await;
         }
     }
 
     /// Waits until the step with this number is complete.
-    async fn settle(&mut self, number: usize, time_limit: Duration, status: &mut Waiting) -> Result<(), StepTimeout> {
+    async fn settle(
+        &mut self,
+        number: usize,
+        time_limit: Duration,
+        status: &mut ProgressLine,
+    ) -> Result<(), StepTimeout> {
         let start = Instant::now();
         let mut complete_ticks = 0;
         while complete_ticks < SETTLE_TICKS {
@@ -236,9 +243,9 @@ impl Presenter {
 
     /// Returns the position in the script if a `wait` command is running there.
     fn wait_position(&self) -> Option<usize> {
-        let script = self.ui.caption()?;
+        let script = self.ui.active_script()?;
         script.remaining_wait(self.ui.now)?;
-        let (position, _) = script.place();
+        let (position, _) = script.position();
         Some(position)
     }
 
@@ -250,8 +257,12 @@ impl Presenter {
                     self.pending.insert(number, CommandStage::QueryStarted);
                 }
                 Progress::Ended(ended) => {
-                    self.pending.remove(&ended.n);
-                    if let What::Answered(Answer { detail: Some(Detail::Be(index)), .. }) = ended.what {
+                    self.pending.remove(&ended.command_id);
+                    if let NoticeKind::CommandResult(CommandReply {
+                        detail: Some(ReplyDetail::NodeSelected(index)),
+                        ..
+                    }) = ended.notice
+                    {
                         self.selected_node = Some(self.display.demo.borrow().nodes[index].peer);
                     }
                 }
@@ -267,7 +278,7 @@ impl Presenter {
                 run_session_command(line, command, &mut self.ui, &mut self.commands, &self.display);
             }
             Some(Effect::Run { line, command }) => {
-                if let Ok(number) = self.commands.give(line, command) {
+                if let Ok(number) = self.commands.submit(line, command) {
                     self.pending.insert(number, CommandStage::Submitted);
                 }
             }
@@ -279,13 +290,13 @@ impl Presenter {
     /// Returns whether all effects of the last key press have happened.
     fn is_step_complete(&self, scene: &Scene) -> bool {
         let Scene { state, ui, now, .. } = *scene;
-        let Some(script) = ui.caption() else { return true };
+        let Some(script) = ui.active_script() else { return true };
         if script.has_query() {
             let has_only_queries = self.pending.values().all(|stage| *stage == CommandStage::QueryStarted);
-            return has_only_queries && script.awaits_step(state, now);
+            return has_only_queries && script.is_awaiting_step(state, now);
         }
 
-        let has_switched_node = self.selected_node.is_none_or(|peer| state.session.peer == peer && state.has_arrived);
+        let has_switched_node = self.selected_node.is_none_or(|peer| state.session.peer == peer && state.has_snapshot);
         let is_script_idle = !script.needs_ticks() || script.remaining_wait(now).is_some();
         has_switched_node && self.pending.is_empty() && is_script_idle
     }

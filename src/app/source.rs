@@ -14,11 +14,11 @@ use tokio::{select, task::spawn_blocking, time::sleep};
 
 use crate::{
     lifecycle::Error,
-    stderr::{SILENCE, Waiting, say},
+    stderr::{PROGRESS_DELAY, ProgressLine, print_message},
 };
 use kadscope_engine::{
-    recording::Unreadable,
-    session::{self, Place, Replayed},
+    recording::OpenError,
+    session::{self, AttachTarget, ReplaySession},
 };
 
 /// How often to check whether the observed program has started.
@@ -31,24 +31,24 @@ const SILENT_SOCKET_HINT: &str =
 
 /// A source of events other than a node in this process.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Shown {
+pub enum EventSource {
     Recording(PathBuf),
     /// A recording that another process is still writing.
-    Growing(PathBuf),
+    LiveRecording(PathBuf),
     /// A node in another process.
-    Remote(Place),
+    Remote(AttachTarget),
 }
 
-impl Shown {
+impl EventSource {
     /// Returns the source for a path at which another process publishes its events: a socket or a file.
-    pub fn at(path: PathBuf) -> Self {
+    pub fn from_path(path: PathBuf) -> Self {
         let is_socket = is_socket(&path) || !path.exists() && !session::other_instances(&path).is_empty();
-        if is_socket { Self::Remote(Place::Socket(path)) } else { Self::Growing(path) }
+        if is_socket { Self::Remote(AttachTarget::Socket(path)) } else { Self::LiveRecording(path) }
     }
 
     fn name(&self) -> String {
         match self {
-            Self::Recording(path) | Self::Growing(path) => path.display().to_string(),
+            Self::Recording(path) | Self::LiveRecording(path) => path.display().to_string(),
             Self::Remote(place) => place.name(),
         }
     }
@@ -56,7 +56,7 @@ impl Shown {
     /// Returns the name without its directory, for the progress line.
     fn short_name(&self) -> String {
         match self {
-            Self::Recording(path) | Self::Growing(path) => {
+            Self::Recording(path) | Self::LiveRecording(path) => {
                 path.file_name().unwrap_or(path.as_os_str()).display().to_string()
             }
             Self::Remote(place) => place.name(),
@@ -80,59 +80,65 @@ fn is_socket(path: &Path) -> bool {
 /// Opens a recording or a connection, waiting for the observed program to start if necessary.
 ///
 /// In a presentation, the recording of a lecture waits for a key press at each caption.
-pub(super) async fn open(mut source: Shown, is_presentation: bool) -> Result<Replayed, Error> {
-    let mut progress = Waiting::new();
+pub(super) async fn open(mut source: EventSource, is_presentation: bool) -> Result<ReplaySession, Error> {
+    let mut progress = ProgressLine::new();
     loop {
         let result = try_open(source.clone(), is_presentation, &mut progress).await;
-        let is_waiting = matches!(&result, Err(Error::Unreadable { reason, .. }) if is_not_running(reason));
+        let is_waiting = matches!(&result, Err(Error::ReadEvents { reason, .. }) if is_not_running(reason));
         let path = match &source {
-            Shown::Growing(path) | Shown::Remote(Place::Socket(path)) if is_waiting => path.clone(),
+            EventSource::LiveRecording(path) | EventSource::Remote(AttachTarget::Socket(path)) if is_waiting => {
+                path.clone()
+            }
             _ => return result,
         };
 
         progress.show(&format!("start the program: nothing at {}", source.short_name()));
         sleep(RETRY_INTERVAL).await;
-        source = Shown::at(path);
+        source = EventSource::from_path(path);
     }
 }
 
 /// Returns whether an error means that the observed program has not started yet.
-fn is_not_running(error: &Unreadable) -> bool {
+fn is_not_running(error: &OpenError) -> bool {
     match error {
-        Unreadable::Missing => true,
-        Unreadable::NotConnected(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused),
+        OpenError::NotFound => true,
+        OpenError::NotConnected(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::ConnectionRefused),
         _ => false,
     }
 }
 
 /// Opens the source on a blocking thread, and shows the progress meanwhile.
-async fn try_open(source: Shown, is_presentation: bool, progress: &mut Waiting) -> Result<Replayed, Error> {
+async fn try_open(
+    source: EventSource,
+    is_presentation: bool,
+    progress: &mut ProgressLine,
+) -> Result<ReplaySession, Error> {
     let name = source.name();
     let short_name = source.short_name();
-    let is_socket = matches!(source, Shown::Remote(Place::Socket(_)));
+    let is_socket = matches!(source, EventSource::Remote(AttachTarget::Socket(_)));
     let mut hint_deadline = is_socket.then(|| Instant::now() + SILENT_SOCKET_TIMEOUT);
 
     let bytes_unpacked = Arc::new(AtomicU64::new(0));
     let counter = Arc::clone(&bytes_unpacked);
     let mut task = spawn_blocking(move || match source {
-        Shown::Recording(file) => session::replay(&file, is_presentation, &|bytes| counter.store(bytes, Relaxed)),
-        Shown::Growing(file) => session::attach(&file),
-        Shown::Remote(place) => session::look_into(place),
+        EventSource::Recording(file) => session::replay(&file, is_presentation, &|bytes| counter.store(bytes, Relaxed)),
+        EventSource::LiveRecording(file) => session::attach_to_file(&file),
+        EventSource::Remote(place) => session::attach_to_node(place),
     });
 
     let result = loop {
         select! {
             joined = &mut task => break joined.map_err(|_| Error::Panicked)?,
-            () = sleep(SILENCE) => progress.show(&format_progress(&short_name, bytes_unpacked.load(Relaxed))),
+            () = sleep(PROGRESS_DELAY) => progress.show(&format_progress(&short_name, bytes_unpacked.load(Relaxed))),
         }
         if hint_deadline.is_some_and(|deadline| deadline <= Instant::now()) {
             hint_deadline = None;
             // Dropping the progress line erases it.
-            *progress = Waiting::new();
-            say(&format!("{name}: {SILENT_SOCKET_HINT}"));
+            *progress = ProgressLine::new();
+            print_message(&format!("{name}: {SILENT_SOCKET_HINT}"));
         }
     };
-    result.map_err(|reason| Error::Unreadable { file: name, reason })
+    result.map_err(|reason| Error::ReadEvents { file: name, reason })
 }
 
 fn format_progress(name: &str, bytes_unpacked: u64) -> String {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use kadscope_engine::{
     dht::{Event, NodeEvent, PeerId, Phase, Rpc},
-    state::lookup::BrokenRule,
+    state::lookup::RuleViolation,
 };
 
 /// The limit on remembered requests per lookup. No real lookup contacts this many peers.
@@ -20,7 +20,7 @@ pub(super) struct LookupLines {
 
 /// A broken rule, and the line of the recording that breaks it.
 pub(super) struct Violation {
-    pub(super) rule: BrokenRule,
+    pub(super) rule: RuleViolation,
     pub(super) line_number: u64,
 }
 
@@ -43,7 +43,7 @@ impl LookupLines {
     ///
     /// A new violation points to the request that caused it, if there is one, because `current_line` may only have
     /// revealed it.
-    pub(super) fn record_violations(&mut self, broken_rules: &[BrokenRule], current_line: u64) {
+    pub(super) fn record_violations(&mut self, broken_rules: &[RuleViolation], current_line: u64) {
         // The end of a lookup can show that an apparent violation was legitimate.
         if broken_rules.len() < self.violations.len() {
             self.violations.retain(|violation| broken_rules.contains(&violation.rule));

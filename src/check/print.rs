@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::{CheckedLookup, Config, Judgment, Totals, lines::Violation};
 use kadscope_engine::{
-    dht::{Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, tail, verdict::Code, visible},
-    state::lookup::{BrokenRule, Stage},
+    dht::{Key, Kind, PeerId, QueryId, SessionInfo, Timestamp, escape_unsafe_chars, short_id, verdict::OutcomeCode},
+    state::lookup::{PeerStage, RuleViolation},
 };
 
 /// The length at which the text of a command is truncated.
@@ -59,7 +59,7 @@ struct LookupJson<'a> {
     kind: Kind,
     key: &'a Key,
     #[serde(skip_serializing_if = "Option::is_none")]
-    outcome: Option<Code>,
+    outcome: Option<OutcomeCode>,
     asked: usize,
     answered: usize,
     failed: usize,
@@ -88,7 +88,7 @@ struct BrokenRuleJson<'a> {
 struct CommandJson<'a> {
     file: &'a str,
     typed: &'a str,
-    outcome: Code,
+    outcome: OutcomeCode,
 }
 
 /// The fields of a `sum` line in the JSON output.
@@ -122,31 +122,42 @@ impl<W: Write> Printer<W> {
         self.node = Some(RecordedNode { peer: session.peer, seed: session.seed });
 
         let needs_header = self.has_multiple_files() || session.seed.is_some();
-        if self.config.is_json || self.config.is_quiet || !needs_header {
+        if self.config.json || self.config.quiet || !needs_header {
             return Ok(());
         }
         let seed = session.seed.map(|seed| format!(", seed {seed}")).unwrap_or_default();
-        writeln!(self.out, "{}   peer {}{seed}", visible(file), visible(&full_name(&session.peer)))
+        writeln!(
+            self.out,
+            "{}   peer {}{seed}",
+            escape_unsafe_chars(file),
+            escape_unsafe_chars(&full_name(&session.peer))
+        )
     }
 
     /// Prints a command that did not start a lookup.
-    pub(super) fn print_command(&mut self, file: &str, command: &str, outcome: Code, at: Timestamp) -> io::Result<()> {
-        if self.config.is_json {
+    pub(super) fn print_command(
+        &mut self,
+        file: &str,
+        command: &str,
+        outcome: OutcomeCode,
+        at: Timestamp,
+    ) -> io::Result<()> {
+        if self.config.json {
             return self.write_json(at, "command", &CommandJson { file, typed: command, outcome });
         }
-        if self.config.is_quiet {
+        if self.config.quiet {
             return Ok(());
         }
 
         let truncated: String = command.chars().take(MAX_COMMAND_CHARS).collect();
-        writeln!(self.out, "{}   {}", visible(&truncated), outcome.word())
+        writeln!(self.out, "{}   {}", escape_unsafe_chars(&truncated), outcome.word())
     }
 
     /// Prints a lookup and the rules that it breaks.
     pub(super) fn print_lookup(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
-        if self.config.is_quiet {
+        if self.config.quiet {
             Ok(())
-        } else if self.config.is_json {
+        } else if self.config.json {
             self.print_lookup_json(file, lookup, at)
         } else {
             self.print_lookup_text(lookup)
@@ -155,7 +166,7 @@ impl<W: Write> Printer<W> {
 
     fn print_lookup_json(&mut self, file: &str, lookup: &CheckedLookup, at: Timestamp) -> io::Result<()> {
         let query = lookup.query;
-        let count_hops = |stage| query.hops().filter(|hop| hop.stage == stage).count();
+        let count_hops = |stage| query.lookup_peers().filter(|hop| hop.stage == stage).count();
         let is_judged = matches!(lookup.judgment, Judgment::Passed | Judgment::Failed);
 
         let fields = LookupJson {
@@ -166,10 +177,10 @@ impl<W: Write> Printer<W> {
             key: &query.key,
             outcome: lookup.outcome(),
             asked: lookup.request_count(),
-            answered: count_hops(Stage::Answered),
-            failed: count_hops(Stage::Failed),
-            stored: query.stored.len(),
-            broken: is_judged.then_some(query.broken.len()),
+            answered: count_hops(PeerStage::Responded),
+            failed: count_hops(PeerStage::Failed),
+            stored: query.stored_at.len(),
+            broken: is_judged.then_some(query.violations.len()),
         };
         self.write_json(at, "lookup", &fields)?;
 
@@ -180,7 +191,7 @@ impl<W: Write> Printer<W> {
                 query: query.id,
                 rule: rule.code(),
                 peer: rule.peer().as_ref().map(full_name),
-                closer: rule.better().iter().map(full_name).collect(),
+                closer: rule.expected_peers().iter().map(full_name).collect(),
                 text: &lookup.describe_rule(rule),
             };
             self.write_json(at, "broken_rule", &fields)?;
@@ -193,10 +204,10 @@ impl<W: Write> Printer<W> {
         let title = if query.kind == Kind::Bootstrap {
             query.kind.word().to_owned()
         } else {
-            format!("{} {}", query.kind.word(), visible(&query.called()))
+            format!("{} {}", query.kind.word(), escape_unsafe_chars(&query.format_short_target()))
         };
         let failure = match lookup.outcome() {
-            Some(outcome) if lookup.command.is_some() && outcome != Code::Ok => format!("{} · ", outcome.word()),
+            Some(outcome) if lookup.command.is_some() && outcome != OutcomeCode::Ok => format!("{} · ", outcome.word()),
             _ => String::new(),
         };
         writeln!(self.out, "{title}   {failure}{}", lookup.describe_judgment())?;
@@ -210,7 +221,7 @@ impl<W: Write> Printer<W> {
     /// Prints the totals at the end of a file, and prepares for the next file.
     pub(super) fn print_totals(&mut self, file: &str, totals: &Totals, at: Timestamp) -> io::Result<()> {
         let node = self.node.take();
-        if self.config.is_json {
+        if self.config.json {
             let peer = node.map(|node| full_name(&node.peer));
             let seed = node.and_then(|node| node.seed);
             return self.write_json(at, "sum", &TotalsJson { file, peer, seed, totals });
@@ -228,7 +239,7 @@ impl<W: Write> Printer<W> {
             (_, 1) => format!("1 of {judged} lookups breaks a rule"),
             _ => format!("{broken} of {judged} lookups break a rule"),
         };
-        let prefix = if self.has_multiple_files() { format!("{}: ", visible(file)) } else { String::new() };
+        let prefix = if self.has_multiple_files() { format!("{}: ", escape_unsafe_chars(file)) } else { String::new() };
         let suffix = if not_judged > 0 && judged > 0 { format!(" · {not_judged} not judged") } else { String::new() };
         writeln!(self.out, "{prefix}{summary}{suffix}")
     }
@@ -239,18 +250,18 @@ impl<W: Write> Printer<W> {
 
     fn write_json(&mut self, at: Timestamp, event: &str, fields: &impl Serialize) -> io::Result<()> {
         self.json_buffer.clear();
-        self.json_buffer.fields(at, event, fields);
+        self.json_buffer.push_fields(at, event, fields);
         self.out.write_all(self.json_buffer.bytes())
     }
 }
 
 impl CheckedLookup<'_> {
-    fn outcome(&self) -> Option<Code> {
+    fn outcome(&self) -> Option<OutcomeCode> {
         self.query.verdict.as_ref().map(|verdict| verdict.code)
     }
 
     fn request_count(&self) -> usize {
-        self.query.hops().filter(|hop| hop.asked.is_some()).count()
+        self.query.lookup_peers().filter(|hop| hop.requested_at.is_some()).count()
     }
 
     fn describe_judgment(&self) -> String {
@@ -261,8 +272,8 @@ impl CheckedLookup<'_> {
             Judgment::Passed => format!("follows the rules{unfinished}"),
             Judgment::Failed => {
                 let stored =
-                    if query.kind.stores() { format!(", stored at {}", query.stored.len()) } else { String::new() };
-                format!("{} asked{stored}{unfinished} · broken: {}", self.request_count(), query.broken.len())
+                    if query.kind.stores() { format!(", stored at {}", query.stored_at.len()) } else { String::new() };
+                format!("{} asked{stored}{unfinished} · broken: {}", self.request_count(), query.violations.len())
             }
             Judgment::UnknownRules => {
                 "not judged: this program has other rules than libp2p-kad (see --rules)".to_owned()
@@ -272,13 +283,13 @@ impl CheckedLookup<'_> {
         }
     }
 
-    fn describe_rule(&self, rule: &BrokenRule) -> String {
-        rule.text(|peer: &PeerId| self.short_name(peer))
+    fn describe_rule(&self, rule: &RuleViolation) -> String {
+        rule.describe(|peer: &PeerId| self.short_name(peer))
     }
 
     /// Returns the demo name of a peer, the name that the recorded program gave it, or the end of its ID.
     fn short_name(&self, peer: &PeerId) -> String {
-        self.demo.name(peer).or_else(|| own_name(peer).map(visible)).unwrap_or_else(|| tail(peer))
+        self.demo.name(peer).or_else(|| own_name(peer).map(escape_unsafe_chars)).unwrap_or_else(|| short_id(peer))
     }
 }
 

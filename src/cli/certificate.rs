@@ -8,7 +8,7 @@ use rustls_pki_types::{
     pem::{self, PemObject as _},
 };
 
-use kadscope_engine::{dht::in_words, text};
+use kadscope_engine::{dht::plain_error_message, text};
 
 /// The size limit for a certificate file. It is far more than any certificate chain needs.
 const MAX_FILE_BYTES: u64 = 1 << 20;
@@ -21,8 +21,9 @@ const PRIVATE_KEY_LABEL_END: &str = "PRIVATE KEY-----";
 /// The node trusts peers that present these certificates. If the file also contains the private key, the node can use
 /// the chain to accept connections.
 pub(super) fn load(path: &Path) -> Result<tls::Config, String> {
-    let bytes =
-        File::open(path).and_then(|file| text::read(&file, MAX_FILE_BYTES)).map_err(|error| in_words(&error))?;
+    let bytes = File::open(path)
+        .and_then(|file| text::read_limited(&file, MAX_FILE_BYTES))
+        .map_err(|error| plain_error_message(&error))?;
     let pem = text::decode(&bytes).unwrap_or_default();
 
     let chain = parse_chain(&pem)?;

@@ -61,8 +61,8 @@ impl Check {
             rules: self.rules.map(RuleSet::from),
             k: self.k.or(global.k),
             alpha: self.alpha.or(global.alpha),
-            is_json: self.json,
-            is_quiet: self.quiet,
+            json: self.json,
+            quiet: self.quiet,
         }
     }
 }

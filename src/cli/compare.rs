@@ -9,7 +9,7 @@ use super::{
     values::{parse_duration_or_zero, parse_node_count},
 };
 use crate::compare::{Condition, Config, Format};
-use kadscope_engine::demo::room_for_networks;
+use kadscope_engine::demo::max_parallel_networks;
 
 pub(super) const EXAMPLES: &str = "\
 Does k = 4 lose values when half of the nodes stop?
@@ -107,7 +107,7 @@ impl Compare {
 
         let starts_all_nodes = self.forwarded.0.iter().any(|arg| arg == "--join" || arg == "--plain");
         let max_nodes = self.demo.iter().copied().max().unwrap_or(0);
-        let memory_limit = room_for_networks(max_nodes, starts_all_nodes);
+        let memory_limit = max_parallel_networks(max_nodes, starts_all_nodes);
 
         memory_limit.clamp(1, cpu_limit)
     }

@@ -104,7 +104,7 @@ fn load_config() -> ConfigFile {
 }
 
 fn complete_lesson(prefix: &OsStr) -> Vec<CompletionCandidate> {
-    let lessons = lessons::aims().map(|(name, aim)| candidate_with_help(name, aim));
+    let lessons = lessons::summaries().map(|(name, aim)| candidate_with_help(name, aim));
     let mut candidates = filter_by_prefix(prefix, lessons);
     candidates.extend(PathCompleter::file().complete(prefix));
     candidates

@@ -26,8 +26,8 @@ use super::{Arguments, networks::NamedNetwork, parse_args, values};
 use crate::view::{Colors, Themes};
 use kadscope_engine::{
     command::ModeChoice,
-    dht::{in_words, visible},
-    files::typed_path,
+    dht::{escape_unsafe_chars, plain_error_message},
+    files::expand_tilde,
     text,
 };
 
@@ -151,7 +151,10 @@ impl SpanError {
     fn locate(self, text: &str) -> ConfigError {
         let index = line_index(text, self.span.start);
         let line = text.lines().nth(index).unwrap_or_default();
-        ConfigError { line_number: index + 1, message: format!("`{}`: {}", visible(line.trim()), self.message) }
+        ConfigError {
+            line_number: index + 1,
+            message: format!("`{}`: {}", escape_unsafe_chars(line.trim()), self.message),
+        }
     }
 }
 
@@ -183,7 +186,7 @@ impl ConfigLocation {
     pub fn from_env() -> Option<Self> {
         match env::var_os(CONFIG_ENV_VAR) {
             Some(path) if path.is_empty() => None,
-            Some(path) => Some(Self { path: typed_path(path), must_exist: true }),
+            Some(path) => Some(Self { path: expand_tilde(path), must_exist: true }),
             None => {
                 let config_dir = etcetera::choose_base_strategy().ok()?.config_dir();
                 Some(Self { path: config_dir.join("kadscope").join("config.toml"), must_exist: false })
@@ -420,8 +423,9 @@ fn parse_colors(table: &ColorTable) -> Result<Colors, SpanError> {
 
 /// Reads a text file. The error is the reason why it cannot be read.
 fn read_text(path: &Path) -> Result<String, String> {
-    let bytes =
-        File::open(path).and_then(|file| text::read(&file, MAX_FILE_BYTES)).map_err(|error| in_words(&error))?;
+    let bytes = File::open(path)
+        .and_then(|file| text::read_limited(&file, MAX_FILE_BYTES))
+        .map_err(|error| plain_error_message(&error))?;
     match text::decode(&bytes) {
         Some(text) => Ok(text),
         None if bytes.contains(&0) => Err("not a text file".to_owned()),
@@ -452,7 +456,7 @@ fn resolve_paths(section: &mut Section, base_dir: &Path) {
 fn resolve_path(text: &str, base_dir: &Path) -> String {
     // A path such as `$HOME/key` is left alone, so that the path parser can reject it with a hint.
     let has_home_variable = values::strip_home_variable(text).is_some();
-    let path = typed_path(text);
+    let path = expand_tilde(text);
     let resolved = if has_home_variable || path.exists() { path } else { base_dir.join(path) };
     resolved.to_string_lossy().into_owned()
 }
@@ -579,7 +583,7 @@ fn describe_clap_error(error: &clap::Error) -> String {
 pub(super) fn error_headline(error: &clap::Error) -> String {
     let text = error.to_string();
     let first_line = text.lines().next().unwrap_or_default();
-    visible(first_line.split_once(' ').map_or(first_line, |(_label, message)| message))
+    escape_unsafe_chars(first_line.split_once(' ').map_or(first_line, |(_label, message)| message))
 }
 
 /// Removes flags that are explicitly turned off, such as `--ascii=false`. Their only purpose is to override the

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 
 use super::{
     Arguments, certificate,
-    contradiction::local_ip,
+    conflicts::local_ip,
     networks::NamedNetwork,
     peers::{PeerList, parse_peers},
     values::{
@@ -25,12 +25,12 @@ use super::{
         parse_metrics_address, parse_multiaddr, parse_protocol, parse_size, path_parser,
     },
 };
-use crate::{identity, lifecycle::Error, stderr::say};
+use crate::{identity, lifecycle::Error, stderr::print_message};
 use kadscope_engine::{
     command::ModeChoice,
-    data::{Data, User},
+    data::{DataDir, LockOwner},
     demo,
-    dht::{MAX_K, Multiaddr, Warning, visible},
+    dht::{MAX_K, Multiaddr, Warning, escape_unsafe_chars},
     node, session,
 };
 
@@ -219,7 +219,7 @@ impl Options {
         let Some(path) = &self.certificate else { return Ok(()) };
 
         let tls = certificate::load(path).map_err(|reason| {
-            let name = visible(&path.display().to_string());
+            let name = escape_unsafe_chars(&path.display().to_string());
             Arguments::command().error(ErrorKind::Io, format!("--certificate {name}: {reason}"))
         })?;
         self.tls = Some(tls);
@@ -241,9 +241,9 @@ impl Options {
     ///
     /// This opens the data folder on behalf of `user` and loads the identity file. Both are created if they do not
     /// exist.
-    pub(super) fn into_session(self, user: &User, demo: Option<DemoSetup>) -> Result<session::Config, Error> {
-        let data = self.data.as_deref().map(|folder| Data::open(folder, user)).transpose()?;
-        let key_path = self.identity.clone().or(data.as_ref().map(Data::identity));
+    pub(super) fn into_session(self, user: &LockOwner, demo: Option<DemoSetup>) -> Result<session::Config, Error> {
+        let data = self.data.as_deref().map(|folder| DataDir::open(folder, user)).transpose()?;
+        let key_path = self.identity.clone().or(data.as_ref().map(DataDir::identity_path));
         let keypair = match &key_path {
             Some(path) => identity::load_or_create(path)?,
             None => Keypair::generate_ed25519(),
@@ -260,7 +260,7 @@ impl Options {
             node.warnings.push(Warning::KeyReadable { file: path.display().to_string() });
         }
         if let Some(data) = data {
-            data.check_room(node.max_records)?;
+            data.check_capacity(node.max_records)?;
             node.data = Some(Arc::new(Mutex::new(data)));
         }
         Ok(session::Config::Node(node))
@@ -278,7 +278,7 @@ impl Options {
             mode: ModeChoice::Client,
             mdns: false,
             is_reachable: false,
-            policy: node::Policy { idle: INSPECT_IDLE_TIMEOUT, ..node::Policy::PLAIN },
+            policy: node::Policy { idle_timeout: INSPECT_IDLE_TIMEOUT, ..node::Policy::REGULAR },
             ..self.into_node_config(Keypair::generate_ed25519())
         })
     }
@@ -303,20 +303,20 @@ impl Options {
             listen,
             mdns: options.mdns,
             seed: options.seed,
-            nodes: node_count,
+            demo_node_count: node_count,
             ..self.into_node_config(identity)
         };
 
         let seed = options.seed.unwrap_or_else(|| fastrand::u64(..));
         let mut config = demo::Config {
-            seeded: options.seed.is_some(),
+            has_user_seed: options.seed.is_some(),
             join: options.join,
             latency: options.latency.unwrap_or(default_latency),
-            tcp: options.tcp.and_then(|address| address.or_else(local_ip)),
+            tcp_ip: options.tcp.and_then(|address| address.or_else(local_ip)),
             ..demo::Config::new(node_count, seed, node)
         };
         if options.plain {
-            config.node.policy = node::Policy::PLAIN;
+            config.node.policy = node::Policy::REGULAR;
         }
         config
     }
@@ -341,7 +341,7 @@ impl Options {
             network_peers,
             external: self.external,
             tls: self.tls,
-            records: network.as_ref().map_or(defaults.records, |network| network.records),
+            record_rules: network.as_ref().map_or(defaults.record_rules, |network| network.records),
             mode: self.mode.or(network.as_ref().map(|network| network.mode)).unwrap_or(defaults.mode),
             protocol: self.protocol.or(network.map(|network| network.protocol)).unwrap_or(defaults.protocol),
             mdns: !self.no_mdns && !is_public,
@@ -349,7 +349,7 @@ impl Options {
             alpha: self.alpha.unwrap_or(defaults.alpha.min(k)),
             disjoint_paths: self.disjoint_paths,
             record_ttl: self.record_ttl.unwrap_or(defaults.record_ttl),
-            republish: self.republish.unwrap_or(defaults.republish),
+            republish_interval: self.republish.unwrap_or(defaults.republish_interval),
             max_records: self.max_records.map_or(defaults.max_records, |limit| limit as usize),
             is_reachable: !is_public,
             ..defaults
@@ -369,7 +369,8 @@ fn unknown_network_error(name: &str, networks: &[NamedNetwork]) -> clap::Error {
     };
 
     let expected = known_names.join(", ");
-    let message = format!("--network: unknown network {}; expected one of: {expected}{suggestion}", visible(name));
+    let message =
+        format!("--network: unknown network {}; expected one of: {expected}{suggestion}", escape_unsafe_chars(name));
     Arguments::command().error(ErrorKind::InvalidValue, message)
 }
 
@@ -378,7 +379,7 @@ fn collect_addresses(lists: Vec<PeerList>) -> Vec<Multiaddr> {
     let mut addresses = Vec::new();
     for list in lists {
         if let Some(warning) = &list.warning {
-            say(warning);
+            print_message(warning);
         }
         addresses.extend(list.addresses);
     }

@@ -9,8 +9,8 @@ use libp2p::multiaddr::Protocol;
 
 use super::values::parse_multiaddr;
 use kadscope_engine::{
-    dht::{Multiaddr, name, peer_of, printable, times},
-    files::typed_path,
+    dht::{Multiaddr, name, peer_id_from_address, pluralize, sanitize_input},
+    files::expand_tilde,
     text::Lines,
 };
 
@@ -31,7 +31,7 @@ pub(super) struct PeerList {
 /// Parses a single address, or reads the addresses in `@FILE`.
 pub(super) fn parse_peers(value: &str) -> Result<PeerList, String> {
     match value.strip_prefix(FILE_PREFIX) {
-        Some(path) => PeerFile::read(&typed_path(path))?.into_peer_list(),
+        Some(path) => PeerFile::read(&expand_tilde(path))?.into_peer_list(),
         None => Ok(PeerList { addresses: vec![parse_multiaddr(value)?], warning: None }),
     }
 }
@@ -103,7 +103,7 @@ impl<'a> PeerFile<'a> {
     }
 
     fn add_word(&mut self, word: &str, line_number: usize) -> Result<(), String> {
-        if let Some(address) = name::address(word) {
+        if let Some(address) = name::parse_typed_address(word) {
             self.addresses.push(Located { value: address, line_number });
             return Ok(());
         }
@@ -118,7 +118,7 @@ impl<'a> PeerFile<'a> {
 
         let looks_like_address = looks_like_address(word);
         if looks_like_address {
-            self.skipped.push(Located { value: printable(word), line_number });
+            self.skipped.push(Located { value: sanitize_input(word), line_number });
         }
         if self.first_invalid_word.is_none() {
             let message = self.invalid_address_error(word, line_number);
@@ -129,7 +129,7 @@ impl<'a> PeerFile<'a> {
 
     fn invalid_address_error(&self, word: &str, line_number: usize) -> String {
         let reason = parse_multiaddr(word).err().unwrap_or_default();
-        format!("{} line {line_number}: {}: {reason}", self.path.display(), printable(word))
+        format!("{} line {line_number}: {}: {reason}", self.path.display(), sanitize_input(word))
     }
 
     /// Selects the addresses to use. Returns an error if there are none.
@@ -177,13 +177,13 @@ fn format_skipped_warning(path: &Path, used_count: usize, skipped: &[Located<Str
         .collect();
     let ellipsis = if skipped.len() > MAX_SKIPPED_SHOWN { ", …" } else { "" };
     let path = path.display();
-    let peers = times(used_count, "peer");
+    let peers = pluralize(used_count, "peer");
     Some(format!("{path}: {peers} read. Passed over, without a peer ID: {}{ellipsis}", entries.join(", ")))
 }
 
 /// Returns whether an address contains a peer ID, or is a `/dnsaddr` name that resolves to peers.
 fn identifies_peer(address: &Multiaddr) -> bool {
-    peer_of(address).is_some() || matches!(address.iter().next(), Some(Protocol::Dnsaddr(_)))
+    peer_id_from_address(address).is_some() || matches!(address.iter().next(), Some(Protocol::Dnsaddr(_)))
 }
 
 /// Returns whether a word that is not a valid multiaddr was probably meant as an address.

@@ -18,7 +18,7 @@ fn parse_line(line: &str) -> Arguments {
 }
 
 fn task(line: &str) -> Task {
-    parse_line(line).task().unwrap_or_else(|error| panic!("{line}: {error}"))
+    parse_line(line).into_task().unwrap_or_else(|error| panic!("{line}: {error}"))
 }
 
 fn into_session(task: Task) -> session::Config {
@@ -46,7 +46,7 @@ fn demo_config(line: &str) -> demo::Config {
 /// Returns the command line that the explorer suggests for starting the same demo network again.
 fn rerun_command(line: &str) -> String {
     let Task::Explore(config) = task(line) else { panic!("{line} does not open the explorer") };
-    config.again.expect("a demo network has a rerun command")
+    config.rerun_command.expect("a demo network has a rerun command")
 }
 
 fn usage_error(line: &str) -> String {
@@ -66,20 +66,20 @@ fn default_is_server_with_mdns_on_any_port() {
     let (ipv4, ipv6) = node.listen.split_at(2);
     assert_eq!(ipv4, parse_static_addresses(&DEFAULT_LISTEN_IPV4));
     assert!(ipv6.is_empty() || ipv6 == parse_static_addresses(&DEFAULT_LISTEN_IPV6), "{ipv6:?}");
-    assert_eq!((node.k, node.alpha, node.mode, node.mdns, node.nodes), (20, 3, ModeChoice::Server, true, 0));
+    assert_eq!((node.k, node.alpha, node.mode, node.mdns, node.demo_node_count), (20, 3, ModeChoice::Server, true, 0));
     assert_eq!(node.protocol, PROTOCOL);
 }
 
 #[test]
 fn demo_has_200_nodes_and_opens_no_port() {
     let demo = demo_config("kadscope demo");
-    assert_eq!((demo.nodes, demo.node.nodes), (200, 200));
+    assert_eq!((demo.node_count, demo.node.demo_node_count), (200, 200));
     assert_eq!(demo.node.listen, []);
-    assert!(!demo.seeded);
+    assert!(!demo.has_user_seed);
     assert!(!demo.node.mdns);
     assert_eq!(demo.node.policy, node::Policy::DEMO);
-    assert_eq!(node_config("kadscope demo 300 --plain").policy, node::Policy::PLAIN);
-    assert_eq!(node_config("kadscope").policy, node::Policy::PLAIN);
+    assert_eq!(node_config("kadscope demo 300 --plain").policy, node::Policy::REGULAR);
+    assert_eq!(node_config("kadscope").policy, node::Policy::REGULAR);
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn obsolete_language_option_is_accepted() {
 
 #[test]
 fn demo_network_can_be_started_again() {
-    let Task::Explore(app::Config { session: session::Config::Demo(demo), again: Some(line), .. }) =
+    let Task::Explore(app::Config { session: session::Config::Demo(demo), rerun_command: Some(line), .. }) =
         task("kadscope --k 4 demo 12 --latency 0")
     else {
         panic!("expected a demo network with a rerun command")
@@ -123,7 +123,7 @@ fn typographic_dash_starts_an_option() {
 #[test]
 fn last_value_of_repeated_option_wins() {
     let demo = demo_config("kadscope run --demo 30 --k 4 - --k 8 --demo 40");
-    assert_eq!((demo.nodes, demo.node.k), (40, 8));
+    assert_eq!((demo.node_count, demo.node.k), (40, 8));
     let merged = node_config("kadscope --peer /ip4/10.0.0.1/tcp/1 --peer /ip4/10.0.0.2/tcp/1");
     assert_eq!(merged.peers.len(), 2, "repeatable options accumulate");
 }
@@ -141,17 +141,21 @@ fn options_work_before_and_after_demo() {
         ["kadscope --k 4 demo 12 --seed 1", "kadscope demo 12 --seed 1 --k 4", "kadscope demo --k 4 --seed 1 12"]
     {
         let demo = demo_config(line);
-        assert_eq!((demo.nodes, demo.seed, demo.seeded, demo.node.k), (12, 1, true, 4), "{line}");
+        assert_eq!((demo.node_count, demo.seed, demo.has_user_seed, demo.node.k), (12, 1, true, 4), "{line}");
     }
     let merged = node_config("kadscope --listen /ip4/127.0.0.1/tcp/1 demo --listen /ip4/127.0.0.1/tcp/2");
-    assert_eq!((merged.listen.len(), merged.nodes), (2, 200), "--listen takes one value, so `demo` is a command");
+    assert_eq!(
+        (merged.listen.len(), merged.demo_node_count),
+        (2, 200),
+        "--listen takes one value, so `demo` is a command"
+    );
     assert_eq!(node_config("kadscope --k 4 demo --k 5").k, 5, "the later value counts");
 }
 
 #[test]
 fn demo_that_listens_accepts_outside_peers() {
     let demo = demo_config("kadscope demo 30 --tcp=127.0.0.1 --mdns");
-    assert_eq!((demo.nodes, demo.tcp, demo.node.mdns), (30, Some([127, 0, 0, 1].into()), true));
+    assert_eq!((demo.node_count, demo.tcp_ip, demo.node.mdns), (30, Some([127, 0, 0, 1].into()), true));
     assert!(!node_config("kadscope demo --tcp=127.0.0.1").mdns, "mDNS is off unless enabled");
     let with_peer = node_config("kadscope demo --peer /ip4/127.0.0.1/tcp/4001 --listen /ip4/127.0.0.1/tcp/0");
     assert_eq!((with_peer.peers.len(), with_peer.listen.len()), (1, 1));
@@ -162,7 +166,7 @@ fn demo_that_listens_accepts_outside_peers() {
 fn ipfs_defaults_to_client_without_mdns() {
     let ipfs = node_config("kadscope --network ipfs");
     assert_eq!((ipfs.mode, ipfs.mdns, ipfs.protocol.as_str()), (ModeChoice::Client, false, PROTOCOL));
-    assert_eq!(ipfs.records, RecordRules::Ipfs);
+    assert_eq!(ipfs.record_rules, RecordRules::Ipfs);
     assert!(!ipfs.is_reachable);
     assert_eq!(node_config("kadscope --network ipfs --mode server").mode, ModeChoice::Server);
 }
@@ -211,7 +215,7 @@ fn ipfs_lan_uses_mdns() {
     let lan = node_config("kadscope --network ipfs-lan");
     assert_eq!((lan.mode, lan.mdns, lan.protocol.as_str()), (ModeChoice::Server, true, "/ipfs/lan/kad/1.0.0"));
     assert_eq!(lan.peers, []);
-    assert_eq!(lan.records, RecordRules::Ipfs);
+    assert_eq!(lan.record_rules, RecordRules::Ipfs);
     assert!(lan.is_reachable);
     assert_eq!(node_config("kadscope --network ipfs-lan --protocol /my/kad").protocol, "/my/kad");
 }
@@ -222,7 +226,7 @@ fn network_option_without_name_lists_networks() {
         let arguments = parse_line(line);
         assert!(!arguments.needs_terminal(), "{line}");
 
-        let Ok(Task::Print(list)) = arguments.task() else { panic!("{line} does not print a list") };
+        let Ok(Task::Print(list)) = arguments.into_task() else { panic!("{line} does not print a list") };
         assert!(list.contains("\nipfs-lan     IPFS nodes on private"), "{list}");
         assert!(list.contains("6 bootstrap peers"), "{list}");
         assert!(list.contains("\ncalibration  the test network of Filecoin: /fil/kad/"), "{list}");
@@ -245,7 +249,7 @@ fn public_networks_are_joined_as_client_without_mdns() {
             assert_eq!((node.mode, node.mdns, node.is_reachable), (ModeChoice::Client, false, false), "{line}");
             let is_celestia = protocol.starts_with("/celestia/");
             let rules = if is_celestia { RecordRules::Ipfs } else { RecordRules::Signed };
-            assert_eq!(node.records, rules, "{line}");
+            assert_eq!(node.record_rules, rules, "{line}");
         }
     }
 }
@@ -266,7 +270,7 @@ fn alpha_is_at_most_k() {
 #[test]
 fn durations_accept_units() {
     let node = node_config("kadscope --record-ttl 90s --republish 5m");
-    assert_eq!((node.record_ttl.as_secs(), node.republish.as_secs()), (90, 300));
+    assert_eq!((node.record_ttl.as_secs(), node.republish_interval.as_secs()), (90, 300));
 }
 
 #[test]
@@ -332,12 +336,12 @@ fn invalid_arguments_are_explained() {
 #[test]
 fn only_demo_offers_tour() {
     let opening = |line: &str| match task(line) {
-        Task::Explore(app::Config { opening, settings, .. }) => (opening, settings.presents),
-        Task::Show { settings, .. } => (None, settings.presents),
+        Task::Explore(app::Config { script: opening, settings, .. }) => (opening, settings.is_presentation),
+        Task::Show { settings, .. } => (None, settings.is_presentation),
         _ => panic!("{line} has no screen"),
     };
-    assert_eq!(opening("kadscope demo"), (Some(Opening::Tour), false));
-    assert_eq!(opening("kadscope demo --script a.txt"), (Some(Opening::File("a.txt".into())), false));
+    assert_eq!(opening("kadscope demo"), (Some(StartupScript::Tour), false));
+    assert_eq!(opening("kadscope demo --script a.txt"), (Some(StartupScript::File("a.txt".into())), false));
     assert_eq!(opening("kadscope demo --expert --present"), (None, true));
     assert_eq!(opening("kadscope --no-mdns"), (None, false));
     assert_eq!(opening("kadscope --present replay a.jsonl"), (None, true));
@@ -367,8 +371,8 @@ fn shebang_configures_the_network() {
     let network = |shebang: &str, extra_args: &str| {
         fs::write(file.path(), format!("{shebang}\r\nput a b\r\n")).expect("a temporary file");
         let line = format!("kadscope demo --script {} {extra_args}", file.path().display());
-        match parse(line.split_whitespace(), None).map(|arguments| into_session(arguments.task().expect(&line))) {
-            Ok(session::Config::Demo(demo)) => Ok((demo.nodes, demo.node.k, demo.seed)),
+        match parse(line.split_whitespace(), None).map(|arguments| into_session(arguments.into_task().expect(&line))) {
+            Ok(session::Config::Demo(demo)) => Ok((demo.node_count, demo.node.k, demo.seed)),
             Ok(session::Config::Node(_)) => panic!("{line} is no demo network"),
             Err(error) => Err(error.to_string()),
         }
@@ -391,7 +395,7 @@ fn shebang_configures_the_network() {
 fn tcp_takes_address_but_not_number() {
     let tcp = |line: &str| {
         let demo = demo_config(line);
-        (demo.nodes, demo.tcp.map(|ip| ip.to_string()))
+        (demo.node_count, demo.tcp_ip.map(|ip| ip.to_string()))
     };
     let on_localhost = |nodes| (nodes, Some("127.0.0.1".to_owned()));
     assert_eq!(tcp("kadscope demo --tcp 127.0.0.1"), on_localhost(200));
@@ -410,8 +414,11 @@ fn attach_detects_its_target() {
         _ => panic!("{line} has no screen"),
     };
     let command = ["ssh", "host", "kadscope", "attach", "--lines", "a"].map(str::to_owned).to_vec();
-    assert_eq!(shown("kadscope attach -- ssh host kadscope attach --lines a"), Shown::Remote(Place::Command(command)));
-    assert_eq!(shown("kadscope attach session.jsonl"), Shown::Growing("session.jsonl".into()));
+    assert_eq!(
+        shown("kadscope attach -- ssh host kadscope attach --lines a"),
+        EventSource::Remote(AttachTarget::Command(command))
+    );
+    assert_eq!(shown("kadscope attach session.jsonl"), EventSource::LiveRecording("session.jsonl".into()));
     for line in ["kadscope attach", "kadscope attach a -- b", "kadscope attach --lines", "kadscope serve --read-only"] {
         assert!(parse(line.split(' '), None).is_err(), "{line}");
     }

@@ -16,8 +16,8 @@ use clap::{
 use super::Arguments;
 use kadscope_engine::{
     demo::MAX_NODES,
-    dht::{Failure, MAX_K, Multiaddr, Way, name, parse_address, without_peer},
-    files::typed_path,
+    dht::{Failure, MAX_K, Multiaddr, Way, name, parse_address, strip_peer_id},
+    files::expand_tilde,
 };
 
 /// The values of `--mode`.
@@ -99,7 +99,7 @@ fn requires_value(arg: &OsStr, options: &[&Arg]) -> bool {
 pub(super) fn path_parser() -> impl TypedValueParser<Value = PathBuf> {
     PathBufValueParser::new().try_map(|path| match path.to_str().and_then(strip_home_variable) {
         Some(rest) if !path.exists() => Err(format!("variables are not replaced here: write ~/{rest}")),
-        _ => Ok(typed_path(path)),
+        _ => Ok(expand_tilde(path)),
     })
 }
 
@@ -129,10 +129,10 @@ pub(super) fn parse_bucket_size(text: &str) -> Result<usize, String> {
 }
 
 pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
-    if let Some(address) = name::address(text) {
+    if let Some(address) = name::parse_typed_address(text) {
         return Ok(address);
     }
-    if let Some(corrected) = name::with_dns(text) {
+    if let Some(corrected) = name::suggest_dns_address(text) {
         return Err(format!("/ip4/ and /ip6/ take an IP address, not a name: use {corrected}"));
     }
     match parse_address(text) {
@@ -143,8 +143,8 @@ pub(super) fn parse_multiaddr(text: &str) -> Result<Multiaddr, String> {
 
 /// Parses an address that other peers can dial.
 pub(super) fn parse_dialable_address(text: &str) -> Result<Multiaddr, String> {
-    let address = without_peer(parse_multiaddr(text)?);
-    match Way::of(&address) {
+    let address = strip_peer_id(parse_multiaddr(text)?);
+    match Way::from_address(&address) {
         Way::Spoken => Ok(address),
         transport => Err(unsupported_transport_error(transport)),
     }

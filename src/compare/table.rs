@@ -9,7 +9,7 @@ use std::{
 use serde::Serialize;
 
 use super::{Condition, Format, Measurement};
-use kadscope_engine::dht::{Kind, approximately, duration};
+use kadscope_engine::dht::{Kind, count_to_f64, format_short_duration};
 
 /// The columns of the CSV output. Each is also a field of the JSON output.
 const CSV_COLUMNS: [&str; 13] = [
@@ -89,7 +89,7 @@ impl Row {
 
 fn mean(measurements: &[Measurement], field: fn(&Measurement) -> u32) -> f64 {
     let sum: f64 = measurements.iter().map(field).map(f64::from).sum();
-    round_to_thousandths(sum / approximately(measurements.len()))
+    round_to_thousandths(sum / count_to_f64(measurements.len()))
 }
 
 /// Returns a percentile of sorted values by the nearest-rank method.
@@ -100,8 +100,8 @@ fn percentile(sorted: &[f64], percent: usize) -> f64 {
 
 /// Returns the lower and upper bound of the 95% Wilson score interval for a success rate.
 fn wilson_interval(successes: usize, trials: usize) -> (f64, f64) {
-    let successes = approximately(successes);
-    let trials = approximately(trials);
+    let successes = count_to_f64(successes);
+    let trials = count_to_f64(trials);
     let z_squared = Z_95 * Z_95;
 
     let center = successes + z_squared / 2.0;
@@ -150,7 +150,7 @@ fn render_csv(rows: &[Row]) -> io::Result<String> {
 fn render_table(rows: &[Row], bar_symbol: &str) -> String {
     let is_retrieval = matches!(rows[0].measurements[0].kind, Kind::Get | Kind::Providers);
     let success_title = if is_retrieval { "found" } else { "ok" };
-    let format_ms = |ms: f64| duration(Duration::from_secs_f64(ms / 1_000.0));
+    let format_ms = |ms: f64| format_short_duration(Duration::from_secs_f64(ms / 1_000.0));
 
     let mut columns = condition_columns(rows);
     columns.extend([
@@ -185,7 +185,7 @@ fn render_chart(rows: &[Row], success_title: &str, bar_symbol: &str) -> String {
 
     let mut columns = condition_columns(rows);
     columns.extend([
-        TextColumn::new(&align_left(success_title), rows, |row| bar(approximately(row.ok) / approximately(row.runs))),
+        TextColumn::new(&align_left(success_title), rows, |row| bar(count_to_f64(row.ok) / count_to_f64(row.runs))),
         TextColumn::new(&align_left("requests"), rows, |row| bar(row.mean_requests / max_requests)),
     ]);
     align_columns(&columns)

@@ -1,37 +1,41 @@
 //! The `expect` command, which lets a script make assertions about the previous result.
 
 use kadscope_engine::{
-    command::Expected,
-    dht::{alike, verdict::Code},
+    command::Expectation,
+    dht::{confusable, verdict::OutcomeCode},
 };
 
 /// Checks an expectation against the previous result, and returns the message to print in either case.
 ///
 /// `output` is the text of that result, followed by the values that the command found.
-pub(super) fn check(expected: &Expected, outcome: Option<Code>, output: &str) -> Result<String, String> {
+pub(super) fn check(expected: &Expectation, outcome: Option<OutcomeCode>, output: &str) -> Result<String, String> {
     let headline = output.lines().next().unwrap_or("no result so far");
-    let actual = outcome.map_or("none", Code::word);
+    let actual = outcome.map_or("none", OutcomeCode::word);
 
     match expected {
-        Expected::Text(text) if output.contains(text) => Ok(format!("expect: found {text}")),
-        Expected::Text(text) => {
-            let hint = match alike::find_alike(text, output) {
-                Some(lookalike) => format!(". It looks the same, but has {}", alike::difference(text, lookalike)),
+        Expectation::Text(text) if output.contains(text) => Ok(format!("expect: found {text}")),
+        Expectation::Text(text) => {
+            let hint = match confusable::find_confusable(text, output) {
+                Some(lookalike) => {
+                    format!(". It looks the same, but has {}", confusable::describe_difference(text, lookalike))
+                }
                 None => String::new(),
             };
             Err(format!("expect: {text} not found in: {headline}{hint}"))
         }
-        Expected::Outcome(code) if outcome == Some(*code) => Ok(format!("expect: the outcome is {actual}")),
-        Expected::Outcome(code) => {
+        Expectation::Outcome(code) if outcome == Some(*code) => Ok(format!("expect: the outcome is {actual}")),
+        Expectation::Outcome(code) => {
             // The user may have meant a value that happens to be the name of an outcome.
             let code = code.word();
             let hint =
                 if output.contains(code) { format!(". `expect \"{code}\"` searches the value") } else { String::new() };
             Err(format!("expect: expected {code}, got {actual}: {headline}{hint}"))
         }
-        Expected::NotOutcome(code) if outcome.is_some_and(|outcome| outcome != *code) => {
+        Expectation::NotOutcome(code) if outcome.is_some_and(|outcome| outcome != *code) => {
             Ok(format!("expect: the outcome is {actual}, not {}", code.word()))
         }
-        Expected::NotOutcome(code) => Err(format!("expect: expected any outcome except {}: {headline}", code.word())),
+        Expectation::NotOutcome(code) => {
+            Err(format!("expect: expected any outcome except {}: {headline}", code.word()))
+        }
     }
 }

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use kadscope_engine::{
     dht::Warning,
     session::Config,
-    state::{State, Status, notices::What},
+    state::{PeerStatus, State, notices::NoticeKind},
 };
 
 /// Returns whether the node knows a peer that it can query.
@@ -13,7 +13,7 @@ use kadscope_engine::{
 /// A connection is not enough, because the peer may use another protocol. A response to a query also counts, because
 /// not every peer reports its protocols.
 pub(super) fn has_found_peer(state: &State) -> bool {
-    state.peers.servers() > 0 || state.queries.iter().any(|query| query.answered > 0)
+    state.peers.server_count() > 0 || state.queries.iter().any(|query| query.responses > 0)
 }
 
 /// The ways in which a node can find its first peer.
@@ -48,16 +48,19 @@ impl PeerSources {
             return false;
         }
 
-        let non_servers =
-            state.peers.iter().filter(|peer| peer.status == Status::Connected && peer.server == Some(false)).count();
+        let non_servers = state
+            .peers
+            .iter()
+            .filter(|peer| peer.status == PeerStatus::Connected && peer.is_server == Some(false))
+            .count();
         let has_only_non_servers = state.peers.connected_count() == non_servers;
         has_only_non_servers && count_unreachable_addresses(state) + non_servers >= self.configured_peers
     }
 }
 
 fn count_unreachable_addresses(state: &State) -> usize {
-    let addresses = state.notices.newest_first().filter_map(|notice| match &notice.what {
-        What::Warned(Warning::PeerNotReached { address, .. }) => Some(address),
+    let addresses = state.notices.newest_first().filter_map(|notice| match &notice.kind {
+        NoticeKind::Warning(Warning::PeerNotReached { address, .. }) => Some(address),
         _ => None,
     });
     addresses.collect::<HashSet<_>>().len()

@@ -18,30 +18,32 @@ use tokio::{
 };
 
 use super::{
-    RenderScreen, expect,
+    RenderScreen, expect, mdns_warning,
     ready::{PeerSources, has_found_peer},
     script::{ScriptLines, StdinLines},
-    strangers,
     summary::{self, SessionView},
 };
 use crate::{
-    stderr::{self, SILENCE, Waiting, say},
+    stderr::{self, PROGRESS_DELAY, ProgressLine, print_message},
     ui::{
-        figures::{self, Held, held_by},
-        guess::{Guess, NoGuess},
-        status_message::ONLY_IN_RECORDINGS,
+        guess::{Guess, GuessError},
+        status_message::REPLAY_ONLY_MESSAGE,
+        variables::{self, RecordTarget, record_target},
     },
 };
 use kadscope_engine::{
-    command::{COMMANDS, Command, Figure, NameMatch, NodeCommand, Offer, SessionCommand, doubt, explaining, parse},
+    command::{
+        COMMANDS, CandidateKind, Command, NameMatch, NodeCommand, ScriptVariable, SessionCommand, commands_mentioning,
+        free_text_warning, parse,
+    },
     dht::{
-        Answer, Detail, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, PeerId, QueryId, STEP_TIMEOUT, Timestamp, tail,
-        verdict::Code, visible,
+        CommandReply, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Multiaddr, PeerId, QueryId, ReplyDetail, STEP_TIMEOUT,
+        Timestamp, escape_unsafe_chars, short_id, verdict::OutcomeCode,
     },
     glossary,
-    recording::{Tape, TapeEntry},
-    session::{self, CommandOutcome, Commands, Observed, Progress, perform},
-    state::{DemoNetwork, Peer, State, Status, find, notices::What},
+    recording::{RecordingEntry, RecordingWriter},
+    session::{self, CommandOutcome, CommandSender, ObservedState, Progress, run_file_command},
+    state::{DemoNetwork, Peer, PeerStatus, State, notices::NoticeKind, resolve_peer_name},
     text::LineError,
 };
 
@@ -53,12 +55,12 @@ const STATE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Runs a script in a session.
 pub(super) struct Runner {
-    pub(super) observed: Observed,
+    pub(super) observed: ObservedState,
     pub(super) demo: watch::Receiver<DemoNetwork>,
-    pub(super) commands: Commands,
+    pub(super) commands: CommandSender,
     pub(super) progress: mpsc::UnboundedReceiver<Progress>,
     /// Writes results on a separate thread, so that a stalled reader blocks nothing else. It is `None` with `--json`.
-    pub(super) output: Option<Tape>,
+    pub(super) output: Option<RecordingWriter>,
     /// The user's answers to quiz questions. It is `None` unless the script is a lecture.
     pub(super) quiz_answers: Option<StdinLines>,
     pub(super) command_timeout: Duration,
@@ -73,11 +75,11 @@ pub(super) struct RunState {
     pending: BTreeMap<u64, PendingCommand>,
     /// The text of the last result, followed by the values that it found. `expect` searches this text.
     last_output: String,
-    last_outcome: Option<Code>,
+    last_outcome: Option<OutcomeCode>,
     has_failed: bool,
     has_warned_about_mdns: bool,
     /// The record that the last query stored or looked for.
-    last_record: Option<Held>,
+    last_record: Option<RecordTarget>,
     /// The index of the demo node that `be` has switched to, until its state has arrived.
     pending_node_index: Option<usize>,
 }
@@ -92,7 +94,7 @@ struct PendingCommand {
 pub(super) struct RunSummary {
     pub(super) all_succeeded: bool,
     /// The writer for standard output, which may still be busy.
-    pub(super) output: Option<Tape>,
+    pub(super) output: Option<RecordingWriter>,
 }
 
 /// How the user responded to a quiz question.
@@ -114,7 +116,9 @@ impl Runner {
         if script.is_stdin() {
             self.print(&self.with_state(format_node_addresses));
             if io::stdin().is_terminal() {
-                say("type a command, e.g. put greeting hello. `help` lists all commands, Ctrl-D ends the session");
+                print_message(
+                    "type a command, e.g. put greeting hello. `help` lists all commands, Ctrl-D ends the session",
+                );
             }
         }
 
@@ -131,8 +135,10 @@ impl Runner {
             }
         }
         if script.is_stdin() && !has_read_line {
-            say("standard input had no command. The node runs as long as its input is open; to keep it running: \
-                tail -f /dev/null | kadscope run -");
+            print_message(
+                "standard input had no command. The node runs as long as its input is open; to keep it running: \
+                tail -f /dev/null | kadscope run -",
+            );
         }
 
         if !self.is_paused() {
@@ -146,7 +152,7 @@ impl Runner {
     /// Reports all unfinished commands as failed, and releases the session.
     pub(super) fn finish(mut self) -> RunSummary {
         let now = self.commands.hub.now();
-        let partial_crawl = self.with_state(|state| state.crawls.running().map(|crawl| crawl.stopped(now)));
+        let partial_crawl = self.with_state(|state| state.crawls.running().map(|crawl| crawl.summary_if_stopped(now)));
 
         for PendingCommand { line, .. } in mem::take(&mut self.run_state.pending).into_values() {
             let message = match &partial_crawl {
@@ -162,18 +168,24 @@ impl Runner {
     async fn wait_until_ready(&mut self, ready_timeout: Duration, peer_sources: PeerSources) {
         let is_demo = self.demo.borrow().exists();
         if is_demo {
-            let status = |demo: &DemoNetwork| format!("starting demo nodes, {} running", demo.started);
-            wait_for(&mut self.demo, |demo| !demo.is_building(), None, status).await;
+            let status = |demo: &DemoNetwork| format!("starting demo nodes, {} running", demo.started_count);
+            wait_for(&mut self.demo, |demo| !demo.is_starting(), None, status).await;
         }
 
         let started_at = Instant::now();
         let mut state = self.observed.borrow().clone();
         let peer_status = |_: &Arc<State>| "waiting for a peer".to_owned();
-        wait_for(&mut state, |state| !state.listening.is_empty(), Some(started_at + LISTEN_TIMEOUT), peer_status).await;
+        wait_for(
+            &mut state,
+            |state| !state.listen_addresses.is_empty(),
+            Some(started_at + LISTEN_TIMEOUT),
+            peer_status,
+        )
+        .await;
 
         if is_demo {
-            let is_only_node = self.demo.borrow().wanted <= 1;
-            let has_table = |state: &Arc<State>| is_only_node || state.buckets.entries() > 0;
+            let is_only_node = self.demo.borrow().initial_size <= 1;
+            let has_table = |state: &Arc<State>| is_only_node || state.buckets.entry_count() > 0;
             let status = |_: &Arc<State>| "waiting for the routing table".to_owned();
             wait_for(&mut state, has_table, Some(Instant::now() + LISTEN_TIMEOUT), status).await;
             return;
@@ -187,8 +199,8 @@ impl Runner {
 
         let prefix = if timed_out { format!("no peer found within {ready_timeout:?}; ") } else { String::new() };
         // This is a separate statement, so that the state is unlocked before printing, which may block.
-        let reason = state.borrow().no_peers().map(|reason| format!(". {reason}")).unwrap_or_default();
-        say(&format!("{prefix}continuing without peers{reason}"));
+        let reason = state.borrow().explain_no_peers().map(|reason| format!(". {reason}")).unwrap_or_default();
+        print_message(&format!("{prefix}continuing without peers{reason}"));
     }
 
     /// Waits for the next line of the script. Results that arrive in the meantime are printed.
@@ -208,13 +220,14 @@ impl Runner {
             self.print(&format!("\n{}", self.fill_placeholders(caption.trim())));
             return ControlFlow::Continue(());
         }
-        if let Some(warning) = doubt(&line) {
-            say(&warning);
+        if let Some(warning) = free_text_warning(&line) {
+            print_message(&warning);
         }
 
         let submitted_at = self.commands.hub.now();
-        let command = self.with_state(|state| parse(&line, &|word| find(state, &self.demo.borrow(), word)));
-        if let Some(record) = command.as_ref().ok().and_then(held_by) {
+        let command =
+            self.with_state(|state| parse(&line, &|word| resolve_peer_name(state, &self.demo.borrow(), word)));
+        if let Some(record) = command.as_ref().ok().and_then(record_target) {
             self.run_state.last_record = Some(record);
         }
         let is_dial = matches!(command, Ok(Command::Node(NodeCommand::Dial(_))));
@@ -226,12 +239,12 @@ impl Runner {
         let submitted = match command {
             Ok(Command::Session(SessionCommand::Quit)) => return ControlFlow::Break(()),
             Ok(Command::Session(command)) => Ok(self.run_session_command(command, line.clone()).await),
-            Ok(command) => self.commands.give(line.clone(), command),
+            Ok(command) => self.commands.submit(line.clone(), command),
             Err(error) => Err(error.to_string()),
         };
         let command_id = match submitted {
             Ok(command_id) => command_id,
-            Err(reason) => self.commands.answer(line.clone(), || Answer::failed(reason)).n,
+            Err(reason) => self.commands.run_local(line.clone(), || CommandReply::failed(reason)).command_id,
         };
 
         if sets_last_result {
@@ -261,9 +274,9 @@ impl Runner {
             SessionCommand::Expect(expected) => {
                 expect::check(&expected, self.run_state.last_outcome, &self.run_state.last_output)
             }
-            SessionCommand::Jump { .. } | SessionCommand::Speed { .. } => Err(ONLY_IN_RECORDINGS.to_owned()),
+            SessionCommand::Jump { .. } | SessionCommand::Speed { .. } => Err(REPLAY_ONLY_MESSAGE.to_owned()),
             SessionCommand::Guess { peers } => self.run_guess(&peers).await,
-            SessionCommand::Quiz { figure, text } => Ok(self.run_quiz(figure, &text).await),
+            SessionCommand::Quiz { variable: figure, text } => Ok(self.run_quiz(figure, &text).await),
             SessionCommand::Script(_) => {
                 Err("this command works only on the screen; to run a script here: kadscope run FILE".to_owned())
             }
@@ -277,13 +290,13 @@ impl Runner {
             SessionCommand::Requests => Ok(self.with_view(summary::format_requests)),
             SessionCommand::Changes { last } => Ok(self.with_view(|view| summary::format_changes(view, last))),
             SessionCommand::Census { key: Some(key) } => {
-                self.with_state(|state| state.census_of(&key)).map(|lines| lines.join("\n"))
+                self.with_state(|state| state.format_key_census(&key)).map(|lines| lines.join("\n"))
             }
             SessionCommand::Census { key: None } => Ok(self.with_view(summary::format_census)),
             SessionCommand::Help { topic } => Ok(format_help(topic.as_deref())),
             other => return self.delegate_to_session(other, line),
         };
-        self.commands.answer(line, || result.into()).n
+        self.commands.run_local(line, || result.into()).command_id
     }
 
     /// Runs a session command that works the same way as in the explorer, and returns its command ID.
@@ -293,22 +306,22 @@ impl Runner {
         let state = observed.borrow().clone();
 
         let document = |path: &Path, lines: Option<&str>| {
-            session::document(path, (&state.borrow(), &demo.borrow(), hub.now()), lines)
+            session::export_document(path, (&state.borrow(), &demo.borrow(), hub.now()), lines)
         };
         let screen = |drawing| render_screen(&state.borrow(), &demo.borrow(), hub.now(), drawing);
-        perform(commands, line, command, &document, &screen).n
+        run_file_command(commands, line, command, &document, &screen).command_id
     }
 
     /// Asks a quiz question if the script is a lecture. Returns the text that reveals the correct answer.
-    async fn run_quiz(&mut self, figure: Figure, question: &str) -> String {
+    async fn run_quiz(&mut self, figure: ScriptVariable, question: &str) -> String {
         let question = self.fill_placeholders(question);
         let answer = self.read_quiz_answer(&question).await;
 
         let record = self.run_state.last_record.as_ref();
         self.with_view(|SessionView { state, demo, .. }| match answer {
-            QuizAnswer::Number(number) => figures::answer(Some(number), figure, state, demo, record),
-            QuizAnswer::Skipped => figures::answer(None, figure, state, demo, record),
-            QuizAnswer::NotAsked => format!("{question} {}", figures::value(figure, state, demo, record)),
+            QuizAnswer::Number(number) => variables::quiz_feedback(Some(number), figure, state, demo, record),
+            QuizAnswer::Skipped => variables::quiz_feedback(None, figure, state, demo, record),
+            QuizAnswer::NotAsked => format!("{question} {}", variables::evaluate(figure, state, demo, record)),
         })
     }
 
@@ -333,23 +346,23 @@ impl Runner {
     /// Compares `peers` with the peers that the newest query contacts next, and advances the query by one step.
     async fn run_guess(&mut self, peers: &[PeerId]) -> Result<String, String> {
         let guess = match self.wait_for_next_step().await {
-            Ok(guess) => guess.with(peers),
-            Err(reason @ NoGuess::Ends) if peers.is_empty() => return Ok(reason.to_string()),
+            Ok(guess) => guess.with_peers(peers),
+            Err(reason @ GuessError::NoNextRequest) if peers.is_empty() => return Ok(reason.to_string()),
             Err(reason) => return Err(reason.to_string()),
         };
 
         let step = Command::Node(NodeCommand::Step { steps: 1 });
         let line = step.to_string();
-        let command_id = self.commands.give(line.clone(), step)?;
+        let command_id = self.commands.submit(line.clone(), step)?;
         self.run_state.pending.insert(command_id, PendingCommand { line, sets_last_result: true });
         self.wait_for_command(command_id).await;
 
-        let message = guess.said(&self.demo.borrow());
-        if peers.is_empty() || guess.is_all_right() { Ok(message) } else { Err(message) }
+        let message = guess.status_text(&self.demo.borrow());
+        if peers.is_empty() || guess.is_all_correct() { Ok(message) } else { Err(message) }
     }
 
     /// Waits until the newest query has received all outstanding responses, which determines its next step.
-    async fn wait_for_next_step(&mut self) -> Result<Guess, NoGuess> {
+    async fn wait_for_next_step(&mut self) -> Result<Guess, GuessError> {
         let started_at = Instant::now();
         loop {
             let guess = self.with_view(|SessionView { state, now, .. }| {
@@ -357,7 +370,9 @@ impl Runner {
                 Guess::new(state, newest_query, now)
             });
             match guess {
-                Err(NoGuess::Waits(_)) if started_at.elapsed() < STEP_TIMEOUT => sleep(STATE_POLL_INTERVAL).await,
+                Err(GuessError::ResponsesPending(_)) if started_at.elapsed() < STEP_TIMEOUT => {
+                    sleep(STATE_POLL_INTERVAL).await
+                }
                 guess => return guess,
             }
         }
@@ -370,7 +385,7 @@ impl Runner {
         let deadline = Instant::now() + self.command_timeout;
 
         let has_switched =
-            |state: &State| Some(state.session.peer) == peer && state.looked_at >= since && state.has_arrived;
+            |state: &State| Some(state.session.peer) == peer && state.selected_at >= since && state.has_snapshot;
         while !self.with_state(has_switched) && Instant::now() < deadline {
             sleep(STATE_POLL_INTERVAL).await;
         }
@@ -378,9 +393,9 @@ impl Runner {
 
     /// After `dial`, waits until the new peer has reported its protocols. No query would contact it before that.
     async fn wait_for_identify(&mut self, since: Timestamp) {
-        let is_new = |peer: &Peer| peer.status == Status::Connected && peer.connected >= Some(since);
+        let is_new = |peer: &Peer| peer.status == PeerStatus::Connected && peer.connected_at >= Some(since);
         let all_identified =
-            |state: &Arc<State>| state.peers.iter().all(|peer| !is_new(peer) || peer.identified.is_some());
+            |state: &Arc<State>| state.peers.iter().all(|peer| !is_new(peer) || peer.identified_at.is_some());
         let status = |_: &Arc<State>| "waiting for the peer to identify itself".to_owned();
 
         let mut state = self.observed.borrow().clone();
@@ -397,7 +412,7 @@ impl Runner {
     async fn wait_for_command(&mut self, command_id: u64) {
         let mut deadline = Instant::now() + self.command_timeout;
         let mut is_stopping_crawl = false;
-        let mut progress_line = Waiting::new();
+        let mut progress_line = ProgressLine::new();
 
         while let Some(PendingCommand { line, .. }) = self.run_state.pending.get(&command_id) {
             select! {
@@ -414,13 +429,13 @@ impl Runner {
                         // A crawl that is stopped still reports a partial result, so it gets some more time.
                         is_stopping_crawl = true;
                         deadline = Instant::now() + CRAWL_STOP_TIMEOUT;
-                        let stop = Command::Node(NodeCommand::EndCrawl);
-                        let _ = self.commands.give(stop.to_string(), stop);
+                        let stop = Command::Node(NodeCommand::StopCrawl);
+                        let _ = self.commands.submit(stop.to_string(), stop);
                     } else {
                         self.on_timeout(command_id);
                     }
                 }
-                () = sleep(SILENCE) => progress_line.show(line),
+                () = sleep(PROGRESS_DELAY) => progress_line.show(line),
             }
         }
     }
@@ -436,7 +451,7 @@ impl Runner {
 
         let message = format!("{}: not finished within {}", command.line, format_duration(self.command_timeout));
         if command.sets_last_result {
-            self.run_state.last_outcome = Some(Code::TimedOut);
+            self.run_state.last_outcome = Some(OutcomeCode::TimedOut);
             self.run_state.last_output.clone_from(&message);
         }
         self.report_failure(&message);
@@ -445,22 +460,22 @@ impl Runner {
     /// Prints the result of a command that has finished, and keeps it for `expect`.
     fn on_progress(&mut self, progress: Option<Progress>) {
         let Some(Progress::Ended(outcome)) = progress else { return };
-        let CommandOutcome { n: command_id, code, what: result, values, peers } = *outcome;
+        let CommandOutcome { command_id, code, notice: result, values, peers } = *outcome;
         // A command that has timed out is no longer pending, and has already been reported.
         let Some(command) = self.run_state.pending.remove(&command_id) else { return };
 
-        let headline = result.said();
-        if code == Code::Ok {
+        let headline = result.text();
+        if code == OutcomeCode::Ok {
             self.report_success(&headline);
         } else {
             self.report_failure(&headline);
         }
 
         match &result {
-            What::Answered(Answer { detail: Some(Detail::Be(node_index)), .. }) => {
+            NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), .. }) => {
                 self.run_state.pending_node_index = Some(*node_index);
             }
-            What::Ended { query, .. } => self.warn_once_about_mdns(*query),
+            NoticeKind::QueryFinished { query, .. } => self.warn_once_about_mdns(*query),
             _ => {}
         }
 
@@ -477,23 +492,25 @@ impl Runner {
     }
 
     /// Formats the lines below the headline of a result, one for each peer.
-    fn format_details(&self, result: &What, peers: &[(PeerId, Vec<Multiaddr>)]) -> Vec<String> {
+    fn format_details(&self, result: &NoticeKind, peers: &[(PeerId, Vec<Multiaddr>)]) -> Vec<String> {
         match result {
-            What::Ended { query, kind, .. } if kind.asks_each() => {
+            NoticeKind::QueryFinished { query, kind, .. } if kind.asks_each() => {
                 let demo = self.demo.borrow().clone();
                 self.with_state(|state| summary::format_copies(state, &demo, *query))
             }
-            What::Stepped { .. } => peers.iter().map(|(peer, _)| format!("  to {}", self.short_name(peer))).collect(),
+            NoticeKind::Stepped { .. } => {
+                peers.iter().map(|(peer, _)| format!("  to {}", self.short_name(peer))).collect()
+            }
             _ => peers.iter().map(|(peer, addresses)| format_peer(peer, addresses)).collect(),
         }
     }
 
     fn warn_once_about_mdns(&mut self, query: QueryId) {
         if !self.run_state.has_warned_about_mdns
-            && let Some(warning) = self.with_state(|state| strangers::warning_for_query(state, query))
+            && let Some(warning) = self.with_state(|state| mdns_warning::warning_for_query(state, query))
         {
             self.run_state.has_warned_about_mdns = true;
-            say(&warning);
+            print_message(&warning);
         }
     }
 
@@ -510,7 +527,7 @@ impl Runner {
     fn print(&self, text: &str) {
         if let Some(output) = &self.output {
             for line in text.lines() {
-                output.write(TapeEntry::Text(visible(line)));
+                output.write(RecordingEntry::Text(escape_unsafe_chars(line)));
             }
         }
     }
@@ -518,12 +535,12 @@ impl Runner {
     /// Replaces the placeholders in a caption or a question with their current values.
     fn fill_placeholders(&self, text: &str) -> String {
         let record = self.run_state.last_record.as_ref();
-        self.with_view(|SessionView { state, demo, .. }| figures::filled(text, state, demo, record))
+        self.with_view(|SessionView { state, demo, .. }| variables::expand_variables(text, state, demo, record))
     }
 
     /// Returns the name of a demo node, or else the end of the peer ID.
     fn short_name(&self, peer: &PeerId) -> String {
-        self.demo.borrow().name(peer).unwrap_or_else(|| tail(peer))
+        self.demo.borrow().name(peer).unwrap_or_else(|| short_id(peer))
     }
 
     fn is_paused(&self) -> bool {
@@ -548,9 +565,9 @@ async fn wait_for<T>(
     deadline: Option<Instant>,
     status: impl Fn(&T) -> String,
 ) -> bool {
-    let mut progress_line = Waiting::new();
+    let mut progress_line = ProgressLine::new();
     loop {
-        let next_update = Instant::now() + SILENCE;
+        let next_update = Instant::now() + PROGRESS_DELAY;
         let wake_at = deadline.map_or(next_update, |deadline| deadline.min(next_update));
         if let Ok(result) = timeout_at(wake_at, receiver.wait_for(&condition)).await {
             return result.is_ok();
@@ -567,11 +584,11 @@ async fn wait_for<T>(
 
 /// Sleeps for `duration`, and shows `status` as a progress line in the meantime.
 async fn sleep_with_progress(duration: Duration, status: &str) {
-    let mut progress_line = Waiting::new();
+    let mut progress_line = ProgressLine::new();
     let end = Instant::now() + duration;
     while Instant::now() < end {
         progress_line.show(status);
-        sleep_until(end.min(Instant::now() + SILENCE)).await;
+        sleep_until(end.min(Instant::now() + PROGRESS_DELAY)).await;
     }
 }
 
@@ -584,13 +601,15 @@ fn format_help(topic: Option<&str>) -> String {
     let mut lines = Vec::new();
     if let Some(spec) = COMMANDS.iter().find(|spec| spec.name == topic) {
         lines.push(format!("{}: {}, e.g. {}", spec.usage(), spec.about, spec.example));
-        lines.extend(glossary::exact(spec.name).map(|(term, meaning)| format!("  {term}: {meaning}")));
-        lines.extend(spec.options().map(|option| format!("  {option}: {}", Offer::Word(option).about())));
+        lines.extend(glossary::exact_matches(spec.name).map(|(term, meaning)| format!("  {term}: {meaning}")));
+        lines.extend(
+            spec.options().map(|option| format!("  {option}: {}", CandidateKind::Keyword(option).description())),
+        );
     } else {
-        for (section, (term, meaning)) in glossary::entries(topic) {
+        for (section, (term, meaning)) in glossary::search(topic) {
             lines.push(format!("{}, {term}: {meaning}", section.title));
         }
-        lines.extend(explaining(topic).map(|spec| format!("{}: {}", spec.usage(), spec.about)));
+        lines.extend(commands_mentioning(topic).map(|spec| format!("{}: {}", spec.usage(), spec.about)));
     }
     lines.join("\n")
 }
@@ -605,6 +624,6 @@ fn format_peer(peer: &PeerId, addresses: &[Multiaddr]) -> String {
 fn format_node_addresses(state: &State) -> String {
     let peer = state.session.peer;
     let mut lines = vec![format!("peer {peer}")];
-    lines.extend(state.listening.iter().map(|address| format!("listening {address}/p2p/{peer}")));
+    lines.extend(state.listen_addresses.iter().map(|address| format!("listening {address}/p2p/{peer}")));
     lines.join("\n")
 }

@@ -16,7 +16,7 @@ use crate::{
 };
 use kadscope_engine::{
     command::has_command,
-    dht::visible,
+    dht::escape_unsafe_chars,
     session,
     text::{LineError, Lines},
 };
@@ -44,12 +44,12 @@ impl ScriptSource {
 
     /// Loads the script, and validates all commands that are known in advance.
     pub(super) fn load(self, session: &session::Config) -> Result<ScriptLines, Error> {
-        let find_peer = |name: &str| session.peer(name);
+        let find_peer = |name: &str| session.peer_by_name(name);
 
         let mut lines = match self {
             Self::Stdin => return Ok(ScriptLines::Stdin(spawn_stdin_reader(has_command)?)),
             Self::Lecture(path) => {
-                let lines = script::read_lecture(&path, &find_peer)?;
+                let lines = script::read_with_captions(&path, &find_peer)?;
                 return Ok(ScriptLines::Loaded(join_captions(&lines).into()));
             }
             Self::File(path) => script::read(&path, &find_peer)?,
@@ -57,7 +57,7 @@ impl ScriptSource {
                 for (number, command) in (1..).zip(&commands) {
                     warn_if_multiline(command);
                     let location = if commands.len() == 1 { "-c".to_owned() } else { format!("-c number {number}") };
-                    script::check(command, &find_peer).map_err(|error| ScriptError::Line(location, error))?;
+                    script::check_line(command, &find_peer).map_err(|error| ScriptError::Line(location, error))?;
                 }
                 commands
             }
@@ -101,8 +101,10 @@ impl ScriptLines {
 fn warn_if_multiline(command: &str) {
     let line_count = command.trim_end().lines().count();
     if line_count > 1 {
-        let first_line = visible(command.trim_start().lines().next().unwrap_or_default());
-        stderr::say(&format!("-c '{first_line} …' is one command with {line_count} lines: use one -c per command"));
+        let first_line = escape_unsafe_chars(command.trim_start().lines().next().unwrap_or_default());
+        stderr::print_message(&format!(
+            "-c '{first_line} …' is one command with {line_count} lines: use one -c per command"
+        ));
     }
 }
 

@@ -4,18 +4,18 @@ use std::{collections::HashSet, time::Duration};
 
 use kadscope_engine::{
     dht::{
-        CopyMark, Direction, MdnsReport, PeerId, QueryId, RpcKind, SignedValue, Timestamp, clock, mdns_interface,
-        name::spoken, shown, table_change, times, visible,
+        CopyStatus, Direction, MdnsReport, PeerId, QueryId, RpcKind, SignedValue, Timestamp, describe_routing_change,
+        escape_unsafe_chars, format_mdns_counts, format_session_time, name::display_key, pluralize, preview_value,
     },
     state::{
-        DemoNetwork, State, Status,
-        changes::NO_CHANGES,
+        DemoNetwork, PeerStatus, State,
+        changes::NO_CHANGES_MESSAGE,
         crawl::{
-            census::{Census, NO_CRAWL, PARTIAL, census_tables, estimated_size},
-            crawl_title,
+            census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
+            format_crawl_title,
         },
-        mdns::{INACTIVE, OFF},
-        records::{KeptRecord, record_called, record_came, records_counts},
+        mdns::{MDNS_INACTIVE_MESSAGE, MDNS_OFF_MESSAGE},
+        records::{RecordEntry, format_record_counts, format_record_name, format_record_origin},
     },
 };
 
@@ -38,21 +38,21 @@ fn peer_name(demo: &DemoNetwork, peer: &PeerId) -> String {
 /// Lists the interfaces that mDNS uses and the announcements that it has received.
 pub(super) fn format_mdns(SessionView { state, now, .. }: SessionView) -> String {
     if !state.session.mdns {
-        return OFF.to_owned();
+        return MDNS_OFF_MESSAGE.to_owned();
     }
 
-    let MdnsReport { interfaces, announcements, ignored } = state.mdns.report(now);
+    let MdnsReport { interfaces, announcements, ignored } = state.mdns.to_report(now);
     let mut lines = Vec::new();
     if interfaces.is_empty() {
-        lines.push(INACTIVE.to_owned());
+        lines.push(MDNS_INACTIVE_MESSAGE.to_owned());
     }
     for interface in &interfaces {
-        lines.push(format!("{}/{}: {}", interface.address, interface.prefix, mdns_interface(interface)));
+        lines.push(format!("{}/{}: {}", interface.address, interface.prefix, format_mdns_counts(interface)));
     }
 
     for announcement in &announcements {
         let age = announcement.ago.as_secs();
-        let ttl = announcement.lapses_in.as_secs();
+        let ttl = announcement.expires_in.as_secs();
         let problem = announcement.unusable.map(|reason| format!(": {reason}")).unwrap_or_default();
         lines.push(format!(
             "{} from {}, {age} s ago, expires in {ttl} s{problem}",
@@ -83,19 +83,19 @@ pub(super) fn format_records(view: SessionView, node: Option<PeerId>) -> Result<
     }
 
     let [values, providers] = state.records.counts();
-    let mut lines = vec![records_counts(values, providers)];
+    let mut lines = vec![format_record_counts(values, providers)];
     lines.extend(state.records.iter().map(|(_, record)| format_record(record, demo, now)));
     Ok(lines.join("\n"))
 }
 
-fn format_record(record: &KeptRecord, demo: &DemoNetwork, now: Timestamp) -> String {
-    let provider = record.item.provider().map(|peer| peer_name(demo, &peer));
-    let title = record_called(&spoken(&record.item.key), provider.as_deref());
+fn format_record(record: &RecordEntry, demo: &DemoNetwork, now: Timestamp) -> String {
+    let provider = record.identity.provider().map(|peer| peer_name(demo, &peer));
+    let title = format_record_name(&display_key(&record.identity.key), provider.as_deref());
 
-    let sender = record.from().map(|peer| peer_name(demo, &peer));
-    let origin = record_came(record.how(), sender.as_deref());
+    let sender = record.sender().map(|peer| peer_name(demo, &peer));
+    let origin = format_record_origin(record.origin(), sender.as_deref());
 
-    let expiry = match record.expires.map(|at| at.since(now)) {
+    let expiry = match record.expires_at.map(|at| at.since(now)) {
         None => "never expires".to_owned(),
         Some(Duration::ZERO) => "expired, not yet dropped".to_owned(),
         Some(remaining) => format!("expires in {} s", remaining.as_secs()),
@@ -105,9 +105,9 @@ fn format_record(record: &KeptRecord, demo: &DemoNetwork, now: Timestamp) -> Str
 
 /// Lists the peers that the node knows, with connected peers first.
 pub(super) fn format_peers(SessionView { state, demo, .. }: SessionView) -> String {
-    let mut lines = vec![times(state.peers.iter().count(), "peer")];
+    let mut lines = vec![pluralize(state.peers.iter().count(), "peer")];
     for peer in state.peers.iter() {
-        let status = if peer.status == Status::Connected { "connected" } else { "not connected" };
+        let status = if peer.status == PeerStatus::Connected { "connected" } else { "not connected" };
         let agent = peer.agent.as_deref().map(|agent| format!(", {agent}")).unwrap_or_default();
         lines.push(format!("{}: {status}, cpl {}{agent}", peer_name(demo, &peer.id), peer.cpl));
     }
@@ -116,7 +116,7 @@ pub(super) fn format_peers(SessionView { state, demo, .. }: SessionView) -> Stri
 
 /// Lists the routing table, with one line for each bucket that is not empty.
 pub(super) fn format_buckets(SessionView { state, demo, .. }: SessionView) -> String {
-    let mut lines = vec![times(state.buckets.entries(), "peer")];
+    let mut lines = vec![pluralize(state.buckets.entry_count(), "peer")];
     for bucket in state.buckets.iter().filter(|bucket| !bucket.entries.is_empty()) {
         let names: Vec<_> = bucket.entries.iter().map(|entry| peer_name(demo, &entry.peer)).collect();
         lines.push(format!("cpl {}, {} of {}: {}", bucket.cpl, names.len(), state.session.k, names.join(", ")));
@@ -133,14 +133,19 @@ pub(super) fn format_queries(SessionView { state, .. }: SessionView) -> String {
 
     let mut lines = vec![heading];
     for query in state.queries.iter().rev() {
-        lines.push(query.said().unwrap_or_else(|| format!("{} {}: not finished", query.kind.word(), query.called())));
+        lines.push(
+            query
+                .format_result()
+                .unwrap_or_else(|| format!("{} {}: not finished", query.kind.word(), query.format_short_target())),
+        );
     }
     lines.join("\n")
 }
 
 /// Lists the notices, newest first.
 pub(super) fn format_log(SessionView { state, .. }: SessionView) -> String {
-    let lines = state.notices.newest_first().map(|notice| format!("{} {}", clock(notice.at), notice.what.said()));
+    let lines =
+        state.notices.newest_first().map(|notice| format!("{} {}", format_session_time(notice.at), notice.kind.text()));
     lines.collect::<Vec<_>>().join("\n")
 }
 
@@ -151,11 +156,11 @@ pub(super) fn format_network(view: SessionView) -> String {
         return format_census(view);
     }
 
-    let mut lines = vec![times(demo.nodes.len(), "node")];
+    let mut lines = vec![pluralize(demo.nodes.len(), "node")];
     for (node_index, node) in demo.nodes.iter().enumerate() {
-        let status = node.life.text();
-        let peers = times(node.table, "peer");
-        let keys = times(node.holds, "key");
+        let status = node.state.text();
+        let peers = pluralize(node.table_size, "peer");
+        let keys = pluralize(node.record_count, "key");
         lines.push(format!("n{node_index}: {status}, {peers} in its routing table, {keys} stored"));
     }
     lines.join("\n")
@@ -163,7 +168,7 @@ pub(super) fn format_network(view: SessionView) -> String {
 
 /// Lists how many requests of each kind the node has received and sent.
 pub(super) fn format_requests(SessionView { state, now, .. }: SessionView) -> String {
-    let requests = state.requests.summary(now);
+    let requests = state.requests.snapshot(now);
     let lines = RpcKind::ALL.map(|kind| {
         let received = requests.total(Direction::In, kind);
         let sent = requests.total(Direction::Out, kind);
@@ -174,65 +179,70 @@ pub(super) fn format_requests(SessionView { state, now, .. }: SessionView) -> St
 
 /// Lists what each of the closest peers holds, according to `query`.
 pub(super) fn format_copies(state: &State, demo: &DemoNetwork, query: QueryId) -> Vec<String> {
-    let Some(rounds) = state.copies.iter().find(|rounds| rounds.last.query == query) else { return Vec::new() };
-    let copies = &rounds.last.copies;
-    let time_of_day = state.time_of_day(rounds.last.at);
+    let Some(rounds) = state.copy_history.iter().find(|rounds| rounds.latest.query == query) else { return Vec::new() };
+    let copies = &rounds.latest.copies;
+    let time_of_day = state.wall_clock_at(rounds.latest.at);
     let best_value = copies.best_value(&rounds.key, time_of_day);
 
     let mut distinct_values: HashSet<_> = copies.closest.iter().filter_map(|copy| copy.value.as_deref()).collect();
-    if copies.here {
-        distinct_values.extend(state.records.value_of(&rounds.key).and_then(|record| record.value.as_deref()));
+    if copies.is_stored_locally {
+        distinct_values.extend(state.records.find_value(&rounds.key).and_then(|record| record.value.as_deref()));
     }
     let values_differ = distinct_values.len() > 1;
 
     let mut lines = Vec::new();
     for (copy, rank) in copies.closest.iter().zip(1_usize..) {
-        let mark = CopyMark::of(copy, best_value);
+        let mark = CopyStatus::classify(copy, best_value);
 
         // A value is only shown if it helps to tell the copies apart.
-        let value = copy.value.as_ref().and_then(|value| match SignedValue::of(&rounds.key, value) {
-            Some(signed) if mark == CopyMark::HasOther => Some(signed.in_short(time_of_day)),
-            None if values_differ => Some(shown(value)),
+        let value = copy.value.as_ref().and_then(|value| match SignedValue::decode(&rounds.key, value) {
+            Some(signed) if mark == CopyStatus::HasOther => Some(signed.describe_briefly(time_of_day)),
+            None if values_differ => Some(preview_value(value)),
             _ => None,
         });
         let value = value.map(|value| format!(": {value}")).unwrap_or_default();
         let failure = copy.failure.as_ref().map(|failure| format!(": {failure}")).unwrap_or_default();
-        lines.push(format!("  #{rank:<3} {} {}{value}{failure}", peer_name(demo, &copy.peer), mark.word(rounds.what)));
+        lines.push(format!("  #{rank:<3} {} {}{value}{failure}", peer_name(demo, &copy.peer), mark.label(rounds.kind)));
     }
     lines
 }
 
 /// Summarizes the last crawl.
 pub(super) fn format_census(SessionView { state, demo, .. }: SessionView) -> String {
-    let Some(crawl) = state.crawls.last.as_deref() else { return NO_CRAWL.to_owned() };
-    let census = Census::of(crawl, &state.position);
+    let Some(crawl) = state.crawls.latest.as_deref() else { return NO_CRAWL_MESSAGE.to_owned() };
+    let census = Census::from_crawl(crawl, &state.position);
 
-    let finished_at = crawl.finished.as_ref().map(|(at, _)| clock(*at));
+    let finished_at = crawl.finished.as_ref().map(|(at, _)| format_session_time(*at));
     let mut heading = vec![
-        crawl_title(&clock(crawl.started), finished_at.as_deref(), None, crawl.known()),
+        format_crawl_title(
+            &format_session_time(crawl.started_at),
+            finished_at.as_deref(),
+            None,
+            crawl.discovered_count(),
+        ),
         format!("{} reached", census.reached),
-        format!("{} not reached", census.unreached),
+        format!("{} not reached", census.unreachable),
     ];
-    if census.waiting > 0 {
-        heading.push(format!("{} not asked", census.waiting));
+    if census.pending > 0 {
+        heading.push(format!("{} not asked", census.pending));
     }
 
     let mut lines = vec![heading.join(" · ")];
-    if !crawl.is_whole() {
-        lines.push(PARTIAL.to_owned());
+    if !crawl.is_complete() {
+        lines.push(PARTIAL_CRAWL_MESSAGE.to_owned());
     }
-    if let Some(estimate) = census.estimate {
-        lines.push(estimated_size(estimate));
+    if let Some(estimate) = census.estimated_size {
+        lines.push(format_size_estimate(estimate));
     }
-    if crawl.plan.has_tables {
-        let [entries, dead_entries] = census.entries;
-        lines.push(census_tables(census.tables, entries, dead_entries));
+    if crawl.plan.read_tables {
+        let [entries, dead_entries] = census.entry_counts;
+        lines.push(format_table_summary(census.table_count, entries, dead_entries));
     }
 
     if let Some([new_peers, lost_peers]) = &crawl.changes
-        && let Some(previous_crawl_at) = state.crawls.ended_before()
+        && let Some(previous_crawl_at) = state.crawls.previous_finished_at()
     {
-        lines.push(format!("Since the crawl of {}", clock(previous_crawl_at)));
+        lines.push(format!("Since the crawl of {}", format_session_time(previous_crawl_at)));
         for (label, peers) in [("new", new_peers), ("lost", lost_peers)] {
             push_truncated(&mut lines, peers, |peer| format!("  {label:<6}  {}", peer_name(demo, peer)));
         }
@@ -253,7 +263,9 @@ pub(super) fn format_census(SessionView { state, demo, .. }: SessionView) -> Str
 fn push_counts(lines: &mut Vec<String>, title: &str, counts: &[(String, usize)]) {
     if !counts.is_empty() {
         lines.push(title.to_owned());
-        push_truncated(lines, counts, |(name, count)| format!("  {count:>6}  {}", visible(name).replace('\n', " ")));
+        push_truncated(lines, counts, |(name, count)| {
+            format!("  {count:>6}  {}", escape_unsafe_chars(name).replace('\n', " "))
+        });
     }
 }
 
@@ -268,13 +280,13 @@ fn push_truncated<T>(lines: &mut Vec<String>, entries: &[T], format_entry: impl 
 /// Lists the changes to the routing table, oldest first. `period` limits the list to recent changes.
 pub(super) fn format_changes(SessionView { state, demo, now }: SessionView, period: Option<Duration>) -> String {
     let mut lines = Vec::new();
-    for (_, change) in state.changes.newest_first(now, period) {
+    for (_, change) in state.routing_changes.newest_first(now, period) {
         let other_peer = change.other().map(|peer| peer_name(demo, &peer));
-        lines.push(table_change(change, &peer_name(demo, &change.peer), other_peer.as_deref()));
+        lines.push(describe_routing_change(change, &peer_name(demo, &change.peer), other_peer.as_deref()));
     }
 
     if lines.is_empty() {
-        return NO_CHANGES.to_owned();
+        return NO_CHANGES_MESSAGE.to_owned();
     }
     lines.reverse();
     lines.join("\n")

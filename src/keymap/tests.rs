@@ -4,14 +4,14 @@ use std::collections::HashSet;
 
 use super::*;
 use crate::{
-    keymap::Does,
-    ui::{Page, Pane, Script, VIEWS},
+    keymap::HintLabel,
+    ui::{FUNCTION_KEY_VIEWS, Page, Pane, Script},
 };
 use kadscope_engine::{
     command::COMMANDS,
     dht::Timestamp,
     dht::{PeerId, QueryId, SessionInfo},
-    session::playback::{PlayerCommand, Replay},
+    session::playback::{PlaybackState, PlayerCommand},
     state::{DemoNetwork, State},
 };
 
@@ -28,10 +28,10 @@ fn all_ui_states() -> Vec<Ui> {
             for page in [None, Some(Page::Help { topic: None }), Some(Page::Notices), Some(Page::Query(QueryId(1)))] {
                 for pane in [Pane::Peers, Pane::Nodes] {
                     let live = Ui { pane, ..ui_with(focus, line, page.clone()) };
-                    all.push(Ui { replay: Some(Replay::default()), ..live.clone() });
+                    all.push(Ui { replay: Some(PlaybackState::default()), ..live.clone() });
                     all.push(Ui {
-                        replay: Some(Replay { is_lecture: true, ..Replay::default() }),
-                        presents: true,
+                        replay: Some(PlaybackState { is_lecture: true, ..PlaybackState::default() }),
+                        is_presenting: true,
                         ..live.clone()
                     });
                     all.push(Ui { script: Some(Script::new(&["get a"])), ..live.clone() });
@@ -44,7 +44,7 @@ fn all_ui_states() -> Vec<Ui> {
 }
 
 fn press(code: KeyCode, held: KeyModifiers, ui: &Ui) -> Option<Action> {
-    action(&Event::Key(KeyEvent::new(code, held)), ui, None)
+    action_for_event(&Event::Key(KeyEvent::new(code, held)), ui, None)
 }
 
 #[test]
@@ -61,10 +61,10 @@ fn key_action_depends_on_scope() {
     let page = ui_with(Focus::Pane, "", Some(Page::Notices));
     let filter = ui_with(Focus::Filter, "", None);
     let network = Ui { pane: Pane::Nodes, ..ui_with(Focus::Pane, "", None) };
-    let replay = Ui { replay: Some(Replay::default()), ..ui_with(Focus::Pane, "", None) };
+    let replay = Ui { replay: Some(PlaybackState::default()), ..ui_with(Focus::Pane, "", None) };
     let lecture = Ui {
-        replay: Some(Replay { is_lecture: true, ..Replay::default() }),
-        presents: true,
+        replay: Some(PlaybackState { is_lecture: true, ..PlaybackState::default() }),
+        is_presenting: true,
         ..ui_with(Focus::Prompt, "", None)
     };
     let looked_around = Ui { focus: Focus::Pane, ..lecture.clone() };
@@ -72,10 +72,10 @@ fn key_action_depends_on_scope() {
     for (ui, code, held, expected) in [
         (&empty, Char('q'), NONE, typed_char('q')),
         (&empty, Char('?'), SHIFT, Some(Action::Explain)),
-        (&panes, Char(';'), NONE, Some(Action::NextPicture)),
+        (&panes, Char(';'), NONE, Some(Action::NextView)),
         (&empty, Char(' '), NONE, Some(Action::Step)),
-        (&empty, Enter, NONE, Some(Action::ToPane)),
-        (&empty, Down, NONE, Some(Action::Later)),
+        (&empty, Enter, NONE, Some(Action::FocusPane)),
+        (&empty, Down, NONE, Some(Action::HistoryNext)),
         (&typed, Char('?'), NONE, typed_char('?')),
         (&typed, Char(' '), NONE, typed_char(' ')),
         (&typed, Char('Ä'), SHIFT, typed_char('Ä')),
@@ -92,27 +92,27 @@ fn key_action_depends_on_scope() {
         (&typed, Char('x'), ALT, None),
         (&typed, Char('x'), CTRL, None),
         (&typed, F(1), NONE, Some(Action::Help)),
-        (&typed, F(3), NONE, Some(Action::View(2))),
-        (&typed, Char('3'), ALT, Some(Action::View(2))),
+        (&typed, F(3), NONE, Some(Action::ShowView(2))),
+        (&typed, Char('3'), ALT, Some(Action::ShowView(2))),
         (&typed, F(9), NONE, None),
         (&typed, Char('l'), CTRL, Some(Action::Redraw)),
-        (&typed_in_panes, Down, NONE, Some(Action::Later)),
+        (&typed_in_panes, Down, NONE, Some(Action::HistoryNext)),
         (&typed_in_panes, Left, NONE, Some(Action::Edit(InputRequest::GoToPrevChar))),
         (&typed_in_panes, Enter, NONE, Some(Action::Submit)),
         (&typed_in_panes, Esc, NONE, Some(Action::Back)),
         (&panes, Down, NONE, Some(Action::Move(1))),
         (&panes, Char('j'), NONE, typed_char('j')),
         (&panes, Char('4'), NONE, typed_char('4')),
-        (&panes, Char('+'), NONE, Some(Action::Zoom)),
+        (&panes, Char('+'), NONE, Some(Action::ToggleZoom)),
         (&panes, Char('>'), SHIFT, typed_char('>')),
-        (&network, Char('>'), SHIFT, Some(Action::Sort)),
-        (&network, Char('<'), NONE, Some(Action::SortReversed)),
+        (&network, Char('>'), SHIFT, Some(Action::SortByNextColumn)),
+        (&network, Char('<'), NONE, Some(Action::ReverseSort)),
         (&network, Enter, NONE, Some(Action::Open)),
-        (&typed, F(6), NONE, Some(Action::View(5))),
+        (&typed, F(6), NONE, Some(Action::ShowView(5))),
         (&page, Down, NONE, Some(Action::Move(1))),
         (&page, Char('q'), NONE, typed_char('q')),
-        (&page, Char(':'), NONE, Some(Action::ToPrompt)),
-        (&replay, Char(' '), NONE, Some(Action::Replay(PlayerCommand::Toggle))),
+        (&page, Char(':'), NONE, Some(Action::FocusPrompt)),
+        (&replay, Char(' '), NONE, Some(Action::Replay(PlayerCommand::TogglePlay))),
         (&replay, Char('n'), NONE, typed_char('n')),
         (&lecture, Enter, NONE, Some(Action::MovePage(1))),
         (&looked_around, Enter, NONE, Some(Action::Open)),
@@ -120,7 +120,7 @@ fn key_action_depends_on_scope() {
         (&filter, Enter, NONE, Some(Action::Submit)),
         (&filter, Esc, NONE, Some(Action::Back)),
     ] {
-        assert_eq!(press(code, held, ui), expected, "{code:?} {held:?} in {:?}", scopes(ui));
+        assert_eq!(press(code, held, ui), expected, "{code:?} {held:?} in {:?}", active_scopes(ui));
     }
 }
 
@@ -129,8 +129,12 @@ fn no_key_is_bound_twice_at_once() {
     for ui in all_ui_states() {
         let mut seen = HashSet::new();
         for (code, held, _) in active_bindings(&ui).flat_map(|binding| binding.chords) {
-            assert!(seen.insert((code, held)), "{code:?} {held:?} in {:?}", scopes(&ui));
-            assert_eq!(chord(&KeyEvent::new(*code, *held)), (*code, *held), "terminals report this key differently");
+            assert!(seen.insert((code, held)), "{code:?} {held:?} in {:?}", active_scopes(&ui));
+            assert_eq!(
+                normalize_key(&KeyEvent::new(*code, *held)),
+                (*code, *held),
+                "terminals report this key differently"
+            );
         }
     }
 }
@@ -144,7 +148,7 @@ fn every_binding_is_reachable_and_described() {
             assert_eq!(press(*code, *held, &ui).as_ref(), Some(expected), "{}", binding.keys);
         }
         assert!(!binding.keys.is_empty());
-        assert!(!binding.about.is_empty());
+        assert!(!binding.description.is_empty());
         assert_eq!(binding.chords.is_empty(), binding.keys == "any character");
     }
 }
@@ -152,21 +156,21 @@ fn every_binding_is_reachable_and_described() {
 #[test]
 fn release_is_ignored_and_paste_always_typed() {
     let release = KeyEvent::new_with_kind(KeyCode::Enter, KeyModifiers::NONE, KeyEventKind::Release);
-    assert_eq!(action(&Event::Key(release), &ui_with(Focus::Prompt, "get a", None), None), None);
+    assert_eq!(action_for_event(&Event::Key(release), &ui_with(Focus::Prompt, "get a", None), None), None);
     let paste = Event::Paste("a".to_owned());
     for ui in all_ui_states() {
-        assert_eq!(action(&paste, &ui, None), Some(Action::Paste("a".to_owned())));
-        assert_eq!(action(&Event::Resize(80, 20), &ui, None), None);
+        assert_eq!(action_for_event(&paste, &ui, None), Some(Action::Paste("a".to_owned())));
+        assert_eq!(action_for_event(&Event::Resize(80, 20), &ui, None), None);
     }
 }
 
 /// Returns the hints that the footer can choose from, such as `Ctrl-C quit`.
 fn hint_texts(ui: &Ui, state: &State) -> Vec<String> {
-    hints(ui, state).iter().map(|hint| format!("{} {}", hint.key, <&str>::from(hint.does))).collect()
+    available_hints(ui, state).iter().map(|hint| format!("{} {}", hint.key, <&str>::from(hint.label))).collect()
 }
 
 fn idle_state() -> State {
-    State::new(SessionInfo::of(PeerId::random()))
+    State::new(SessionInfo::new(PeerId::random()))
 }
 
 #[test]
@@ -189,7 +193,7 @@ fn hints_name_active_keys() {
     );
 
     let paused = State { paused: Some(0), ..idle_state() };
-    assert_eq!(hints(&prompt, &paused)[0], Hint { key: "Space", does: Does::Step });
+    assert_eq!(available_hints(&prompt, &paused)[0], Hint { key: "Space", label: HintLabel::Step });
 
     let typed = ui_with(Focus::Prompt, "get a", None);
     assert_eq!(hint_texts(&typed, &state), ["Enter run", "Tab complete", "↑↓ history", "Ctrl-C clear", "F1 help"]);
@@ -202,7 +206,7 @@ fn hints_name_active_keys() {
     let network = Ui { focus: Focus::Pane, pane: Pane::Nodes, ..Ui::default() };
     assert_eq!(hint_texts(&network, &state)[..5], ["↑↓ select", "Enter open", "Esc back", "Tab prompt", "? explain"]);
 
-    let replay = Ui { replay: Some(Replay::default()), ..network };
+    let replay = Ui { replay: Some(PlaybackState::default()), ..network };
     assert_eq!(
         hint_texts(&replay, &state)[..8],
         ["Space play", "←→ event", "↑↓ select", "Enter open", "Esc back", "Tab prompt", "? explain", "Ctrl-C quit"]
@@ -219,7 +223,7 @@ fn enter_has_hint_only_if_page_has_something_to_open() {
     let mut peer_page = ui_with(Focus::Pane, "", Some(Page::Peer(peer)));
     assert_eq!(enter_hint(&peer_page), None);
 
-    peer_page.pages[0].row = Some(Row::SwitchTo(peer));
+    peer_page.pages[0].selected_row = Some(Row::SwitchTo(peer));
     assert_eq!(enter_hint(&peer_page).as_deref(), Some("Enter switch to"));
 }
 
@@ -227,7 +231,7 @@ fn enter_has_hint_only_if_page_has_something_to_open() {
 fn there_is_always_one_hint_for_help() {
     let state = idle_state();
     for ui in all_ui_states() {
-        let count = hints(&ui, &state).iter().filter(|hint| hint.does == Does::Help).count();
+        let count = available_hints(&ui, &state).iter().filter(|hint| hint.label == HintLabel::Help).count();
         assert_eq!(count, 1, "{:?}", hint_texts(&ui, &state));
     }
 }
@@ -245,7 +249,7 @@ fn focusable_places() -> Vec<Ui> {
     for focus in [Focus::Prompt, Focus::Pane] {
         for pane in [Pane::Peers, Pane::Buckets, Pane::Queries, Pane::Nodes] {
             for page in pages.clone() {
-                for replay in [None, Some(Replay::default())] {
+                for replay in [None, Some(PlaybackState::default())] {
                     all.push(Ui {
                         focus,
                         pane,
@@ -267,7 +271,7 @@ fn navigation_state(ui: &Ui) -> impl PartialEq + std::fmt::Debug + use<> {
 #[test]
 fn typing_command_has_no_side_effects() {
     let state = idle_state();
-    let demo = DemoNetwork::of(20);
+    let demo = DemoNetwork::new(20);
     for place in focusable_places() {
         for spec in COMMANDS {
             let mut ui = place.clone();
@@ -302,7 +306,7 @@ fn letters_and_digits_are_always_typed() {
 #[test]
 fn repeated_escape_returns_to_prompt_and_keeps_line() {
     let state = idle_state();
-    let demo = DemoNetwork::of(20);
+    let demo = DemoNetwork::new(20);
     for place in focusable_places() {
         for (line, filter) in [("", ""), ("get a", ""), ("", "n1"), ("get a", "n1")] {
             let mut ui = Ui { zoomed: true, filter: filter.to_owned(), open_bucket: Some(0), ..place.clone() };
@@ -312,18 +316,18 @@ fn repeated_escape_returns_to_prompt_and_keeps_line() {
                 assert_eq!(ui.update(action, &state, &demo, Timestamp(0)), None);
                 assert_eq!(ui.prompt.line(), line, "after {nth}, from {place:?}");
             }
-            assert!(!ui.has_way_back(), "{ui:?}");
+            assert!(!ui.can_go_back(), "{ui:?}");
         }
     }
 }
 
 #[test]
 fn each_view_has_its_function_key() {
-    for (view, key) in (1..).zip(2..).take(VIEWS.len()) {
+    for (view, key) in (1..).zip(2..).take(FUNCTION_KEY_VIEWS.len()) {
         for (code, held) in
             [(KeyCode::F(key), KeyModifiers::NONE), (KeyCode::Char((b'0' + key).into()), KeyModifiers::ALT)]
         {
-            assert_eq!(press(code, held, &Ui::default()), Some(Action::View(view)), "F{key}");
+            assert_eq!(press(code, held, &Ui::default()), Some(Action::ShowView(view)), "F{key}");
         }
     }
 }
@@ -333,7 +337,7 @@ fn each_view_has_its_function_key() {
 #[cfg(unix)]
 fn unbound_key_with_alt_is_escape_and_that_key() {
     let with_alt = |code| Event::Key(KeyEvent::new(code, KeyModifiers::ALT));
-    let is_split = |code, ui: &Ui| match &apart(with_alt(code), ui)[..] {
+    let is_split = |code, ui: &Ui| match &split_escape_prefix(with_alt(code), ui)[..] {
         [only] => *only != with_alt(code),
         both => both == [Event::Key(KeyCode::Esc.into()), Event::Key(code.into())],
     };

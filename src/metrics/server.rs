@@ -11,7 +11,7 @@ use tokio::{
 };
 
 use super::Metrics;
-use kadscope_engine::{dht::in_words, session::Observed};
+use kadscope_engine::{dht::plain_error_message, session::ObservedState};
 
 /// The size limit for a request. Prometheus sends a few hundred bytes.
 const MAX_REQUEST_BYTES: u64 = 8 * 1024;
@@ -38,7 +38,7 @@ pub struct Listener {
 
 /// An error while binding the address of the metrics server.
 #[derive(Debug, thiserror::Error)]
-#[error("--metrics: cannot listen at {address}: {}. Choose another port or address", in_words(.reason))]
+#[error("--metrics: cannot listen at {address}: {}. Choose another port or address", plain_error_message(.reason))]
 pub struct BindError {
     address: SocketAddr,
     reason: io::Error,
@@ -94,7 +94,7 @@ impl Listener {
     ///
     /// # Errors
     /// Returns an error if the listener is not bound, or cannot be registered with the runtime.
-    pub fn serve(self, observed: Observed) -> io::Result<()> {
+    pub fn serve(self, observed: ObservedState) -> io::Result<()> {
         let socket = self.socket.ok_or(io::ErrorKind::AddrNotAvailable)?;
         socket.set_nonblocking(true)?;
         let listener = TcpListener::from_std(socket)?;

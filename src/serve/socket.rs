@@ -51,7 +51,7 @@ pub(super) fn accept_viewers(
     events: mpsc::Sender<ViewerEvent>,
 ) -> io::Result<()> {
     let on_connection = move |connection: Window| {
-        hub.add_window(ClosingWriter(connection.try_clone()?))?;
+        hub.add_viewer(ClosingWriter(connection.try_clone()?))?;
         let events = events.clone();
         thread::Builder::new().name("window".to_owned()).spawn(move || read_commands(&connection, &events))?;
         Ok(())
@@ -60,9 +60,9 @@ pub(super) fn accept_viewers(
     socket.accept_and_report(on_connection, move |new_path| {
         let old_path = path.display();
         if path == new_path {
-            stderr::say(&format!("{old_path} was deleted, and is created again"));
+            stderr::print_message(&format!("{old_path} was deleted, and is created again"));
         } else {
-            stderr::say(&format!(
+            stderr::print_message(&format!(
                 "another process has replaced {old_path}: use `kadscope attach {}`",
                 new_path.display()
             ));
@@ -101,7 +101,7 @@ fn read_commands(connection: &Window, events: &mpsc::Sender<ViewerEvent>) {
             Ok((_, line)) => line,
             Err(LineError::Io(_)) => break,
             Err(error) => {
-                stderr::say(&format!("a window sent no command: {error}"));
+                stderr::print_message(&format!("a window sent no command: {error}"));
                 continue;
             }
         };

@@ -16,25 +16,25 @@ pub enum Action {
     /// Run the command line, confirm the filter, or accept the result of the history search.
     Submit,
     /// Show the previous line of the history.
-    Earlier,
+    HistoryPrevious,
     /// Show the next line of the history.
-    Later,
+    HistoryNext,
     /// Start a history search, or move to an older match.
-    Search,
+    SearchHistory,
     /// Complete the word under the cursor, or cycle to the next candidate.
     Complete,
     /// Cycle to the previous completion candidate.
-    CompleteBack,
+    CompletePrevious,
     /// Focus the prompt without closing any pages.
-    ToPrompt,
+    FocusPrompt,
     /// Run the command that the script suggests, or advance its query by one step.
-    Accept,
+    AdvanceScript,
     /// Copy the script's suggested command into the prompt for editing.
-    TakeScriptLine,
+    EditScriptLine,
     /// Continue work that needs no input, such as a script. This is sent periodically.
     Tick,
     /// Focus the top page, or the pane if no page is open.
-    ToPane,
+    FocusPane,
     NextPane,
     PreviousPane,
     /// Move the selection down by this many rows, or up if negative.
@@ -42,25 +42,25 @@ pub enum Action {
     /// Move the selection down by this many pages, or up if negative.
     MovePage(i32),
     /// Select the first row.
-    First,
+    SelectFirst,
     /// Select the last row.
-    Last,
+    SelectLast,
     /// Open the selected row.
     Open,
     /// Close the innermost page, bucket, filter or zoom. If nothing is open, return to the prompt.
     Back,
     /// Toggle between showing one pane and showing all panes.
-    Zoom,
+    ToggleZoom,
     /// Show the next view of the followed lookup, or of the demo network.
-    NextPicture,
+    NextView,
     /// Start or resume typing a filter.
     Filter,
     /// Copy the selection to the clipboard.
     Copy,
     /// Freeze or unfreeze the screen. The node keeps running.
-    Freeze,
+    ToggleFreeze,
     /// Pause or resume this node's queries.
-    Pause,
+    TogglePause,
     /// Advance paused queries by one step.
     Step,
     Replay(PlayerCommand),
@@ -71,13 +71,13 @@ pub enum Action {
     Explain,
     Click(ClickTarget),
     /// Scroll down by this many rows, or up if negative.
-    Wheel(ClickTarget, i32),
+    Scroll(ClickTarget, i32),
     /// Show one of the [`VIEWS`](super::VIEWS). They are numbered from 1, which is F2.
-    View(u8),
+    ShowView(u8),
     /// Sort the node list or the request timeline by the next column.
-    Sort,
+    SortByNextColumn,
     /// Reverse the sort order.
-    SortReversed,
+    ReverseSort,
     Redraw,
     /// Suspend the program, as Ctrl-Z does.
     Suspend,
@@ -100,21 +100,21 @@ pub enum Effect {
     /// Put this text on the clipboard.
     Copy(String),
     /// Switch to the named theme, or list the themes if no name is given.
-    Theme(Option<String>),
+    SetTheme(Option<String>),
     /// Enable or disable mouse capture.
-    Mouse(bool),
+    SetMouseCapture(bool),
     /// Redraw the whole screen.
     Redraw,
     /// Stop the process until the shell continues it.
     Suspend,
     /// Shut down the current network and start the named lesson in a new one.
-    Learn(&'static str),
+    StartLesson(&'static str),
     Quit,
 }
 
 impl Effect {
     /// Creates an effect that runs `command` as if the user had typed it.
-    pub(super) fn typed(command: Command) -> Self {
+    pub(super) fn from_command(command: Command) -> Self {
         Self::Run { line: command.to_string(), command }
     }
 }

@@ -8,7 +8,7 @@ use std::{cmp::Reverse, collections::BinaryHeap, iter};
 use strum::VariantArray;
 
 use super::{
-    Pane, Place, Row, Rows, Sort, Ui,
+    Pane, Row, RowAnchor, Rows, Sort, Ui,
     sort::{SortColumn, descending_rank, distance_rank},
 };
 use kadscope_engine::{
@@ -16,26 +16,26 @@ use kadscope_engine::{
     state::{
         DemoNetwork, State,
         crawl::{Crawl, CrawledPeer},
-        filter::occurs,
+        filter::matches_filter,
     },
 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
 pub enum CrawlColumn {
-    Reach,
+    Reachability,
     /// The distance to the target key, or to this node if there is no key.
     #[default]
-    Near,
+    Distance,
     /// The number of entries in the peer's routing table.
-    Table,
+    TableSize,
     /// The number of routing tables that contain the peer.
-    NamedBy,
+    InDegree,
     Agent,
 }
 
 impl SortColumn for CrawlColumn {
     fn ascends_by_default(self) -> bool {
-        matches!(self, Self::Reach | Self::Agent)
+        matches!(self, Self::Reachability | Self::Agent)
     }
 }
 
@@ -57,7 +57,7 @@ pub struct CrawlList<'a> {
     crawl: &'a Crawl,
     sort: Sort<CrawlColumn>,
     /// The position from which distances are measured: the target key's, or this node's if there is no key.
-    pub to: Position,
+    pub origin: Position,
     /// The matching peers, not yet sorted.
     entries: Vec<RankedPeer>,
 }
@@ -65,11 +65,11 @@ pub struct CrawlList<'a> {
 impl<'a> CrawlList<'a> {
     /// Creates the list with the user's filter and sort order.
     pub fn new(crawl: &'a Crawl, ui: &Ui, state: &State, demo: &DemoNetwork) -> Self {
-        let origin = ui.aim(state).map_or(state.position, |target| target.position);
+        let origin = ui.sort_target(state).map_or(state.position, |target| target.position);
         let entries = Vec::with_capacity(crawl.peers.len());
-        let mut list = Self { crawl, sort: ui.nodes.crawl_sort, to: origin, entries };
+        let mut list = Self { crawl, sort: ui.nodes.crawl_sort, origin, entries };
 
-        let filter = ui.filter_of(Pane::Nodes);
+        let filter = ui.filter_for(Pane::Nodes);
         for (index, peer) in crawl.peers.iter().enumerate() {
             if list.matches(peer, filter, demo) {
                 list.entries.push(RankedPeer { rank: list.rank(peer), index });
@@ -81,13 +81,13 @@ impl<'a> CrawlList<'a> {
     /// Returns whether the filter occurs in the peer's ID, name, agent, reachability or failure.
     fn matches(&self, crawled: &CrawledPeer, filter: &str, demo: &DemoNetwork) -> bool {
         filter.is_empty()
-            || occurs(filter, crawled.reach.word())
-            || occurs(filter, crawled.reach.said())
-            || (crawled.peer == self.crawl.me && occurs(filter, "this node"))
-            || crawled.failure.as_ref().is_some_and(|failure| occurs(filter, &failure.to_string()))
-            || crawled.agent.is_some_and(|agent| occurs(filter, self.crawl.agents.get(agent)))
-            || demo.name(&crawled.peer).is_some_and(|name| occurs(filter, &name))
-            || occurs(filter, crawled.id())
+            || matches_filter(filter, crawled.reachability.word())
+            || matches_filter(filter, crawled.reachability.said())
+            || (crawled.peer == self.crawl.local_peer && matches_filter(filter, "this node"))
+            || crawled.failure.as_ref().is_some_and(|failure| matches_filter(filter, &failure.to_string()))
+            || crawled.agent.is_some_and(|agent| matches_filter(filter, self.crawl.agents.get(agent)))
+            || demo.name(&crawled.peer).is_some_and(|name| matches_filter(filter, &name))
+            || matches_filter(filter, crawled.base58_id())
     }
 
     pub fn len(&self) -> usize {
@@ -99,10 +99,10 @@ impl<'a> CrawlList<'a> {
     }
 
     /// Returns the rows around `anchor`.
-    pub fn rows(&self, anchor: Place) -> Rows<'a, &'a CrawledPeer> {
+    pub fn rows(&self, anchor: RowAnchor) -> Rows<'a, &'a CrawledPeer> {
         let current = self.find_entry(anchor);
         // `None` compares less than any entry, so without a current row all entries end up below the pivot.
-        let pivot = if anchor == Place::Bottom { Some(RankedPeer::MAX) } else { current };
+        let pivot = if anchor == RowAnchor::Bottom { Some(RankedPeer::MAX) } else { current };
 
         // Growing these vectors on demand would copy megabytes several times per frame.
         let mut above = Vec::with_capacity(self.len());
@@ -123,19 +123,19 @@ impl<'a> CrawlList<'a> {
     }
 
     /// Returns the entry at `anchor`, if the anchor is a peer that matches the filter.
-    fn find_entry(&self, anchor: Place) -> Option<RankedPeer> {
-        let index = self.crawl.number(&anchor.peer()?)?;
+    fn find_entry(&self, anchor: RowAnchor) -> Option<RankedPeer> {
+        let index = self.crawl.index_of(&anchor.peer()?)?;
         let entry = RankedPeer { rank: self.rank(&self.crawl.peers[index]), index };
         self.entries.contains(&entry).then_some(entry)
     }
 
     /// Returns a peer's rank in the current sort order. Lower ranks come first.
     fn rank(&self, peer: &CrawledPeer) -> u128 {
-        let rank = match self.sort.by {
-            CrawlColumn::Reach => peer.reach as u128,
-            CrawlColumn::Near => distance_rank(&peer.position.distance(&self.to)),
-            CrawlColumn::Table => descending_rank(peer.table.as_ref().map_or(0, |table| table.len() + 1)),
-            CrawlColumn::NamedBy => descending_rank(peer.named_by as usize),
+        let rank = match self.sort.column {
+            CrawlColumn::Reachability => peer.reachability as u128,
+            CrawlColumn::Distance => distance_rank(&peer.position.distance(&self.origin)),
+            CrawlColumn::TableSize => descending_rank(peer.table.as_ref().map_or(0, |table| table.len() + 1)),
+            CrawlColumn::InDegree => descending_rank(peer.in_degree as usize),
             CrawlColumn::Agent => peer.agent.map_or(u128::MAX, |agent| text_rank(self.crawl.agents.get(agent))),
         };
         self.sort.apply_direction(rank)

@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Page, Script, Ui, action::Effect, run};
+use super::{Page, Script, Ui, action::Effect, node_command_effect};
 use kadscope_engine::{
     command::NodeCommand,
-    dht::{PeerId, QueryId, Timestamp, some_names, tail, times},
+    dht::{PeerId, QueryId, Timestamp, list_names, pluralize, short_id},
     state::{
         DemoNetwork, Lookup, Query, State,
-        lookup::{Hop, Rule, Stage},
+        lookup::{LookupPeer, PeerStage, StepReason},
     },
 };
 
@@ -22,7 +22,7 @@ const MAX_CHOICES: usize = 6;
 /// The maximum number of peers that the user has to mark. With a large k, a step can query twenty.
 const MAX_REQUIRED_MARKS: usize = 4;
 
-pub const QUESTION: &str = "Which peers does the next step ask?";
+pub const GUESS_QUESTION: &str = "Which peers does the next step ask?";
 const INSTRUCTIONS: &str = "Choose with ↑ and ↓, and press Enter to mark one";
 
 /// The user's guess about the next step of a paused lookup.
@@ -30,25 +30,25 @@ const INSTRUCTIONS: &str = "Choose with ↑ and ↓, and press Enter to mark one
 pub struct Guess {
     pub query: QueryId,
     /// The number of peers that the user has to mark.
-    pub wanted: usize,
+    pub required_marks: usize,
     /// The peers that the user has marked.
-    pub peers: Vec<PeerId>,
+    pub marked: Vec<PeerId>,
     /// The peers to choose from, ordered like the rows of the diagram, with the closest last.
     pub choices: Vec<PeerId>,
     /// The peers that the next step will query, closest first.
     solution: Vec<PeerId>,
-    rule: Rule,
+    rule: StepReason,
 }
 
 /// The reason why a guess is not possible.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum NoGuess {
+pub enum GuessError {
     #[error("nothing to guess: run `pause`, then a query such as `closest greeting`")]
     NoQuery,
-    #[error("waiting for {}: guess when all have responded", times(*.0, "peer"))]
-    Waits(usize),
+    #[error("waiting for {}: guess when all have responded", pluralize(*.0, "peer"))]
+    ResponsesPending(usize),
     #[error("nothing to guess: the next step sends no request")]
-    Ends,
+    NoNextRequest,
     #[error("the next step cannot ask this peer: it was asked already")]
     AlreadyQueried,
     #[error("--disjoint-paths: kadscope cannot know which peers the next step asks")]
@@ -60,50 +60,50 @@ impl Guess {
     ///
     /// # Errors
     /// Fails if there is no paused lookup, if responses are pending, or if the next step is empty or unpredictable.
-    pub fn new(state: &State, query: Option<&Query>, now: Timestamp) -> Result<Self, NoGuess> {
-        let query = query.ok_or(NoGuess::NoQuery)?;
+    pub fn new(state: &State, query: Option<&Query>, now: Timestamp) -> Result<Self, GuessError> {
+        let query = query.ok_or(GuessError::NoQuery)?;
         if state.paused.is_none() || query.finished.is_some() {
-            return Err(NoGuess::NoQuery);
+            return Err(GuessError::NoQuery);
         }
-        let lookup = query.lookup().ok_or(NoGuess::NoQuery)?;
+        let lookup = query.lookup().ok_or(GuessError::NoQuery)?;
         if state.session.disjoint_paths {
-            return Err(NoGuess::DisjointPaths);
+            return Err(GuessError::DisjointPaths);
         }
 
-        let pending = lookup.awaited_at(now);
+        let pending = lookup.awaited_responses(now);
         if pending > 0 {
-            return Err(NoGuess::Waits(pending));
+            return Err(GuessError::ResponsesPending(pending));
         }
-        let solution = query.next_asks(now);
+        let solution = query.next_recipients(now);
         if solution.is_empty() {
-            return Err(NoGuess::Ends);
+            return Err(GuessError::NoNextRequest);
         }
 
         let required = solution.len().min(MAX_REQUIRED_MARKS);
-        let rule = lookup.rule(now);
+        let rule = lookup.step_reason(now);
         let choices = pick_choices(lookup, &solution, required, rule);
-        Ok(Self { query: query.id, wanted: required, peers: Vec::new(), choices, solution, rule })
+        Ok(Self { query: query.id, required_marks: required, marked: Vec::new(), choices, solution, rule })
     }
 
     /// Completes the guess with the given peers, ignoring duplicates.
     #[must_use]
-    pub fn with(mut self, peers: &[PeerId]) -> Self {
+    pub fn with_peers(mut self, peers: &[PeerId]) -> Self {
         for (index, peer) in peers.iter().enumerate() {
             if !peers[..index].contains(peer) {
-                self.peers.push(*peer);
+                self.marked.push(*peer);
             }
         }
-        self.wanted = self.peers.len();
+        self.required_marks = self.marked.len();
         self
     }
 
     /// Returns whether the user still has to mark more peers.
-    pub fn is_open(&self) -> bool {
-        self.peers.len() < self.wanted
+    pub fn is_incomplete(&self) -> bool {
+        self.marked.len() < self.required_marks
     }
 
     /// Returns whether the next step queries `peer`.
-    pub fn is_right(&self, peer: &PeerId) -> bool {
+    pub fn is_correct(&self, peer: &PeerId) -> bool {
         self.solution.contains(peer)
     }
 
@@ -111,32 +111,35 @@ impl Guess {
     ///
     /// If the step queries more peers than the user had to mark, any subset is correct and no peer counts as missed.
     pub fn has_missed(&self, peer: &PeerId) -> bool {
-        !self.is_open() && self.solution.len() <= self.wanted && self.is_right(peer) && !self.peers.contains(peer)
+        !self.is_incomplete()
+            && self.solution.len() <= self.required_marks
+            && self.is_correct(peer)
+            && !self.marked.contains(peer)
     }
 
     /// Returns whether all marked peers are correct.
-    pub fn is_all_right(&self) -> bool {
-        self.peers.iter().all(|peer| self.is_right(peer))
+    pub fn is_all_correct(&self) -> bool {
+        self.marked.iter().all(|peer| self.is_correct(peer))
     }
 
     /// Returns instructions while the guess is incomplete, and the result afterwards.
-    pub fn said(&self, demo: &DemoNetwork) -> String {
-        if !self.is_open() {
+    pub fn status_text(&self, demo: &DemoNetwork) -> String {
+        if !self.is_incomplete() {
             return self.format_result(demo);
         }
-        match self.peers.len() {
-            0 => format!("{QUESTION} {INSTRUCTIONS}"),
+        match self.marked.len() {
+            0 => format!("{GUESS_QUESTION} {INSTRUCTIONS}"),
             marked => format!("{marked} marked. Which other peers? {INSTRUCTIONS}"),
         }
     }
 
     /// Describes which peers the step queried and why, and how many of the marked peers were correct.
     pub(super) fn format_result(&self, demo: &DemoNetwork) -> String {
-        let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| tail(peer));
-        let list_peers = |peers: &[PeerId]| some_names(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
+        let peer_name = |peer: &PeerId| demo.name(peer).unwrap_or_else(|| short_id(peer));
+        let list_peers = |peers: &[PeerId]| list_names(peers.iter().map(peer_name), MAX_LISTED_PEERS, 0);
 
-        let wrong: Vec<PeerId> = self.peers.iter().copied().filter(|peer| !self.is_right(peer)).collect();
-        let score = match self.peers.len() {
+        let wrong: Vec<PeerId> = self.marked.iter().copied().filter(|peer| !self.is_correct(peer)).collect();
+        let score = match self.marked.len() {
             0 => String::new(),
             total => format!("{} of {total} right. ", total - wrong.len()),
         };
@@ -151,8 +154,8 @@ impl Guess {
     fn describe_rule(&self) -> String {
         let count = self.solution.len();
         match self.rule {
-            Rule::Over(_) => "the closest peers that responded, which receive the record".to_owned(),
-            Rule::Stalled => {
+            StepReason::Finished(_) => "the closest peers that responded, which receive the record".to_owned(),
+            StepReason::Stalled => {
                 format!("the {count} closest peers not yet asked. Without progress, a lookup asks up to k at once")
             }
             _ if count == 1 => "the closest peer not yet asked".to_owned(),
@@ -165,10 +168,11 @@ impl Guess {
 ///
 /// Decoys come from other rows of the diagram where possible, because the user cannot see which of two peers in the
 /// same row is closer.
-fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: Rule) -> Vec<PeerId> {
-    let eligible_stage = if matches!(rule, Rule::Over(_)) { Stage::Answered } else { Stage::Heard };
-    let (correct, mut decoys): (Vec<&Hop>, Vec<&Hop>) =
-        lookup.hops.values().filter(|hop| hop.stage == eligible_stage).partition(|hop| solution.contains(&hop.peer));
+fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: StepReason) -> Vec<PeerId> {
+    let eligible_stage =
+        if matches!(rule, StepReason::Finished(_)) { PeerStage::Responded } else { PeerStage::Discovered };
+    let (correct, mut decoys): (Vec<&LookupPeer>, Vec<&LookupPeer>) =
+        lookup.peers.values().filter(|hop| hop.stage == eligible_stage).partition(|hop| solution.contains(&hop.id));
 
     // Spread the decoys over the rows: each row's first peer comes before any row's second.
     let mut decoys_per_row: BTreeMap<u16, usize> = BTreeMap::new();
@@ -179,9 +183,9 @@ fn pick_choices(lookup: &Lookup, solution: &[PeerId], required: usize, rule: Rul
         (shares_row_with_solution, *position_in_row)
     });
 
-    let mut choices: Vec<&Hop> = correct.into_iter().take(required).chain(decoys).take(MAX_CHOICES).collect();
+    let mut choices: Vec<&LookupPeer> = correct.into_iter().take(required).chain(decoys).take(MAX_CHOICES).collect();
     choices.sort_by_key(|hop| hop.cpl);
-    choices.into_iter().map(|hop| hop.peer).collect()
+    choices.into_iter().map(|hop| hop.id).collect()
 }
 
 impl Ui {
@@ -201,7 +205,7 @@ impl Ui {
 
     /// Returns whether the result of a script's guess is shown. Pressing Enter then continues the script.
     pub fn is_script_guess_complete(&self) -> bool {
-        self.is_guess_from_script() && self.guess().is_some_and(|guess| !guess.is_open())
+        self.is_guess_from_script() && self.guess().is_some_and(|guess| !guess.is_incomplete())
     }
 
     fn is_guess_from_script(&self) -> bool {
@@ -210,49 +214,49 @@ impl Ui {
 
     /// Returns whether the top page belongs to the current guess. Pressing Enter then marks the selected peer.
     pub fn is_guessing(&self) -> bool {
-        self.guess.as_ref().is_some_and(|guess| self.page() == Some(&Page::Query(guess.query)))
+        self.guess.as_ref().is_some_and(|guess| self.top_page() == Some(&Page::Query(guess.query)))
     }
 
     /// Closes the page of a guess. An incomplete guess still triggers the step, unless a script will do that itself.
     pub(super) fn leave_guess(&mut self, state: &State) -> Option<Effect> {
-        let is_incomplete = self.guess().is_some_and(Guess::is_open);
+        let is_incomplete = self.guess().is_some_and(Guess::is_incomplete);
         self.close_page();
-        if is_incomplete && !self.is_guess_from_script() { self.step_on(state) } else { None }
+        if is_incomplete && !self.is_guess_from_script() { self.step_queries(state) } else { None }
     }
 
     /// Starts a guess for the followed query. If `peers` is not empty, it is the complete guess and the step runs.
     pub(super) fn start_guess(&mut self, peers: &[PeerId], state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let query_id = self.followed(state).map(|query| query.id);
+        let query_id = self.followed_query(state).map(|query| query.id);
         let guess = self.try_create_guess(query_id, state)?;
-        self.show(Page::Query(guess.query), state, demo);
+        self.open_page(Page::Query(guess.query), state, demo);
 
         if peers.is_empty() {
             self.guess = Some(guess);
             return None;
         }
-        self.guess = Some(guess.with(peers));
-        Some(run(NodeCommand::Step { steps: 1 }))
+        self.guess = Some(guess.with_peers(peers));
+        Some(node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
     /// Marks or unmarks a peer. If the guess is already complete, starts the next one instead.
     pub(super) fn toggle_mark(&mut self, peer: PeerId, state: &State) -> Option<Effect> {
         let guess = self.guess.as_mut()?;
-        if !guess.is_open() {
+        if !guess.is_incomplete() {
             let query_id = guess.query;
             self.guess = Some(self.try_create_guess(Some(query_id), state)?);
-            self.pages.last_mut()?.row = None;
+            self.pages.last_mut()?.selected_row = None;
             return None;
         }
         if !guess.choices.contains(&peer) {
-            return self.refuse(NoGuess::AlreadyQueried.to_string());
+            return self.show_error(GuessError::AlreadyQueried.to_string());
         }
-        if guess.peers.contains(&peer) {
-            guess.peers.retain(|marked| *marked != peer);
-            return self.refuse("unmarked: choose another peer with ↑ and ↓");
+        if guess.marked.contains(&peer) {
+            guess.marked.retain(|marked| *marked != peer);
+            return self.show_error("unmarked: choose another peer with ↑ and ↓");
         }
 
-        guess.peers.push(peer);
-        if guess.is_open() { None } else { Some(run(NodeCommand::Step { steps: 1 })) }
+        guess.marked.push(peer);
+        if guess.is_incomplete() { None } else { Some(node_command_effect(NodeCommand::Step { steps: 1 })) }
     }
 
     /// Creates a guess for a query, or tells the user why there is nothing to guess.
@@ -261,7 +265,7 @@ impl Ui {
         match Guess::new(state, query, self.now) {
             Ok(guess) => Some(guess),
             Err(error) => {
-                self.refuse(error.to_string());
+                self.show_error(error.to_string());
                 None
             }
         }

@@ -2,38 +2,38 @@
 
 use std::{cell::RefCell, collections::HashMap, iter};
 
-use super::{Pane, Place, Row, Rows, Ui, crawl_list::CrawlList, node_list::NodeList};
+use super::{Pane, Row, RowAnchor, Rows, Ui, crawl_list::CrawlList, node_list::NodeList};
 use kadscope_engine::{
-    dht::{Entry, PeerId, QueryId, hex, tail},
+    dht::{Entry, PeerId, QueryId, hex, short_id},
     state::{
-        DemoNetwork, Peer, Query, State, filter::occurs, peers::MAX_SEARCHED, records::KeptRecord,
-        requests::ServedRequest,
+        DemoNetwork, Peer, Query, State, filter::matches_filter, peers::MAX_FILTERED_PEERS, records::RecordEntry,
+        requests::ReceivedRequest,
     },
 };
 
 /// The number of records that a filter checks on each side of the selection. The limit keeps the time to draw a frame
 /// below one millisecond.
-pub const MAX_FILTERED: usize = 2_000;
+pub const MAX_FILTERED_RECORDS: usize = 2_000;
 
 impl Ui {
     /// Returns the selectable rows of the current pane.
-    pub(super) fn rows<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, ()> {
+    pub(super) fn pane_rows<'a>(&'a self, anchor: RowAnchor, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, ()> {
         match (self.pane, self.open_bucket) {
-            (Pane::Peers, _) => self.peers(anchor, state, demo).without_items(),
-            (Pane::Buckets, None) => self.buckets(anchor, state, demo).without_items(),
-            (Pane::Buckets, Some(cpl)) => self.bucket_peers(cpl, anchor, state, demo).without_items(),
-            (Pane::Queries, _) => self.queries(anchor, state).without_items(),
-            (Pane::Nodes, _) => match self.crawl_shown(state, demo) {
+            (Pane::Peers, _) => self.peer_rows(anchor, state, demo).without_items(),
+            (Pane::Buckets, None) => self.bucket_rows(anchor, state, demo).without_items(),
+            (Pane::Buckets, Some(cpl)) => self.bucket_peer_rows(cpl, anchor, state, demo).without_items(),
+            (Pane::Queries, _) => self.query_rows(anchor, state).without_items(),
+            (Pane::Nodes, _) => match self.visible_crawl(state, demo) {
                 None => NodeList::new(self, state, demo).rows(anchor).without_items(),
                 Some(Some(crawl)) => CrawlList::new(crawl, self, state, demo).rows(anchor).without_items(),
                 Some(None) => Rows::empty(),
             },
-            (Pane::Records, _) => self.records(anchor, state, demo).without_items(),
-            (Pane::Requests, _) => self.requests(anchor, state, demo).without_items(),
+            (Pane::Records, _) => self.record_rows(anchor, state, demo).without_items(),
+            (Pane::Requests, _) => self.request_rows(anchor, state, demo).without_items(),
         }
     }
 
-    pub fn peers<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a Peer> {
+    pub fn peer_rows<'a>(&'a self, anchor: RowAnchor, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a Peer> {
         let peers = &state.peers;
         let to_row = |peer: &'a Peer| (Row::Peer(peer.id), peer);
         let rows = match anchor.peer().and_then(|id| peers.get(&id)) {
@@ -42,82 +42,93 @@ impl Ui {
                 let below = peers.after(&current.id).map(to_row);
                 Rows::new(above, Some(to_row(current)), below)
             }
-            None if anchor == Place::Bottom => Rows::new(peers.iter().rev().map(to_row), None, iter::empty()),
+            None if anchor == RowAnchor::Bottom => Rows::new(peers.iter().rev().map(to_row), None, iter::empty()),
             None => Rows::new(iter::empty(), None, peers.iter().map(to_row)),
         };
 
-        let filter = self.filter_of(Pane::Peers);
-        rows.filter(MAX_SEARCHED, move |peer| peer.matches(filter, demo))
+        let filter = self.filter_for(Pane::Peers);
+        rows.filter(MAX_FILTERED_PEERS, move |peer| peer.matches_filter(filter, demo))
     }
 
     /// Returns the buckets by common prefix length, including empty ones between others. A bucket matches the filter if
     /// any of its peers does.
-    pub fn buckets<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, u16> {
-        let has_matching_peer = |cpl: &u16| self.bucket_peers(*cpl, Place::Top, state, demo).below.next().is_some();
-        let matches_filter = |cpl: &u16| self.filter_of(Pane::Buckets).is_empty() || has_matching_peer(cpl);
+    pub fn bucket_rows<'a>(&'a self, anchor: RowAnchor, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, u16> {
+        let has_matching_peer =
+            |cpl: &u16| self.bucket_peer_rows(*cpl, RowAnchor::Top, state, demo).below.next().is_some();
+        let matches_filter = |cpl: &u16| self.filter_for(Pane::Buckets).is_empty() || has_matching_peer(cpl);
         let cpls = (0..state.buckets.depth()).filter(matches_filter);
         Rows::split_at(cpls.map(|cpl| (Row::Bucket(cpl), cpl)), anchor)
     }
 
     /// Returns the peers in a bucket.
-    pub fn bucket_peers<'a>(
+    pub fn bucket_peer_rows<'a>(
         &'a self,
         cpl: u16,
-        anchor: Place,
+        anchor: RowAnchor,
         state: &'a State,
         demo: &'a DemoNetwork,
     ) -> Rows<'a, &'a Entry> {
-        let filter = self.filter_of(Pane::Buckets);
+        let filter = self.filter_for(Pane::Buckets);
         let matches_filter = |entry: &&Entry| match state.peers.get(&entry.peer) {
-            Some(peer) => peer.matches(filter, demo),
-            None => occurs(filter, &entry.peer.to_base58()),
+            Some(peer) => peer.matches_filter(filter, demo),
+            None => matches_filter(filter, &entry.peer.to_base58()),
         };
         let entries = state.buckets.get(cpl).into_iter().flat_map(|bucket| &bucket.entries);
         Rows::split_at(entries.filter(matches_filter).map(|entry| (Row::Peer(entry.peer), entry)), anchor)
     }
 
-    pub fn queries<'a>(&self, anchor: Place, state: &'a State) -> Rows<'a, &'a Query> {
-        let matching = state.queries.iter().filter(|query| query.matches(self.filter_of(Pane::Queries)));
+    pub fn query_rows<'a>(&self, anchor: RowAnchor, state: &'a State) -> Rows<'a, &'a Query> {
+        let matching = state.queries.iter().filter(|query| query.matches_filter(self.filter_for(Pane::Queries)));
         Rows::split_at(matching.map(|query| (Row::Query(query.id), query)), anchor)
     }
 
-    pub fn records<'a>(&'a self, anchor: Place, state: &'a State, demo: &'a DemoNetwork) -> Rows<'a, &'a KeptRecord> {
+    pub fn record_rows<'a>(
+        &'a self,
+        anchor: RowAnchor,
+        state: &'a State,
+        demo: &'a DemoNetwork,
+    ) -> Rows<'a, &'a RecordEntry> {
         let records = &state.records;
         let to_row = |(id, record)| (Row::Record(id), record);
         let current = match anchor {
-            Place::Row(Row::Record(id)) => records.get(id).map(|record| (id, record)),
+            RowAnchor::Row(Row::Record(id)) => records.get(id).map(|record| (id, record)),
             _ => None,
         };
         let rows = match current {
             Some((id, _)) => {
-                Rows::new(records.above(id).map(to_row), current.map(to_row), records.below(id).map(to_row))
+                Rows::new(records.newer_than(id).map(to_row), current.map(to_row), records.older_than(id).map(to_row))
             }
-            None if anchor == Place::Bottom => Rows::new(records.iter().rev().map(to_row), None, iter::empty()),
+            None if anchor == RowAnchor::Bottom => Rows::new(records.iter().rev().map(to_row), None, iter::empty()),
             None => Rows::new(iter::empty(), None, records.iter().map(to_row)),
         };
 
-        let filter = TextFilter::new(self.filter_of(Pane::Records), demo);
-        rows.filter(MAX_FILTERED, move |record| filter.matches_record(record))
+        let filter = TextFilter::new(self.filter_for(Pane::Records), demo);
+        rows.filter(MAX_FILTERED_RECORDS, move |record| filter.matches_record(record))
     }
 
-    pub fn requests<'a>(&self, anchor: Place, state: &'a State, demo: &DemoNetwork) -> Rows<'a, &'a ServedRequest> {
-        let filter = TextFilter::new(self.filter_of(Pane::Requests), demo);
+    pub fn request_rows<'a>(
+        &self,
+        anchor: RowAnchor,
+        state: &'a State,
+        demo: &DemoNetwork,
+    ) -> Rows<'a, &'a ReceivedRequest> {
+        let filter = TextFilter::new(self.filter_for(Pane::Requests), demo);
         let matching = state.requests.newest_first().filter(|request| filter.matches_request(request));
         Rows::split_at(matching.map(|request| (Row::Request(request.number), request)), anchor)
     }
 
     /// Returns the filter that applies to a pane. An empty filter matches every row.
-    pub fn filter_of(&self, pane: Pane) -> &str {
+    pub fn filter_for(&self, pane: Pane) -> &str {
         if self.pane == pane { &self.filter } else { "" }
     }
 
     /// Returns the anchor around which the view draws a pane's rows.
-    pub fn place_in(&self, pane: Pane) -> Place {
+    pub fn anchor_for(&self, pane: Pane) -> RowAnchor {
         self.selected.get(&pane).copied().into()
     }
 
     /// Returns the selected query.
-    pub fn query(&self) -> Option<QueryId> {
+    pub fn selected_query(&self) -> Option<QueryId> {
         match self.selected.get(&Pane::Queries) {
             Some(Row::Query(id)) => Some(*id),
             _ => None,
@@ -129,17 +140,17 @@ impl Ui {
     /// This is the selected query, or else the newest one that a command started, or else the newest one that the
     /// observed application started. Kademlia's automatic queries are skipped, because they would take over the view
     /// every few minutes.
-    pub fn followed<'a>(&self, state: &'a State) -> Option<&'a Query> {
+    pub fn followed_query<'a>(&self, state: &'a State) -> Option<&'a Query> {
         let newest = |is_it: fn(&Query) -> bool| {
             let all = state.queries.iter().filter(|query| is_it(query));
             all.max_by_key(|query| query.id)
         };
-        let selected = self.query().and_then(|id| state.queries.get(id));
+        let selected = self.selected_query().and_then(|id| state.queries.get(id));
         selected.or_else(|| newest(Query::is_on_behalf_of_user)).or_else(|| newest(|query| !query.kind.is_automatic()))
     }
 
     /// Returns the open or selected bucket.
-    pub fn bucket(&self, state: &State) -> Option<u16> {
+    pub fn selected_bucket(&self, state: &State) -> Option<u16> {
         let selected = match self.selected.get(&Pane::Buckets) {
             Some(Row::Bucket(cpl)) => Some(*cpl),
             _ => None,
@@ -162,17 +173,17 @@ impl<'a> TextFilter<'a> {
     }
 
     /// Returns whether the pattern occurs in a record's key, value or origin, or in the name of a related peer.
-    fn matches_record(&self, record: &KeptRecord) -> bool {
-        let related_peers = || [record.item.provider(), record.publisher, record.from()];
+    fn matches_record(&self, record: &RecordEntry) -> bool {
+        let related_peers = || [record.identity.provider(), record.publisher, record.sender()];
         self.pattern.is_empty()
-            || self.matches_bytes(record.item.key.bytes())
-            || self.matches_text(record.how().word())
+            || self.matches_bytes(record.identity.key.bytes())
+            || self.matches_text(record.origin().word())
             || record.value.as_deref().is_some_and(|value| self.matches_bytes(value))
             || related_peers().iter().flatten().any(|peer| self.matches_peer(peer))
     }
 
     /// Returns whether the pattern occurs in a request's kind, key or reply, or in the name of its sender.
-    fn matches_request(&self, request: &ServedRequest) -> bool {
+    fn matches_request(&self, request: &ReceivedRequest) -> bool {
         self.pattern.is_empty()
             || self.matches_text(request.kind.word())
             || request.reply.is_some_and(|reply| self.matches_text(reply.word()))
@@ -181,7 +192,7 @@ impl<'a> TextFilter<'a> {
     }
 
     fn matches_text(&self, text: &str) -> bool {
-        occurs(self.pattern, text)
+        matches_filter(self.pattern, text)
     }
 
     fn matches_bytes(&self, bytes: &[u8]) -> bool {
@@ -193,7 +204,7 @@ impl<'a> TextFilter<'a> {
 
     fn matches_peer(&self, peer: &PeerId) -> bool {
         let name_matches =
-            || self.matches_text(&tail(peer)) || self.demo.name(peer).is_some_and(|name| self.matches_text(&name));
+            || self.matches_text(&short_id(peer)) || self.demo.name(peer).is_some_and(|name| self.matches_text(&name));
         *self.peer_matches.borrow_mut().entry(*peer).or_insert_with(name_matches)
     }
 }

@@ -3,7 +3,7 @@
 //! A click focuses and selects, a click on the selected row opens it, and the wheel scrolls. None of these discard
 //! typed text.
 
-use super::{Focus, Page, Pane, Row, Ui, action::Effect, selection::Step};
+use super::{Focus, Page, Pane, Row, Ui, action::Effect, selection::Movement};
 use kadscope_engine::{
     dht::{PeerId, QueryId, Timestamp},
     session::playback::PlayerCommand,
@@ -22,9 +22,9 @@ pub enum ClickTarget {
     /// An entry in the function key bar, identified by the number of its view.
     View(u8),
     /// A hint in the footer, identified by its key.
-    Key(&'static str),
+    FooterHint(&'static str),
     /// A point on the timeline of a recording.
-    Moment(Timestamp),
+    SeekBar(Timestamp),
     /// A pane, outside of any row.
     Pane(Pane),
     /// A row of a pane, with its screen line if the row is part of a list.
@@ -38,46 +38,48 @@ pub enum ClickTarget {
 }
 
 impl Ui {
-    pub(super) fn click(&mut self, target: ClickTarget, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(super) fn on_click(&mut self, target: ClickTarget, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let had_focus = !self.focus.is_at_prompt();
         if !matches!(target, ClickTarget::Candidate(_) | ClickTarget::Menu) {
-            self.prompt.settle();
+            self.prompt.dismiss_completion();
         }
 
         match target {
             ClickTarget::Candidate(index) => self.prompt.select_candidate(index),
             // `keymap` has already translated a click on a hint into the key's action.
-            ClickTarget::Menu | ClickTarget::Key(_) => {}
-            ClickTarget::Moment(time) => {
+            ClickTarget::Menu | ClickTarget::FooterHint(_) => {}
+            ClickTarget::SeekBar(time) => {
                 let offset = time.since(Timestamp::default());
-                return Some(Effect::Play(PlayerCommand::To(offset)));
+                return Some(Effect::Play(PlayerCommand::SeekTime(offset)));
             }
             ClickTarget::Prompt => self.focus = Focus::Prompt,
-            ClickTarget::Notices => self.show(Page::Notices, state, demo),
-            ClickTarget::View(number) => self.view(number, state, demo),
+            ClickTarget::Notices => self.open_page(Page::Notices, state, demo),
+            ClickTarget::View(number) => self.show_view(number, state, demo),
             // These targets are covered while a page is open.
             ClickTarget::Pane(_) | ClickTarget::Row(..) | ClickTarget::Lookup(..) if !self.pages.is_empty() => {}
-            ClickTarget::Pane(pane) => self.go(pane),
+            ClickTarget::Pane(pane) => self.focus_pane(pane),
             ClickTarget::Row(pane, row, _)
                 if had_focus && self.pane == pane && self.selected.get(&pane) == Some(&row) =>
             {
-                return self.open(state, demo);
+                return self.open_selection(state, demo);
             }
             ClickTarget::Row(pane, row, line) => {
-                self.go(pane);
+                self.focus_pane(pane);
                 self.select_row(row, state);
-                self.line = line;
+                self.clicked_line = line;
             }
             ClickTarget::Lookup(query, peer) => {
-                self.go(Pane::Queries);
+                self.focus_pane(Pane::Queries);
                 self.select_row(Row::Query(query), state);
-                self.show(Page::Query(query), state, demo);
+                self.open_page(Page::Query(query), state, demo);
                 if let Some(peer) = peer {
                     self.select_page_row(Row::Peer(peer), None, state, demo);
                 }
             }
             ClickTarget::Page => self.focus = Focus::Pane,
-            ClickTarget::PageRow(row, _) if had_focus && self.page_row() == Some(row) => return self.open(state, demo),
+            ClickTarget::PageRow(row, _) if had_focus && self.selected_page_row() == Some(row) => {
+                return self.open_selection(state, demo);
+            }
             ClickTarget::PageRow(row, line) => {
                 self.focus = Focus::Pane;
                 self.select_page_row(row, line, state, demo);
@@ -87,9 +89,9 @@ impl Ui {
     }
 
     /// Scrolls the list under the pointer down by `rows`, or up if negative.
-    pub(super) fn wheel(&mut self, target: ClickTarget, rows: i32, state: &State, demo: &DemoNetwork) {
+    pub(super) fn on_scroll(&mut self, target: ClickTarget, rows: i32, state: &State, demo: &DemoNetwork) {
         match target {
-            ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.go(pane),
+            ClickTarget::Pane(pane) | ClickTarget::Row(pane, _, Some(_)) => self.focus_pane(pane),
             ClickTarget::Page | ClickTarget::PageRow(..) => self.focus = Focus::Pane,
             // A row without a line is part of a chart. Charts do not scroll, and neither do the other targets.
             ClickTarget::Row(_, _, None)
@@ -99,17 +101,17 @@ impl Ui {
             | ClickTarget::Menu
             | ClickTarget::Notices
             | ClickTarget::View(_)
-            | ClickTarget::Key(_)
-            | ClickTarget::Moment(_) => return,
+            | ClickTarget::FooterHint(_)
+            | ClickTarget::SeekBar(_) => return,
         }
-        self.step(Step::By(rows), state, demo);
+        self.move_selection(Movement::By(rows), state, demo);
     }
 
     /// Selects a row of the current pane. In the routing table, selecting a peer also opens its bucket.
     fn select_row(&mut self, row: Row, state: &State) {
         if self.pane == Pane::Buckets {
             self.open_bucket = match row {
-                Row::Peer(peer) => state.buckets.bucket_of(&peer).map(|bucket| bucket.cpl),
+                Row::Peer(peer) => state.buckets.bucket_containing(&peer).map(|bucket| bucket.cpl),
                 _ => None,
             };
         }

@@ -5,20 +5,20 @@ use std::{collections::HashSet, iter, sync::Arc, time::Duration};
 use strum::VariantArray;
 
 use super::{
-    Pane, Place, Row, Rows, Sort, Ui,
+    Pane, Row, RowAnchor, Rows, Sort, Ui,
     crawl_list::CrawlColumn,
     sort::{SortColumn, descending_rank, distance_rank},
 };
 use kadscope_engine::{
     dht::{Key, Kind, Position, QueryId, Timestamp},
-    state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::Holding, filter::occurs},
+    state::{DemoNetwork, Queries, Query, State, crawl::Crawl, demo::RecordKind, filter::matches_filter},
 };
 
 /// The filter keyword that matches the nodes holding the target key.
 const HOLDER_KEYWORD: &str = "holds";
 
 /// The size of the largest network that is filtered and sorted for every frame. Larger ones use a cached order.
-const MAX_LIVE: usize = 10_000;
+const MAX_UNCACHED_NODES: usize = 10_000;
 /// How long a cached order stays valid, per node. This makes sorting take the same share of time at any size.
 const ORDER_TTL_PER_NODE: Duration = Duration::from_micros(30);
 
@@ -26,7 +26,7 @@ const ORDER_TTL_PER_NODE: Duration = Duration::from_micros(30);
 #[derive(PartialEq, Debug)]
 struct OrderParams {
     filter: String,
-    sort: Sort<SortKey>,
+    sort: Sort<NodeColumn>,
     origin: Position,
 }
 
@@ -65,15 +65,15 @@ enum RowDirection {
 pub struct NodeListState {
     /// The sort order that the user chose. By default, nodes are sorted by distance to the target key if there is one,
     /// and otherwise by index.
-    pub sort: Option<Sort<SortKey>>,
+    pub sort: Option<Sort<NodeColumn>>,
     pub view: NodesView,
     /// The sort order of the peers that a crawl found.
     pub crawl_sort: Sort<CrawlColumn>,
     /// The key of the latest query. It is remembered because the user may switch to a node that does not know the
     /// query.
-    pub aim: Option<SortTarget>,
+    pub target: Option<SortTarget>,
     /// The cached order of a large network.
-    pub kept: Option<CachedOrder>,
+    pub cached_order: Option<CachedOrder>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -93,7 +93,7 @@ impl NodesView {
     pub fn next(self, state: &State, demo: &DemoNetwork) -> Self {
         match self {
             Self::Map if demo.exists() => Self::List,
-            Self::Map | Self::List if state.crawls.last.is_some() => Self::Crawl,
+            Self::Map | Self::List if state.crawls.latest.is_some() => Self::Crawl,
             Self::Map | Self::List | Self::Crawl => Self::Map,
         }
     }
@@ -104,38 +104,38 @@ impl NodesView {
 pub struct SortTarget {
     pub key: Key,
     pub position: Position,
-    pub what: Holding,
+    pub kind: RecordKind,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
-pub enum SortKey {
+pub enum NodeColumn {
     #[default]
     Node,
-    Life,
+    Status,
     /// The distance to the target key, or to this node if there is no key.
-    Near,
+    Distance,
     /// Whether the node holds the key. The closest holder comes first.
     Holder,
     /// The number of routing table entries.
-    Table,
+    TableSize,
     Connections,
     /// The number of keys in the node's store.
     Keys,
     /// The number of requests received.
-    Served,
+    RequestsServed,
 }
 
-impl SortColumn for SortKey {
+impl SortColumn for NodeColumn {
     fn ascends_by_default(self) -> bool {
-        matches!(self, Self::Node | Self::Life)
+        matches!(self, Self::Node | Self::Status)
     }
 }
 
 impl NodeListState {
     /// Returns the sort order that the user chose, or the default order for `target`.
-    fn effective_sort(&self, target: Option<&SortTarget>) -> Sort<SortKey> {
-        let by = if target.is_some() { SortKey::Near } else { SortKey::Node };
-        self.sort.unwrap_or(Sort { by, is_reversed: false })
+    fn effective_sort(&self, target: Option<&SortTarget>) -> Sort<NodeColumn> {
+        let by = if target.is_some() { NodeColumn::Distance } else { NodeColumn::Node };
+        self.sort.unwrap_or(Sort { column: by, is_reversed: false })
     }
 
     /// Returns the key that nodes are compared to.
@@ -143,74 +143,74 @@ impl NodeListState {
     /// It comes from the selected query, or else from the latest query that a command started, or else from the
     /// previously selected node. `None` means that nodes are compared to this node, for example while a bootstrap query
     /// is selected.
-    fn aim(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
-        let is_keyed_command = |query: &&Query| query.is_commanded() && query.kind != Kind::Bootstrap;
+    fn target(&self, selected: Option<QueryId>, queries: &Queries) -> Option<SortTarget> {
+        let is_keyed_command = |query: &&Query| query.is_from_command() && query.kind != Kind::Bootstrap;
         let query = selected.and_then(|id| queries.get(id)).or_else(|| queries.iter().find(is_keyed_command));
-        let Some(query) = query else { return self.aim.clone() };
+        let Some(query) = query else { return self.target.clone() };
         if query.kind == Kind::Bootstrap {
             return None;
         }
 
         let position = query.lookup().map_or_else(|| query.key.position(), |lookup| lookup.target);
-        Some(SortTarget { key: query.key.clone(), position, what: Holding::of(query.kind) })
+        Some(SortTarget { key: query.key.clone(), position, kind: RecordKind::for_query(query.kind) })
     }
 }
 
 impl Ui {
     /// Returns `Some` if the pane shows a crawl instead of the demo nodes. The inner value is `None` if no crawl has
     /// run yet.
-    pub fn crawl_shown<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Option<Option<&'a Crawl>> {
+    pub fn visible_crawl<'a>(&self, state: &'a State, demo: &DemoNetwork) -> Option<Option<&'a Crawl>> {
         let is_shown = !demo.exists() || self.nodes.view == NodesView::Crawl;
-        is_shown.then_some(state.crawls.last.as_deref())
+        is_shown.then_some(state.crawls.latest.as_deref())
     }
 
     /// Returns the key that nodes are compared to, if any.
-    pub fn aim(&self, state: &State) -> Option<SortTarget> {
-        self.nodes.aim(self.query(), &state.queries)
+    pub fn sort_target(&self, state: &State) -> Option<SortTarget> {
+        self.nodes.target(self.selected_query(), &state.queries)
     }
 
     /// Sorts the list of nodes or the timeline by the next column, or reverses its order.
-    pub(super) fn sort(&mut self, reverse: bool, state: &State, demo: &DemoNetwork) {
-        if self.pane != Pane::Nodes || self.page().is_some() {
-            self.timeline_sort = self.timeline_sort.changed(reverse);
+    pub(super) fn change_sort(&mut self, reverse: bool, state: &State, demo: &DemoNetwork) {
+        if self.pane != Pane::Nodes || self.top_page().is_some() {
+            self.timeline_sort = self.timeline_sort.cycled(reverse);
             return;
         }
 
-        if self.crawl_shown(state, demo).is_some() {
-            self.nodes.crawl_sort = self.nodes.crawl_sort.changed(reverse);
+        if self.visible_crawl(state, demo).is_some() {
+            self.nodes.crawl_sort = self.nodes.crawl_sort.cycled(reverse);
         } else {
-            let current = self.nodes.effective_sort(self.aim(state).as_ref());
-            self.nodes.sort = Some(current.changed(reverse));
+            let current = self.nodes.effective_sort(self.sort_target(state).as_ref());
+            self.nodes.sort = Some(current.cycled(reverse));
         }
     }
 
     /// Refreshes the cached order of a large network if it is out of date, so that drawing a frame never has to sort.
-    pub(super) fn keep_node_order(&mut self, state: &State, demo: &DemoNetwork) {
-        if demo.nodes.len() <= MAX_LIVE || self.pane != Pane::Nodes {
-            self.nodes.kept = None;
+    pub(super) fn refresh_node_order(&mut self, state: &State, demo: &DemoNetwork) {
+        if demo.nodes.len() <= MAX_UNCACHED_NODES || self.pane != Pane::Nodes {
+            self.nodes.cached_order = None;
             return;
         }
 
-        let expires_at = match &self.nodes.kept {
+        let expires_at = match &self.nodes.cached_order {
             Some(cached) if cached.expires_at > self.now => cached.expires_at,
             _ => {
-                self.nodes.kept = None;
+                self.nodes.cached_order = None;
                 let node_count = u32::try_from(demo.nodes.len()).unwrap_or(u32::MAX);
                 self.now.after(ORDER_TTL_PER_NODE * node_count)
             }
         };
-        self.nodes.kept = NodeList::new(self, state, demo).order.map(|order| CachedOrder { order, expires_at });
+        self.nodes.cached_order = NodeList::new(self, state, demo).order.map(|order| CachedOrder { order, expires_at });
     }
 }
 
 /// The demo nodes that match the filter.
 pub struct NodeList<'a> {
     demo: &'a DemoNetwork,
-    pub sort: Sort<SortKey>,
+    pub sort: Sort<NodeColumn>,
     /// The key that nodes are compared to.
-    pub aim: Option<SortTarget>,
+    pub target: Option<SortTarget>,
     /// The position from which distances are measured: the target key's, or this node's if there is no key.
-    pub to: Position,
+    pub origin: Position,
     /// The indices of the nodes that hold the target key.
     pub holders: HashSet<usize>,
     /// This is `None` if the list is unfiltered and the demo network can already iterate in the requested order. In
@@ -221,19 +221,19 @@ pub struct NodeList<'a> {
 impl<'a> NodeList<'a> {
     /// Creates the list with the user's filter and sort order.
     pub fn new(ui: &Ui, state: &State, demo: &'a DemoNetwork) -> Self {
-        let target = ui.aim(state);
-        let holders = target.iter().flat_map(|target| demo.holders(target.what, &target.key)).collect();
+        let target = ui.sort_target(state);
+        let holders = target.iter().flat_map(|target| demo.holders(target.kind, &target.key)).collect();
         let sort = ui.nodes.effective_sort(target.as_ref());
         let origin = target.as_ref().map_or(state.position, |target| target.position);
-        let mut list = Self { demo, sort, aim: target, to: origin, holders, order: None };
+        let mut list = Self { demo, sort, target, origin, holders, order: None };
 
-        let filter = ui.filter_of(Pane::Nodes);
-        if filter.is_empty() && matches!(sort.by, SortKey::Node | SortKey::Near) {
+        let filter = ui.filter_for(Pane::Nodes);
+        if filter.is_empty() && matches!(sort.column, NodeColumn::Node | NodeColumn::Distance) {
             return list;
         }
 
         let params = OrderParams { filter: filter.to_owned(), sort, origin };
-        let order = match &ui.nodes.kept {
+        let order = match &ui.nodes.cached_order {
             Some(CachedOrder { order, .. })
                 if order.params == params && order.row_by_node.len() <= demo.nodes.len() =>
             {
@@ -260,8 +260,8 @@ impl<'a> NodeList<'a> {
     /// Returns whether the filter occurs in the node's name, ID or status, or asks for holders and the node is one.
     fn matches(&self, node_index: usize, filter: &str) -> bool {
         filter.is_empty()
-            || self.demo.nodes[node_index].matches(node_index, filter)
-            || (occurs(filter, HOLDER_KEYWORD) && self.holds(node_index))
+            || self.demo.nodes[node_index].matches_filter(node_index, filter)
+            || (matches_filter(filter, HOLDER_KEYWORD) && self.is_holder(node_index))
     }
 
     pub fn len(&self) -> usize {
@@ -273,17 +273,17 @@ impl<'a> NodeList<'a> {
     }
 
     /// Returns whether a node holds the key.
-    pub fn holds(&self, node_index: usize) -> bool {
+    pub fn is_holder(&self, node_index: usize) -> bool {
         self.holders.contains(&node_index)
     }
 
     /// Returns the rows around `anchor`, each with the index of its node.
-    pub fn rows(&self, anchor: Place) -> Rows<'a, usize> {
+    pub fn rows(&self, anchor: RowAnchor) -> Rows<'a, usize> {
         let demo = self.demo;
         let to_row = |node_index: usize| (Row::Peer(demo.nodes[node_index].peer), node_index);
         let current = anchor
             .peer()
-            .and_then(|peer| demo.number(&peer))
+            .and_then(|peer| demo.index_of(&peer))
             .filter(|node_index| self.order.as_ref().is_none_or(|order| order.contains(*node_index)));
 
         let rows_towards = |direction| self.iter_from(current, direction).map(to_row);
@@ -291,7 +291,7 @@ impl<'a> NodeList<'a> {
             Some(node_index) => {
                 Rows::new(rows_towards(RowDirection::Up), Some(to_row(node_index)), rows_towards(RowDirection::Down))
             }
-            None if anchor == Place::Bottom => Rows::new(rows_towards(RowDirection::Up), None, iter::empty()),
+            None if anchor == RowAnchor::Bottom => Rows::new(rows_towards(RowDirection::Up), None, iter::empty()),
             None => Rows::new(iter::empty(), None, rows_towards(RowDirection::Down)),
         }
     }
@@ -305,8 +305,8 @@ impl<'a> NodeList<'a> {
         }
 
         let is_ascending = is_downward != self.sort.is_reversed;
-        if self.sort.by == SortKey::Near {
-            Box::new(self.demo.by_distance(self.to, is_ascending, start))
+        if self.sort.column == NodeColumn::Distance {
+            Box::new(self.demo.by_distance(self.origin, is_ascending, start))
         } else {
             self.indices_from(start, is_ascending)
         }
@@ -326,20 +326,20 @@ impl<'a> NodeList<'a> {
     /// Returns a node's rank in the current sort order. Lower ranks come first, and ties are ordered by node index.
     fn rank(&self, node_index: usize) -> u128 {
         let node = &self.demo.nodes[node_index];
-        let rank = match self.sort.by {
-            SortKey::Node => node_index as u128,
-            SortKey::Life => node.life as u128,
-            SortKey::Near => distance_rank(&node.position.distance(&self.to)),
-            SortKey::Holder => {
+        let rank = match self.sort.column {
+            NodeColumn::Node => node_index as u128,
+            NodeColumn::Status => node.state as u128,
+            NodeColumn::Distance => distance_rank(&node.position.distance(&self.origin)),
+            NodeColumn::Holder => {
                 // The top bit puts the holders first, and the remaining bits order each group by distance.
-                let group = u128::from(!self.holds(node_index));
-                let distance = distance_rank(&node.position.distance(&self.to));
+                let group = u128::from(!self.is_holder(node_index));
+                let distance = distance_rank(&node.position.distance(&self.origin));
                 (group << 127) | (distance >> 1)
             }
-            SortKey::Table => descending_rank(node.table),
-            SortKey::Connections => descending_rank(node.connections),
-            SortKey::Keys => descending_rank(node.holds),
-            SortKey::Served => u128::MAX - u128::from(node.served),
+            NodeColumn::TableSize => descending_rank(node.table_size),
+            NodeColumn::Connections => descending_rank(node.connection_count),
+            NodeColumn::Keys => descending_rank(node.record_count),
+            NodeColumn::RequestsServed => u128::MAX - u128::from(node.requests_served),
         };
         self.sort.apply_direction(rank)
     }

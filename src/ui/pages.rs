@@ -5,16 +5,16 @@ use std::{mem, time::Duration};
 use super::{
     Focus, Pane, Row, Rows, Ui,
     action::Effect,
-    selection::{Step, row_after_move},
+    selection::{Movement, row_after_move},
     timeline,
 };
 use kadscope_engine::{
     dht::{CopyKind, Key, PeerId, QueryId},
-    state::{DemoNetwork, State, demo::Life, notices::What, records::RecordId},
+    state::{DemoNetwork, State, demo::LifecycleState, notices::NoticeKind, records::RecordId},
 };
 
 /// The maximum number of new peers, and of lost peers, that the census lists.
-pub const MAX_CHANGED: usize = 50;
+pub const MAX_LISTED_CHANGES: usize = 50;
 
 /// A detail view that covers the panes.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -24,25 +24,25 @@ pub enum Page {
         topic: Option<String>,
     },
     /// The glossary of a topic.
-    Words(Topic),
+    Glossary(Topic),
     Peer(PeerId),
     Query(QueryId),
     /// The routing table of a peer, as that peer reports it.
-    Table(PeerId),
+    RoutingTable(PeerId),
     Record(RecordId),
     /// The record store of another demo node.
     Records(PeerId),
     /// Shows which of the peers closest to a key hold its record.
     Copies {
         key: Key,
-        what: CopyKind,
+        kind: CopyKind,
     },
     /// Statistics of a crawl.
     Census,
     /// The output of `census KEY`.
     Region(Vec<String>),
     /// Changes to the routing table, optionally limited to a recent period.
-    Changes(Option<Duration>),
+    RoutingChanges(Option<Duration>),
     Mdns,
     Notices,
     /// The full text of the notice with this sequence number.
@@ -67,11 +67,11 @@ pub enum Topic {
 pub struct OpenPage {
     pub page: Page,
     /// The selected row, if the page has rows.
-    pub row: Option<Row>,
+    pub selected_row: Option<Row>,
     /// The number of lines scrolled past the selected row. The view clamps this to the end of the page.
     pub scroll: u16,
     /// The screen line of the selected row if it was clicked. Otherwise the view centers the row.
-    pub line: Option<u16>,
+    pub clicked_line: Option<u16>,
     /// The text that lines of the help must contain.
     pub filter: String,
 }
@@ -85,65 +85,65 @@ impl OpenPage {
 
 impl From<Page> for OpenPage {
     fn from(page: Page) -> Self {
-        Self { page, row: None, scroll: 0, line: None, filter: String::new() }
+        Self { page, selected_row: None, scroll: 0, clicked_line: None, filter: String::new() }
     }
 }
 
 impl Ui {
     /// Returns the top page.
-    pub fn page(&self) -> Option<&Page> {
+    pub fn top_page(&self) -> Option<&Page> {
         self.pages.last().map(|open| &open.page)
     }
 
     /// Returns the number of lines that the top page is scrolled past its selected row.
-    pub fn scroll(&self) -> u16 {
+    pub fn page_scroll(&self) -> u16 {
         self.pages.last().map_or(0, |open| open.scroll)
     }
 
     /// Returns the filter that `/` edits: the top page's, or the pane's if no page is open.
-    pub fn typed_filter(&self) -> &str {
+    pub fn active_filter(&self) -> &str {
         self.pages.last().map_or(&self.filter, |open| &open.filter)
     }
 
-    pub(super) fn typed_filter_mut(&mut self) -> &mut String {
+    pub(super) fn active_filter_mut(&mut self) -> &mut String {
         self.pages.last_mut().map_or(&mut self.filter, |open| &mut open.filter)
     }
 
     /// Returns the selected row of the top page.
-    pub fn page_row(&self) -> Option<Row> {
-        self.pages.last().and_then(|open| open.row)
+    pub fn selected_page_row(&self) -> Option<Row> {
+        self.pages.last().and_then(|open| open.selected_row)
     }
 
     /// Clamps the scroll offset of the top page. Only the view knows how long the page is.
-    pub fn scrolled_at_most(&mut self, max: u16) {
+    pub fn clamp_scroll(&mut self, max: u16) {
         if let Some(open) = self.pages.last_mut() {
             open.scroll = open.scroll.min(max);
         }
     }
 
     /// Returns the running demo node whose page is open, so that the app can fetch its state.
-    pub fn looks_into(&self, state: &State, demo: &DemoNetwork) -> Option<PeerId> {
+    pub fn inspected_node(&self, state: &State, demo: &DemoNetwork) -> Option<PeerId> {
         if self.replay.is_some() {
             return None;
         }
-        let (Page::Peer(peer) | Page::Records(peer)) = self.page()? else { return None };
+        let (Page::Peer(peer) | Page::Records(peer)) = self.top_page()? else { return None };
         (is_running_demo_node(peer, demo) && *peer != state.session.peer).then_some(*peer)
     }
 
     /// Opens and focuses a page. Typed text still goes to the prompt.
     ///
     /// If the page is already open, it moves to the top. On a peer's page, the first action is selected.
-    pub(super) fn show(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
+    pub(super) fn open_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
         if self.pages.is_empty() {
-            self.before_page = if self.focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };
+            self.focus_before_page = if self.focus.is_at_prompt() { Focus::Prompt } else { Focus::Pane };
         }
 
         self.pages.retain(|open| open.page != page);
         let row = match &page {
-            Page::Peer(peer) => self.offers(peer, state, demo).first().copied(),
+            Page::Peer(peer) => self.peer_actions(peer, state, demo).first().copied(),
             _ => None,
         };
-        self.pages.push(OpenPage { row, ..OpenPage::from(page) });
+        self.pages.push(OpenPage { selected_row: row, ..OpenPage::from(page) });
         self.focus = Focus::Pane;
     }
 
@@ -151,42 +151,42 @@ impl Ui {
     pub(super) fn close_page(&mut self) {
         self.pages.pop();
         if self.pages.is_empty() && !self.focus.is_at_prompt() {
-            self.focus = self.before_page;
+            self.focus = self.focus_before_page;
         }
     }
 
     /// Opens a page, or closes the top page if it is of the same kind.
-    pub(super) fn toggle(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
-        let is_same_kind = self.page().is_some_and(|top| mem::discriminant(top) == mem::discriminant(&page));
+    pub(super) fn toggle_page(&mut self, page: Page, state: &State, demo: &DemoNetwork) {
+        let is_same_kind = self.top_page().is_some_and(|top| mem::discriminant(top) == mem::discriminant(&page));
         if is_same_kind {
             self.close_page();
         } else {
-            self.show(page, state, demo);
+            self.open_page(page, state, demo);
         }
     }
 
     /// Toggles the glossary for the focused element, or the help if it has no glossary. At the prompt, the glossary for
     /// the main screen comes before the help.
-    pub(super) fn explain(&mut self, state: &State, demo: &DemoNetwork) {
-        let topic = match self.topic() {
-            Some(Topic::Pane(Pane::Nodes)) if self.crawl_shown(state, demo).is_some() => Some(Topic::Crawl),
+    pub(super) fn toggle_glossary(&mut self, state: &State, demo: &DemoNetwork) {
+        let topic = match self.glossary_topic() {
+            Some(Topic::Pane(Pane::Nodes)) if self.visible_crawl(state, demo).is_some() => Some(Topic::Crawl),
             None if self.pages.is_empty() => Some(Topic::Screen),
             topic => topic,
         };
-        self.toggle(topic.map_or(Page::Help { topic: None }, Page::Words), state, demo);
+        self.toggle_page(topic.map_or(Page::Help { topic: None }, Page::Glossary), state, demo);
     }
 
     /// Returns the glossary topic for the focused element.
-    pub fn topic(&self) -> Option<Topic> {
-        match self.page() {
-            Some(Page::Words(topic)) => Some(*topic),
+    pub fn glossary_topic(&self) -> Option<Topic> {
+        match self.top_page() {
+            Some(Page::Glossary(topic)) => Some(*topic),
             Some(Page::Query(_)) => Some(Topic::Lookup),
-            Some(Page::Table(_)) => Some(Topic::Table),
+            Some(Page::RoutingTable(_)) => Some(Topic::Table),
             Some(Page::Copies { .. }) => Some(Topic::Copies),
             Some(Page::Census | Page::Region(_)) => Some(Topic::Crawl),
             Some(Page::Peer(_) | Page::Mdns) => Some(Topic::Pane(Pane::Peers)),
             Some(Page::Record(_) | Page::Records(_)) => Some(Topic::Pane(Pane::Records)),
-            Some(Page::Changes(_)) => Some(Topic::Pane(Pane::Buckets)),
+            Some(Page::RoutingChanges(_)) => Some(Topic::Pane(Pane::Buckets)),
             Some(Page::Help { .. } | Page::Notices | Page::Notice(_)) => None,
             None if self.focus.is_at_prompt() => None,
             None => Some(Topic::Pane(self.pane)),
@@ -195,9 +195,9 @@ impl Ui {
 
     /// Returns the actions on a peer's page: switching to it if it is a running demo node, pinging it, and reading its
     /// routing table. A replay can only show a table that was already read.
-    pub fn offers(&self, peer: &PeerId, state: &State, demo: &DemoNetwork) -> Vec<Row> {
+    pub fn peer_actions(&self, peer: &PeerId, state: &State, demo: &DemoNetwork) -> Vec<Row> {
         if self.is_replay() || state.session.program.is_some() {
-            return state.tables.of(peer).map(|_| Row::Table(*peer)).into_iter().collect();
+            return state.remote_tables.get(peer).map(|_| Row::ReadTable(*peer)).into_iter().collect();
         }
         if *peer == state.session.peer {
             return Vec::new();
@@ -207,36 +207,38 @@ impl Ui {
         if is_running_demo_node(peer, demo) {
             actions.push(Row::SwitchTo(*peer));
         }
-        actions.extend([Row::Ping(*peer), Row::Table(*peer)]);
+        actions.extend([Row::Ping(*peer), Row::ReadTable(*peer)]);
         actions
     }
 
     /// Moves the selection on the top page. Scrolls instead if the page has no rows or the last one is selected.
-    pub(super) fn move_page_selection(&mut self, movement: Step, state: &State, demo: &DemoNetwork) {
+    pub(super) fn move_page_selection(&mut self, movement: Movement, state: &State, demo: &DemoNetwork) {
         let rows = self.page_rows(state, demo);
         let is_guessing = self.is_guessing();
         let Some(open) = self.pages.last_mut() else { return };
-        open.line = None;
+        open.clicked_line = None;
 
         // A guess starts at the last row, which is the closest to the key.
-        if is_guessing && open.row.is_none() && matches!(movement, Step::By(_)) {
-            open.row = rows.last().copied();
+        if is_guessing && open.selected_row.is_none() && matches!(movement, Movement::By(_)) {
+            open.selected_row = rows.last().copied();
             return;
         }
 
-        let is_at_end = open.row.is_some() && open.row.as_ref() == rows.last();
+        let is_at_end = open.selected_row.is_some() && open.selected_row.as_ref() == rows.last();
         match movement {
-            Step::By(delta) if rows.is_empty() || open.scroll > 0 || (delta > 0 && is_at_end) => open.scroll_by(delta),
-            Step::By(_) => {
-                let rows_around = |anchor| Rows::split_at(rows.iter().map(|row| (*row, ())), anchor);
-                open.row = row_after_move(movement, open.row, rows_around);
+            Movement::By(delta) if rows.is_empty() || open.scroll > 0 || (delta > 0 && is_at_end) => {
+                open.scroll_by(delta)
             }
-            Step::First => {
-                open.row = rows.first().copied().or(open.row);
+            Movement::By(_) => {
+                let rows_around = |anchor| Rows::split_at(rows.iter().map(|row| (*row, ())), anchor);
+                open.selected_row = row_after_move(movement, open.selected_row, rows_around);
+            }
+            Movement::First => {
+                open.selected_row = rows.first().copied().or(open.selected_row);
                 open.scroll = 0;
             }
-            Step::Last => {
-                open.row = rows.last().copied().or(open.row);
+            Movement::Last => {
+                open.selected_row = rows.last().copied().or(open.selected_row);
                 open.scroll = u16::MAX;
             }
         }
@@ -247,23 +249,23 @@ impl Ui {
         if self.page_rows(state, demo).contains(&row)
             && let Some(open) = self.pages.last_mut()
         {
-            open.row = Some(row);
+            open.selected_row = Some(row);
             open.scroll = 0;
-            open.line = line;
+            open.clicked_line = line;
         }
     }
 
     /// Returns the selected row of the top page, if that row still exists.
     pub(super) fn valid_page_selection(&self, state: &State) -> Option<Row> {
-        let is_action = |row: &Row| matches!(row, Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_));
-        self.page_row().filter(|row| is_action(row) || self.content_rows(state).contains(row))
+        let is_action = |row: &Row| matches!(row, Row::SwitchTo(_) | Row::Ping(_) | Row::ReadTable(_));
+        self.selected_page_row().filter(|row| is_action(row) || self.content_rows(state).contains(row))
     }
 
     /// Returns whether pressing Enter would open anything.
     pub fn can_open(&self, state: &State) -> bool {
-        match self.page() {
+        match self.top_page() {
             None => true,
-            Some(Page::Peer(_)) => self.page_row().is_some(),
+            Some(Page::Peer(_)) => self.selected_page_row().is_some(),
             Some(Page::Notice(number)) => query_for_notice(*number, state).is_some(),
             Some(_) => !self.content_rows(state).is_empty(),
         }
@@ -271,17 +273,17 @@ impl Ui {
 
     /// Returns all selectable rows of the top page.
     fn page_rows(&self, state: &State, demo: &DemoNetwork) -> Vec<Row> {
-        match self.page() {
-            Some(Page::Peer(peer)) => self.offers(peer, state, demo),
+        match self.top_page() {
+            Some(Page::Peer(peer)) => self.peer_actions(peer, state, demo),
             _ => self.content_rows(state),
         }
     }
 
     /// Returns the rows of the top page, excluding actions.
     fn content_rows(&self, state: &State) -> Vec<Row> {
-        match self.page() {
-            Some(Page::Table(peer)) => {
-                let entries = state.tables.of(peer).into_iter().flat_map(|remote| remote.table.entries());
+        match self.top_page() {
+            Some(Page::RoutingTable(peer)) => {
+                let entries = state.remote_tables.get(peer).into_iter().flat_map(|remote| remote.table.entries());
                 entries.map(|entry| Row::Peer(entry.peer)).collect()
             }
             Some(Page::Query(_)) if self.is_guessing() => {
@@ -289,44 +291,45 @@ impl Ui {
             }
             Some(Page::Query(id)) => {
                 let lookup = state.queries.get(*id).and_then(|query| query.lookup());
-                let rows = lookup.into_iter().flat_map(|lookup| timeline::sorted(lookup, self.timeline_sort, self.now));
-                rows.map(|(_, hop)| Row::Peer(hop.peer)).collect()
+                let rows =
+                    lookup.into_iter().flat_map(|lookup| timeline::sorted_hops(lookup, self.timeline_sort, self.now));
+                rows.map(|(_, hop)| Row::Peer(hop.id)).collect()
             }
             Some(Page::Record(id)) => {
                 let key = record_key(*id, state);
                 let queries = state.queries.iter().filter(|query| Some(&query.key) == key);
                 queries.map(|query| Row::Query(query.id)).collect()
             }
-            Some(Page::Copies { key, what }) => {
-                let last_round = state.copies.of(key, *what).map(|rounds| &rounds.last);
+            Some(Page::Copies { key, kind: what }) => {
+                let last_round = state.copy_history.get(key, *what).map(|rounds| &rounds.latest);
                 let closest = last_round.into_iter().flat_map(|round| &round.copies.closest);
                 let query_row = last_round.map(|round| Row::Query(round.query));
                 closest.map(|copy| Row::Peer(copy.peer)).chain(query_row).collect()
             }
             Some(Page::Census) => {
-                let changes = state.crawls.last.as_ref().and_then(|crawl| crawl.changes.as_ref());
-                let listed = changes.into_iter().flatten().flat_map(|peers| peers.iter().take(MAX_CHANGED));
+                let changes = state.crawls.latest.as_ref().and_then(|crawl| crawl.changes.as_ref());
+                let listed = changes.into_iter().flatten().flat_map(|peers| peers.iter().take(MAX_LISTED_CHANGES));
                 listed.map(|peer| Row::Peer(*peer)).collect()
             }
-            Some(Page::Mdns) => state.mdns.peers.keys().map(|peer| Row::Peer(*peer)).collect(),
-            Some(Page::Notices) => self.notices(state).map(|notice| Row::Notice(notice.number)).collect(),
+            Some(Page::Mdns) => state.mdns.announcements.keys().map(|peer| Row::Peer(*peer)).collect(),
+            Some(Page::Notices) => self.visible_notices(state).map(|notice| Row::Notice(notice.number)).collect(),
             _ => Vec::new(),
         }
     }
 
     /// Opens the selected row of the top page.
     pub(super) fn open_page_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        match (self.page()?, self.valid_page_selection(state)) {
+        match (self.top_page()?, self.valid_page_selection(state)) {
             (Page::Notice(number), _) => {
                 let query = query_for_notice(*number, state)?;
-                self.show(Page::Query(query), state, demo);
+                self.open_page(Page::Query(query), state, demo);
             }
             _ if self.is_script_guess_complete() => self.close_page(),
             (_, Some(Row::Peer(peer))) if self.is_guessing() => return self.toggle_mark(peer, state),
             (_, Some(row)) => return self.open_row(row, state, demo),
             (_, None) if !self.content_rows(state).is_empty() => {
                 // Nothing is selected yet. Select a row, so that the next Enter opens it.
-                let movement = if self.is_guessing() { Step::By(1) } else { Step::First };
+                let movement = if self.is_guessing() { Movement::By(1) } else { Movement::First };
                 self.move_page_selection(movement, state, demo);
             }
             _ => {}
@@ -340,7 +343,12 @@ impl Ui {
         self.pages.retain(|open| {
             matches!(
                 open.page,
-                Page::Help { .. } | Page::Words(_) | Page::Peer(_) | Page::Records(_) | Page::Region(_) | Page::Notices
+                Page::Help { .. }
+                    | Page::Glossary(_)
+                    | Page::Peer(_)
+                    | Page::Records(_)
+                    | Page::Region(_)
+                    | Page::Notices
             )
         });
     }
@@ -348,18 +356,18 @@ impl Ui {
 
 /// Returns the key of a record, even if the record was recently removed from the store.
 pub(super) fn record_key(id: RecordId, state: &State) -> Option<&Key> {
-    let removed_record = || state.records.past(id).map(|past| &past.record);
-    state.records.get(id).or_else(removed_record).map(|record| &record.item.key)
+    let removed_record = || state.records.get_removed(id).map(|past| &past.record);
+    state.records.get(id).or_else(removed_record).map(|record| &record.identity.key)
 }
 
 /// Returns the query whose result a notice reports.
 fn query_for_notice(number: u64, state: &State) -> Option<QueryId> {
-    match state.notices.get(number)?.what {
-        What::Ended { query, .. } => Some(query),
+    match state.notices.get(number)?.kind {
+        NoticeKind::QueryFinished { query, .. } => Some(query),
         _ => None,
     }
 }
 
 fn is_running_demo_node(peer: &PeerId, demo: &DemoNetwork) -> bool {
-    demo.number(peer).is_some_and(|node_index| demo.nodes[node_index].life == Life::Alive)
+    demo.index_of(peer).is_some_and(|node_index| demo.nodes[node_index].state == LifecycleState::Running)
 }

@@ -19,7 +19,7 @@ pub enum Pane {
 }
 
 /// The panes that `F2` to `F8` show. `None` stands for the notices page.
-pub const VIEWS: [Option<Pane>; Pane::VARIANTS.len() + 1] = [
+pub const FUNCTION_KEY_VIEWS: [Option<Pane>; Pane::VARIANTS.len() + 1] = [
     Some(Pane::Peers),
     Some(Pane::Buckets),
     Some(Pane::Queries),
@@ -31,12 +31,12 @@ pub const VIEWS: [Option<Pane>; Pane::VARIANTS.len() + 1] = [
 
 impl Pane {
     /// Returns whether this pane takes up the whole screen.
-    pub fn is_alone(self) -> bool {
-        self.row().len() == 1
+    pub fn is_full_screen(self) -> bool {
+        self.tab_group().len() == 1
     }
 
     /// Returns the panes that share the screen with this one, including itself, in tab order.
-    pub fn row(self) -> &'static [Self] {
+    pub fn tab_group(self) -> &'static [Self] {
         match self {
             Self::Peers | Self::Buckets | Self::Queries => &[Self::Peers, Self::Buckets, Self::Queries],
             Self::Nodes => &[Self::Nodes],
@@ -55,5 +55,5 @@ pub enum LookupView {
     Timeline,
     Diagram,
     /// The lookup is hidden, which leaves more space for the list of queries.
-    Off,
+    Hidden,
 }

@@ -4,19 +4,21 @@
 
 mod search;
 
-pub use search::Search;
+pub use search::HistorySearch;
 
 use std::{collections::VecDeque, ops::Range};
 
 use tui_input::{Input, InputRequest};
 
-use kadscope_engine::command::{Candidate, Known, Meaning, ParseError, complete, has_command, hint};
+use kadscope_engine::command::{
+    Candidate, CompletionSources, Interpretation, ParseError, command_for_line, complete, has_command,
+};
 
 /// The length limit for a line. Each key press takes time proportional to the line's length, and hardly anyone types a
 /// value that reaches kad's limit of 65 KiB.
-pub const MAX_LINE: usize = 64 * 1024;
+pub const MAX_PROMPT_BYTES: usize = 64 * 1024;
 /// The maximum number of lines in the history. This covers weeks of use, and the file still loads instantly.
-pub const MAX_HISTORY: usize = 1_000;
+pub const MAX_HISTORY_LINES: usize = 1_000;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 
@@ -28,26 +30,26 @@ pub struct Prompt {
     pub error: Option<ParseError>,
     /// The most recently interpreted line and its interpretation. This is cached because computing it may scan a
     /// million nodes.
-    pub understood: (String, Option<Meaning>),
+    pub interpretation: (String, Option<Interpretation>),
     /// Whether the line was rejected and has not been edited since.
     is_rejected: bool,
     /// The completion candidates that are currently offered.
     pub candidates: Vec<Candidate>,
     /// The index of the candidate that is inserted in the line.
-    pub candidate: Option<usize>,
+    pub selected_candidate: Option<usize>,
     /// The byte range of the word that the next candidate replaces.
-    pub completing: Range<usize>,
+    pub completion_range: Range<usize>,
     /// Previously submitted lines, oldest first.
     pub history: Vec<String>,
     /// History lines that have not been saved yet.
-    pub unsaved: Vec<String>,
+    pub unsaved_history: Vec<String>,
     /// The index of the recalled history line, counted from the newest. This is `None` while a new line is typed.
-    pub recalled: Option<usize>,
+    pub history_index: Option<usize>,
     /// The text that was typed before browsing the history. Moving past the newest line restores it.
     pub draft: String,
-    pub search: Search,
+    pub search: HistorySearch,
     /// The remaining lines of a paste. Each appears once the line before it is submitted.
-    pub pasted: VecDeque<String>,
+    pub queued_lines: VecDeque<String>,
 }
 
 impl Prompt {
@@ -85,19 +87,21 @@ impl Prompt {
             InputRequest::InsertChar(character) if self.is_rejected && character.is_alphabetic() => {
                 self.start_new_line();
             }
-            InputRequest::InsertChar(character) if self.line().len() + character.len_utf8() > MAX_LINE => return false,
+            InputRequest::InsertChar(character) if self.line().len() + character.len_utf8() > MAX_PROMPT_BYTES => {
+                return false;
+            }
             InputRequest::Yank => {
                 // `Input` does not expose its yank buffer, so try the edit on a copy.
                 let mut preview = self.input.clone();
                 preview.handle(request);
-                if preview.value().len() > MAX_LINE {
+                if preview.value().len() > MAX_PROMPT_BYTES {
                     return false;
                 }
             }
             _ => {}
         }
 
-        self.settle();
+        self.dismiss_completion();
         self.is_rejected = false;
         if self.input.handle(request).is_some_and(|change| change.value) {
             self.on_text_changed();
@@ -116,15 +120,16 @@ impl Prompt {
         if self.is_rejected && first.starts_with(char::is_alphabetic) {
             self.start_new_line();
         }
-        if self.line().len() + first.len() > MAX_LINE || lines.iter().any(|line| line.len() > MAX_LINE) {
+        if self.line().len() + first.len() > MAX_PROMPT_BYTES || lines.iter().any(|line| line.len() > MAX_PROMPT_BYTES)
+        {
             return false;
         }
 
         let cursor = self.cursor();
-        self.settle();
+        self.dismiss_completion();
         self.on_text_changed();
         self.replace_range(cursor..cursor, &first);
-        self.pasted.extend(lines);
+        self.queued_lines.extend(lines);
         true
     }
 
@@ -143,13 +148,13 @@ impl Prompt {
     /// Clears the line, its error and any queued lines.
     pub fn clear(&mut self) {
         self.replace_line("");
-        self.pasted.clear();
+        self.queued_lines.clear();
     }
 
     /// Takes the line and adds it to the history. The next queued line, if any, replaces it.
     pub fn submit(&mut self) -> String {
         let line = self.line().trim().to_owned();
-        let next = self.pasted.pop_front().unwrap_or_default();
+        let next = self.queued_lines.pop_front().unwrap_or_default();
         self.replace_line(&next);
         self.add_to_history(&line);
         line
@@ -157,7 +162,7 @@ impl Prompt {
 
     fn replace_line(&mut self, line: &str) {
         self.set_text(line);
-        self.settle();
+        self.dismiss_completion();
         self.on_text_changed();
         self.is_rejected = false;
     }
@@ -173,7 +178,7 @@ impl Prompt {
     pub fn add_to_history(&mut self, line: &str) {
         if !line.is_empty() && self.history.last().is_none_or(|last| last != line) {
             self.history.push(line.to_owned());
-            self.unsaved.push(line.to_owned());
+            self.unsaved_history.push(line.to_owned());
             truncate_history(&mut self.history);
         }
     }
@@ -181,9 +186,9 @@ impl Prompt {
     /// Keeps a rejected line for correction, with the cursor after the offending word.
     ///
     /// Typing a letter then starts a new line, since every command begins with one. Any other input edits this line.
-    pub fn refuse(&mut self, error: ParseError) {
-        self.settle();
-        let cursor = self.line().get(..error.at.end).map_or(usize::MAX, |before| before.chars().count());
+    pub fn reject(&mut self, error: ParseError) {
+        self.dismiss_completion();
+        let cursor = self.line().get(..error.span.end).map_or(usize::MAX, |before| before.chars().count());
         self.input.handle(InputRequest::SetCursor(cursor));
         self.error = Some(error);
         self.is_rejected = true;
@@ -191,26 +196,26 @@ impl Prompt {
 
     /// Replaces the line with the current match of the history search.
     pub fn accept_search_match(&mut self) {
-        if let Some(line) = self.search.found(&self.history).map(str::to_owned) {
+        if let Some(line) = self.search.current_match(&self.history).map(str::to_owned) {
             self.replace_line(&line);
         }
     }
 
     /// Shows the previous line of the history.
-    pub fn earlier(&mut self) {
-        let older = self.recalled.map_or(0, |index| index + 1);
+    pub fn history_previous(&mut self) {
+        let older = self.history_index.map_or(0, |index| index + 1);
         if older >= self.history.len() {
             return;
         }
-        if self.recalled.is_none() {
+        if self.history_index.is_none() {
             self.draft = self.line().to_owned();
         }
         self.recall(Some(older));
     }
 
     /// Shows the next line of the history, or the draft after the newest line.
-    pub fn later(&mut self) {
-        if let Some(index) = self.recalled {
+    pub fn history_next(&mut self) {
+        if let Some(index) = self.history_index {
             self.recall(index.checked_sub(1));
         }
     }
@@ -221,9 +226,9 @@ impl Prompt {
             None => std::mem::take(&mut self.draft),
         };
         self.set_text(&line);
-        self.settle();
+        self.dismiss_completion();
         self.error = None;
-        self.recalled = index;
+        self.history_index = index;
     }
 
     /// Returns the text to suggest after the cursor.
@@ -231,7 +236,7 @@ impl Prompt {
     /// This is the rest of the newest history line with the same prefix, or else the rest of a command name or keyword.
     pub fn suggestion(&self) -> Option<String> {
         let line = self.line();
-        let is_typing = self.cursor() == line.len() && self.recalled.is_none();
+        let is_typing = self.cursor() == line.len() && self.history_index.is_none();
         if line.trim().is_empty() || !is_typing || self.error.is_some() || !self.candidates.is_empty() {
             return None;
         }
@@ -242,31 +247,31 @@ impl Prompt {
     fn suggest_from_history(&self, prefix: &str) -> Option<String> {
         self.history.iter().rev().find_map(|entry| {
             let rest = entry.strip_prefix(prefix)?;
-            (!rest.is_empty() && hint(entry).is_some()).then(|| rest.to_owned())
+            (!rest.is_empty() && command_for_line(entry).is_some()).then(|| rest.to_owned())
         })
     }
 
     /// Completes the word under the cursor as far as it is unambiguous. Further calls cycle through the candidates.
-    pub fn complete(&mut self, sources: Known<'_>) {
+    pub fn complete(&mut self, sources: CompletionSources<'_>) {
         if !self.candidates.is_empty() {
-            let next = self.candidate.map_or(0, |index| (index + 1) % self.candidates.len());
+            let next = self.selected_candidate.map_or(0, |index| (index + 1) % self.candidates.len());
             self.select_candidate(next);
             return;
         }
 
         let completion = complete(self.line(), self.cursor(), sources);
-        self.completing = completion.at.clone();
+        self.completion_range = completion.span.clone();
         match completion.candidates.as_slice() {
             [] => {}
             [only] => {
-                let separator = if completion.at.end == self.line().len() { " " } else { "" };
+                let separator = if completion.span.end == self.line().len() { " " } else { "" };
                 let word = format!("{}{separator}", only.word);
                 self.insert_completion(&word);
             }
             [first, others @ ..] => {
                 let common =
                     others.iter().fold(first.word.as_str(), |common, other| common_prefix(common, &other.word));
-                if common.len() > completion.at.len() && common.starts_with(&self.line()[completion.at]) {
+                if common.len() > completion.span.len() && common.starts_with(&self.line()[completion.span]) {
                     let common = common.to_owned();
                     self.insert_completion(&common);
                 }
@@ -276,15 +281,15 @@ impl Prompt {
     }
 
     /// Hides the candidates.
-    pub fn settle(&mut self) {
-        self.candidate = None;
+    pub fn dismiss_completion(&mut self) {
+        self.selected_candidate = None;
         self.candidates.clear();
     }
 
     /// Inserts the previous candidate.
-    pub fn complete_back(&mut self) {
+    pub fn complete_previous(&mut self) {
         let last = self.candidates.len().saturating_sub(1);
-        let previous = self.candidate.and_then(|index| index.checked_sub(1)).unwrap_or(last);
+        let previous = self.selected_candidate.and_then(|index| index.checked_sub(1)).unwrap_or(last);
         self.select_candidate(previous);
     }
 
@@ -292,19 +297,19 @@ impl Prompt {
     pub fn select_candidate(&mut self, index: usize) {
         if let Some(word) = self.candidates.get(index).map(|candidate| candidate.word.clone()) {
             self.insert_completion(&word);
-            self.candidate = Some(index);
+            self.selected_candidate = Some(index);
         }
     }
 
     /// Replaces the word that is being completed.
     fn insert_completion(&mut self, word: &str) {
-        if self.line().len() - self.completing.len() + word.len() > MAX_LINE {
+        if self.line().len() - self.completion_range.len() + word.len() > MAX_PROMPT_BYTES {
             return;
         }
 
         self.on_text_changed();
-        let range = self.completing.clone();
-        self.completing = range.start..range.start + word.len();
+        let range = self.completion_range.clone();
+        self.completion_range = range.start..range.start + word.len();
         self.replace_range(range, word);
     }
 
@@ -326,15 +331,15 @@ impl Prompt {
 
     fn on_text_changed(&mut self) {
         self.error = None;
-        self.recalled = None;
+        self.history_index = None;
     }
 }
 
 /// Returns the rest of the command name or keyword at the end of `line`.
 fn suggest_from_commands(line: &str) -> Option<String> {
-    let sources = Known { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() };
+    let sources = CompletionSources { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() };
     let completion = complete(line, line.len(), sources);
-    let typed = line.get(completion.at).filter(|typed| !typed.is_empty())?;
+    let typed = line.get(completion.span).filter(|typed| !typed.is_empty())?;
     let rest = completion.candidates.iter().find_map(|candidate| candidate.word.strip_prefix(typed))?;
     (!rest.is_empty()).then(|| rest.to_owned())
 }
@@ -346,7 +351,7 @@ fn sanitize_pasted_line(line: &str) -> String {
 
 /// Drops the oldest lines that exceed the history's size limit.
 fn truncate_history(history: &mut Vec<String>) {
-    let excess = history.len().saturating_sub(MAX_HISTORY);
+    let excess = history.len().saturating_sub(MAX_HISTORY_LINES);
     history.drain(..excess);
 }
 

@@ -27,19 +27,19 @@ pub enum Row {
     /// The action on a peer's page that pings the peer.
     Ping(PeerId),
     /// The action on a peer's page that reads the peer's routing table.
-    Table(PeerId),
+    ReadTable(PeerId),
 }
 
 /// The point in a list from which its rows are iterated.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum RowAnchor {
     Top,
     /// This row, or the top if the list does not contain it.
     Row(Row),
     Bottom,
 }
 
-impl Place {
+impl RowAnchor {
     /// Returns the peer if the anchor is a peer's row.
     pub(super) fn peer(self) -> Option<PeerId> {
         match self {
@@ -49,7 +49,7 @@ impl Place {
     }
 }
 
-impl From<Option<Row>> for Place {
+impl From<Option<Row>> for RowAnchor {
     /// Anchors a list at the selected row, or at the top if nothing is selected.
     fn from(selected: Option<Row>) -> Self {
         selected.map_or(Self::Top, Self::Row)
@@ -63,7 +63,7 @@ pub struct Rows<'a, T> {
     /// The rows above the anchor, nearest first.
     pub above: RowIter<'a, T>,
     /// The row at the anchor.
-    pub at: Option<(Row, T)>,
+    pub current: Option<(Row, T)>,
     /// The rows below the anchor, nearest first.
     pub below: RowIter<'a, T>,
 }
@@ -74,7 +74,7 @@ impl<'a, T: 'a> Rows<'a, T> {
         current: Option<(Row, T)>,
         below: impl Iterator<Item = (Row, T)> + 'a,
     ) -> Self {
-        Self { above: Box::new(above), at: current, below: Box::new(below) }
+        Self { above: Box::new(above), current, below: Box::new(below) }
     }
 
     pub(super) fn empty() -> Self {
@@ -82,10 +82,10 @@ impl<'a, T: 'a> Rows<'a, T> {
     }
 
     /// Collects all rows and splits them at `anchor`. This is only suitable for short lists.
-    pub(super) fn split_at(rows: impl Iterator<Item = (Row, T)>, anchor: Place) -> Self {
+    pub(super) fn split_at(rows: impl Iterator<Item = (Row, T)>, anchor: RowAnchor) -> Self {
         let mut above: Vec<_> = rows.collect();
-        let anchor_index = above.iter().position(|(row, _)| anchor == Place::Row(*row));
-        let split_index = if anchor == Place::Bottom { above.len() } else { anchor_index.unwrap_or(0) };
+        let anchor_index = above.iter().position(|(row, _)| anchor == RowAnchor::Row(*row));
+        let split_index = if anchor == RowAnchor::Bottom { above.len() } else { anchor_index.unwrap_or(0) };
 
         let mut below = above.split_off(split_index).into_iter();
         let current = if anchor_index.is_some() { below.next() } else { None };
@@ -94,7 +94,7 @@ impl<'a, T: 'a> Rows<'a, T> {
 
     /// Keeps the rows whose item satisfies `predicate`, checking at most `limit` rows on each side of the anchor.
     pub(super) fn filter(self, limit: usize, predicate: impl Fn(&T) -> bool + 'a) -> Self {
-        let current = self.at.filter(|(_, item)| predicate(item));
+        let current = self.current.filter(|(_, item)| predicate(item));
 
         let predicate = Rc::new(predicate);
         let filter_side = |side: RowIter<'a, T>| {
@@ -107,6 +107,6 @@ impl<'a, T: 'a> Rows<'a, T> {
     /// Discards the items, so that lists of different types can be handled alike.
     pub(super) fn without_items(self) -> Rows<'a, ()> {
         let drop_item = |(row, _)| (row, ());
-        Rows::new(self.above.map(drop_item), self.at.map(drop_item), self.below.map(drop_item))
+        Rows::new(self.above.map(drop_item), self.current.map(drop_item), self.below.map(drop_item))
     }
 }

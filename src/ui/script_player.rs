@@ -8,19 +8,19 @@ use std::{mem, time::Duration};
 use super::{
     Focus, Page, Pane, Script, Spotlight, Ui,
     action::Effect,
-    figures,
-    guess::{Guess, NoGuess},
-    run,
-    script::REST,
+    guess::{Guess, GuessError},
+    node_command_effect,
+    script::QUERY_COOLDOWN,
     status_message::StatusMessage,
+    variables,
 };
 use kadscope_engine::{
     command::{Command, NodeCommand, ScriptCommand, SessionCommand, parse},
-    session::{IS_RECORDING, NEEDS_DEMO, playback::PlayerCommand},
-    state::{DemoNetwork, State, find},
+    session::{NEEDS_DEMO_MESSAGE, UNAVAILABLE_IN_REPLAY_MESSAGE, playback::PlayerCommand},
+    state::{DemoNetwork, State, resolve_peer_name},
 };
 
-/// How long Enter is ignored before it can start the next lesson. This is longer than [`REST`] because starting a
+/// How long Enter is ignored before it can start the next lesson. This is longer than [`QUERY_COOLDOWN`] because starting a
 /// lesson shuts down the current network.
 const NEXT_LESSON_COOLDOWN: Duration = Duration::from_secs(2);
 
@@ -35,16 +35,16 @@ pub(super) enum CueTrigger {
 
 impl Ui {
     /// Returns the script's suggested command, if the prompt is focused and empty.
-    pub fn script_line(&self) -> Option<&str> {
+    pub fn suggested_script_line(&self) -> Option<&str> {
         if self.focus != Focus::Prompt || !self.prompt.is_empty() {
             return None;
         }
-        self.script.as_ref()?.offers()
+        self.script.as_ref()?.suggested_command()
     }
 
     /// Returns the script whose caption is shown.
-    pub fn caption(&self) -> Option<&Script> {
-        self.script.as_ref().filter(|script| script.cue().is_some())
+    pub fn active_script(&self) -> Option<&Script> {
+        self.script.as_ref().filter(|script| script.current_cue().is_some())
     }
 
     /// Returns whether the guided tour is running and the user has not suspended it by typing a command.
@@ -54,7 +54,7 @@ impl Ui {
 
     /// Returns whether a script has paused the queries in order to step through one.
     pub fn is_script_stepping(&self) -> bool {
-        self.caption().is_some_and(|script| script.has_paused)
+        self.active_script().is_some_and(|script| script.has_paused)
     }
 
     /// Returns the panes that the current caption refers to, or `None` if no pane should be dimmed.
@@ -63,11 +63,11 @@ impl Ui {
         if !self.focus.is_at_prompt() {
             return None;
         }
-        self.caption()?.spotlight(state)
+        self.active_script()?.spotlight(state)
     }
 
     /// Plays a script from its start.
-    pub fn play(&mut self, mut script: Script) {
+    pub fn play_script(&mut self, mut script: Script) {
         script.has_paused = self.script.take().is_some_and(|previous| previous.has_paused);
         self.script = Some(script);
         self.reveal_queries_pane();
@@ -77,8 +77,8 @@ impl Ui {
     /// stays zoomed.
     pub(super) fn reveal_queries_pane(&mut self) {
         self.pages.clear();
-        if self.pane.is_alone() {
-            self.go(self.former);
+        if self.pane.is_full_screen() {
+            self.focus_pane(self.previous_pane);
         }
         if self.pane != Pane::Queries {
             self.zoomed = false;
@@ -112,7 +112,7 @@ impl Ui {
     }
 
     /// Handles Enter in a script: runs the suggested command, advances its query, or reveals the answer to a quiz.
-    pub(super) fn accept(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(super) fn advance_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         self.reveal_queries_pane();
         self.unfreeze();
 
@@ -121,26 +121,26 @@ impl Ui {
             script.is_suspended = false;
             return None;
         }
-        if script.look_on() {
+        if script.review_next() {
             return None;
         }
         if script.is_at_slide() {
             script.advance();
-            script.rest_before_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
+            script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
             return None;
         }
         if let Some(lesson) = script.offered_lesson() {
-            return Some(Effect::Learn(lesson));
+            return Some(Effect::StartLesson(lesson));
         }
 
         if script.quiz().is_some() {
-            if self.presents || script.is_answer_wanted {
+            if self.is_presenting || script.confirming_reveal {
                 self.answer_quiz(None, state, demo);
             } else {
                 // Ask for a second Enter, because the first may have been meant for the preceding lookup.
-                script.is_answer_wanted = true;
-                self.remark =
-                    Some(StatusMessage::good("type a number and press Enter, or press Enter again to see it"));
+                script.confirming_reveal = true;
+                self.status =
+                    Some(StatusMessage::success("type a number and press Enter, or press Enter again to see it"));
             }
             return None;
         }
@@ -148,26 +148,26 @@ impl Ui {
         if script.has_query() && script.wants_guess() {
             return self.start_script_guess(state, demo);
         }
-        if let Some(playing) = &mut script.playing
-            && playing.since.is_some()
+        if let Some(playing) = &mut script.active_query
+            && playing.started_at.is_some()
         {
             // No step is possible while the query runs freely or the previous step is still in progress.
-            if state.paused.is_none() || playing.step_after == state.paused {
-                return self.refuse("waiting for responses");
+            if state.paused.is_none() || playing.last_step_request == state.paused {
+                return self.show_error("waiting for responses");
             }
-            playing.step_after = state.paused;
+            playing.last_step_request = state.paused;
             // The feedback referred to the previous step.
-            script.answer.clear();
-            return self.step_on(state);
+            script.feedback.clear();
+            return self.step_queries(state);
         }
 
         if script.has_ended() {
-            self.remark = Some(script.says_end());
+            self.status = Some(script.end_message());
             return None;
         }
 
-        let line = script.offers()?.to_owned();
-        match parse(&line, &|word| find(state, demo, word)) {
+        let line = script.suggested_command()?.to_owned();
+        match parse(&line, &|word| resolve_peer_name(state, demo, word)) {
             Ok(command) => {
                 self.prompt.add_to_history(&line);
                 self.run_cue(line, command, CueTrigger::Accepted, state, demo)
@@ -175,14 +175,14 @@ impl Ui {
             Err(error) => {
                 script.advance();
                 self.paste(&line);
-                self.prompt.refuse(error);
+                self.prompt.reject(error);
                 None
             }
         }
     }
 
     /// Moves forward or backward in the script or recording. Presentation remotes trigger this.
-    pub(super) fn turn(&mut self, is_forward: bool, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(super) fn turn_slide(&mut self, is_forward: bool, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if let Some(replay) = &self.replay {
             let command =
                 if replay.is_lecture { PlayerCommand::Press(is_forward) } else { PlayerCommand::Round(is_forward) };
@@ -190,10 +190,10 @@ impl Ui {
             return Some(Effect::Play(command));
         }
         if is_forward {
-            return self.accept(state, demo);
+            return self.advance_script(state, demo);
         }
         if let Some(script) = &mut self.script {
-            script.look_back();
+            script.review_previous();
         }
         None
     }
@@ -203,20 +203,20 @@ impl Ui {
         let Some(script) = &mut self.script else { return };
         let Some(variable) = script.quiz() else { return };
 
-        let feedback = figures::answer(given, variable, state, demo, script.held().as_ref());
+        let feedback = variables::quiz_feedback(given, variable, state, demo, script.last_record_target().as_ref());
         script.advance();
-        script.answer = feedback;
+        script.feedback = feedback;
     }
 
     /// Opens the page on which the user marks the peers of the next step.
     fn start_script_guess(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let playing = self.script.as_ref()?.playing.as_ref()?;
+        let playing = self.script.as_ref()?.active_query.as_ref()?;
         let query_id = playing.query(state)?.id;
         let guess = self.try_create_guess(Some(query_id), state)?;
 
-        self.script.as_mut()?.playing.as_mut()?.is_guessing = true;
+        self.script.as_mut()?.active_query.as_mut()?.is_guessing = true;
         self.guess = Some(guess);
-        self.show(Page::Query(query_id), state, demo);
+        self.open_page(Page::Query(query_id), state, demo);
         None
     }
 
@@ -225,15 +225,15 @@ impl Ui {
     fn finish_script_guess(&mut self, demo: &DemoNetwork) -> Option<Effect> {
         let guess = self.guess.take()?;
         let script = self.script.as_mut()?;
-        script.answer = format!("{}.", guess.format_result(demo));
-        script.playing.as_mut()?.is_guessing = false;
-        script.next_guess();
-        guess.is_open().then(|| run(NodeCommand::Step { steps: 1 }))
+        script.feedback = format!("{}.", guess.format_result(demo));
+        script.active_query.as_mut()?.is_guessing = false;
+        script.advance_to_next_guess();
+        guess.is_incomplete().then(|| node_command_effect(NodeCommand::Step { steps: 1 }))
     }
 
     /// Copies the suggested command into the prompt for editing.
-    pub(super) fn take_script_line(&mut self) {
-        if let Some(line) = self.script_line().map(str::to_owned) {
+    pub(super) fn edit_script_line(&mut self) {
+        if let Some(line) = self.suggested_script_line().map(str::to_owned) {
             self.paste(&line);
         }
     }
@@ -246,20 +246,20 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         if self.is_replay() {
-            return self.refuse(IS_RECORDING);
+            return self.show_error(UNAVAILABLE_IN_REPLAY_MESSAGE);
         }
 
         match (command, self.script.clone()) {
             (command @ ScriptCommand::Play(_), _) => {
                 return Some(Effect::Run { line, command: Command::Session(SessionCommand::Script(command)) });
             }
-            (ScriptCommand::Tour, _) if !demo.exists() => return self.refuse(NEEDS_DEMO),
-            (ScriptCommand::Tour, _) => self.play(Script::tour(&state.position, state.session.k)),
-            (ScriptCommand::Again, Some(script)) => self.play(script.restarted()),
-            (ScriptCommand::Again | ScriptCommand::Off, None) => {
-                return self.refuse("no script was played: type `script FILE` or `tour`");
+            (ScriptCommand::Tour, _) if !demo.exists() => return self.show_error(NEEDS_DEMO_MESSAGE),
+            (ScriptCommand::Tour, _) => self.play_script(Script::tour(&state.position, state.session.k)),
+            (ScriptCommand::Restart, Some(script)) => self.play_script(script.restarted()),
+            (ScriptCommand::Restart | ScriptCommand::Stop, None) => {
+                return self.show_error("no script was played: type `script FILE` or `tour`");
             }
-            (ScriptCommand::Off, Some(_)) => self.close_script(),
+            (ScriptCommand::Stop, Some(_)) => self.close_script(),
         }
         None
     }
@@ -267,8 +267,8 @@ impl Ui {
     /// Closes the script, but keeps it so that `script again` can restart it.
     pub(super) fn close_script(&mut self) {
         if let Some(script) = &mut self.script {
-            self.remark = Some(script.says_end());
-            script.playing = None;
+            self.status = Some(script.end_message());
+            script.active_query = None;
             script.is_closed = true;
         }
     }
@@ -294,7 +294,7 @@ impl Ui {
         };
         if !is_steppable {
             script.advance();
-            script.rest_before_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
+            script.delay_next_lesson(self.now.after(NEXT_LESSON_COOLDOWN));
             let effect = self.execute_for_audience(line, command, state, demo);
             // Even on a text page, Enter must continue the script.
             self.focus = Focus::Prompt;
@@ -303,19 +303,19 @@ impl Ui {
 
         script.begin_query();
         let is_typed_in_tour = script.is_tour() && trigger == CueTrigger::Typed;
-        if is_typed_in_tour || script.cue().is_some_and(|cue| cue.skips_steps) {
-            self.resumes_first = mem::take(&mut script.has_paused);
+        if is_typed_in_tour || script.current_cue().is_some_and(|cue| cue.skips_steps) {
+            self.resume_before_effect = mem::take(&mut script.has_paused);
             return self.start_script_query(line, command, state, demo);
         }
 
-        if demo.is_building() {
-            self.remark = Some(StatusMessage::waiting_for_network());
+        if demo.is_starting() {
+            self.status = Some(StatusMessage::waiting_for_network());
         }
         if state.paused.is_some() {
             return None;
         }
         script.has_paused = true;
-        Some(run(NodeCommand::Pause))
+        Some(node_command_effect(NodeCommand::Pause))
     }
 
     /// Starts the script's pending query.
@@ -327,51 +327,51 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         let script = self.script.as_mut()?;
-        let playing = script.playing.as_mut()?;
-        playing.since = Some(self.now);
-        playing.me = Some(state.session.peer);
-        playing.newest = state.queries.iter().map(|query| query.id).max();
+        let playing = script.active_query.as_mut()?;
+        playing.started_at = Some(self.now);
+        playing.node = Some(state.session.peer);
+        playing.previous_query = state.queries.iter().map(|query| query.id).max();
 
-        script.answer.clear();
+        script.feedback.clear();
         // The script may ask the user to guess the very first step.
-        script.next_guess();
+        script.advance_to_next_guess();
         self.execute_for_audience(line, command, state, demo)
     }
 
     /// Lets the script's query run freely before `command` runs. Otherwise the command would be blocked by the pause.
-    pub(super) fn leave_query(&mut self, command: &Command) {
+    pub(super) fn release_script_query(&mut self, command: &Command) {
         let Some(script) = &mut self.script else { return };
         let is_resume = *command == Command::Node(NodeCommand::Resume);
-        match (command, &mut script.playing) {
+        match (command, &mut script.active_query) {
             (Command::Session(_) | Command::Node(NodeCommand::Step { .. }), _) => return,
             (Command::Node(NodeCommand::Pause), Some(playing)) => {
-                playing.step_after = None;
+                playing.last_step_request = None;
                 return;
             }
-            (_, Some(playing)) => playing.is_offered_again = script.has_paused && !is_resume,
+            (_, Some(playing)) => playing.should_repeat = script.has_paused && !is_resume,
             (_, None) => {}
         }
 
         let had_paused = mem::take(&mut script.has_paused);
         if had_paused && !is_resume {
-            self.resumes_first = true;
+            self.resume_before_effect = true;
         }
     }
 
     /// Advances the script without user input. It starts a pending query once the node is paused, and resumes the node
     /// when that query has finished.
-    pub(super) fn continue_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(super) fn tick_script(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let is_guess_page_open = self.guess().is_some();
         let script = self.script.as_ref()?;
         if script.is_guessing() && !is_guess_page_open {
             return self.finish_script_guess(demo);
         }
 
-        let has_pending_query = script.playing.as_ref().is_some_and(|playing| playing.since.is_none());
+        let has_pending_query = script.active_query.as_ref().is_some_and(|playing| playing.started_at.is_none());
         let is_waiting_for_pause = script.has_paused && state.paused.is_none();
         if has_pending_query && !is_waiting_for_pause {
-            let line = script.cue()?.line.clone();
-            let command = parse(&line, &|word| find(state, demo, word)).ok()?;
+            let line = script.current_cue()?.line.clone();
+            let command = parse(&line, &|word| resolve_peer_name(state, demo, word)).ok()?;
             return self.start_script_query(line, command, state, demo);
         }
 
@@ -381,17 +381,17 @@ impl Ui {
         self.finish_script_query(state);
 
         let script = self.script.as_mut()?;
-        if script.rests_until.is_some_and(|deadline| deadline <= self.now) {
-            script.rests_until = None;
+        if script.cooldown_until.is_some_and(|deadline| deadline <= self.now) {
+            script.cooldown_until = None;
         }
-        if script.wait(self.now) {
+        if script.poll_wait(self.now) {
             self.reveal_queries_pane();
         }
 
         let script = self.script.as_mut()?;
-        if script.playing.is_none() && script.has_paused && state.paused.is_some() {
+        if script.active_query.is_none() && script.has_paused && state.paused.is_some() {
             script.has_paused = false;
-            return Some(run(NodeCommand::Resume));
+            return Some(node_command_effect(NodeCommand::Resume));
         }
         None
     }
@@ -400,26 +400,29 @@ impl Ui {
     fn drive_script_query(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let script = self.script.as_mut()?;
         let wants_guess = script.wants_guess();
-        let playing = script.playing.as_mut()?;
+        let playing = script.active_query.as_mut()?;
 
         // The command is still waiting for the network, so it must not time out yet.
-        if playing.since.is_some() && demo.is_building() {
-            playing.since = Some(self.now);
+        if playing.started_at.is_some() && demo.is_starting() {
+            playing.started_at = Some(self.now);
         }
 
         // Skip the guess if the next step is empty or cannot be predicted.
         let query = playing.query(state)?;
         if wants_guess
-            && matches!(Guess::new(state, Some(query), self.now), Err(NoGuess::Ends | NoGuess::DisjointPaths))
+            && matches!(
+                Guess::new(state, Some(query), self.now),
+                Err(GuessError::NoNextRequest | GuessError::DisjointPaths)
+            )
         {
-            playing.has_guessed = true;
+            playing.is_guessing_done = true;
         }
 
         // Once the record is stored, the last step only ends the query and has nothing to show.
-        let is_last_step = query.finished.is_none() && query.has_stored();
-        if is_last_step && state.paused.is_some() && playing.step_after != state.paused {
-            playing.step_after = state.paused;
-            return Some(run(NodeCommand::Step { steps: 1 }));
+        let is_last_step = query.finished.is_none() && query.is_store_phase_done();
+        if is_last_step && state.paused.is_some() && playing.last_step_request != state.paused {
+            playing.last_step_request = state.paused;
+            return Some(node_command_effect(NodeCommand::Step { steps: 1 }));
         }
         None
     }
@@ -428,17 +431,17 @@ impl Ui {
     fn finish_script_query(&mut self, state: &State) {
         let now = self.now;
         let Some(script) = &mut self.script else { return };
-        let Some(ended) = script.playing.take_if(|playing| !playing.is_guessing && playing.has_ended(state, now))
+        let Some(ended) = script.active_query.take_if(|playing| !playing.is_guessing && playing.has_ended(state, now))
         else {
             return;
         };
 
         script.end_query(&ended);
         // Any status message was about waiting for this query.
-        self.remark = None;
+        self.status = None;
 
         let offers_next_lesson = script.is_at_end() && script.next_lesson.is_some();
-        let cooldown = if offers_next_lesson { NEXT_LESSON_COOLDOWN } else { REST };
-        script.rests_until = Some(now.after(cooldown));
+        let cooldown = if offers_next_lesson { NEXT_LESSON_COOLDOWN } else { QUERY_COOLDOWN };
+        script.cooldown_until = Some(now.after(cooldown));
     }
 }

@@ -1,15 +1,15 @@
 //! Moves, opens and copies the selection. A list is never iterated further than the selection moves.
 
-use super::{Page, Pane, Place, Row, Rows, Ui, action::Effect, pages::record_key, status_message::StatusMessage};
+use super::{Page, Pane, Row, RowAnchor, Rows, Ui, action::Effect, pages::record_key, status_message::StatusMessage};
 use kadscope_engine::{
-    command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, Nodes, typed},
-    dht::{Key, PeerId, hex, tail},
+    command::{Command, DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector, format_key},
+    dht::{Key, PeerId, hex, short_id},
     state::{DemoNetwork, Query, State},
 };
 
 /// A movement of the selection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Step {
+pub(super) enum Movement {
     /// Moves down by this many rows, or up if negative.
     By(i32),
     First,
@@ -18,15 +18,15 @@ pub(super) enum Step {
 
 impl Ui {
     /// Moves the selection on the top page, or in the pane if no page is open.
-    pub(super) fn step(&mut self, movement: Step, state: &State, demo: &DemoNetwork) {
+    pub(super) fn move_selection(&mut self, movement: Movement, state: &State, demo: &DemoNetwork) {
         if !self.pages.is_empty() {
             self.move_page_selection(movement, state, demo);
             return;
         }
 
-        self.line = None;
+        self.clicked_line = None;
         let selected = self.selected.get(&self.pane).copied();
-        if let Some(row) = row_after_move(movement, selected, |anchor| self.rows(anchor, state, demo)) {
+        if let Some(row) = row_after_move(movement, selected, |anchor| self.pane_rows(anchor, state, demo)) {
             self.selected.insert(self.pane, row);
         } else {
             self.selected.remove(&self.pane);
@@ -35,11 +35,11 @@ impl Ui {
 
     /// Returns the pane's selected row if it is still in the list.
     fn selected_row(&self, state: &State, demo: &DemoNetwork) -> Option<Row> {
-        self.rows(self.place_in(self.pane), state, demo).at.map(|(row, ())| row)
+        self.pane_rows(self.anchor_for(self.pane), state, demo).current.map(|(row, ())| row)
     }
 
     /// Opens the selected row of the top page or the pane.
-    pub(super) fn open(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    pub(super) fn open_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         if !self.pages.is_empty() {
             return self.open_page_selection(state, demo);
         }
@@ -48,7 +48,7 @@ impl Ui {
         }
 
         // Nothing is selected yet. Select the first row, so that the next Enter opens it.
-        self.step(Step::First, state, demo);
+        self.move_selection(Movement::First, state, demo);
         None
     }
 
@@ -57,11 +57,11 @@ impl Ui {
         let page = match row {
             Row::Peer(peer) => Page::Peer(peer),
             Row::Bucket(cpl) if state.buckets.get(cpl).is_none_or(|bucket| bucket.entries.is_empty()) => {
-                return self.refuse("this bucket is empty");
+                return self.show_error("this bucket is empty");
             }
             Row::Bucket(cpl) => {
                 self.open_bucket = Some(cpl);
-                self.step(Step::First, state, demo);
+                self.move_selection(Movement::First, state, demo);
                 return None;
             }
             Row::Query(query) => Page::Query(query),
@@ -73,30 +73,30 @@ impl Ui {
                 self.unfreeze();
                 return Some(direct_query_effect(peer, DirectQuery::Ping));
             }
-            Row::Table(peer) => {
+            Row::ReadTable(peer) => {
                 self.unfreeze();
-                self.show(Page::Table(peer), state, demo);
+                self.open_page(Page::RoutingTable(peer), state, demo);
                 if self.is_replay() {
                     return None;
                 }
                 return Some(direct_query_effect(peer, DirectQuery::Table));
             }
         };
-        self.show(page, state, demo);
+        self.open_page(page, state, demo);
         None
     }
 
     /// Copies the selection, or the subject of the top page, to the clipboard.
-    pub(super) fn copy(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let item = match (self.page(), self.valid_page_selection(state)) {
+    pub(super) fn copy_selection(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        let item = match (self.top_page(), self.valid_page_selection(state)) {
             (Some(&(Page::Peer(peer) | Page::Records(peer))), _) | (_, Some(Row::Peer(peer))) => {
                 Some(ClipboardItem::from_peer(peer))
             }
             (Some(Page::Query(id)), _) => state.queries.get(*id).map(ClipboardItem::from_query_result),
             (Some(Page::Record(id)), _) => record_key(*id, state).map(ClipboardItem::from_record_key),
             (Some(Page::Copies { key, .. }), _) => Some(ClipboardItem::from_record_key(key)),
-            (Some(Page::Mdns | Page::Table(_) | Page::Census), _) => None,
-            (Some(_), _) => return self.refuse("nothing to copy here"),
+            (Some(Page::Mdns | Page::RoutingTable(_) | Page::Census), _) => None,
+            (Some(_), _) => return self.show_error("nothing to copy here"),
             (None, _) => self.selected_row(state, demo).and_then(|row| ClipboardItem::from_row(row, state)),
         };
 
@@ -107,23 +107,23 @@ impl Ui {
             } else {
                 "nothing selected: press ↓ to select a row"
             };
-            return self.refuse(reason);
+            return self.show_error(reason);
         };
 
-        self.remark = Some(StatusMessage::good(format!("copied the {}", item.description)));
+        self.status = Some(StatusMessage::success(format!("copied the {}", item.description)));
         Some(Effect::Copy(item.text))
     }
 
     /// Switches to a demo node and closes all pages.
     fn switch_to_node(&mut self, peer: &PeerId, demo: &DemoNetwork) -> Option<Effect> {
-        let node_index = demo.number(peer)?;
+        let node_index = demo.index_of(peer)?;
         self.unfreeze();
         self.pages.clear();
 
-        let node = Nodes::Range { first: node_index, last: node_index };
-        let command = Command::Demo(DemoCommand::Be { node, has_paths: false });
-        self.leave_query(&command);
-        Some(Effect::typed(command))
+        let node = NodeSelector::Range { first: node_index, last: node_index };
+        let command = Command::Demo(DemoCommand::Be { node, disjoint_paths: false });
+        self.release_script_query(&command);
+        Some(Effect::from_command(command))
     }
 
     /// Closes the open bucket, and moves the selection from its peers back to the bucket itself.
@@ -141,27 +141,27 @@ impl Ui {
 
 /// Returns the row that a movement leads to. If the selected row no longer exists, this is the first row.
 pub(super) fn row_after_move<'a>(
-    movement: Step,
+    movement: Movement,
     selected: Option<Row>,
-    rows_around: impl Fn(Place) -> Rows<'a, ()>,
+    rows_around: impl Fn(RowAnchor) -> Rows<'a, ()>,
 ) -> Option<Row> {
-    let first_row = || rows_around(Place::Top).below.next();
+    let first_row = || rows_around(RowAnchor::Top).below.next();
     let target = match movement {
-        Step::First => first_row(),
-        Step::Last => rows_around(Place::Bottom).above.next(),
-        Step::By(delta) => {
+        Movement::First => first_row(),
+        Movement::Last => rows_around(RowAnchor::Bottom).above.next(),
+        Movement::By(delta) => {
             let rows = rows_around(selected.into());
             let ahead = if delta < 0 { rows.above } else { rows.below };
             // If a filter hides the selected row, stop at the nearest visible one.
-            let distance = if rows.at.is_some() { delta.unsigned_abs() } else { 1 };
-            ahead.take(distance as usize).last().or(rows.at).or_else(first_row)
+            let distance = if rows.current.is_some() { delta.unsigned_abs() } else { 1 };
+            ahead.take(distance as usize).last().or(rows.current).or_else(first_row)
         }
     };
     target.map(|(row, ())| row)
 }
 
 fn direct_query_effect(peer: PeerId, query: DirectQuery) -> Effect {
-    Effect::typed(Command::Node(NodeCommand::Ask { target: DialTarget::Peer(peer), query }))
+    Effect::from_command(Command::Node(NodeCommand::Ask { target: DialTarget::Peer(peer), query }))
 }
 
 /// Text to put on the clipboard.
@@ -178,21 +178,21 @@ impl ClipboardItem {
             Row::Query(id) => state.queries.get(id).map(Self::from_query_target),
             Row::Record(id) => record_key(id, state).map(Self::from_record_key),
             Row::Request(number) => state.requests.get(number).map(|request| Self::from_peer(request.peer)),
-            Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::Table(_) => None,
+            Row::Bucket(_) | Row::Notice(_) | Row::SwitchTo(_) | Row::Ping(_) | Row::ReadTable(_) => None,
         }
     }
 
     fn from_peer(peer: PeerId) -> Self {
-        Self { description: format!("ID of peer {}", tail(&peer)), text: peer.to_base58() }
+        Self { description: format!("ID of peer {}", short_id(&peer)), text: peer.to_base58() }
     }
 
     fn from_record_key(key: &Key) -> Self {
-        Self { description: "key of the record".to_owned(), text: typed(key) }
+        Self { description: "key of the record".to_owned(), text: format_key(key) }
     }
 
     /// Copies the peer or key that a query looks for.
     fn from_query_target(query: &Query) -> Self {
-        match query.peer {
+        match query.target_peer {
             Some(peer) => Self::from_peer(peer),
             None => Self { description: format!("key of query {}", query.id), text: query.key.to_string() },
         }

@@ -13,23 +13,23 @@ pub trait SortColumn: VariantArray + PartialEq + Copy {
 /// The column and direction by which a list is sorted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Sort<C> {
-    pub by: C,
+    pub column: C,
     pub is_reversed: bool,
 }
 
 impl<C: SortColumn> Sort<C> {
     /// Returns the reversed order if `reverse` is set, and otherwise the default order of the next column.
-    pub(super) fn changed(self, reverse: bool) -> Self {
+    pub(super) fn cycled(self, reverse: bool) -> Self {
         if reverse {
-            Self { by: self.by, is_reversed: !self.is_reversed }
+            Self { column: self.column, is_reversed: !self.is_reversed }
         } else {
-            Self { by: next_variant(self.by), is_reversed: false }
+            Self { column: next_variant(self.column), is_reversed: false }
         }
     }
 
     /// Returns whether the values in `column` ascend, or `None` if the list is sorted by another column.
-    pub fn rises(self, column: C) -> Option<bool> {
-        (self.by == column).then(|| column.ascends_by_default() != self.is_reversed)
+    pub fn is_ascending(self, column: C) -> Option<bool> {
+        (self.column == column).then(|| column.ascends_by_default() != self.is_reversed)
     }
 
     /// Converts a row's rank in the column's default order to its rank in this order.

@@ -1,42 +1,47 @@
 //! Status messages, which appear above the prompt. They give feedback that is too minor for a notice.
 
-use kadscope_engine::dht::Answer;
+use kadscope_engine::dht::CommandReply;
 
 /// The error for `jump` and `speed` outside of a replay.
-pub const ONLY_IN_RECORDINGS: &str = "`jump` and `speed` work only in a recording: kadscope replay FILE";
+pub const REPLAY_ONLY_MESSAGE: &str = "`jump` and `speed` work only in a recording: kadscope replay FILE";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StatusMessage {
     pub text: String,
-    pub is_good: bool,
+    pub is_success: bool,
     /// Whether the message disappears once the demo network is ready.
-    pub awaits_network: bool,
+    pub clears_when_network_ready: bool,
     /// Whether the message disappears once the last command has started.
-    pub awaits_turn: bool,
+    pub clears_when_command_starts: bool,
 }
 
 impl StatusMessage {
-    pub fn good(text: impl Into<String>) -> Self {
-        Self { text: text.into(), is_good: true, awaits_network: false, awaits_turn: false }
+    pub fn success(text: impl Into<String>) -> Self {
+        Self {
+            text: text.into(),
+            is_success: true,
+            clears_when_network_ready: false,
+            clears_when_command_starts: false,
+        }
     }
 
-    pub fn bad(text: impl Into<String>) -> Self {
-        Self { is_good: false, ..Self::good(text) }
+    pub fn error(text: impl Into<String>) -> Self {
+        Self { is_success: false, ..Self::success(text) }
     }
 
     pub(super) fn waiting_for_network() -> Self {
-        Self { awaits_network: true, ..Self::bad("this command waits until the demo network is ready") }
+        Self { clears_when_network_ready: true, ..Self::error("this command waits until the demo network is ready") }
     }
 }
 
 impl From<Result<String, String>> for StatusMessage {
     fn from(result: Result<String, String>) -> Self {
-        result.map_or_else(Self::bad, Self::good)
+        result.map_or_else(Self::error, Self::success)
     }
 }
 
-impl From<Answer> for StatusMessage {
-    fn from(reply: Answer) -> Self {
-        Self { is_good: reply.is_ok(), ..Self::good(reply.text) }
+impl From<CommandReply> for StatusMessage {
+    fn from(reply: CommandReply) -> Self {
+        Self { is_success: reply.is_ok(), ..Self::success(reply.text) }
     }
 }

@@ -12,7 +12,7 @@ use tui_input::InputRequest;
 
 use super::{
     ClickTarget, Row,
-    status_message::{ONLY_IN_RECORDINGS, StatusMessage},
+    status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
     *,
 };
 use kadscope_engine::{
@@ -21,7 +21,7 @@ use kadscope_engine::{
         Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, SessionInfo,
         Via,
     },
-    state::{Query, demo::Life, find},
+    state::{Query, demo::LifecycleState, resolve_peer_name},
 };
 
 /// Returns a peer whose ID ends differently from all others.
@@ -32,7 +32,7 @@ fn peer(seed: u8) -> PeerId {
 }
 
 fn empty_state() -> State {
-    State::new(SessionInfo { mdns: true, ..SessionInfo::of(peer(0)) })
+    State::new(SessionInfo { mdns: true, ..SessionInfo::new(peer(0)) })
 }
 
 fn query_started(id: u64, kind: Kind, key: &str, cause: Cause) -> Event {
@@ -111,7 +111,7 @@ fn submitted_line_runs_and_joins_history() {
     assert_eq!(submit(&mut ui, &state, "  "), None);
     perform(&mut ui, &state, [Action::ClearOrQuit]);
     assert_eq!(submit(&mut ui, &state, "help put"), None);
-    assert_eq!(ui.page().cloned(), Some(Page::Help { topic: Some("put".to_owned()) }));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Help { topic: Some("put".to_owned()) }));
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn invalid_line_stays_for_correction() {
     let state = sample_state();
     assert_eq!(submit(&mut ui, &state, "gte greeting"), None);
     assert_eq!(ui.prompt.line(), "gte greeting");
-    assert!(ui.prompt.error.as_ref().is_some_and(|error| error.at == (0..3)));
+    assert!(ui.prompt.error.as_ref().is_some_and(|error| error.span == (0..3)));
     perform(&mut ui, &state, [Action::Edit(InputRequest::DeletePrevChar)]);
     assert_eq!(ui.prompt.error, None);
     assert!(ui.prompt.history.is_empty());
@@ -155,7 +155,7 @@ fn tab_cycles_through_panes_and_prompt() {
     backward.reverse();
     assert_eq!(backward, panes);
     assert_eq!(focus_after(&Action::PreviousPane).0, Focus::Prompt);
-    assert_eq!(focus_after(&Action::ToPane), (Focus::Pane, Pane::Peers));
+    assert_eq!(focus_after(&Action::FocusPane), (Focus::Pane, Pane::Peers));
 }
 
 #[test]
@@ -168,11 +168,11 @@ fn selection_moves_by_rows_and_follows_its_peer() {
         (Action::Move(1), 1),
         (Action::Move(-5), 0),
         (Action::Move(3), 3),
-        (Action::Last, 8),
+        (Action::SelectLast, 8),
         (Action::Move(1), 8),
         (Action::MovePage(-1), 0),
         (Action::MovePage(1), 8),
-        (Action::First, 0),
+        (Action::SelectFirst, 0),
         (Action::Move(i32::MIN), 0),
         (Action::Move(2), 2),
     ] {
@@ -190,13 +190,13 @@ fn actions_on_empty_lists_do_nothing() {
     let state = empty_state();
     for pane in [Pane::Peers, Pane::Buckets, Pane::Queries] {
         let mut ui = focused_on(pane);
-        for action in [Action::Open, Action::Move(1), Action::Last, Action::Open, Action::Copy] {
+        for action in [Action::Open, Action::Move(1), Action::SelectLast, Action::Open, Action::Copy] {
             assert_eq!(perform(&mut ui, &state, [action]), None);
         }
         assert_eq!(selected_row(&ui, Pane::Peers), None);
-        assert_eq!(ui.query(), None);
-        assert_eq!(ui.page().cloned(), None);
-        assert!(ui.remark.is_some());
+        assert_eq!(ui.selected_query(), None);
+        assert_eq!(ui.top_page().cloned(), None);
+        assert!(ui.status.is_some());
     }
 }
 
@@ -211,12 +211,16 @@ fn vanished_selection_is_replaced_by_first_row() {
     ]
     .into();
     perform(&mut ui, &state, [Action::Open]);
-    assert_eq!(ui.page().cloned(), None, "the first Enter selects the row, but does not open it");
+    assert_eq!(ui.top_page().cloned(), None, "the first Enter selects the row, but does not open it");
     assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(5))));
-    perform(&mut ui, &state, [Action::First, Action::View(2), Action::Move(1), Action::View(3), Action::Move(1)]);
+    perform(
+        &mut ui,
+        &state,
+        [Action::SelectFirst, Action::ShowView(2), Action::Move(1), Action::ShowView(3), Action::Move(1)],
+    );
     assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(5))));
-    assert_eq!(ui.bucket(&state), Some(0));
-    assert_eq!(ui.query(), Some(QueryId(2)));
+    assert_eq!(ui.selected_bucket(&state), Some(0));
+    assert_eq!(ui.selected_query(), Some(QueryId(2)));
 }
 
 #[test]
@@ -227,7 +231,7 @@ fn selection_moves_among_filtered_rows() {
     perform(&mut ui, &state, [Action::Filter].into_iter().chain(text).chain([Action::Submit]));
     assert_eq!(ui.filter.as_str(), "connected");
     assert_eq!(ui.focus, Focus::Pane);
-    perform(&mut ui, &state, [Action::Move(1), Action::Move(1), Action::Last]);
+    perform(&mut ui, &state, [Action::Move(1), Action::Move(1), Action::SelectLast]);
     assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(5))));
     perform(&mut ui, &state, [Action::Back]);
     assert_eq!(ui.filter.as_str(), "");
@@ -235,10 +239,10 @@ fn selection_moves_among_filtered_rows() {
     let actions = [Action::Filter, Action::Paste("!!".to_owned()), Action::Move(1), Action::Open];
     perform(&mut ui, &state, actions);
     assert_eq!(selected_row(&ui, Pane::Peers), None, "no row matches the filter");
-    assert_eq!(ui.page().cloned(), None);
+    assert_eq!(ui.top_page().cloned(), None);
     perform(&mut ui, &state, [Action::Edit(InputRequest::DeletePrevChar)]);
     assert_eq!(ui.filter, "!");
-    perform(&mut ui, &state, [Action::View(3)]);
+    perform(&mut ui, &state, [Action::ShowView(3)]);
     assert_eq!(ui.filter, "", "the filter belonged to the other pane");
 }
 
@@ -247,18 +251,18 @@ fn escape_closes_one_thing_at_a_time() {
     let mut ui = focused_on(Pane::Buckets);
     let state = sample_state();
     perform(&mut ui, &state, [Action::Move(1), Action::Open]);
-    assert_eq!(ui.bucket(&state), Some(0), "it is empty");
+    assert_eq!(ui.selected_bucket(&state), Some(0), "it is empty");
     assert_eq!(ui.open_bucket, None);
-    perform(&mut ui, &state, [Action::Last, Action::Open, Action::Move(1), Action::Zoom, Action::Open]);
-    assert_eq!(ui.bucket(&state), Some(2));
+    perform(&mut ui, &state, [Action::SelectLast, Action::Open, Action::Move(1), Action::ToggleZoom, Action::Open]);
+    assert_eq!(ui.selected_bucket(&state), Some(2));
     assert_eq!(ui.open_bucket, Some(2));
-    assert_eq!(ui.page().cloned(), Some(Page::Peer(peer(2))));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(2))));
     perform(&mut ui, &state, [Action::Move(3), Action::Back]);
-    assert_eq!(ui.page().cloned(), None);
+    assert_eq!(ui.top_page().cloned(), None);
     assert_eq!(ui.open_bucket, Some(2));
     perform(&mut ui, &state, [Action::Back]);
     assert_eq!(ui.open_bucket, None);
-    assert_eq!(ui.bucket(&state), Some(2));
+    assert_eq!(ui.selected_bucket(&state), Some(2));
     assert!(ui.zoomed);
     perform(&mut ui, &state, [Action::Back]);
     assert!(!ui.zoomed);
@@ -289,22 +293,22 @@ fn selection_or_open_page_is_copied() {
 #[test]
 fn quitting_demo_network_needs_second_press() {
     let state = sample_state();
-    let demo = DemoNetwork::of(200);
+    let demo = DemoNetwork::new(200);
     for quit in [Action::Quit, Action::ClearOrQuit] {
         let mut ui = Ui::default();
         assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), None);
-        assert!(ui.quit_asked);
-        assert!(ui.remark.is_some());
+        assert!(ui.confirming_quit);
+        assert!(ui.status.is_some());
         assert_eq!(ui.update(Action::Redraw, &state, &demo, Timestamp(0)), Some(Effect::Redraw));
-        assert!(!ui.quit_asked);
-        assert!(ui.remark.is_none());
+        assert!(!ui.confirming_quit);
+        assert!(ui.status.is_none());
         assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), None);
         assert_eq!(ui.update(quit.clone(), &state, &demo, Timestamp(0)), Some(Effect::Quit));
         assert_eq!(
             Ui::default().update(quit.clone(), &state, &DemoNetwork::default(), Timestamp(0)),
             Some(Effect::Quit)
         );
-        let mut replayed = Ui { replay: Some(Replay::default()), ..Ui::default() };
+        let mut replayed = Ui { replay: Some(PlaybackState::default()), ..Ui::default() };
         assert_eq!(
             replayed.update(quit, &state, &demo, Timestamp(0)),
             Some(Effect::Quit),
@@ -315,7 +319,7 @@ fn quitting_demo_network_needs_second_press() {
     ui.update(Action::Paste("get a".to_owned()), &state, &demo, Timestamp(0));
     assert_eq!(ui.update(Action::ClearOrQuit, &state, &demo, Timestamp(0)), None);
     assert!(ui.prompt.is_empty());
-    assert!(!ui.quit_asked);
+    assert!(!ui.confirming_quit);
     ui.update(Action::Paste("quit".to_owned()), &state, &demo, Timestamp(0));
     assert_eq!(ui.update(Action::Submit, &state, &demo, Timestamp(0)), Some(Effect::Quit), "the command quits at once");
 }
@@ -323,7 +327,7 @@ fn quitting_demo_network_needs_second_press() {
 #[test]
 fn peer_is_found_by_name_id_and_tail() {
     let state = sample_state();
-    let mut demo = DemoNetwork::of(2);
+    let mut demo = DemoNetwork::new(2);
     demo.push(peer(0));
     demo.push(peer(40));
     let id = |seed: u8| peer(seed).to_base58();
@@ -342,7 +346,7 @@ fn peer_is_found_by_name_id_and_tail() {
         (suffix(99, 6), NameMatch::None),
         ("grün".to_owned(), NameMatch::None),
     ] {
-        assert_eq!(find(&state, &demo, &word), expected, "{word}");
+        assert_eq!(resolve_peer_name(&state, &demo, &word), expected, "{word}");
     }
 }
 
@@ -353,17 +357,20 @@ fn every_tail_on_screen_is_found() {
         state.apply(&peer_discovered(PeerId::random()), Timestamp::default());
     }
     for peer in peer_ids(&state) {
-        let found = find(&state, &DemoNetwork::default(), &kadscope_engine::dht::tail(&peer));
+        let found = resolve_peer_name(&state, &DemoNetwork::default(), &kadscope_engine::dht::short_id(&peer));
         assert!(matches!(found, NameMatch::One(one) if one == peer) || matches!(found, NameMatch::Many(_)), "{peer}");
     }
 }
 
 /// Returns a demo network of `count` nodes, the last of which is stopped.
 fn demo_network(count: u8) -> DemoNetwork {
-    let mut demo = DemoNetwork::of(count.into());
+    let mut demo = DemoNetwork::new(count.into());
     for number in 0..count {
         demo.push(peer(number));
-        demo.set_life(number.into(), if number + 1 < count { Life::Alive } else { Life::Dead });
+        demo.set_state(
+            number.into(),
+            if number + 1 < count { LifecycleState::Running } else { LifecycleState::Stopped },
+        );
     }
     demo
 }
@@ -372,12 +379,12 @@ fn demo_network(count: u8) -> DemoNetwork {
 fn any_action() -> impl Strategy<Value = Action> {
     prop_oneof![
         4 => select(vec![
-            Action::Submit, Action::Earlier, Action::Later, Action::Complete, Action::ToPrompt, Action::NextPane,
+            Action::Submit, Action::HistoryPrevious, Action::HistoryNext, Action::Complete, Action::FocusPrompt, Action::NextPane,
             Action::PreviousPane, Action::Move(1), Action::Move(-1), Action::MovePage(1), Action::MovePage(-1),
-            Action::First, Action::Last, Action::Open, Action::Back, Action::Zoom, Action::Filter, Action::Copy,
-            Action::Freeze, Action::Help, Action::Explain, Action::NextPicture, Action::Search,
-            Action::View(1), Action::View(2), Action::View(3), Action::View(4),
-            Action::View(5), Action::Sort, Action::SortReversed, Action::Redraw, Action::Suspend, Action::ClearOrQuit,
+            Action::SelectFirst, Action::SelectLast, Action::Open, Action::Back, Action::ToggleZoom, Action::Filter, Action::Copy,
+            Action::ToggleFreeze, Action::Help, Action::Explain, Action::NextView, Action::SearchHistory,
+            Action::ShowView(1), Action::ShowView(2), Action::ShowView(3), Action::ShowView(4),
+            Action::ShowView(5), Action::SortByNextColumn, Action::ReverseSort, Action::Redraw, Action::Suspend, Action::ClearOrQuit,
             Action::Quit,
         ]),
         1 => select(vec![
@@ -388,7 +395,7 @@ fn any_action() -> impl Strategy<Value = Action> {
         .prop_map(Action::Edit),
         2 => (select(mouse::click_targets()), select(vec![-3, 0, 3])).prop_map(|(target, rows)| match rows {
             0 => Action::Click(target),
-            rows => Action::Wheel(target, rows),
+            rows => Action::Scroll(target, rows),
         }),
         1 => select(vec!["get ", "closest n", "gre", "\"", "👨‍👩‍👧", "help"]).prop_map(|text| Action::Paste(text.to_owned())),
     ]
@@ -408,13 +415,13 @@ proptest! {
                     (Pane::Peers | Pane::Buckets, Row::Peer(peer)) => state.peers.get(peer).is_some(),
                     (Pane::Buckets, Row::Bucket(cpl)) => *cpl < state.buckets.depth(),
                     (Pane::Queries, Row::Query(query)) => state.queries.get(*query).is_some(),
-                    (Pane::Nodes, Row::Peer(peer)) => demo.number(peer).is_some(),
+                    (Pane::Nodes, Row::Peer(peer)) => demo.index_of(peer).is_some(),
                     _ => false,
                 };
                 prop_assert!(exists, "{:?} in {:?}", row, pane);
             }
             let error = ui.prompt.error.as_ref();
-            prop_assert!(error.is_none_or(|error| ui.prompt.line().get(error.at.clone()).is_some()));
+            prop_assert!(error.is_none_or(|error| ui.prompt.line().get(error.span.clone()).is_some()));
         }
     }
 }
@@ -428,10 +435,10 @@ fn clear_hides_only_earlier_notices() {
         state.apply(&Event::Notice { warning }, Timestamp(micros));
     };
     warn(&mut state, 1_000_000);
-    assert!(ui.notices(&state).next().is_some());
+    assert!(ui.visible_notices(&state).next().is_some());
     perform(&mut ui, &state, [Action::Paste("clear".to_owned()), Action::Submit]);
-    assert_eq!(ui.notices(&state).count(), 0);
+    assert_eq!(ui.visible_notices(&state).count(), 0);
     assert_eq!(ui.prompt.line(), "");
     warn(&mut state, 2_000_000);
-    assert_eq!(ui.notices(&state).count(), 1);
+    assert_eq!(ui.visible_notices(&state).count(), 1);
 }

@@ -7,7 +7,7 @@ use strum::VariantArray;
 use super::{Sort, sort::SortColumn};
 use kadscope_engine::{
     dht::Timestamp,
-    state::{Lookup, lookup::Hop},
+    state::{Lookup, lookup::LookupPeer},
 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, VariantArray)]
@@ -30,17 +30,17 @@ impl SortColumn for TimelineColumn {
 /// Returns the peers of a lookup in the given order, each with its 1-based rank by distance.
 ///
 /// Unless the order is by distance, peers that were never queried come last.
-pub fn sorted(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Vec<(usize, &Hop)> {
-    let mut rows: Vec<(usize, &Hop)> = (1..).zip(lookup.hops.values()).collect();
+pub fn sorted_hops(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Vec<(usize, &LookupPeer)> {
+    let mut rows: Vec<(usize, &LookupPeer)> = (1..).zip(lookup.peers.values()).collect();
     let lookup_end = lookup.ended.unwrap_or(now);
 
-    match sort.by {
-        TimelineColumn::Start => rows.sort_by_key(|(_, hop)| hop.asked),
+    match sort.column {
+        TimelineColumn::Start => rows.sort_by_key(|(_, hop)| hop.requested_at),
         // The lookup already keeps its peers in order of distance.
         TimelineColumn::Distance => {}
         TimelineColumn::Duration => rows.sort_by_key(|(_, hop)| {
-            let end = hop.ended.unwrap_or(lookup_end);
-            Reverse(hop.asked.map(|start| end.since(start)))
+            let end = hop.completed_at.unwrap_or(lookup_end);
+            Reverse(hop.requested_at.map(|start| end.since(start)))
         }),
     }
     if sort.is_reversed {
@@ -48,8 +48,8 @@ pub fn sorted(lookup: &Lookup, sort: Sort<TimelineColumn>, now: Timestamp) -> Ve
     }
 
     // The sort is stable, so this only moves the unqueried peers to the end.
-    if sort.by != TimelineColumn::Distance {
-        rows.sort_by_key(|(_, hop)| hop.asked.is_none());
+    if sort.column != TimelineColumn::Distance {
+        rows.sort_by_key(|(_, hop)| hop.requested_at.is_none());
     }
     rows
 }

@@ -7,18 +7,18 @@ use super::{
     Focus, Page, Pane, Script, Ui,
     action::Effect,
     node_list::NodesView,
-    prompt::{MAX_LINE, Prompt, Search},
+    prompt::{HistorySearch, MAX_PROMPT_BYTES, Prompt},
     script_player::CueTrigger,
-    status_message::{ONLY_IN_RECORDINGS, StatusMessage},
+    status_message::{REPLAY_ONLY_MESSAGE, StatusMessage},
 };
 use kadscope_engine::{
     command::{
-        Command, DemoCommand, DirectQuery, Known, Moment, NodeCommand, SessionCommand, bare_line, doubt, has_command,
-        hint, parse,
+        Command, CompletionSources, DemoCommand, DirectQuery, JumpTarget, NodeCommand, SessionCommand,
+        command_for_line, free_text_warning, has_command, parse, strip_decorations,
     },
-    dht::{Answer, Detail, Timestamp, tail},
-    session::{IS_RECORDING, NEEDS_DEMO, playback::PlayerCommand},
-    state::{DemoNetwork, State, find, notices::What},
+    dht::{CommandReply, ReplyDetail, Timestamp, short_id},
+    session::{NEEDS_DEMO_MESSAGE, UNAVAILABLE_IN_REPLAY_MESSAGE, playback::PlayerCommand},
+    state::{DemoNetwork, State, notices::NoticeKind, resolve_peer_name},
     time_of_day,
 };
 
@@ -60,27 +60,27 @@ impl Ui {
     }
 
     /// Starts a history search, or moves to an older match.
-    pub(super) fn search(&mut self) {
+    pub(super) fn search_history(&mut self) {
         if self.focus == Focus::Search {
             self.prompt.search.select_older_match(&self.prompt.history);
         } else {
             self.focus = Focus::Search;
-            self.prompt.search = Search::default();
+            self.prompt.search = HistorySearch::default();
         }
     }
 
     /// Focuses the prompt and moves through its history with `navigate`.
-    pub(super) fn recall(&mut self, navigate: impl FnOnce(&mut Prompt)) {
+    pub(super) fn browse_history(&mut self, navigate: impl FnOnce(&mut Prompt)) {
         self.focus = Focus::Prompt;
         navigate(&mut self.prompt);
     }
 
     fn report_line_too_long(&mut self) {
-        self.refuse(format!("nothing was inserted: a line can have at most {} KiB", MAX_LINE / 1024));
+        self.show_error(format!("nothing was inserted: a line can have at most {} KiB", MAX_PROMPT_BYTES / 1024));
     }
 
     fn edit_filter(&mut self, request: InputRequest) {
-        let filter = self.typed_filter_mut();
+        let filter = self.active_filter_mut();
         match request {
             InputRequest::InsertChar(character)
                 if !character.is_control() && filter.len() + character.len_utf8() <= MAX_FILTER_BYTES =>
@@ -115,14 +115,14 @@ impl Ui {
                 self.prompt.submit();
                 None
             }
-            Focus::Prompt | Focus::Pane => self.run(state, demo),
+            Focus::Prompt | Focus::Pane => self.run_command_line(state, demo),
         }
     }
 
     /// Parses and runs the command line, or treats it as the answer to a quiz.
-    fn run(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+    fn run_command_line(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
         let input = self.prompt.line();
-        if self.asks_for_number()
+        if self.is_quiz_active()
             && let Ok(number) = input.trim().parse()
         {
             self.prompt.clear();
@@ -130,42 +130,46 @@ impl Ui {
             return None;
         }
 
-        let command = match parse(input, &|word| find(state, demo, word)) {
+        let command = match parse(input, &|word| resolve_peer_name(state, demo, word)) {
             Ok(command) => command,
             // The user probably tried to answer the quiz with a word.
-            Err(_) if self.asks_for_number() && input.split_whitespace().count() == 1 && hint(input).is_none() => {
+            Err(_)
+                if self.is_quiz_active()
+                    && input.split_whitespace().count() == 1
+                    && command_for_line(input).is_none() =>
+            {
                 self.prompt.clear();
-                return self.refuse("type a number, such as 12; Enter alone shows the answer");
+                return self.show_error("type a number, such as 12; Enter alone shows the answer");
             }
             Err(error) => {
-                self.prompt.refuse(error);
+                self.prompt.reject(error);
                 return None;
             }
         };
 
-        let line = bare_line(&self.prompt.submit()).to_owned();
-        if !self.is_replay() && self.script.as_ref().is_some_and(|script| script.offers() == Some(&*line)) {
+        let line = strip_decorations(&self.prompt.submit()).to_owned();
+        if !self.is_replay() && self.script.as_ref().is_some_and(|script| script.suggested_command() == Some(&*line)) {
             return self.run_cue(line, command, CueTrigger::Typed, state, demo);
         }
 
-        self.leave_query(&command);
+        self.release_script_query(&command);
         let controls_stepping =
             matches!(command, Command::Node(NodeCommand::Pause | NodeCommand::Step { .. } | NodeCommand::Resume));
         if !controls_stepping && let Some(script) = &mut self.script {
-            script.on_own_command();
+            script.on_user_command();
         }
-        if self.presents && matches!(command, Command::Node(_) | Command::Demo(_)) {
+        if self.is_presenting && matches!(command, Command::Node(_) | Command::Demo(_)) {
             self.reveal_queries_pane();
         }
 
-        let warning = doubt(&line);
-        let effect = if self.presents {
+        let warning = free_text_warning(&line);
+        let effect = if self.is_presenting {
             self.execute_for_audience(line, command, state, demo)
         } else {
             self.execute(line, command, state, demo)
         };
-        if self.remark.is_none() {
-            self.remark = warning.map(StatusMessage::bad);
+        if self.status.is_none() {
+            self.status = warning.map(StatusMessage::error);
         }
         effect
     }
@@ -179,16 +183,16 @@ impl Ui {
         demo: &DemoNetwork,
     ) -> Option<Effect> {
         if let Some(reason) = self.unavailable_reason(&command, demo) {
-            return self.refuse(reason);
+            return self.show_error(reason);
         }
         let Command::Session(command) = command else { return Some(self.dispatch(line, command, state, demo)) };
 
         match command {
-            SessionCommand::Jump { to } => match self.seek_command(to) {
+            SessionCommand::Jump { target: to } => match self.seek_command(to) {
                 Ok(seek) => return Some(Effect::Play(seek)),
-                Err(reason) => return self.refuse(reason),
+                Err(reason) => return self.show_error(reason),
             },
-            SessionCommand::Speed { power } => return Some(Effect::Play(PlayerCommand::SpeedTo(power))),
+            SessionCommand::Speed { exponent: power } => return Some(Effect::Play(PlayerCommand::SetSpeed(power))),
             // These commands were already rejected above.
             SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. } => {}
             SessionCommand::Record { .. } | SessionCommand::Export { .. } | SessionCommand::Screen { .. } => {
@@ -202,30 +206,30 @@ impl Ui {
                 } else {
                     "mouse off: clicks and scrolling go to the terminal"
                 };
-                self.remark = Some(StatusMessage::good(message));
-                return Some(Effect::Mouse(on));
+                self.status = Some(StatusMessage::success(message));
+                return Some(Effect::SetMouseCapture(on));
             }
-            SessionCommand::Theme { name } => return Some(Effect::Theme(name)),
-            SessionCommand::Mdns => self.show(Page::Mdns, state, demo),
+            SessionCommand::Theme { name } => return Some(Effect::SetTheme(name)),
+            SessionCommand::Mdns => self.open_page(Page::Mdns, state, demo),
             SessionCommand::Records { node: Some(node) } if node != state.session.peer => {
-                self.show(Page::Records(node), state, demo);
+                self.open_page(Page::Records(node), state, demo);
             }
-            SessionCommand::Records { .. } => self.go(Pane::Records),
-            SessionCommand::Peers => self.go(Pane::Peers),
-            SessionCommand::Buckets => self.go(Pane::Buckets),
-            SessionCommand::Queries => self.go(Pane::Queries),
-            SessionCommand::Network => self.go(Pane::Nodes),
-            SessionCommand::Requests => self.go(Pane::Requests),
-            SessionCommand::Log => self.show(Page::Notices, state, demo),
-            SessionCommand::Changes { last } => self.show(Page::Changes(last), state, demo),
-            SessionCommand::Census { key: Some(key) } => match state.census_of(&key) {
-                Ok(lines) => self.show(Page::Region(lines), state, demo),
-                Err(reason) => return self.refuse(reason),
+            SessionCommand::Records { .. } => self.focus_pane(Pane::Records),
+            SessionCommand::Peers => self.focus_pane(Pane::Peers),
+            SessionCommand::Buckets => self.focus_pane(Pane::Buckets),
+            SessionCommand::Queries => self.focus_pane(Pane::Queries),
+            SessionCommand::Network => self.focus_pane(Pane::Nodes),
+            SessionCommand::Requests => self.focus_pane(Pane::Requests),
+            SessionCommand::Log => self.open_page(Page::Notices, state, demo),
+            SessionCommand::Changes { last } => self.open_page(Page::RoutingChanges(last), state, demo),
+            SessionCommand::Census { key: Some(key) } => match state.format_key_census(&key) {
+                Ok(lines) => self.open_page(Page::Region(lines), state, demo),
+                Err(reason) => return self.show_error(reason),
             },
-            SessionCommand::Census { key: None } => self.show(Page::Census, state, demo),
-            SessionCommand::Clear => self.cleared = state.notices.last().map(|notice| notice.at),
+            SessionCommand::Census { key: None } => self.open_page(Page::Census, state, demo),
+            SessionCommand::Clear => self.cleared_at = state.notices.last().map(|notice| notice.at),
             SessionCommand::Quit => return Some(Effect::Quit),
-            SessionCommand::Help { topic } => self.show(Page::Help { topic }, state, demo),
+            SessionCommand::Help { topic } => self.open_page(Page::Help { topic }, state, demo),
         }
         None
     }
@@ -239,18 +243,18 @@ impl Ui {
         match &command {
             Command::Node(NodeCommand::Ask { target, query: DirectQuery::Table }) => {
                 if let Some(peer) = target.peer() {
-                    self.show(Page::Table(peer), state, demo);
+                    self.open_page(Page::RoutingTable(peer), state, demo);
                 } else {
                     // The page can only open once the response reveals the peer's ID.
-                    self.table_after = Some(state.notices.last().map_or(0, |notice| notice.number));
+                    self.pending_table_since = Some(state.notices.last().map_or(0, |notice| notice.number));
                 }
             }
-            Command::Node(NodeCommand::Copies { key, what, .. }) => {
-                self.show(Page::Copies { key: key.clone(), what: *what }, state, demo);
+            Command::Node(NodeCommand::Copies { key, kind: what, .. }) => {
+                self.open_page(Page::Copies { key: key.clone(), kind: *what }, state, demo);
             }
             Command::Node(NodeCommand::Crawl(_)) => {
                 self.nodes.view = NodesView::Crawl;
-                self.go(Pane::Nodes);
+                self.focus_pane(Pane::Nodes);
             }
             Command::Demo(DemoCommand::Be { .. }) => self.close_node_pages(),
             _ => {}
@@ -260,40 +264,40 @@ impl Ui {
             // Without a selection, the view follows the new query.
             self.selected.remove(&Pane::Queries);
         }
-        if demo.is_building() {
-            self.remark = Some(StatusMessage::waiting_for_network());
+        if demo.is_starting() {
+            self.status = Some(StatusMessage::waiting_for_network());
         }
         Effect::Run { line, command }
     }
 
     /// Translates the target of `jump` into a command for the player.
-    fn seek_command(&mut self, target: Moment) -> Result<PlayerCommand, &'static str> {
+    fn seek_command(&mut self, target: JumpTarget) -> Result<PlayerCommand, &'static str> {
         let command = match target {
-            Moment::At(time) => PlayerCommand::To(time),
+            JumpTarget::At(time) => PlayerCommand::SeekTime(time),
             // In a viewer, the end is the present.
-            Moment::Part(100) | Moment::Now => PlayerCommand::End,
-            Moment::Part(percent) => PlayerCommand::Part(percent),
-            Moment::Back(duration) => {
+            JumpTarget::Percent(100) | JumpTarget::Now => PlayerCommand::End,
+            JumpTarget::Percent(percent) => PlayerCommand::SeekPercent(percent),
+            JumpTarget::Back(duration) => {
                 let now = self.replay.as_ref().map(|replay| replay.now).unwrap_or_default();
-                PlayerCommand::To(now.before(duration).since(Timestamp::default()))
+                PlayerCommand::SeekTime(now.before(duration).since(Timestamp::default()))
             }
-            Moment::TimeOfDay(time) => {
+            JumpTarget::TimeOfDay(time) => {
                 let replay = self.replay.clone().unwrap_or_default();
                 let (Some((_, first_clock)), Some((last_timestamp, last_clock))) =
-                    (replay.clocks.first(), replay.clocks.last())
+                    (replay.wall_clock_anchors.first(), replay.wall_clock_anchors.last())
                 else {
                     return Err("this recording does not say at which time of day it began: use a time since then");
                 };
 
                 let timestamp = last_clock
                     .checked_add(replay.end.since(*last_timestamp))
-                    .and_then(|end_clock| time_of_day::latest(time, end_clock))
-                    .and_then(|clock| replay.moment_at(clock));
+                    .and_then(|end_clock| time_of_day::latest_occurrence(time, end_clock))
+                    .and_then(|clock| replay.timestamp_at(clock));
                 if timestamp.is_none() {
-                    let start = time_of_day::clock(*first_clock);
-                    self.refuse(format!("nothing is recorded before {start}: this is the start"));
+                    let start = time_of_day::format_time(*first_clock);
+                    self.show_error(format!("nothing is recorded before {start}: this is the start"));
                 }
-                PlayerCommand::To(timestamp.unwrap_or_default().since(Timestamp::default()))
+                PlayerCommand::SeekTime(timestamp.unwrap_or_default().since(Timestamp::default()))
             }
         };
         Ok(command)
@@ -303,7 +307,7 @@ impl Ui {
     fn unavailable_reason(&self, command: &Command, demo: &DemoNetwork) -> Option<&'static str> {
         let reason = match command {
             Command::Session(SessionCommand::Jump { .. } | SessionCommand::Speed { .. }) if self.replay.is_none() => {
-                ONLY_IN_RECORDINGS
+                REPLAY_ONLY_MESSAGE
             }
             Command::Session(SessionCommand::Wait { .. } | SessionCommand::Expect(_) | SessionCommand::Quiz { .. }) => {
                 "this command works only in scripts: kadscope run"
@@ -314,13 +318,13 @@ impl Ui {
                 SessionCommand::Record { .. }
                 | SessionCommand::Export { last: Some(_), .. }
                 | SessionCommand::Guess { .. },
-            ) if self.is_replay() => IS_RECORDING,
+            ) if self.is_replay() => UNAVAILABLE_IN_REPLAY_MESSAGE,
             Command::Session(
                 SessionCommand::Export { last: Some(_), .. } | SessionCommand::Record { last: Some(_), .. },
             ) if self.replay.is_some() => {
                 "`--last` does not work in a window: `record FILE` saves everything the window has received"
             }
-            Command::Demo(_) if !demo.exists() => NEEDS_DEMO,
+            Command::Demo(_) if !demo.exists() => NEEDS_DEMO_MESSAGE,
             _ => return None,
         };
         Some(reason)
@@ -328,23 +332,25 @@ impl Ui {
 
     /// Opens the page for a routing table that was requested by address. The peer's ID is only known once the table has
     /// been read.
-    pub(super) fn show_read_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
-        let last_seen = self.table_after?;
+    pub(super) fn open_pending_table(&mut self, state: &State, demo: &DemoNetwork) -> Option<Effect> {
+        let last_seen = self.pending_table_since?;
         let new_notices = state.notices.newest_first().take_while(|notice| notice.number > last_seen);
         // An outcome is the peer whose table was read, or `None` if the address was unreachable.
-        let outcomes = new_notices.filter_map(|notice| match &notice.what {
-            What::Answered(Answer { detail: Some(Detail::TableRead(peer)), .. }) => Some(Some(*peer)),
-            What::Answered(Answer { detail: Some(Detail::NotReached(_)), .. }) => Some(None),
+        let outcomes = new_notices.filter_map(|notice| match &notice.kind {
+            NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::TableRead(peer)), .. }) => {
+                Some(Some(*peer))
+            }
+            NoticeKind::CommandResult(CommandReply { detail: Some(ReplyDetail::Unreachable(_)), .. }) => Some(None),
             _ => None,
         });
         let oldest_outcome = outcomes.last()?;
-        self.table_after = None;
+        self.pending_table_since = None;
         let peer = oldest_outcome?;
 
         let previous_focus = self.focus;
-        self.show(Page::Table(peer), state, demo);
+        self.open_page(Page::RoutingTable(peer), state, demo);
         // The page must not take Enter away from a script.
-        if self.script.as_ref().is_some_and(Script::takes_enter) {
+        if self.script.as_ref().is_some_and(Script::handles_enter) {
             self.focus = previous_focus;
         }
         Some(Effect::Redraw)
@@ -354,14 +360,17 @@ impl Ui {
     pub(super) fn complete(&mut self, state: &State, demo: &DemoNetwork) {
         self.focus = Focus::Prompt;
         let node_names = (0..demo.nodes.len()).map(|node_index| format!("n{node_index}"));
-        let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| tail(&peer.id));
-        self.prompt.complete(Known { keys: &mut state.keys.iter(), peers: &mut node_names.chain(short_ids) });
+        let short_ids = state.peers.iter().take(MAX_COMPLETION_PEERS).map(|peer| short_id(&peer.id));
+        self.prompt.complete(CompletionSources {
+            keys: &mut state.known_keys.iter(),
+            peers: &mut node_names.chain(short_ids),
+        });
     }
 
     /// Clears the current input. Returns `false` if there was nothing to clear.
-    pub(super) fn clear(&mut self) -> bool {
+    pub(super) fn clear_input(&mut self) -> bool {
         match self.focus {
-            Focus::Filter if !self.typed_filter().is_empty() => self.typed_filter_mut().clear(),
+            Focus::Filter if !self.active_filter().is_empty() => self.active_filter_mut().clear(),
             Focus::Prompt | Focus::Pane if !self.prompt.is_empty() => self.prompt.clear(),
             Focus::Search => self.focus = Focus::Prompt,
             Focus::Filter | Focus::Prompt | Focus::Pane => return false,

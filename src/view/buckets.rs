@@ -22,10 +22,10 @@ use super::{
     peers::{self, PeerRow},
     text,
 };
-use crate::ui::{ClickTarget, Pane, Place, Row};
+use crate::ui::{ClickTarget, Pane, Row, RowAnchor};
 use kadscope_engine::{
-    dht::{Bucket, Change, PeerId, kad_index, times},
-    state::{Query, Status},
+    dht::{Bucket, Change, PeerId, kad_index, pluralize},
+    state::{PeerStatus, Query},
 };
 
 /// How long a slot is highlighted after a peer was inserted into it or removed from it.
@@ -49,14 +49,14 @@ pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
         return TABLE_OVERHEAD + 1 + to_u16(entries);
     }
     let note_height = note(scene).map_or(0, |note| text::wrap(&note, width.saturating_sub(4).into()).len());
-    let table_height = if buckets.entries() == 0 { 2 } else { TABLE_OVERHEAD + buckets.depth() + 1 };
+    let table_height = if buckets.entry_count() == 0 { 2 } else { TABLE_OVERHEAD + buckets.depth() + 1 };
     table_height + to_u16(note_height)
 }
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, .. } = *scene;
     let inside = pane::draw(canvas, area, scene, Pane::Buckets, title(scene));
-    let shows_map = ui.zoomed && state.buckets.entries() > 0 && map::fits(inside);
+    let shows_map = ui.zoomed && state.buckets.entry_count() > 0 && map::fits(inside);
 
     let (legend, overflow) = if shows_map && inside.width >= MIN_WIDTH_FOR_DETAILS {
         let (details, map_area) = split_left(inside, DETAILS_WIDTH);
@@ -65,8 +65,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     } else if let Some(cpl) = ui.open_bucket {
         (Legend::default(), draw_members(canvas, inside, scene, cpl))
     } else if shows_map && pane::filter(scene, Pane::Buckets).is_none() {
-        let (summary, map_area) = split_top(inside, u16::from(ui.bucket(state).is_some()));
-        if let Some(cpl) = ui.bucket(state) {
+        let (summary, map_area) = split_top(inside, u16::from(ui.selected_bucket(state).is_some()));
+        if let Some(cpl) = ui.selected_bucket(state) {
             canvas.render_widget(summary_line(scene, cpl, summary.width), padded(summary));
         }
         (map::draw_own_table(canvas, map_area, scene, Pane::Buckets), Overflow::default())
@@ -79,8 +79,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 fn title(scene: &Scene) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
     let mut title = vec![part(0, "Routing table", theme.strong)];
-    if !scene.hides_peer_counts() && state.buckets.entries() > 0 {
-        title.push(part(1, times(state.buckets.entries(), "peer"), theme.quiet));
+    if !scene.hides_peer_counts() && state.buckets.entry_count() > 0 {
+        title.push(part(1, pluralize(state.buckets.entry_count(), "peer"), theme.quiet));
     }
     title
 }
@@ -88,7 +88,7 @@ fn title(scene: &Scene) -> Vec<Part> {
 fn legend(scene: &Scene) -> Legend {
     let Scene { state, theme, .. } = *scene;
     let mut legend = Legend::default();
-    if state.buckets.entries() == 0 || scene.hides_peer_counts() {
+    if state.buckets.entry_count() == 0 || scene.hides_peer_counts() {
         return legend;
     }
     legend.push("●", theme.good, "connected");
@@ -111,10 +111,10 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     draw_table(canvas, table, scene);
 
     let (_, rest) = split_top(rest, 1);
-    let has_changes = !state.changes.is_empty() && rest.height >= 2 * CHANGES_HEIGHT;
+    let has_changes = !state.routing_changes.is_empty() && rest.height >= 2 * CHANGES_HEIGHT;
     let (members, changes) = split_top(rest, rest.height - if has_changes { CHANGES_HEIGHT } else { 0 });
     let closest_bucket = state.buckets.iter().last().map(|bucket| bucket.cpl);
-    if let Some(cpl) = ui.bucket(state).or(closest_bucket)
+    if let Some(cpl) = ui.selected_bucket(state).or(closest_bucket)
         && members.height >= 3
         && !scene.hides_peer_counts()
     {
@@ -125,7 +125,7 @@ fn draw_details(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 /// Returns the bucket that covers the key of the query being shown. A lookup starts with the peers in it.
 fn key_bucket(scene: &Scene) -> Option<u16> {
-    let lookup = scene.ui.followed(scene.state).and_then(Query::lookup)?;
+    let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup)?;
     Some(lookup.target.common_prefix(&scene.state.position)).filter(|cpl| *cpl < scene.state.buckets.depth())
 }
 
@@ -152,7 +152,7 @@ impl TableLayout {
         let prefix = (bits::width(depth) + 1).max("bucket, prefix ".len() - number - 1);
         if prefix + slots <= room {
             let has_extra_columns =
-                scene.ui.zoomed && !scene.ui.presents && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
+                scene.ui.zoomed && !scene.ui.is_presenting && prefix + slots + EXTRA_COLUMNS_WIDTH <= room;
             let spare = if has_extra_columns { 0 } else { (room - prefix - slots).min(2) };
             Self { number, prefix: prefix + spare, slots, count, has_extra_columns }
         } else {
@@ -185,18 +185,18 @@ fn slots_width(k: usize) -> usize {
 /// Draws one row per bucket. If the area is too low, this node's own row goes first, and then the empty buckets.
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let Scene { state, demo, ui, theme, .. } = *scene;
-    if state.buckets.entries() == 0 {
+    if state.buckets.entry_count() == 0 {
         pane::draw_message(canvas, area, theme.quiet, &note(scene).unwrap_or_default());
         return Overflow::default();
     }
-    let mut cpls: Vec<u16> = ui.buckets(Place::Top, state, demo).below.map(|(_, cpl)| cpl).collect();
+    let mut cpls: Vec<u16> = ui.bucket_rows(RowAnchor::Top, state, demo).below.map(|(_, cpl)| cpl).collect();
     if cpls.is_empty() {
         pane::draw_no_match(canvas, area, scene, "bucket", Searched::All);
         return Overflow::default();
     }
 
     let height = usize::from(area.height.saturating_sub(1));
-    let selected = ui.bucket(state);
+    let selected = ui.selected_bucket(state);
     while cpls.len() > height
         && let Some(index) = cpls.iter().rposition(|cpl| state.buckets.get(*cpl).is_none() && Some(*cpl) != selected)
     {
@@ -213,7 +213,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     for (line_index, &cpl) in (0..).zip(&window.rows) {
         let (row_area, below) = split_top(rest, 1);
         canvas.render_widget(bucket_line(scene, &layout, cpl), row_area);
-        canvas.on_click(row_area, ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), Some(line_index)));
+        canvas.add_click_target(row_area, ClickTarget::Row(Pane::Buckets, Row::Bucket(cpl), Some(line_index)));
         if let Some(style) = pane::selection_style(scene, Pane::Buckets, Row::Bucket(cpl)) {
             canvas.print(row_area, row_area.x, row_area.y, &[Span::styled("›", theme.strong_accent)]);
             if style == theme.selected {
@@ -259,7 +259,10 @@ fn bucket_line(scene: &Scene, layout: &TableLayout, cpl: u16) -> Line<'static> {
     line.push_span(Span::styled(format!("{:>1$}", format!("{entries}/{k}"), layout.count), theme.quiet));
     line.push_span(Span::styled(if bucket.is_some_and(|bucket| bucket.pending) { "+" } else { " " }, theme.active));
     if layout.has_extra_columns {
-        line.push_span(Span::styled(format!("{:>6}{:>7}", kad_index(cpl), text::share(cpl)), theme.quiet));
+        line.push_span(Span::styled(
+            format!("{:>6}{:>7}", kad_index(cpl), text::format_keyspace_share(cpl)),
+            theme.quiet,
+        ));
     }
     line
 }
@@ -282,7 +285,8 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
     let Scene { state, theme, now, .. } = *scene;
     let mut inserted: Vec<PeerId> = Vec::new();
     let mut removed = 0;
-    for (_, change) in state.changes.newest_first(now, Some(HIGHLIGHT_DURATION)).filter(|(_, change)| change.cpl == cpl)
+    for (_, change) in
+        state.routing_changes.newest_first(now, Some(HIGHLIGHT_DURATION)).filter(|(_, change)| change.cpl == cpl)
     {
         match change.change {
             Change::Inserted | Change::Evicted(_) => inserted.push(change.peer),
@@ -297,11 +301,11 @@ fn slots(scene: &Scene, bucket: Option<&Bucket>, cpl: u16, width: usize) -> Vec<
     let mut glyphs: Vec<Span> = entries
         .into_iter()
         .map(|entry| {
-            let has_failed = state.peers.get(&entry.peer).is_some_and(|peer| peer.status == Status::Gone);
+            let has_failed = state.peers.get(&entry.peer).is_some_and(|peer| peer.status == PeerStatus::Unreachable);
             let status = match (entry.connected, has_failed) {
-                (true, _) => Status::Connected,
-                (false, true) => Status::Gone,
-                (false, false) => Status::Known,
+                (true, _) => PeerStatus::Connected,
+                (false, true) => PeerStatus::Unreachable,
+                (false, false) => PeerStatus::Known,
             };
             let label = peers::StatusLabel::new(scene, status);
             Span::styled(label.glyph, if inserted.contains(&entry.peer) { highlight } else { label.style })
@@ -344,19 +348,19 @@ pub(super) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize
 /// Returns why the table is empty, or what else is wrong with it.
 fn note(scene: &Scene) -> Option<String> {
     let state = scene.state;
-    if state.buckets.entries() > 0 {
+    if state.buckets.entry_count() > 0 {
         let peer = names::full(scene, &state.rejected_by()?);
         return Some(format!("{peer} will not add this node until it knows a second peer. Use `dial` to add one."));
     }
-    if let Some(reason) = state.why_program_has_no_peers() {
-        return Some(text::clean(&format!("{reason}.")).into_owned());
+    if let Some(reason) = state.explain_empty_program_table() {
+        return Some(text::escape(&format!("{reason}.")).into_owned());
     }
     if state.peers.is_empty() || has_eligible_peer(scene) {
         return Some("All buckets are empty.".to_owned());
     }
 
-    let reason = match state.peers.servers() {
-        0 => format!("no known peer has identified as a server for {}", text::clean(&state.session.protocol)),
+    let reason = match state.peers.server_count() {
+        0 => format!("no known peer has identified as a server for {}", text::escape(&state.session.protocol)),
         1 => "the only known server has no dialable address".to_owned(),
         servers => format!("none of the {servers} known servers has a dialable address"),
     };
@@ -367,7 +371,7 @@ fn note(scene: &Scene) -> Option<String> {
 fn has_eligible_peer(scene: &Scene) -> bool {
     let peers = &scene.state.peers;
     let mut connected = peers.iter().take(peers.connected_count());
-    connected.any(|peer| peer.server == Some(true) && super::peers::dialable_address(peer).is_some())
+    connected.any(|peer| peer.is_server == Some(true) && super::peers::dialable_address(peer).is_some())
 }
 
 /// Returns the facts about one bucket in a line.
@@ -379,7 +383,7 @@ fn summary_line(scene: &Scene, cpl: u16, width: u16) -> Line<'static> {
         part(0, format!("Bucket #{cpl}"), theme.strong),
         part(1, format!("{entries}/{}", state.session.k), Style::new()),
         part(3, format!("index {}", kad_index(cpl)), theme.quiet),
-        part(4, format!("{} of the keyspace", text::share(cpl)), theme.quiet),
+        part(4, format!("{} of the keyspace", text::format_keyspace_share(cpl)), theme.quiet),
         part(5, "least recently connected first", theme.quiet),
     ];
     if bucket.is_some_and(|bucket| bucket.pending) {
@@ -399,7 +403,7 @@ fn draw_members(canvas: &mut Canvas, area: Rect, scene: &Scene, cpl: u16) -> Ove
         return Overflow::default();
     }
 
-    let rows = ui.bucket_peers(cpl, ui.place_in(Pane::Buckets), state, demo);
+    let rows = ui.bucket_peer_rows(cpl, ui.anchor_for(Pane::Buckets), state, demo);
     let window = pane::visible_rows(scene, Pane::Buckets, list, rows);
     let rows = window.rows.into_iter();
     let rows = rows.map(|(row, entry)| (row, PeerRow::from_entry(entry, cpl, state.peers.get(&entry.peer))));

@@ -13,7 +13,7 @@ use crate::ui::ClickTarget;
 
 /// What the event loop needs to know about a frame after drawing it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Drawn {
+pub struct FrameInfo {
     /// How far the open page can be scrolled, in lines. The length of a page is only known once it is drawn.
     pub max_scroll: u16,
     /// If two click targets overlap, the later one is on top.
@@ -22,7 +22,7 @@ pub struct Drawn {
     pub is_animated: bool,
 }
 
-impl Drawn {
+impl FrameInfo {
     pub fn click_target_at(&self, column: u16, row: u16) -> Option<&ClickTarget> {
         let position = Position::new(column, row);
         self.click_targets.iter().rev().find(|(area, _)| area.contains(position)).map(|(_, target)| target)
@@ -31,26 +31,26 @@ impl Drawn {
 
 pub(super) struct Canvas<'a, 'b> {
     pub(super) frame: &'a mut Frame<'b>,
-    pub(super) drawn: Drawn,
+    pub(super) drawn: FrameInfo,
 }
 
 impl<'a, 'b> Canvas<'a, 'b> {
     pub(super) fn new(frame: &'a mut Frame<'b>) -> Self {
-        Self { frame, drawn: Drawn::default() }
+        Self { frame, drawn: FrameInfo::default() }
     }
 
     pub(super) fn render_widget(&mut self, widget: impl Widget, area: Rect) {
         self.frame.render_widget(widget, area);
     }
 
-    pub(super) fn write(&mut self, area: Rect, lines: Vec<Line>) {
+    pub(super) fn write_lines(&mut self, area: Rect, lines: Vec<Line>) {
         self.render_widget(Paragraph::new(lines), area);
     }
 
     /// Writes lines at the top of an area, and returns the area below them.
     pub(super) fn write_above(&mut self, area: Rect, lines: Vec<Line>) -> Rect {
         let (top, rest) = split_top(area, to_u16(lines.len()));
-        self.write(top, lines);
+        self.write_lines(top, lines);
         rest
     }
 
@@ -88,7 +88,7 @@ impl<'a, 'b> Canvas<'a, 'b> {
     }
 
     /// Adds a click target on top of the earlier ones.
-    pub(super) fn on_click(&mut self, area: Rect, target: ClickTarget) {
+    pub(super) fn add_click_target(&mut self, area: Rect, target: ClickTarget) {
         self.drawn.click_targets.push((area, target));
     }
 }

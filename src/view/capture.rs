@@ -16,7 +16,7 @@ use super::{
     queries, svg, text,
 };
 use crate::ui::Pane;
-use kadscope_engine::command::Drawing;
+use kadscope_engine::command::ScreenFormat;
 
 /// The height available to a diagram without the screen around it.
 const FIGURE_HEIGHT: u16 = 32;
@@ -24,13 +24,13 @@ const FIGURE_HEIGHT: u16 = 32;
 const MAP_HEIGHT: u16 = 20;
 
 /// Renders the screen as it would look in a window of this size, or only its diagram.
-pub fn capture(scene: &Scene, drawing: Drawing, width: u16, height: u16) -> String {
+pub fn capture(scene: &Scene, drawing: ScreenFormat, width: u16, height: u16) -> String {
     let render_screen = |scene: &Scene| render(width, height, |frame| _ = draw(frame, scene));
     match drawing {
-        Drawing::Text { is_alone } => {
+        ScreenFormat::Text { diagram_only: is_alone } => {
             to_text(&if is_alone { render_figure(scene, width) } else { render_screen(scene) })
         }
-        Drawing::Svg { is_light, is_alone } => {
+        ScreenFormat::Svg { is_light, diagram_only: is_alone } => {
             let palette = if is_light || scene.theme.is_light() { Palette::LIGHT } else { Palette::DARK };
             let scene = &Scene { theme: &Theme::color(), ..*scene };
             svg::render_svg(&if is_alone { render_figure(scene, width) } else { render_screen(scene) }, &palette)
@@ -77,9 +77,9 @@ pub(super) fn draw_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Leg
     if let Some(legend) = queries::idle::draw_lesson_figure(canvas, compact_area, scene) {
         return legend;
     }
-    match scene.ui.followed(scene.state) {
+    match scene.ui.followed_query(scene.state) {
         Some(query) => lookup::draw_diagram(canvas, area, scene, query),
-        None if scene.state.buckets.entries() > 0 && map::fits(compact_area) => {
+        None if scene.state.buckets.entry_count() > 0 && map::fits(compact_area) => {
             map::draw_own_table(canvas, compact_area, scene, Pane::Peers)
         }
         None => Legend::default(),

@@ -14,7 +14,7 @@ use super::{
     pane::{self, Emphasis},
     text,
 };
-use crate::ui::{Cue, Focus, Progress, Script, figures};
+use crate::ui::{Cue, Focus, Progress, Script, variables};
 use kadscope_engine::{dht::Caption, state::Query};
 
 /// The longest caption of the tour, in columns. The card has room for this much, so that it keeps its height.
@@ -34,10 +34,10 @@ const TEXT_SEPARATOR: &str = "  ";
 /// The result is empty if there is no caption.
 pub fn caption(scene: &Scene) -> String {
     if scene.ui.replay.is_some() {
-        return text::clean(&scene.demo.caption.text).into_owned();
+        return text::escape(&scene.demo.caption.text).into_owned();
     }
-    let Some(script) = scene.ui.caption() else { return String::new() };
-    let (current, total) = script.place();
+    let Some(script) = scene.ui.active_script() else { return String::new() };
+    let (current, total) = script.position();
     format!("{current}{POSITION_SEPARATOR}{total}{TEXT_SEPARATOR}{}", script_text(scene, script))
 }
 
@@ -46,20 +46,20 @@ pub fn recorded_caption(scene: &Scene) -> Caption {
     if scene.ui.replay.is_some() {
         return scene.demo.caption.clone();
     }
-    let Some(script) = scene.ui.caption() else { return Caption::default() };
+    let Some(script) = scene.ui.active_script() else { return Caption::default() };
 
     // Values are filled in after parsing, so that they are never read as markup.
-    let held = script.held();
+    let held = script.last_record_target();
     let mut paragraphs: Vec<_> = script.paragraphs().into_iter().map(markup::parse).collect();
     for span in paragraphs.iter_mut().flatten() {
-        span.text = figures::filled(&span.text, scene.state, scene.demo, held.as_ref());
+        span.text = variables::expand_variables(&span.text, scene.state, scene.demo, held.as_ref());
     }
     let [answer, ..] = script.caption();
     Caption {
         text: caption(scene),
         guess: scene.ui.hides_next_step(),
         quiz: script.quiz().map(|figure| figure.word().to_owned()),
-        slide: script.cue().is_some_and(Cue::is_slide),
+        slide: script.current_cue().is_some_and(Cue::is_slide),
         answer: answer.to_owned(),
         markup: Some(paragraphs),
     }
@@ -77,8 +77,13 @@ pub(super) fn split_caption(caption: &str) -> (Option<Progress>, &str) {
 
 fn script_text(scene: &Scene, script: &Script) -> String {
     let sentences: Vec<&str> = script.caption().into_iter().filter(|sentence| !sentence.is_empty()).collect();
-    let filled = figures::filled(&sentences.join(" "), scene.state, scene.demo, script.held().as_ref());
-    text::clean(&filled).into_owned()
+    let filled = variables::expand_variables(
+        &sentences.join(" "),
+        scene.state,
+        scene.demo,
+        script.last_record_target().as_ref(),
+    );
+    text::escape(&filled).into_owned()
 }
 
 struct Card {
@@ -96,7 +101,7 @@ impl Card {
             return (!caption.is_empty()).then_some(card);
         }
 
-        let script = scene.ui.caption()?;
+        let script = scene.ui.active_script()?;
         let text = match script.stepped_query(scene.state) {
             Some(query) if script.is_tour() => lookup::tour_caption(scene, query),
             _ => script_text(scene, script),
@@ -106,7 +111,7 @@ impl Card {
 }
 
 fn is_suspended(scene: &Scene) -> bool {
-    scene.ui.caption().is_some_and(Script::is_suspended)
+    scene.ui.active_script().is_some_and(Script::is_suspended)
 }
 
 /// Returns the number of lines that the card takes in a window, or 0 if there is no card.
@@ -122,7 +127,7 @@ pub(super) fn height(scene: &Scene, window: Rect) -> u16 {
     }
 
     let usual = to_u16(USUAL_CAPTION_WIDTH.div_ceil(width));
-    let remaining = if scene.ui.presents { MIN_REMAINING_HEIGHT_UNFRAMED } else { MIN_REMAINING_HEIGHT };
+    let remaining = if scene.ui.is_presenting { MIN_REMAINING_HEIGHT_UNFRAMED } else { MIN_REMAINING_HEIGHT };
     (needed.max(usual) + 2).min(window.height - remaining)
 }
 
@@ -179,11 +184,11 @@ fn progress_bar(scene: &Scene, progress: Progress, width: u16) -> [Span<'static>
 /// Returns the keys that continue or leave the script. An audience does not need them.
 fn key_hints(scene: &Scene) -> Part {
     let ui = scene.ui;
-    let keys: &[(&str, &str)] = match ui.caption() {
+    let keys: &[(&str, &str)] = match ui.active_script() {
         None => &[],
-        Some(_) if ui.presents || ui.is_guessing() => &[],
+        Some(_) if ui.is_presenting || ui.is_guessing() => &[],
         Some(_) if ui.focus != Focus::Prompt => &[("Esc", "back")],
-        Some(script) if script.takes_enter() && !script.has_ended() => &[("Enter", "next"), ("Esc", "leave")],
+        Some(script) if script.handles_enter() && !script.has_ended() => &[("Enter", "next"), ("Esc", "leave")],
         Some(_) => &[("Esc", "leave")],
     };
     let mut spans = Vec::new();
@@ -199,13 +204,13 @@ fn key_hints(scene: &Scene) -> Part {
 
 /// Returns what the empty prompt says while a script plays: the next command, or what Enter does.
 pub(super) fn prompt_hint(scene: &Scene) -> Option<String> {
-    let script = scene.ui.caption()?;
-    let hint = if script.looks_back() {
+    let script = scene.ui.active_script()?;
+    let hint = if script.is_reviewing() {
         "press Enter for the next caption"
     } else if script.offered_lesson().is_some() {
         "press Enter to start the next lesson"
-    } else if let Some(line) = scene.ui.script_line() {
-        return Some(format!("{}   (press Enter to run it, or type your own)", text::clean(line)));
+    } else if let Some(line) = scene.ui.suggested_script_line() {
+        return Some(format!("{}   (press Enter to run it, or type your own)", text::escape(line)));
     } else if script.is_at_slide() {
         "press Enter to continue"
     } else if script.quiz().is_some() {
@@ -213,8 +218,8 @@ pub(super) fn prompt_hint(scene: &Scene) -> Option<String> {
     } else if let Some(remaining) = script.remaining_wait(scene.now) {
         return Some(format!("continuing in {} s", remaining.as_secs() + 1));
     } else if script.has_query() && scene.state.paused.is_some() {
-        let lookup = scene.ui.followed(scene.state).and_then(Query::lookup);
-        if lookup.is_none_or(|lookup| lookup.awaited_at(scene.now) > 0) {
+        let lookup = scene.ui.followed_query(scene.state).and_then(Query::lookup);
+        if lookup.is_none_or(|lookup| lookup.awaited_responses(scene.now) > 0) {
             "waiting for responses"
         } else if script.wants_guess() {
             "press Enter to guess the next step"

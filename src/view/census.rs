@@ -4,17 +4,17 @@ use ratatui::text::{Line, Span};
 
 use super::{
     Scene, names,
-    nodes::crawl::{crawl_progress, reach},
+    nodes::crawl::{format_crawl_progress, reach_label},
     text,
     writer::PageWriter,
 };
-use crate::ui::{MAX_CHANGED, Row};
+use crate::ui::{MAX_LISTED_CHANGES, Row};
 use kadscope_engine::{
-    dht::{PeerId, approximately},
+    dht::{PeerId, count_to_f64},
     state::crawl::{
         Crawl,
-        census::{Census, NO_CRAWL, PARTIAL, census_tables, estimated_size},
-        crawl_title,
+        census::{Census, NO_CRAWL_MESSAGE, PARTIAL_CRAWL_MESSAGE, format_size_estimate, format_table_summary},
+        format_crawl_title,
     },
 };
 
@@ -26,19 +26,19 @@ const BAR_WIDTH: usize = 24;
 const MAX_NAMED_PEERS: usize = 20;
 
 /// Returns the text to show if there is no crawl.
-pub(super) fn no_crawl(scene: &Scene) -> &'static str {
+pub(super) fn no_crawl_message(scene: &Scene) -> &'static str {
     if scene.state.session.program.is_some() {
         return "Only kadscope itself crawls: run it beside this program, and type `crawl` there.";
     }
-    if scene.ui.is_replay() { "No crawl up to this point of the recording." } else { NO_CRAWL }
+    if scene.ui.is_replay() { "No crawl up to this point of the recording." } else { NO_CRAWL_MESSAGE }
 }
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
-    let Some(crawl) = scene.state.crawls.last.as_deref() else {
-        page.text(no_crawl(scene));
+    let Some(crawl) = scene.state.crawls.latest.as_deref() else {
+        page.paragraph(no_crawl_message(scene));
         return;
     };
-    let census = Census::of(crawl, &scene.state.position);
+    let census = Census::from_crawl(crawl, &scene.state.position);
 
     write_summary(page, scene, crawl, &census);
     write_failures(page, scene, crawl, &census);
@@ -50,48 +50,53 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
 }
 
 fn write_summary(page: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &Census) {
-    let ended = crawl.finished.as_ref().map(|(at, _)| text::clock(*at));
-    let title = crawl_title(&text::clock(crawl.started), ended.as_deref(), None, crawl.known());
-    page.fact("crawl", &title);
+    let ended = crawl.finished.as_ref().map(|(at, _)| text::format_session_time(*at));
+    let title = format_crawl_title(
+        &text::format_session_time(crawl.started_at),
+        ended.as_deref(),
+        None,
+        crawl.discovered_count(),
+    );
+    page.field("crawl", &title);
     match &crawl.finished {
-        Some((_, summary)) => page.fact("peers", &summary.to_string()),
-        None => page.fact("peers", &crawl_progress(crawl, scene.now)),
+        Some((_, summary)) => page.field("peers", &summary.to_string()),
+        None => page.field("peers", &format_crawl_progress(crawl, scene.now)),
     }
-    if !crawl.is_whole() {
-        page.fact("", PARTIAL);
+    if !crawl.is_complete() {
+        page.field("", PARTIAL_CRAWL_MESSAGE);
     }
-    page.known_fact("estimate", census.estimate.map(estimated_size));
-    let [entries, dead] = census.entries;
-    let tables = census_tables(census.tables, entries, dead);
-    page.fact("tables", if crawl.plan.has_tables { &tables } else { "not read: use `crawl --tables`" });
+    page.optional_field("estimate", census.estimated_size.map(format_size_estimate));
+    let [entries, dead] = census.entry_counts;
+    let tables = format_table_summary(census.table_count, entries, dead);
+    page.field("tables", if crawl.plan.read_tables { &tables } else { "not read: use `crawl --tables`" });
 }
 
 /// Writes why peers were not reached, or did not answer.
 fn write_failures(page: &mut PageWriter, scene: &Scene, crawl: &Crawl, census: &Census) {
     let failures: Vec<_> = census.failures.iter().map(|(failure, count)| (failure.to_string(), *count)).collect();
     write_histogram(page, scene, "Not reached, or no answer", &failures);
-    if census.failures.is_empty() && crawl.is_whole() {
-        page.title("Not reached, or no answer");
-        page.text("Every peer that was found was reached, and answered.");
+    if census.failures.is_empty() && crawl.is_complete() {
+        page.heading("Not reached, or no answer");
+        page.paragraph("Every peer that was found was reached, and answered.");
     }
 }
 
 /// Writes which peers are new or lost since the previous crawl.
 fn write_changes(page: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
     let Some([new_peers, lost_peers]) = &crawl.changes else { return };
-    let Some(previous_end) = scene.state.crawls.ended_before() else { return };
+    let Some(previous_end) = scene.state.crawls.previous_finished_at() else { return };
 
-    page.title(&format!("Since the crawl of {}", text::clock(previous_end)));
+    page.heading(&format!("Since the crawl of {}", text::format_session_time(previous_end)));
     if new_peers.is_empty() && lost_peers.is_empty() {
-        page.text("no peers new or lost");
+        page.paragraph("no peers new or lost");
     }
     for (label, style, peers) in [("new", scene.theme.good, new_peers), ("lost", scene.theme.bad, lost_peers)] {
-        for peer in peers.iter().take(MAX_CHANGED) {
+        for peer in peers.iter().take(MAX_LISTED_CHANGES) {
             let line = vec![Span::styled(format!(" {label:<6}"), style), Span::raw(names::full(scene, peer))];
             page.row(Row::Peer(*peer), vec![Line::from(line)]);
         }
-        if peers.len() > MAX_CHANGED {
-            page.text(&format!("and {} more", peers.len() - MAX_CHANGED));
+        if peers.len() > MAX_LISTED_CHANGES {
+            page.paragraph(&format!("and {} more", peers.len() - MAX_LISTED_CHANGES));
         }
     }
 }
@@ -99,7 +104,7 @@ fn write_changes(page: &mut PageWriter, scene: &Scene, crawl: &Crawl) {
 /// Writes a section with one bar per count. The bars are scaled to the highest count.
 fn write_histogram(page: &mut PageWriter, scene: &Scene, title: &str, entries: &[(String, usize)]) {
     if !entries.is_empty() {
-        page.title(title);
+        page.heading(title);
     }
 
     let max_count = entries.iter().map(|(_, count)| *count).max().unwrap_or(1).max(1);
@@ -109,12 +114,12 @@ fn write_histogram(page: &mut PageWriter, scene: &Scene, title: &str, entries: &
         page.line(Line::from(vec![
             Span::raw(format!("{count:>COUNT_WIDTH$}  ")),
             Span::styled(format!("{bar:<BAR_WIDTH$}  "), scene.theme.good),
-            Span::raw(text::clean_cut(name, name_width)),
+            Span::raw(text::escape_truncated(name, name_width)),
         ]));
     }
     if entries.len() > MAX_HISTOGRAM_LINES {
         let omitted = entries.len() - MAX_HISTOGRAM_LINES;
-        page.text(&format!("{:COUNT_WIDTH$}  and {omitted} more", ""));
+        page.paragraph(&format!("{:COUNT_WIDTH$}  and {omitted} more", ""));
     }
 }
 
@@ -123,20 +128,20 @@ fn write_density(page: &mut PageWriter, scene: &Scene, census: &Census) {
     if census.density.is_empty() {
         return;
     }
-    page.title("Density around this node");
-    page.text(
+    page.heading("Density around this node");
+    page.paragraph(
         "Columns: number of leading bits, peers that share at least that many with this node, and such peers expected \
          by chance.",
     );
 
     // The bars use a logarithmic scale, since each bit halves the expected count.
-    let log_max = approximately(census.reached.max(1)).log2() + 1.0;
+    let log_max = count_to_f64(census.reached.max(1)).log2() + 1.0;
     let bar_width = |count: f64| {
         let fraction = if count < 1.0 { 0.0 } else { (count.log2() + 1.0) / log_max };
         text::bar_columns((fraction * 30.0).round()).min(30)
     };
     for (bits, count, expected) in &census.density {
-        let actual_width = bar_width(approximately(*count));
+        let actual_width = bar_width(count_to_f64(*count));
         let expected_width = bar_width(*expected);
         let mut spans = vec![
             Span::raw(format!("{bits:>4}  {count:>6}  {expected:>8.1}  ")),
@@ -150,32 +155,32 @@ fn write_density(page: &mut PageWriter, scene: &Scene, census: &Census) {
 }
 
 /// Writes what the last crawl found about a peer, for that peer's page.
-pub(super) fn write_of(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
-    let Some(crawl) = scene.state.crawls.last.as_deref() else { return };
+pub(super) fn write_peer_section(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
+    let Some(crawl) = scene.state.crawls.latest.as_deref() else { return };
     let Some(crawled_peer) = crawl.get(peer) else { return };
-    let Some(number) = crawl.number(peer) else { return };
+    let Some(number) = crawl.index_of(peer) else { return };
 
-    let at = crawl.finished.as_ref().map_or(crawl.started, |(at, _)| *at);
-    page.title(&format!("In the crawl of {}", text::clock(at)));
-    page.facts("reached", vec![reach(scene, crawl, crawled_peer)]);
-    page.known_fact("why not connected", crawled_peer.failure.as_ref());
-    page.known_fact("address", crawled_peer.address.as_ref());
-    page.known_fact("agent", crawled_peer.agent.map(|agent| crawl.agents.get(agent)));
-    page.known_fact(
+    let at = crawl.finished.as_ref().map_or(crawl.started_at, |(at, _)| *at);
+    page.heading(&format!("In the crawl of {}", text::format_session_time(at)));
+    page.field_lines("reached", vec![reach_label(scene, crawl, crawled_peer)]);
+    page.optional_field("why not connected", crawled_peer.failure.as_ref());
+    page.optional_field("address", crawled_peer.address.as_ref());
+    page.optional_field("agent", crawled_peer.agent.map(|agent| crawl.agents.get(agent)));
+    page.optional_field(
         "protocols",
         crawled_peer.protocols.map(|protocols| crawl.protocols.get(protocols).replace('\n', ", ")),
     );
 
     if let Some(table) = &crawled_peer.table {
         let entries: Vec<PeerId> = table.iter().map(|number| crawl.peers[*number as usize].peer).collect();
-        page.fact("routing table", &names::several(scene, &entries, MAX_NAMED_PEERS));
+        page.field("routing table", &names::format_list(scene, &entries, MAX_NAMED_PEERS));
     }
-    if crawl.plan.has_tables {
-        let known_by: Vec<PeerId> = crawl.known_by(number).map(|crawled_peer| crawled_peer.peer).collect();
+    if crawl.plan.read_tables {
+        let known_by: Vec<PeerId> = crawl.referrers(number).map(|crawled_peer| crawled_peer.peer).collect();
         let name_list = match &known_by[..] {
             [] => String::new(),
-            peers => format!(": {}", names::several(scene, peers, MAX_NAMED_PEERS)),
+            peers => format!(": {}", names::format_list(scene, peers, MAX_NAMED_PEERS)),
         };
-        page.fact("known by", &format!("{} of the tables read{name_list}", crawled_peer.named_by));
+        page.field("known by", &format!("{} of the tables read{name_list}", crawled_peer.in_degree));
     }
 }

@@ -6,40 +6,45 @@ use ratatui::{layout::Rect, text::Line};
 
 use super::{Scene, canvas::Canvas, line, names, text, writer::PageWriter};
 use kadscope_engine::{
-    dht::{ChangeCause, RoutingChange, Timestamp, table_change},
-    state::changes::NO_CHANGES,
+    dht::{ChangeCause, RoutingChange, Timestamp, describe_routing_change},
+    state::changes::NO_CHANGES_MESSAGE,
 };
 
 const MAX_LISTED_CHANGES: usize = 500;
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene, within: Option<Duration>) {
     let Scene { state, now, .. } = *scene;
-    let mut changes = state.changes.newest_first(now, within).take(MAX_LISTED_CHANGES).peekable();
-    if let Some(reason) = state.why_servers_are_left_out() {
-        page.text(&reason);
-        page.blank();
+    let mut changes = state.routing_changes.newest_first(now, within).take(MAX_LISTED_CHANGES).peekable();
+    if let Some(reason) = state.explain_excluded_servers() {
+        page.paragraph(&reason);
+        page.blank_line();
     } else if changes.peek().is_none() {
-        let reason = if state.buckets.entries() == 0 { state.why_program_has_no_peers() } else { None };
-        page.text(reason.as_deref().unwrap_or(NO_CHANGES));
+        let reason = if state.buckets.entry_count() == 0 { state.explain_empty_program_table() } else { None };
+        page.paragraph(reason.as_deref().unwrap_or(NO_CHANGES_MESSAGE));
         return;
     }
 
     for (at, change) in changes {
         let lines = describe_change(scene, change, page.width.saturating_sub(9));
-        page.lines.extend(line::hanging(&format!("{:>7}  ", text::clock(*at)), 9, scene.theme.quiet, lines));
+        page.lines.extend(line::hanging_indent(
+            &format!("{:>7}  ", text::format_session_time(*at)),
+            9,
+            scene.theme.quiet,
+            lines,
+        ));
     }
 
     let is_inferred = |change: &RoutingChange| matches!(change.cause, Some(ChangeCause::Answered(_)));
     let has_inferred =
-        state.changes.newest_first(now, within).take(MAX_LISTED_CHANGES).any(|(_, change)| is_inferred(change));
+        state.routing_changes.newest_first(now, within).take(MAX_LISTED_CHANGES).any(|(_, change)| is_inferred(change));
     if has_inferred {
-        page.blank();
-        page.text("~ marks an inferred change: kad reports nothing when it drops a pending peer.");
+        page.blank_line();
+        page.paragraph("~ marks an inferred change: kad reports nothing when it drops a pending peer.");
     }
-    match state.changes.dropped {
+    match state.routing_changes.evicted_count {
         0 => {}
-        1 => page.text("1 older change is not kept"),
-        count => page.text(&format!("{count} older changes are not kept")),
+        1 => page.paragraph("1 older change is not kept"),
+        count => page.paragraph(&format!("{count} older changes are not kept")),
     }
 }
 
@@ -49,17 +54,17 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let width = usize::from(area.width).saturating_sub(10);
     let change_lines = |(at, change): &(Timestamp, RoutingChange)| {
         let lines = describe_change(scene, change, width);
-        line::hanging(&format!(" {:>6}  ", text::clock(*at)), 9, scene.theme.quiet, lines)
+        line::hanging_indent(&format!(" {:>6}  ", text::format_session_time(*at)), 9, scene.theme.quiet, lines)
     };
 
     let height = usize::from(area.height);
-    let body = scene.state.changes.newest_first(scene.now, None).take(height).flat_map(change_lines);
+    let body = scene.state.routing_changes.newest_first(scene.now, None).take(height).flat_map(change_lines);
     let lines: Vec<Line> = std::iter::once(title).chain(body).take(height).collect();
-    canvas.write(area, lines);
+    canvas.write_lines(area, lines);
 }
 
 fn describe_change(scene: &Scene, change: &RoutingChange, width: usize) -> Vec<Line<'static>> {
     let other = change.other().map(|peer| names::short(scene, &peer));
-    let description = table_change(change, &names::short(scene, &change.peer), other.as_deref());
+    let description = describe_routing_change(change, &names::short(scene, &change.peer), other.as_deref());
     text::wrap(&description, width).into_iter().map(Line::from).collect()
 }

@@ -69,13 +69,13 @@ pub(super) trait Cell {
 
 impl Cell for String {
     fn into_text(self, style: Style, width: usize) -> Text<'static> {
-        Text::styled(text::clean_cut(&self, width), style)
+        Text::styled(text::escape_truncated(&self, width), style)
     }
 }
 
 impl Cell for &'static str {
     fn into_text(self, style: Style, width: usize) -> Text<'static> {
-        Text::styled(text::cut(self, width), style)
+        Text::styled(text::truncate(self, width), style)
     }
 }
 
@@ -102,7 +102,7 @@ pub(super) struct KeyText(pub(super) String);
 
 impl Cell for KeyText {
     fn into_text(self, style: Style, width: usize) -> Text<'static> {
-        Text::styled(text::clean_key(&self.0, width), style)
+        Text::styled(text::escape_key(&self.0, width), style)
     }
 }
 
@@ -207,7 +207,7 @@ impl<'a, T> Columns<'a, T> {
         let [pointer_area, table_area] = Layout::horizontal([Constraint::Length(1), Constraint::Fill(1)]).areas(area);
         let visible_columns = || (0..widths.len()).filter(|index| widths[*index] > 0);
         let aligned = |cell: Text<'static>, index: usize| cell.alignment(self.specs[index].alignment);
-        let title = |index: usize| aligned(text::cut(self.specs[index].title, widths[index].into()).into(), index);
+        let title = |index: usize| aligned(text::truncate(self.specs[index].title, widths[index].into()).into(), index);
         let header = widgets::Row::new(visible_columns().map(title)).style(theme.quiet);
 
         // The first line of the pointer column is beside the header.
@@ -222,7 +222,7 @@ impl<'a, T> Columns<'a, T> {
             let offset = to_u16(pointer_lines.len() - 1);
             let y = area.y.saturating_add(1).saturating_add(offset);
             let row_area = Rect { y, height, ..area }.intersection(area);
-            canvas.on_click(row_area, ClickTarget::Row(pane, row, Some(offset)));
+            canvas.add_click_target(row_area, ClickTarget::Row(pane, row, Some(offset)));
 
             let selection = pane::selection_style(scene, pane, row);
             pointer_lines.push(Line::styled(if selection.is_some() { POINTER } else { " " }, theme.strong_accent));
@@ -234,7 +234,7 @@ impl<'a, T> Columns<'a, T> {
             table_rows.push(widgets::Row::new(cells).height(height).style(selection.unwrap_or_default()));
         }
 
-        canvas.write(pointer_area, pointer_lines);
+        canvas.write_lines(pointer_area, pointer_lines);
         let constraints = visible_columns().map(|index| Constraint::Length(widths[index]));
         canvas.render_widget(Table::new(table_rows, constraints).column_spacing(1).header(header), table_area);
     }
@@ -254,7 +254,7 @@ fn without_colors(mut cell: Text<'static>) -> Text<'static> {
 /// Returns the title of a column that the list can be sorted by, with an arrow if it is.
 macro_rules! title {
     ($sort:expr, $column:expr, $word:literal) => {
-        match $sort.rises($column) {
+        match $sort.is_ascending($column) {
             None => $word,
             Some(true) => concat!($word, "▲"),
             Some(false) => concat!($word, "▼"),

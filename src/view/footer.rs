@@ -15,14 +15,14 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let area = padded(area);
     let mut x = area.x;
     for hint in keymap::footer_hints(scene.ui, scene.state) {
-        let label: &str = hint.does.into();
+        let label: &str = hint.label.into();
         let spans =
             [Span::styled(hint.key, scene.theme.strong_accent), Span::styled(format!(" {label}"), scene.theme.quiet)];
         if usize::from(x) + spans.iter().map(Span::width).sum::<usize>() > area.right().into() {
             break;
         }
         let entry = canvas.print(area, x, area.y, &spans);
-        canvas.on_click(entry, ClickTarget::Key(hint.key));
+        canvas.add_click_target(entry, ClickTarget::FooterHint(hint.key));
         x = entry.right().saturating_add(2);
     }
 }

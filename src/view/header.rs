@@ -16,10 +16,10 @@ use super::{
     names, panes, replay, text,
 };
 use kadscope_engine::{
-    command::Figure,
-    dht::{Mode, Multiaddr, Quorum, RECORD_TTL, tail, times},
-    session::playback::{Link, Replay},
-    state::demo::Life,
+    command::ScriptVariable,
+    dht::{Mode, Multiaddr, Quorum, RECORD_TTL, pluralize, short_id},
+    session::playback::{LinkState, PlaybackState},
+    state::demo::LifecycleState,
 };
 
 const LOGO: &str = " kadscope ";
@@ -93,23 +93,23 @@ fn facts(scene: &Scene) -> Vec<Part> {
     let quiet = |priority: u8, text: String| part(priority, text, theme.quiet);
 
     let mut facts = vec![part(0, names::short(scene, &session.peer), theme.strong)];
-    if let Some(place) = ui.replay.as_ref().and_then(|replay| replay.place.as_ref()) {
-        facts.push(quiet(2, text::clean(place).into_owned()));
+    if let Some(place) = ui.replay.as_ref().and_then(|replay| replay.source_name.as_ref()) {
+        facts.push(quiet(2, text::escape(place).into_owned()));
     }
     // A tapped program does not report its network or its parameters.
     if session.program.is_none() {
         facts.push(quiet(1, network_name(scene)));
-        if scene.quiz() != Some(Figure::K) {
+        if scene.quiz() != Some(ScriptVariable::K) {
             facts.push(quiet(2, format!("k {}", session.k)));
         }
         facts.push(quiet(3, format!("α {}", session.alpha)));
     }
     // Without an external address, the provider records of a tapped program contain no address.
-    if state.program.external.as_ref().is_some_and(Vec::is_empty) {
+    if state.program.external_addresses.as_ref().is_some_and(Vec::is_empty) {
         facts.push(quiet(3, "no external address".to_owned()));
     }
     if !demo.conditions.latency.is_zero() {
-        facts.push(quiet(4, format!("latency {}", text::duration(demo.conditions.latency))));
+        facts.push(quiet(4, format!("latency {}", text::format_short_duration(demo.conditions.latency))));
     }
     if session.record_ttl != RECORD_TTL && session.program.is_none() {
         facts.push(quiet(4, format!("TTL {}", humantime::format_duration(session.record_ttl))));
@@ -117,10 +117,10 @@ fn facts(scene: &Scene) -> Vec<Part> {
     if session.mode == Mode::Server && !session.is_demo() {
         facts.push(quiet(4, "server".to_owned()));
     }
-    if !ui.presents {
-        facts.push(quiet(6, text::clean(&session.protocol).into_owned()));
+    if !ui.is_presenting {
+        facts.push(quiet(6, text::escape(&session.protocol).into_owned()));
     }
-    if let Some(uptime) = text::uptime(now) {
+    if let Some(uptime) = text::format_uptime(now) {
         facts.push(quiet(5, format!("up {uptime}")));
     }
     facts
@@ -129,23 +129,23 @@ fn facts(scene: &Scene) -> Vec<Part> {
 fn network_name(scene: &Scene) -> String {
     let Scene { state, demo, .. } = *scene;
     let session = &state.session;
-    if demo.is_building() {
-        return text::building(demo);
+    if demo.is_starting() {
+        return text::format_startup_progress(demo);
     }
     if !session.is_demo() {
         return if session.mdns { "local network" } else { "no mDNS" }.to_owned();
     }
 
-    let running = demo.count(Life::Alive);
-    if scene.quiz() == Some(Figure::Nodes) {
+    let running = demo.count(LifecycleState::Running);
+    if scene.quiz() == Some(ScriptVariable::Nodes) {
         "demo".to_owned()
     } else if demo.nodes.len() < session.nodes {
         // A recording has not listed all of its nodes yet.
-        format!("demo, {}", times(session.nodes, "node"))
+        format!("demo, {}", pluralize(session.nodes, "node"))
     } else if running < demo.nodes.len() {
         format!("demo, {running} of {} nodes up", demo.nodes.len())
     } else {
-        format!("demo, {}", times(running, "node"))
+        format!("demo, {}", pluralize(running, "node"))
     }
 }
 
@@ -160,9 +160,9 @@ fn badges(scene: &Scene) -> Vec<Part> {
         let (text, color) = playback_status(scene, replay);
         add(0, text, color);
     }
-    if let (Some(program), Some(since)) = (&state.session.program, state.program.silent_since) {
+    if let (Some(program), Some(since)) = (&state.session.program, state.program.not_polled_since) {
         let seconds = now.since(since).as_secs();
-        let program = text::clean_cut(program, 16);
+        let program = text::escape_truncated(program, 16);
         add(0, &format!("{program} has not polled its swarm for {seconds} s: is its event loop blocked?"), theme.bad);
     }
     if ui.frozen {
@@ -172,7 +172,7 @@ fn badges(scene: &Scene) -> Vec<Part> {
     if state.paused.is_some() && !ui.is_script_stepping() {
         add(0, "PAUSED", theme.active);
     }
-    if ui.recording {
+    if ui.is_recording {
         add(1, "REC", theme.bad);
     }
     match state.session.mode {
@@ -180,11 +180,11 @@ fn badges(scene: &Scene) -> Vec<Part> {
         Mode::Client if state.is_tapped() => add(1, "client: call set_mode(Some(Mode::Server)) to serve", theme.active),
         Mode::Client => add(2, "client", theme.active),
     }
-    if demo.seeded && state.listening.iter().any(is_reachable_from_outside) {
+    if demo.has_user_seed && state.listen_addresses.iter().any(is_reachable_from_outside) {
         add(0, "seeded keys: anyone can derive them", theme.bad);
     }
     if let Some(crawl) = state.crawls.running() {
-        add(1, &format!("crawl {}/{}", crawl.counts.done(), crawl.known()), theme.active);
+        add(1, &format!("crawl {}/{}", crawl.counts.completed(), crawl.discovered_count()), theme.active);
     }
     if state.quorum != Quorum::One {
         add(2, &format!("quorum {}", state.quorum), theme.active);
@@ -195,13 +195,13 @@ fn badges(scene: &Scene) -> Vec<Part> {
     badges
 }
 
-fn playback_status(scene: &Scene, replay: &Replay) -> (&'static str, Style) {
+fn playback_status(scene: &Scene, replay: &PlaybackState) -> (&'static str, Style) {
     let theme = scene.theme;
     match (replay.link, replay.is_live) {
-        (Some(Link::Lost), _) => ("NO CONNECTION", theme.bad),
-        (_, true) if scene.state.program.silent_since.is_some() => ("NOT POLLED", theme.bad),
+        (Some(LinkState::Lost), _) => ("NO CONNECTION", theme.bad),
+        (_, true) if scene.state.program.not_polled_since.is_some() => ("NOT POLLED", theme.bad),
         (_, true) => ("LIVE", theme.good),
-        (None, false) if replay.place.is_none() => ("REPLAY", theme.active),
+        (None, false) if replay.source_name.is_none() => ("REPLAY", theme.active),
         (_, false) => ("PAST", theme.active),
     }
 }
@@ -211,18 +211,18 @@ fn simulated_faults(scene: &Scene) -> Vec<String> {
     let demo = scene.demo;
     let conditions = demo.conditions;
     let mut faults = Vec::new();
-    if conditions.loss > 0 {
-        faults.push(format!("loss {}%", conditions.loss));
+    if conditions.loss_percent > 0 {
+        faults.push(format!("loss {}%", conditions.loss_percent));
     }
-    if conditions.churn > 0 {
-        faults.push(format!("churn {}/min", conditions.churn));
+    if conditions.churn_per_minute > 0 {
+        faults.push(format!("churn {}/min", conditions.churn_per_minute));
     }
-    if conditions.sides > 0 {
-        faults.push(format!("partitioned into {}", conditions.sides));
+    if conditions.partition_count > 0 {
+        faults.push(format!("partitioned into {}", conditions.partition_count));
     }
     let sybils = demo.sybils().count();
     if sybils > 0 {
-        faults.push(times(sybils, "sybil"));
+        faults.push(pluralize(sybils, "sybil"));
     }
 
     let roles = demo.roles();
@@ -251,7 +251,7 @@ pub(super) fn draw_too_small(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let message = match area.width {
         0..12 => "min. 20×5".to_owned(),
         12..34 => "kadscope needs 20×5".to_owned(),
-        _ => format!("kadscope …{}: needs at least 20×5", tail(&scene.state.session.peer)),
+        _ => format!("kadscope …{}: needs at least 20×5", short_id(&scene.state.session.peer)),
     };
-    canvas.render_widget(Line::raw(text::cut(&message, area.width.into())), area);
+    canvas.render_widget(Line::raw(text::truncate(&message, area.width.into())), area);
 }

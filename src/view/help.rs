@@ -8,9 +8,9 @@ use crate::{
     ui::{LookupView, Pane, Topic},
 };
 use kadscope_engine::{
-    command::{COMMANDS, Offer, Spec, explaining},
-    glossary::{self, Meaning, Section},
-    state::filter::occurs,
+    command::{COMMANDS, CandidateKind, CommandSpec, commands_mentioning},
+    glossary::{self, GlossaryEntry, Section},
+    state::filter::matches_filter,
 };
 
 /// Sections of the glossary that have no [`Topic`] of their own.
@@ -50,15 +50,15 @@ const COMMAND_GROUPS: [(&str, &[&str]); 8] = [
 
 const KEY_GROUPS: [(Scope, &str); 7] = [
     (Scope::Everywhere, "Keys that always work"),
-    (Scope::Idle, "Keys on an empty line"),
+    (Scope::EmptyLine, "Keys on an empty line"),
     (Scope::Panes, "Keys on an empty line, in a pane or page"),
     (Scope::Prompt, "Keys on an empty line, at the prompt"),
-    (Scope::Line, "Keys while typing a command"),
+    (Scope::CommandLine, "Keys while typing a command"),
     (Scope::Filter, "Keys while typing a filter"),
     (Scope::Search, "Keys while searching the history"),
 ];
 
-const MOUSE_ACTIONS: &[Meaning] = &[
+const MOUSE_ACTIONS: &[GlossaryEntry] = &[
     ("click", "select a row or a node; click it again to open it"),
     ("wheel", "move the selection, or scroll"),
     ("Shift-drag", "select text in the terminal (on macOS: Option-drag)"),
@@ -74,38 +74,38 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, topic: Option<&str>) {
     }
 }
 
-fn write_command(page: &mut PageWriter, scene: &Scene, spec: &Spec) {
+fn write_command(page: &mut PageWriter, scene: &Scene, spec: &CommandSpec) {
     page.line(Line::styled(spec.usage(), scene.theme.strong_accent));
-    page.text(spec.about);
-    page.blank();
-    for (term, meaning) in glossary::exact(spec.name) {
-        page.fact(term, meaning);
+    page.paragraph(spec.about);
+    page.blank_line();
+    for (term, meaning) in glossary::exact_matches(spec.name) {
+        page.field(term, meaning);
     }
-    page.fact("example", spec.example);
+    page.field("example", spec.example);
     for option in spec.options() {
-        page.fact(option, Offer::Word(option).about());
+        page.field(option, CandidateKind::Keyword(option).description());
     }
     if !spec.aliases.is_empty() {
-        page.fact("aliases", &spec.aliases.join(", "));
+        page.field("aliases", &spec.aliases.join(", "));
     }
 }
 
 /// Writes the entries for a term, the rest of their section, and the commands that have to do with it.
 fn write_term(page: &mut PageWriter, term: &str) {
-    let matches = glossary::entries(term);
+    let matches = glossary::search(term);
     for (_, (term, meaning)) in &matches {
         page.definition(term, meaning);
     }
     if let Some((section, _)) = matches.first() {
-        page.title(&section.title);
-        for (term, meaning) in section.meanings.iter().filter(|entry| matches.iter().all(|(_, found)| found != entry)) {
+        page.heading(&section.title);
+        for (term, meaning) in section.entries.iter().filter(|entry| matches.iter().all(|(_, found)| found != entry)) {
             page.definition(term, meaning);
         }
     }
 
-    let mut commands = explaining(term).peekable();
+    let mut commands = commands_mentioning(term).peekable();
     if commands.peek().is_some() {
-        page.title("Commands");
+        page.heading("Commands");
     }
     for spec in commands {
         page.definition(&spec.usage(), spec.about);
@@ -114,20 +114,20 @@ fn write_term(page: &mut PageWriter, term: &str) {
 
 fn write_everything(page: &mut PageWriter, scene: &Scene) {
     // A search is usually for the meaning of a term, so the glossary comes first then.
-    let is_searching = !scene.ui.typed_filter().is_empty();
+    let is_searching = !scene.ui.active_filter().is_empty();
     if is_searching {
         write_whole_glossary(page, scene);
     }
 
     // A tapped program takes no commands, which leaves only those of the viewer itself.
-    let is_available = |spec: &&Spec| scene.state.session.program.is_none() || spec.is_of_session();
+    let is_available = |spec: &&CommandSpec| scene.state.session.program.is_none() || spec.is_session_command();
     for (title, names) in COMMAND_GROUPS {
         let specs = names.iter().filter_map(|name| COMMANDS.iter().find(|spec| spec.name == *name));
         write_section(page, scene, title, specs.filter(is_available).map(|spec| (spec.usage(), spec.about)));
     }
     for (scope, title) in KEY_GROUPS {
-        let bindings = BINDINGS.iter().filter(|binding| binding.place == scope);
-        write_section(page, scene, title, bindings.map(|binding| (binding.keys, binding.about)));
+        let bindings = BINDINGS.iter().filter(|binding| binding.scope == scope);
+        write_section(page, scene, title, bindings.map(|binding| (binding.keys, binding.description)));
     }
     write_section(page, scene, "Mouse", MOUSE_ACTIONS.iter().copied());
 
@@ -150,14 +150,14 @@ pub(super) fn glossary_title(topic: Topic) -> &'static str {
 /// Writes the glossary of a topic. For the whole screen, it explains the largest view, and all other help follows.
 pub(super) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic) {
     if topic == Topic::Screen {
-        if scene.ui.typed_filter().is_empty() {
+        if scene.ui.active_filter().is_empty() {
             write_glossary_section(page, scene, section_for_main_view(scene));
         }
         return write_everything(page, scene);
     }
 
     // The title of this section is that of the page.
-    write_section(page, scene, "", section_for(topic).meanings.iter().copied());
+    write_section(page, scene, "", section_for(topic).entries.iter().copied());
     let related: &[&Section] = match topic {
         Topic::Pane(Pane::Queries) => &[section_for(Topic::Lookup), glossary::section(TIMELINE_SECTION)],
         Topic::Lookup => &[glossary::section(TIMELINE_SECTION)],
@@ -173,14 +173,14 @@ pub(super) fn write_glossary(page: &mut PageWriter, scene: &Scene, topic: Topic)
 /// Returns the section about the largest view behind the page.
 fn section_for_main_view(scene: &Scene) -> &'static Section {
     let Scene { ui, state, .. } = *scene;
-    if ui.pane.is_alone() || ui.zoomed {
+    if ui.pane.is_full_screen() || ui.zoomed {
         return section_for(Topic::Pane(ui.pane));
     }
     match ui.lookup_view {
-        _ if ui.followed(state).is_none() => glossary::section(MAP_SECTION),
+        _ if ui.followed_query(state).is_none() => glossary::section(MAP_SECTION),
         LookupView::Both | LookupView::Diagram => section_for(Topic::Lookup),
         LookupView::Timeline => glossary::section(TIMELINE_SECTION),
-        LookupView::Off => section_for(Topic::Pane(Pane::Queries)),
+        LookupView::Hidden => section_for(Topic::Pane(Pane::Queries)),
     }
 }
 
@@ -200,7 +200,7 @@ fn section_for(topic: Topic) -> &'static Section {
 }
 
 fn write_glossary_section(page: &mut PageWriter, scene: &Scene, section: &Section) {
-    write_section(page, scene, &section.title, section.meanings.iter().copied());
+    write_section(page, scene, &section.title, section.entries.iter().copied());
 }
 
 /// Writes the entries that match the search below a title, or nothing if none does.
@@ -210,10 +210,12 @@ fn write_section<'a, N: AsRef<str>>(
     title: &str,
     entries: impl Iterator<Item = (N, &'a str)>,
 ) {
-    let search = scene.ui.typed_filter();
-    let mut entries = entries.filter(|(name, about)| occurs(search, name.as_ref()) || occurs(search, about)).peekable();
+    let search = scene.ui.active_filter();
+    let mut entries = entries
+        .filter(|(name, about)| matches_filter(search, name.as_ref()) || matches_filter(search, about))
+        .peekable();
     if entries.peek().is_some() && !title.is_empty() {
-        page.title(title);
+        page.heading(title);
     }
     for (name, about) in entries {
         page.definition(name.as_ref(), about);
@@ -222,7 +224,10 @@ fn write_section<'a, N: AsRef<str>>(
 
 fn explain_if_empty(page: &mut PageWriter, scene: &Scene) {
     if page.lines.is_empty() {
-        page.text(&format!("Nothing here contains “{}”. Press Esc to clear the search.", scene.ui.typed_filter()));
+        page.paragraph(&format!(
+            "Nothing here contains “{}”. Press Esc to clear the search.",
+            scene.ui.active_filter()
+        ));
     }
 }
 
@@ -237,7 +242,7 @@ mod tests {
         let pages = [Topic::Lookup, Topic::Copies, Topic::Crawl, Topic::Table];
         let topics = Pane::VARIANTS.iter().copied().map(Topic::Pane).chain(pages);
         for section in topics.map(section_for).chain([MAP_SECTION, TIMELINE_SECTION].map(glossary::section)) {
-            assert!(!section.meanings.is_empty(), "{}", section.title);
+            assert!(!section.entries.is_empty(), "{}", section.title);
         }
     }
 

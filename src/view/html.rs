@@ -8,12 +8,12 @@ mod figure;
 use std::{collections::HashSet, fmt::Write as _};
 
 use super::{Scene, card, lookup::narration, svg, text};
-use crate::ui::guess::QUESTION;
+use crate::ui::guess::GUESS_QUESTION;
 use kadscope_engine::{
     dht::{Caption, Timestamp},
     state::{
         Notice, Query, State,
-        notices::{Tone, What},
+        notices::{NoticeKind, Tone},
     },
 };
 
@@ -59,7 +59,7 @@ impl Page {
         if is_unchanged && results.is_empty() {
             return;
         }
-        let has_running_query = scene.state.queries.running().any(Query::is_commanded);
+        let has_running_query = scene.state.queries.running().any(Query::is_from_command);
         self.steps.push(Step { caption, follows_command, has_running_query, body, results });
     }
 
@@ -70,7 +70,8 @@ impl Page {
         let mut notices = Vec::new();
         for notice in state.notices.newest_first().take_while(|notice| Some(notice.at) > self.newest_notice) {
             // The result of a query can be amended, and only its newest version is shown.
-            let is_outdated = matches!(&notice.what, What::Ended { query, .. } if !ended_queries.insert(*query));
+            let is_outdated =
+                matches!(&notice.kind, NoticeKind::QueryFinished { query, .. } if !ended_queries.insert(*query));
             if !is_outdated {
                 notices.push(notice);
             }
@@ -81,12 +82,12 @@ impl Page {
 
         let mut html = String::new();
         for notice in notices.into_iter().rev().filter(|notice| is_shown(notice, state)) {
-            html += &result_paragraph(notice.what.tells(), &notice.what.said());
+            html += &result_paragraph(notice.kind.tone(), &notice.kind.text());
         }
         if let Some(error) = &ui.prompt.error {
-            html += &result_paragraph(Tone::Bad, &error.to_string());
-        } else if let Some(refusal) = ui.remark.as_ref().filter(|remark| !remark.is_good) {
-            html += &result_paragraph(Tone::Bad, &refusal.text);
+            html += &result_paragraph(Tone::Problem, &error.to_string());
+        } else if let Some(refusal) = ui.status.as_ref().filter(|remark| !remark.is_success) {
+            html += &result_paragraph(Tone::Problem, &refusal.text);
         }
         html
     }
@@ -103,7 +104,7 @@ impl Page {
     /// Returns the whole document, and the number of steps in it.
     pub fn render(&self, title: &str) -> (String, usize) {
         let (head, tail) = TEMPLATE.split_once("{steps}").unwrap_or_default();
-        let mut html = head.replace("{title}", &svg::escape(&text::clean(title)));
+        let mut html = head.replace("{title}", &svg::escape(&text::escape(title)));
 
         let sections = captions::pair(&self.steps);
         let total = sections.len();
@@ -122,17 +123,17 @@ fn narrate(scene: &Scene) -> String {
         return String::new();
     }
     if ui.is_guessing() {
-        return QUESTION.to_owned();
+        return GUESS_QUESTION.to_owned();
     }
-    let Some(query) = ui.followed(state) else {
-        let sentence = match state.buckets.entries() {
+    let Some(query) = ui.followed_query(state) else {
+        let sentence = match state.buckets.entry_count() {
             0 => "This node does not know any peers yet.",
             _ => "The map shows this node's routing table.",
         };
         return sentence.to_owned();
     };
 
-    let mut narration = format!("{} {}", query.kind.word(), query.target());
+    let mut narration = format!("{} {}", query.kind.word(), query.format_target());
     // The sentences have numbers that a quiz may be asking for.
     if let Some(lookup) = query.lookup().filter(|_| scene.quiz().is_none()) {
         for (index, sentence) in narration::sentences(scene, query, lookup).into_iter().enumerate() {
@@ -145,10 +146,10 @@ fn narrate(scene: &Scene) -> String {
 
 /// Returns whether a notice belongs below the diagram.
 fn is_shown(notice: &Notice, state: &State) -> bool {
-    match &notice.what {
-        What::Typed(line) => !matches!(line.as_str(), "pause" | "step" | "resume"),
+    match &notice.kind {
+        NoticeKind::CommandEntered(line) => !matches!(line.as_str(), "pause" | "step" | "resume"),
         // Until a query has finished, the sentence above the diagram reports its progress.
-        What::Ended { query, .. } => {
+        NoticeKind::QueryFinished { query, .. } => {
             state.queries.get(*query).is_none_or(|query| query.finished.is_some_and(|end| end <= notice.at))
         }
         other => other.is_result(),
@@ -157,11 +158,11 @@ fn is_shown(notice: &Notice, state: &State) -> bool {
 
 fn result_paragraph(tone: Tone, text: &str) -> String {
     let class = match tone {
-        Tone::Typed => "typed",
-        Tone::Good => "good",
-        Tone::Bad => "bad",
+        Tone::Input => "typed",
+        Tone::Success => "good",
+        Tone::Problem => "bad",
     };
-    paragraph(class, &format!("{} {text}", tone.mark()))
+    paragraph(class, &format!("{} {text}", tone.symbol()))
 }
 
 /// Returns a paragraph of plain text, or nothing if the text is blank.
@@ -169,5 +170,5 @@ fn paragraph(class: &str, text: &str) -> String {
     if text.trim().is_empty() {
         return String::new();
     }
-    format!("<p class={class}>{}</p>\n", svg::escape(&text::clean_cut(text.trim(), MAX_PARAGRAPH_WIDTH)))
+    format!("<p class={class}>{}</p>\n", svg::escape(&text::escape_truncated(text.trim(), MAX_PARAGRAPH_WIDTH)))
 }

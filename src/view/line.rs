@@ -54,7 +54,7 @@ pub(super) fn truncate(mut line: Line<'static>, width: usize) -> Line<'static> {
             line.spans.push(span);
         } else {
             // The extra character forces the ellipsis even if this span alone would just fit.
-            let shortened = text::cut(&format!("{} ", span.content), room).into_owned();
+            let shortened = text::truncate(&format!("{} ", span.content), room).into_owned();
             line.spans.push(Span::styled(shortened, span.style));
             break;
         }
@@ -63,7 +63,12 @@ pub(super) fn truncate(mut line: Line<'static>, width: usize) -> Line<'static> {
 }
 
 /// Puts a label in front of the first line, and indents the other lines by `indent` columns.
-pub(super) fn hanging(label: &str, indent: usize, style: Style, mut lines: Vec<Line<'static>>) -> Vec<Line<'static>> {
+pub(super) fn hanging_indent(
+    label: &str,
+    indent: usize,
+    style: Style,
+    mut lines: Vec<Line<'static>>,
+) -> Vec<Line<'static>> {
     for (index, line) in lines.iter_mut().enumerate() {
         let prefix = if index == 0 { label.to_owned() } else { " ".repeat(indent) };
         line.spans.insert(0, Span::styled(prefix, style));

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use kadscope_engine::dht::times;
+use kadscope_engine::dht::pluralize;
 
 /// The visible rows.
 #[derive(PartialEq, Eq, Debug)]
@@ -40,7 +40,7 @@ impl Overflow {
         if !self.above && !self.below {
             return None;
         }
-        let rows = self.hidden.map_or_else(|| "some rows".to_owned(), |count| times(count, "row"));
+        let rows = self.hidden.map_or_else(|| "some rows".to_owned(), |count| pluralize(count, "row"));
         Some(format!("{rows} omitted"))
     }
 }

@@ -6,26 +6,25 @@ use super::{Scene, line, notices, text, writer::PageWriter};
 use crate::ui::Row;
 use kadscope_engine::{
     dht::{MAX_K, Mode},
-    state::notices::What,
+    state::notices::NoticeKind,
     time_of_day,
 };
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene) {
     write_node_facts(page, scene);
-    page.title("Notices, newest first");
+    page.heading("Notices, newest first");
 
     let state = scene.state;
-    let time_width = if state.time_of_day(scene.now).is_some() { 17 } else { 7 };
+    let time_width = if state.wall_clock_at(scene.now).is_some() { 17 } else { 7 };
     let text_width = page.width.saturating_sub(time_width + 2);
-    for notice in scene.ui.notices(state) {
-        let wall_clock = state.time_of_day(notice.at).map(time_of_day::clock).unwrap_or_default();
-        let time = format!("{wall_clock}{:>1$}  ", text::clock(notice.at), time_width - wall_clock.len());
-        let lines =
-            notices::notice_lines(scene.theme, &notice.what.said(), notice.what.tells(), text_width, usize::MAX);
-        page.row(Row::Notice(notice.number), line::hanging(&time, time_width + 2, scene.theme.quiet, lines));
+    for notice in scene.ui.visible_notices(state) {
+        let wall_clock = state.wall_clock_at(notice.at).map(time_of_day::format_time).unwrap_or_default();
+        let time = format!("{wall_clock}{:>1$}  ", text::format_session_time(notice.at), time_width - wall_clock.len());
+        let lines = notices::notice_lines(scene.theme, &notice.kind.text(), notice.kind.tone(), text_width, usize::MAX);
+        page.row(Row::Notice(notice.number), line::hanging_indent(&time, time_width + 2, scene.theme.quiet, lines));
     }
-    if scene.ui.notices(state).next().is_none() {
-        page.text("No notices yet.");
+    if scene.ui.visible_notices(state).next().is_none() {
+        page.paragraph("No notices yet.");
     }
 }
 
@@ -36,40 +35,43 @@ fn write_node_facts(page: &mut PageWriter, scene: &Scene) {
         Mode::Server => "server",
         Mode::Client => "client (sends requests, but does not serve any)",
     };
-    let uptime = text::uptime(scene.now).unwrap_or_else(|| "<1 min".to_owned());
-    page.fact("this node", &session.peer.to_base58());
-    page.fact("Kademlia", &format!("{} · {mode} · up {uptime}", session.protocol));
+    let uptime = text::format_uptime(scene.now).unwrap_or_else(|| "<1 min".to_owned());
+    page.field("this node", &session.peer.to_base58());
+    page.field("Kademlia", &format!("{} · {mode} · up {uptime}", session.protocol));
 
     // A tapped program does not report its parameters.
     if session.program.is_none() {
         let caveat = if session.k == MAX_K { String::new() } else { format!(" ({MAX_K} in responses and bootstraps)") };
         let ttl = format_duration(session.record_ttl);
         let republish = format_duration(session.republish);
-        page.fact(
+        page.field(
             "parameters",
             &format!("k {}{caveat} · α {} · TTL {ttl} · republish {republish}", session.k, session.alpha),
         );
     }
-    page.list("listening on", &state.listening);
-    if let Some(addresses) = &state.program.external {
+    page.list("listening on", &state.listen_addresses);
+    if let Some(addresses) = &state.program.external_addresses {
         page.list("external addresses", addresses);
     }
 }
 
 pub(super) fn write_notice(page: &mut PageWriter, scene: &Scene, number: u64) {
     let Some(notice) = scene.state.notices.get(number) else {
-        return page.text("This notice is too old, and is no longer kept.");
+        return page.paragraph("This notice is too old, and is no longer kept.");
     };
-    let date = scene.state.time_of_day(notice.at).map(|time| format!(", at {}", time_of_day::date_and_time(time)));
-    page.fact("when", &format!("{} into the session{}", text::clock(notice.at), date.unwrap_or_default()));
-    if let What::Ended { query, kind, called, .. } = &notice.what {
-        page.fact("about", &format!("query {query}, {} {called} (press Enter to open it)", kind.word()));
+    let date = scene.state.wall_clock_at(notice.at).map(|time| format!(", at {}", time_of_day::format_date_time(time)));
+    page.field(
+        "when",
+        &format!("{} into the session{}", text::format_session_time(notice.at), date.unwrap_or_default()),
+    );
+    if let NoticeKind::QueryFinished { query, kind, target_name: called, .. } = &notice.kind {
+        page.field("about", &format!("query {query}, {} {called} (press Enter to open it)", kind.word()));
     }
-    page.blank();
+    page.blank_line();
     page.lines.extend(notices::notice_lines(
         scene.theme,
-        &notice.what.said(),
-        notice.what.tells(),
+        &notice.kind.text(),
+        notice.kind.tone(),
         page.width,
         usize::MAX,
     ));

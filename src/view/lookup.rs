@@ -24,11 +24,11 @@ use super::{
 };
 use crate::ui::{ClickTarget, LookupView};
 use kadscope_engine::{
-    command::Figure,
-    dht::{MAX_K, PeerId, peers},
+    command::ScriptVariable,
+    dht::{MAX_K, PeerId, format_peer_count},
     state::{
-        Lookup, Oddity, Query,
-        lookup::{Hop, Stage},
+        Lookup, Query, ResponseAnomaly,
+        lookup::{LookupPeer, PeerStage},
     },
 };
 use timeline::Timeline;
@@ -49,20 +49,20 @@ const MIN_TIMELINE_ROWS: usize = 4;
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query) -> Legend {
     let ui = scene.ui;
     let Some(lookup) = query.lookup() else { return Legend::default() };
-    canvas.on_click(area, ClickTarget::Lookup(query.id, None));
+    canvas.add_click_target(area, ClickTarget::Lookup(query.id, None));
 
     // In the tour, the card has the sentences.
     let area = if ui.is_in_tour() { area } else { draw_sentences(canvas, area, scene, query, lookup) };
     let timeline = Timeline::new(scene, query, lookup, padded(area).width, timeline::Scope::Requests);
     // The ranks in the timeline would give a guess away.
-    let may_show_timeline = !scene.hides_next_step() && scene.quiz() != Some(Figure::Asked);
+    let may_show_timeline = !scene.hides_next_step() && scene.quiz() != Some(ScriptVariable::Asked);
     if ui.lookup_view == LookupView::Timeline && may_show_timeline {
         timeline.draw(canvas, area);
         return timeline.legend();
     }
 
     let mut diagram = Diagram::new(scene, query, lookup, padded(area).as_size());
-    let is_narrated = ui.presents || ui.spotlight(scene.state).is_some();
+    let is_narrated = ui.is_presenting || ui.spotlight(scene.state).is_some();
     let timeline_height = to_u16(2 + timeline.len().min(MIN_TIMELINE_ROWS));
     let has_timeline = ui.lookup_view == LookupView::Both
         && may_show_timeline
@@ -97,21 +97,21 @@ fn draw_sentences(canvas: &mut Canvas, area: Rect, scene: &Scene, query: &Query,
     let lines = sentence_lines(scene, query, lookup, padded(area).width, max_lines);
     let height = to_u16(lines.len()).max(max_lines.min(RESERVED_SENTENCE_LINES));
     let (top, rest) = split_top(area, height);
-    canvas.write(padded(top), lines);
+    canvas.write_lines(padded(top), lines);
     rest
 }
 
 /// Wraps the sentences about a lookup into one paragraph. Later sentences are left out if they do not fit whole.
 fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max_lines: u16) -> Vec<Line<'static>> {
     // Nearly every sentence mentions k.
-    if scene.quiz() == Some(Figure::K) {
+    if scene.quiz() == Some(ScriptVariable::K) {
         return Vec::new();
     }
 
     let mut paragraph = String::new();
     let mut styles = Vec::new();
     for sentence in narration::sentences(scene, query, lookup) {
-        let longer = format!("{paragraph}{} ", text::clean(&sentence.content));
+        let longer = format!("{paragraph}{} ", text::escape(&sentence.content));
         if !paragraph.is_empty() && text::wrap(longer.trim_end(), width.into()).len() > max_lines.into() {
             break;
         }
@@ -121,7 +121,7 @@ fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max
 
     let mut offset = 0;
     let mut lines = Vec::new();
-    for wrapped in text::wrap_to(paragraph.trim_end(), width.into(), max_lines.into()) {
+    for wrapped in text::wrap_limited(paragraph.trim_end(), width.into(), max_lines.into()) {
         let mut line = Line::default();
         for word in wrapped.split_inclusive(' ') {
             let style = styles.iter().find(|(end, _)| offset < *end).or(styles.last());
@@ -141,16 +141,18 @@ fn sentence_lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16, max
 pub(super) fn next_peers(scene: &Scene, query: &Query) -> Vec<PeerId> {
     let is_predictable = !scene.state.session.disjoint_paths && !scene.hides_next_step();
     let is_paused = scene.state.paused.is_some() && query.finished.is_none();
-    let has_all_responses = query.lookup().is_some_and(|lookup| lookup.awaited_at(scene.now) == 0);
-    if is_predictable && is_paused && has_all_responses { query.next_asks(scene.now) } else { Vec::new() }
+    let has_all_responses = query.lookup().is_some_and(|lookup| lookup.awaited_responses(scene.now) == 0);
+    if is_predictable && is_paused && has_all_responses { query.next_recipients(scene.now) } else { Vec::new() }
 }
 
 /// Returns the chain of referrals that led to a peer, starting with a peer from this node's routing table.
-pub(super) fn referral_path<'a>(lookup: &'a Lookup, end: &'a Hop) -> Vec<&'a Hop> {
+pub(super) fn referral_path<'a>(lookup: &'a Lookup, end: &'a LookupPeer) -> Vec<&'a LookupPeer> {
     let mut path = vec![end];
     let mut current = end;
     // A referrer always has a lower hop number, so the check also guards against cycles in a damaged recording.
-    while let Some(referrer) = current.source.and_then(|peer| lookup.hop(&peer)).filter(|hop| hop.hop < current.hop) {
+    while let Some(referrer) =
+        current.referrer.and_then(|peer| lookup.peer(&peer)).filter(|hop| hop.depth < current.depth)
+    {
         path.push(referrer);
         current = referrer;
     }
@@ -158,16 +160,18 @@ pub(super) fn referral_path<'a>(lookup: &'a Lookup, end: &'a Hop) -> Vec<&'a Hop
     path
 }
 
-pub(super) fn closest_responder(lookup: &Lookup) -> Option<&Hop> {
-    lookup.hops.values().find(|hop| hop.stage == Stage::Answered)
+pub(super) fn closest_responder(lookup: &Lookup) -> Option<&LookupPeer> {
+    lookup.peers.values().find(|hop| hop.stage == PeerStage::Responded)
 }
 
-fn format_oddities(oddities: &[Oddity]) -> String {
+fn format_oddities(oddities: &[ResponseAnomaly]) -> String {
     let descriptions = oddities.iter().map(|oddity| match oddity {
-        Oddity::TooMany(count) => format!("returned {count} peers, more than {MAX_K}"),
-        Oddity::Itself => "returned itself".to_owned(),
-        Oddity::Us => "returned this node".to_owned(),
-        Oddity::Unroutable(count) => format!("returned {} without a usable address", peers(*count)),
+        ResponseAnomaly::TooManyPeers(count) => format!("returned {count} peers, more than {MAX_K}"),
+        ResponseAnomaly::ContainsSender => "returned itself".to_owned(),
+        ResponseAnomaly::ContainsLocalNode => "returned this node".to_owned(),
+        ResponseAnomaly::UnroutablePeers(count) => {
+            format!("returned {} without a usable address", format_peer_count(*count))
+        }
     });
     descriptions.collect::<Vec<_>>().join(", ")
 }

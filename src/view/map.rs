@@ -194,7 +194,7 @@ impl Map<'_> {
                 }
             }
             if let Some(target) = dot.on_click {
-                canvas.on_click(glyph_area, target);
+                canvas.add_click_target(glyph_area, target);
             }
         }
     }

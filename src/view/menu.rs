@@ -27,14 +27,14 @@ pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
         return;
     }
 
-    let selected = scene.ui.prompt.candidate;
+    let selected = scene.ui.prompt.selected_candidate;
     let first_visible = selected.unwrap_or(0).saturating_sub(visible_count / 2).min(candidates.len() - visible_count);
-    let label = |candidate: &Candidate| text::clean_cut(&candidate.word, MAX_CANDIDATE_WIDTH);
+    let label = |candidate: &Candidate| text::escape_truncated(&candidate.word, MAX_CANDIDATE_WIDTH);
     let word_width = candidates.iter().map(|candidate| text::width(&label(candidate))).max().unwrap_or(0);
     let rows = candidates.iter().enumerate().skip(first_visible).take(visible_count).map(|(index, candidate)| {
         let word = label(candidate);
         let padding = " ".repeat(word_width - text::width(&word) + 2);
-        let description = candidate.what.about();
+        let description = candidate.kind.description();
         if selected == Some(index) {
             Line::styled(format!("{word}{padding}{description}"), scene.theme.selected)
         } else {
@@ -46,7 +46,7 @@ pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
     let width = rows.iter().map(Line::width).max().unwrap_or(0) + 4;
     let width = to_u16(width).min(prompt_area.width);
     let height = to_u16(visible_count + 2);
-    let x = prompt::column_of(scene, prompt_area, scene.ui.prompt.completing.start).saturating_sub(2);
+    let x = prompt::screen_column(scene, prompt_area, scene.ui.prompt.completion_range.start).saturating_sub(2);
     let x = x.max(prompt_area.x).min(prompt_area.right().saturating_sub(width));
     let area = Rect { x, y: prompt_area.y - height, width, height };
 
@@ -63,9 +63,9 @@ pub(super) fn draw(canvas: &mut Canvas, prompt_area: Rect, scene: &Scene) {
         .padding(Padding::horizontal(1));
 
     canvas.render_widget(Clear, area);
-    canvas.on_click(area, ClickTarget::Menu);
+    canvas.add_click_target(area, ClickTarget::Menu);
     for (index, offset) in (first_visible..first_visible + visible_count).zip(1..) {
-        canvas.on_click(Rect { y: area.y + offset, height: 1, ..area }, ClickTarget::Candidate(index));
+        canvas.add_click_target(Rect { y: area.y + offset, height: 1, ..area }, ClickTarget::Candidate(index));
     }
     canvas.render_widget(Paragraph::new(rows).block(block), area);
 }

@@ -66,7 +66,7 @@ mod theme;
 mod writer;
 mod xor;
 
-pub use canvas::Drawn;
+pub use canvas::FrameInfo;
 pub use capture::capture;
 pub use card::{caption, recorded_caption};
 pub use svg::{Palette, render_svg};
@@ -77,9 +77,9 @@ use ratatui::{Frame, layout::Rect};
 use crate::ui::{ClickTarget, Script, Ui};
 use canvas::{Canvas, padded, split_top};
 use kadscope_engine::{
-    command::Figure,
+    command::ScriptVariable,
     dht::{PeerId, Timestamp},
-    state::{DemoNetwork, State, demo::Life},
+    state::{DemoNetwork, State, demo::LifecycleState},
 };
 use layout::{Areas, Heights};
 
@@ -96,25 +96,34 @@ pub struct Scene<'a> {
 impl Scene<'_> {
     /// Returns whether a peer is a demo node that has stopped.
     fn is_stopped(&self, peer: &PeerId) -> bool {
-        self.demo.number(peer).is_some_and(|index| self.demo.nodes[index].life == Life::Dead)
+        self.demo.index_of(peer).is_some_and(|index| self.demo.nodes[index].state == LifecycleState::Stopped)
     }
 
     /// Returns the number that a quiz is asking for. The screen must not show it.
-    fn quiz(&self) -> Option<Figure> {
+    fn quiz(&self) -> Option<ScriptVariable> {
         if self.ui.replay.is_some() {
-            return self.demo.caption.quiz.as_deref().and_then(Figure::of_word);
+            return self.demo.caption.quiz.as_deref().and_then(ScriptVariable::from_name);
         }
         self.ui.script.as_ref().and_then(Script::quiz)
     }
 
     /// Returns whether a quiz asks how many nodes or peers there are, which the panes and the map would give away.
     fn hides_peer_counts(&self) -> bool {
-        matches!(self.quiz(), Some(Figure::Nodes | Figure::K | Figure::Peers | Figure::Far | Figure::FarPeers))
+        matches!(
+            self.quiz(),
+            Some(
+                ScriptVariable::Nodes
+                    | ScriptVariable::K
+                    | ScriptVariable::Peers
+                    | ScriptVariable::Far
+                    | ScriptVariable::FarPeers
+            )
+        )
     }
 
     /// Returns whether a quiz asks how many nodes hold a record.
     fn hides_holders(&self) -> bool {
-        self.quiz() == Some(Figure::Holders)
+        self.quiz() == Some(ScriptVariable::Holders)
     }
 
     /// Returns a hint about keys, or nothing on a web page, where the keys do not work.
@@ -129,7 +138,7 @@ impl Scene<'_> {
 }
 
 /// Draws the whole screen.
-pub fn draw(frame: &mut Frame, scene: &Scene) -> Drawn {
+pub fn draw(frame: &mut Frame, scene: &Scene) -> FrameInfo {
     let mut canvas = Canvas::new(frame);
     let window = canvas.frame.area();
     if layout::is_too_small(window) {
@@ -175,7 +184,7 @@ fn draw_main_screen(canvas: &mut Canvas, window: Rect, scene: &Scene) {
 fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let title = vec![line::part(0, "Command", scene.theme.strong)];
     let inside = pane::draw_frame(canvas, area, scene, scene.ui.focus.is_at_prompt().into(), title);
-    canvas.on_click(area, ClickTarget::Prompt);
+    canvas.add_click_target(area, ClickTarget::Prompt);
     if !header::has_page_keys(area.width) {
         panes::draw_page_keys(canvas, padded(area), scene);
     }
@@ -184,8 +193,8 @@ fn draw_console_frame(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
 
 /// Draws the latest notices, and the prompt with its completion menu.
 fn draw_console(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene) {
-    canvas.on_click(notices, ClickTarget::Notices);
-    canvas.on_click(prompt, ClickTarget::Prompt);
+    canvas.add_click_target(notices, ClickTarget::Notices);
+    canvas.add_click_target(prompt, ClickTarget::Prompt);
     notices::draw(canvas, padded(notices), scene);
     prompt::draw(canvas, prompt, scene);
     menu::draw(canvas, prompt, scene);
@@ -193,12 +202,12 @@ fn draw_console(canvas: &mut Canvas, notices: Rect, prompt: Rect, scene: &Scene)
 
 /// Returns whether a page or a single pane takes the place of the three panes.
 fn is_body_covered(ui: &Ui) -> bool {
-    ui.page().is_some() || ui.zoomed || ui.pane.is_alone()
+    ui.top_page().is_some() || ui.zoomed || ui.pane.is_full_screen()
 }
 
 /// Draws the open page, or else the current pane.
 fn draw_page_or_pane(canvas: &mut Canvas, area: Rect, scene: &Scene) {
-    match scene.ui.page() {
+    match scene.ui.top_page() {
         Some(page) => page::draw(canvas, area, scene, page),
         None => panes::draw(canvas, area, scene, scene.ui.pane),
     }

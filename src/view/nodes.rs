@@ -17,11 +17,11 @@ use super::{
 };
 use crate::ui::{
     Pane, Row,
-    node_list::{NodeList, NodesView, SortKey, SortTarget},
+    node_list::{NodeColumn, NodeList, NodesView, SortTarget},
 };
 use kadscope_engine::{
-    dht::{TAIL, name, tail, times},
-    state::demo::{DemoNode, Holding, Life, Role},
+    dht::{TAIL, name, pluralize, short_id},
+    state::demo::{DemoNode, LifecycleState, NodeRole, RecordKind},
 };
 
 /// A key in the title is shortened to this many columns.
@@ -31,14 +31,14 @@ const MIN_WIDTH_FOR_BOTH: u16 = 140;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, demo, ui, .. } = *scene;
-    if let Some(crawl) = ui.crawl_shown(state, demo) {
+    if let Some(crawl) = ui.visible_crawl(state, demo) {
         crawl::draw(canvas, area, scene, crawl);
         return;
     }
     let node_list = NodeList::new(ui, state, demo);
     let inside = pane::draw(canvas, area, scene, Pane::Nodes, title(scene, &node_list));
     if demo.nodes.is_empty() {
-        pane::draw_message(canvas, inside, scene.theme.quiet, &text::building(demo));
+        pane::draw_message(canvas, inside, scene.theme.quiet, &text::format_startup_progress(demo));
         return;
     }
 
@@ -48,7 +48,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             pane::draw_no_match(canvas, area, scene, "node", Searched::All);
             return Overflow::default();
         }
-        let window = pane::visible_rows(scene, Pane::Nodes, area, node_list.rows(ui.place_in(Pane::Nodes)));
+        let window = pane::visible_rows(scene, Pane::Nodes, area, node_list.rows(ui.anchor_for(Pane::Nodes)));
         let hidden = Some(node_list.len().saturating_sub(window.rows.len()));
         draw_table(canvas, area, scene, &node_list, window.rows);
         Overflow { hidden, ..window.overflow }
@@ -76,7 +76,7 @@ fn draw_map_and_list(
 
 fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
     let Scene { demo, theme, .. } = *scene;
-    let target = node_list.aim.as_ref();
+    let target = node_list.target.as_ref();
     let mut title = vec![part(0, "Network", theme.strong), center_part(scene, 2, target)];
 
     if !scene.hides_peer_counts() {
@@ -84,10 +84,10 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
             title.push(part(1, format!("{} of {} match", node_list.len(), demo.nodes.len()), theme.quiet));
         }
         let lives = [
-            (Life::Alive, 3, theme.quiet),
-            (Life::Silent, 5, theme.bad),
-            (Life::Dead, 4, theme.bad),
-            (Life::Waiting, 6, theme.active),
+            (LifecycleState::Running, 3, theme.quiet),
+            (LifecycleState::Silent, 5, theme.bad),
+            (LifecycleState::Stopped, 4, theme.bad),
+            (LifecycleState::Waiting, 6, theme.active),
         ];
         for (life, priority, style) in lives {
             if demo.count(life) > 0 {
@@ -97,7 +97,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
     }
     let guests = demo.guests.present().count();
     if guests > 0 {
-        title.push(part(2, times(guests, "guest"), theme.active));
+        title.push(part(2, pluralize(guests, "guest"), theme.active));
     }
 
     if let Some(target) = target
@@ -120,7 +120,7 @@ fn title(scene: &Scene, node_list: &NodeList) -> Vec<Part> {
 fn center_part(scene: &Scene, priority: u8, target: Option<&SortTarget>) -> Part {
     match target {
         Some(target) => {
-            let key = text::clean_key(&name::spoken(&target.key), MAX_KEY_WIDTH);
+            let key = text::escape_key(&name::display_key(&target.key), MAX_KEY_WIDTH);
             part(priority, format!("around “{key}”"), scene.theme.mark)
         }
         None => {
@@ -136,7 +136,7 @@ fn rank<T: PartialEq>(closest: &[T], node: &T) -> Option<String> {
 
 /// Returns whether the holders of a key are known. A recording has them only for the end of a query.
 fn are_holders_known(scene: &Scene, target: &SortTarget) -> bool {
-    are_stats_known(scene) || scene.demo.knows_holders(target.what, &target.key)
+    are_stats_known(scene) || scene.demo.has_reported_holders(target.kind, &target.key)
 }
 
 /// Returns whether the load and the stores of the nodes are known. Recordings do not have them.
@@ -145,19 +145,19 @@ fn are_stats_known(scene: &Scene) -> bool {
 }
 
 fn is_held_locally(scene: &Scene, node_list: &NodeList) -> bool {
-    scene.demo.number(&scene.state.session.peer).is_some_and(|index| node_list.holds(index))
+    scene.demo.index_of(&scene.state.session.peer).is_some_and(|index| node_list.is_holder(index))
 }
 
 fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> String {
-    let subject = match target.what {
-        Holding::Value => "held",
-        Holding::Provider => "provider record held",
+    let subject = match target.kind {
+        RecordKind::Value => "held",
+        RecordKind::Provider => "provider record held",
     };
     match (node_list.holders.len(), is_held_locally(scene, node_list)) {
         (0, _) => format!("{subject} by no node"),
         (1, true) => format!("{subject} only by you"),
-        (count, true) => format!("{subject} by you and {}", times(count - 1, "other")),
-        (count, false) => format!("{subject} by {}", times(count, "node")),
+        (count, true) => format!("{subject} by you and {}", pluralize(count - 1, "other")),
+        (count, false) => format!("{subject} by {}", pluralize(count, "node")),
     }
 }
 
@@ -167,8 +167,8 @@ fn format_holders(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> S
 fn format_expired(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> Option<String> {
     let copies = scene.state.known_copies(&target.key);
     let other_holders = node_list.holders.len() - usize::from(is_held_locally(scene, node_list));
-    if target.what == Holding::Value && other_holders <= copies.unexpired(scene.now) {
-        copies.expired(scene.now)
+    if target.kind == RecordKind::Value && other_holders <= copies.unexpired_count(scene.now) {
+        copies.describe_expired(scene.now)
     } else {
         None
     }
@@ -176,7 +176,7 @@ fn format_expired(scene: &Scene, node_list: &NodeList, target: &SortTarget) -> O
 
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeList, rows: Vec<(Row, usize)>) {
     let Scene { state, demo, theme, .. } = *scene;
-    let NodeList { sort, aim: target, to: center, .. } = node_list;
+    let NodeList { sort, target, origin: center, .. } = node_list;
     // Without a key, distances are measured from this node, which would always be the closest itself.
     let closest = demo.closest(center, state.session.k, target.is_none().then_some(&state.session.peer));
 
@@ -188,42 +188,42 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
 
     let node = |index: &usize| &demo.nodes[*index];
     let is_this_node = |index: &usize| node(index).peer == state.session.peer;
-    let row_style = |index: &usize| match node(index).life {
+    let row_style = |index: &usize| match node(index).state {
         _ if is_this_node(index) => theme.strong_accent,
-        Life::Alive => Style::new(),
-        Life::Silent | Life::Dead | Life::Waiting => theme.quiet,
+        LifecycleState::Running => Style::new(),
+        LifecycleState::Silent | LifecycleState::Stopped | LifecycleState::Waiting => theme.quiet,
     };
     let if_running = |index: &usize, count: usize| {
-        if node(index).life == Life::Alive { count.to_string() } else { "–".to_owned() }
+        if node(index).state == LifecycleState::Running { count.to_string() } else { "–".to_owned() }
     };
 
     Columns::<usize>::styled(row_style)
-        .text(title!(sort, SortKey::Node, "node"), [name_width; 2], 0, |index, _| format!("n{index}"))
+        .text(title!(sort, NodeColumn::Node, "node"), [name_width; 2], 0, |index, _| format!("n{index}"))
         .text("", [3, 3], 3, |index, _| if is_this_node(index) { "you" } else { "" })
-        .text("ID", [TAIL; 2], 8, |index, _| Line::styled(tail(&node(index).peer), theme.quiet))
-        .text(title!(sort, SortKey::Life, "state"), [9, 9], 2, |index, _| status(scene, node(index)))
-        .number("side", width_if(demo.conditions.sides > 0, 4), 5, |index, _| match node(index).side {
+        .text("ID", [TAIL; 2], 8, |index, _| Line::styled(short_id(&node(index).peer), theme.quiet))
+        .text(title!(sort, NodeColumn::Status, "state"), [9, 9], 2, |index, _| status(scene, node(index)))
+        .number("side", width_if(demo.conditions.partition_count > 0, 4), 5, |index, _| match node(index).partition {
             0 => Line::default(),
             side => Line::styled(side.to_string(), theme.active),
         })
-        .number(title!(sort, SortKey::Near, "shared"), [7, 7], 6, |index, _| {
+        .number(title!(sort, NodeColumn::Distance, "shared"), [7, 7], 6, |index, _| {
             node(index).position.common_prefix(center).to_string()
         })
         .number("rank", [4, 4], 7, |index, _| rank(&closest, index))
-        .text(title!(sort, SortKey::Holder, "key"), width_if(shows_holders, 7), 4, |index, _| {
-            Line::styled(if node_list.holds(*index) { "■ holds" } else { "" }, theme.mark)
+        .text(title!(sort, NodeColumn::Holder, "key"), width_if(shows_holders, 7), 4, |index, _| {
+            Line::styled(if node_list.is_holder(*index) { "■ holds" } else { "" }, theme.mark)
         })
-        .number(title!(sort, SortKey::Table, "table"), width_if(shows_stats, 6), 9, |index, _| {
-            if_running(index, node(index).table)
+        .number(title!(sort, NodeColumn::TableSize, "table"), width_if(shows_stats, 6), 9, |index, _| {
+            if_running(index, node(index).table_size)
         })
-        .number(title!(sort, SortKey::Connections, "conns"), width_if(shows_stats, 6), 11, |index, _| {
-            if_running(index, node(index).connections)
+        .number(title!(sort, NodeColumn::Connections, "conns"), width_if(shows_stats, 6), 11, |index, _| {
+            if_running(index, node(index).connection_count)
         })
-        .number(title!(sort, SortKey::Keys, "keys"), width_if(shows_stats, 5), 10, |index, _| {
-            if_running(index, node(index).holds)
+        .number(title!(sort, NodeColumn::Keys, "keys"), width_if(shows_stats, 5), 10, |index, _| {
+            if_running(index, node(index).record_count)
         })
-        .number(title!(sort, SortKey::Served, "served"), width_if(shows_stats, 7), 12, |index, _| {
-            node(index).served.to_string()
+        .number(title!(sort, NodeColumn::RequestsServed, "served"), width_if(shows_stats, 7), 12, |index, _| {
+            node(index).requests_served.to_string()
         })
         .draw(canvas, area, scene, Pane::Nodes, rows);
 }
@@ -231,13 +231,13 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, node_list: &NodeLi
 /// Returns a node's state as a glyph and a word.
 fn status(scene: &Scene, node: &DemoNode) -> Line<'static> {
     let theme = scene.theme;
-    let (glyph, style) = match node.life {
-        Life::Alive if matches!(node.role, Role::Sybil | Role::Liar) => ("▲", theme.bad),
-        _ if node.oddity().is_some() => ("◌", theme.quiet),
-        Life::Alive => ("●", theme.good),
-        Life::Silent => ("◌", theme.bad),
-        Life::Dead => ("×", theme.bad),
-        Life::Waiting => ("…", theme.active),
+    let (glyph, style) = match node.state {
+        LifecycleState::Running if matches!(node.role, NodeRole::Sybil | NodeRole::Liar) => ("▲", theme.bad),
+        _ if node.role_label().is_some() => ("◌", theme.quiet),
+        LifecycleState::Running => ("●", theme.good),
+        LifecycleState::Silent => ("◌", theme.bad),
+        LifecycleState::Stopped => ("×", theme.bad),
+        LifecycleState::Waiting => ("…", theme.active),
     };
-    Line::styled(format!("{glyph} {}", node.oddity().unwrap_or(node.life.text())), style)
+    Line::styled(format!("{glyph} {}", node.role_label().unwrap_or(node.state.text())), style)
 }

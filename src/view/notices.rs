@@ -17,7 +17,7 @@ use super::{
 };
 use kadscope_engine::state::{
     self,
-    notices::{Tone, What},
+    notices::{NoticeKind, Tone},
 };
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
@@ -35,7 +35,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         }
         // Only the newest notice may be shortened. An older one is shown whole or not at all.
         let max_lines = if lines.is_empty() { room } else { usize::MAX };
-        let message = text::beginning(&message, width, room);
+        let message = text::visible_prefix(&message, width, room);
         let older = notice_lines(scene.theme, message, tone, width, max_lines);
         if older.len() > room {
             break;
@@ -43,15 +43,17 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         lines.splice(0..0, older);
     }
     lines.splice(0..0, vec![Line::default(); height.saturating_sub(lines.len())]);
-    canvas.write(area, lines);
+    canvas.write_lines(area, lines);
 }
 
 /// Returns the notices to show, newest first. The in-process address of a demo node is of no use to anyone.
 fn messages<'a>(scene: &Scene<'a>) -> impl Iterator<Item = (String, Tone)> + 'a {
     let is_memory_address = |address: &Multiaddr| matches!(address.iter().next(), Some(Protocol::Memory(_)));
-    let notices = scene.ui.notices(scene.state);
+    let notices = scene.ui.visible_notices(scene.state);
     state::notice_lines(
-        notices.filter(move |notice| !matches!(&notice.what, What::Listening(address) if is_memory_address(address))),
+        notices.filter(
+            move |notice| !matches!(&notice.kind, NoticeKind::Listening(address) if is_memory_address(address)),
+        ),
     )
 }
 
@@ -65,7 +67,7 @@ pub(super) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
         && !scene.ui.is_in_tour()
         && let Some((message, tone)) = messages(scene).next()
     {
-        lines = notice_lines(scene.theme, text::beginning(&message, width, max_lines), tone, width, max_lines);
+        lines = notice_lines(scene.theme, text::visible_prefix(&message, width, max_lines), tone, width, max_lines);
     }
     to_u16(lines.len())
 }
@@ -74,19 +76,19 @@ pub(super) fn newest_height(scene: &Scene, width: u16, max_lines: u16) -> u16 {
 fn feedback(scene: &Scene, width: usize, max_lines: usize) -> Vec<Line<'static>> {
     let Scene { ui, theme, demo, .. } = *scene;
     let format = |glyph: Span<'static>, message: &str, style: Style| {
-        marked_lines(&glyph, text::beginning(message, width, max_lines), style, width, max_lines)
+        marked_lines(&glyph, text::visible_prefix(message, width, max_lines), style, width, max_lines)
     };
     let warning = Span::styled("!", theme.active);
 
     if let Some(error) = &ui.prompt.error {
         return format(Span::styled("✗", theme.bad), &error.to_string(), Style::new());
     }
-    if let Some(remark) = ui.remark.as_ref().filter(|remark| !remark.awaits_network || demo.is_building()) {
-        let glyph = if remark.is_good { Span::styled("✓", theme.good) } else { warning };
+    if let Some(remark) = ui.status.as_ref().filter(|remark| !remark.clears_when_network_ready || demo.is_starting()) {
+        let glyph = if remark.is_success { Span::styled("✓", theme.good) } else { warning };
         return format(glyph, &remark.text, theme.strong);
     }
-    if !ui.prompt.pasted.is_empty() {
-        let count = ui.prompt.pasted.len() + 1;
+    if !ui.prompt.queued_lines.is_empty() {
+        let count = ui.prompt.queued_lines.len() + 1;
         let message = format!("pasted {count} lines: press Enter to run them one by one, or Ctrl-C to discard them");
         return format(warning, &message, theme.strong);
     }
@@ -102,15 +104,15 @@ pub(super) fn notice_lines(
     max_lines: usize,
 ) -> Vec<Line<'static>> {
     let (glyph_style, style) = match tone {
-        Tone::Typed => (theme.quiet, theme.quiet),
-        Tone::Good => (theme.good, Style::new()),
-        Tone::Bad => (theme.bad, Style::new()),
+        Tone::Input => (theme.quiet, theme.quiet),
+        Tone::Success => (theme.good, Style::new()),
+        Tone::Problem => (theme.bad, Style::new()),
     };
-    marked_lines(&Span::styled(tone.mark(), glyph_style), message, style, width, max_lines)
+    marked_lines(&Span::styled(tone.symbol(), glyph_style), message, style, width, max_lines)
 }
 
 fn marked_lines(glyph: &Span, message: &str, style: Style, width: usize, max_lines: usize) -> Vec<Line<'static>> {
-    let wrapped = text::wrap_to(&text::clean(message), width.saturating_sub(2), max_lines);
+    let wrapped = text::wrap_limited(&text::escape(message), width.saturating_sub(2), max_lines);
     let lines = wrapped.into_iter().map(|line| Line::from(vec![Span::raw(" "), Span::styled(line, style)]));
-    line::hanging(&glyph.content, 1, glyph.style, lines.collect())
+    line::hanging_indent(&glyph.content, 1, glyph.style, lines.collect())
 }

@@ -15,13 +15,13 @@ use super::{
     writer::PageWriter,
 };
 use crate::ui::{ClickTarget, Page};
-use kadscope_engine::dht::{CopyKind, name::spoken};
+use kadscope_engine::dht::{CopyKind, name::display_key};
 
 /// A key in a title is shortened to this many columns.
 const MAX_KEY_WIDTH: usize = 60;
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) {
-    canvas.on_click(area, ClickTarget::Page);
+    canvas.add_click_target(area, ClickTarget::Page);
     let has_focus = !scene.ui.focus.is_at_prompt();
     let inside = pane::draw_frame(canvas, area, scene, has_focus.into(), title(scene, page));
 
@@ -29,20 +29,22 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
     match page {
         Page::Query(query) => return lookup::page::draw(canvas, area, inside, scene, *query),
         Page::Records(peer) => match peer_page::state_of(scene, peer) {
-            Some(state) => return records::draw_of(canvas, inside, &Scene { state, ..*scene }),
-            None if scene.ui.is_replay() => writer.text("A recording contains only the store of the selected node."),
-            None => writer.text("This node has stopped, so its store is not available."),
+            Some(state) => return records::draw_node_store(canvas, inside, &Scene { state, ..*scene }),
+            None if scene.ui.is_replay() => {
+                writer.paragraph("A recording contains only the store of the selected node.")
+            }
+            None => writer.paragraph("This node has stopped, so its store is not available."),
         },
         Page::Help { topic } => help::write(&mut writer, scene, topic.as_deref()),
-        Page::Words(topic) => help::write_glossary(&mut writer, scene, *topic),
+        Page::Glossary(topic) => help::write_glossary(&mut writer, scene, *topic),
         Page::Peer(peer) => peer_page::write(&mut writer, scene, *peer),
         Page::Mdns => mdns::write(&mut writer, scene),
         Page::Record(id) => records::write(&mut writer, scene, *id),
-        Page::Changes(period) => changes::write(&mut writer, scene, *period),
-        Page::Copies { key, what } => copies::write(&mut writer, scene, key, *what),
+        Page::RoutingChanges(period) => changes::write(&mut writer, scene, *period),
+        Page::Copies { key, kind: what } => copies::write(&mut writer, scene, key, *what),
         Page::Region(lines) => write_preformatted(&mut writer, lines),
         Page::Census => census::write(&mut writer, scene),
-        Page::Table(peer) => remote_table::write(&mut writer, scene, peer),
+        Page::RoutingTable(peer) => remote_table::write(&mut writer, scene, peer),
         Page::Notices => log::write(&mut writer, scene),
         Page::Notice(number) => log::write_notice(&mut writer, scene, *number),
     }
@@ -55,20 +57,22 @@ fn title(scene: &Scene, page: &Page) -> Vec<Part> {
         Page::Query(query) => return lookup::page::title(scene, *query),
         Page::Help { topic: None } => return title_with_key(scene, "F1", "Help"),
         Page::Notices => return title_with_key(scene, "F5", "Log"),
-        Page::Help { topic: Some(topic) } => format!("Help on {}", text::clean(topic)),
-        Page::Words(topic) => help::glossary_title(*topic).to_owned(),
+        Page::Help { topic: Some(topic) } => format!("Help on {}", text::escape(topic)),
+        Page::Glossary(topic) => help::glossary_title(*topic).to_owned(),
         Page::Peer(peer) => format!("Peer {}", names::full(scene, peer)),
         Page::Mdns => "mDNS".to_owned(),
         Page::Record(_) => "Record".to_owned(),
         Page::Records(peer) => format!("Records of {}", names::full(scene, peer)),
-        Page::Copies { key, what } => {
+        Page::Copies { key, kind: what } => {
             let subject = if *what == CopyKind::Value { "Copies of" } else { "Provider records for" };
-            format!("{subject} {}", text::clean_cut(&spoken(key), MAX_KEY_WIDTH))
+            format!("{subject} {}", text::escape_truncated(&display_key(key), MAX_KEY_WIDTH))
         }
         Page::Census | Page::Region(_) => "Census".to_owned(),
-        Page::Changes(None) => "Routing table changes".to_owned(),
-        Page::Changes(Some(period)) => format!("Routing table changes, last {}", humantime::format_duration(*period)),
-        Page::Table(peer) => format!("Routing table of {}", names::full(scene, peer)),
+        Page::RoutingChanges(None) => "Routing table changes".to_owned(),
+        Page::RoutingChanges(Some(period)) => {
+            format!("Routing table changes, last {}", humantime::format_duration(*period))
+        }
+        Page::RoutingTable(peer) => format!("Routing table of {}", names::full(scene, peer)),
         Page::Notice(_) => "Notice".to_owned(),
     };
     vec![part(0, title, theme.strong)]
@@ -87,9 +91,9 @@ fn title_with_key(scene: &Scene, key: &str, title: &str) -> Vec<Part> {
 fn write_preformatted(writer: &mut PageWriter, lines: &[String]) {
     for line in lines {
         if text::width(line) <= writer.width {
-            writer.line(Line::from(text::clean(line).into_owned()));
+            writer.line(Line::from(text::escape(line).into_owned()));
         } else {
-            writer.text(line);
+            writer.paragraph(line);
         }
     }
 }
@@ -98,10 +102,11 @@ fn write_preformatted(writer: &mut PageWriter, lines: &[String]) {
 fn draw_scrolled(canvas: &mut Canvas, frame: Rect, inside: Rect, scene: &Scene, page: PageWriter) {
     let PageWriter { lines, rows, .. } = page;
     let area = padded(inside);
-    let selected = rows.iter().find(|(row, _)| Some(*row) == scene.ui.page_row()).map(|(_, lines)| lines.clone());
+    let selected =
+        rows.iter().find(|(row, _)| Some(*row) == scene.ui.selected_page_row()).map(|(_, lines)| lines.clone());
     let scrolled = Scrolled::new(scene, lines.len(), selected, area.height);
 
-    canvas.write(area, lines.into_iter().skip(scrolled.first_line).take(area.height.into()).collect());
+    canvas.write_lines(area, lines.into_iter().skip(scrolled.first_line).take(area.height.into()).collect());
     for (row, lines) in rows {
         scrolled.add_row(canvas, area, scene, row, lines);
     }

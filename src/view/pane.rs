@@ -15,7 +15,7 @@ use super::{
     list::{self, Overflow, RowWindow},
     text,
 };
-use crate::ui::{ClickTarget, Pane, Row, Rows, VIEWS};
+use crate::ui::{ClickTarget, FUNCTION_KEY_VIEWS, Pane, Row, Rows};
 
 /// In a small window, a pane that is lower than this has no frame, because its rows matter more.
 const MIN_FRAMED_HEIGHT: u16 = 5;
@@ -87,12 +87,12 @@ pub(super) fn has_focus(scene: &Scene, pane: Pane) -> bool {
 
 /// Returns the line of the pane in which its selected row was clicked. The row stays in that line.
 pub(super) fn clicked_line(scene: &Scene, pane: Pane) -> Option<u16> {
-    if scene.ui.pane == pane { scene.ui.line } else { None }
+    if scene.ui.pane == pane { scene.ui.clicked_line } else { None }
 }
 
 /// Returns the pane's filter, unless it is empty.
 pub(super) fn filter<'a>(scene: &Scene<'a>, pane: Pane) -> Option<&'a str> {
-    Some(scene.ui.filter_of(pane)).filter(|filter| !filter.is_empty())
+    Some(scene.ui.filter_for(pane)).filter(|filter| !filter.is_empty())
 }
 
 /// Returns the style of a row if it is selected. An open bucket counts as selected, along with one of its peers.
@@ -113,25 +113,25 @@ pub(super) fn selection_style(scene: &Scene, pane: Pane, row: Row) -> Option<Sty
 
 /// Returns the rows that fit into an area below a line of column titles.
 pub(super) fn visible_rows<T>(scene: &Scene, pane: Pane, area: Rect, rows: Rows<T>) -> RowWindow<(Row, T)> {
-    let is_at_selection = rows.at.as_ref().map(|(row, _)| row) == scene.ui.selected.get(&pane);
+    let is_at_selection = rows.current.as_ref().map(|(row, _)| row) == scene.ui.selected.get(&pane);
     let line = if is_at_selection { clicked_line(scene, pane) } else { None };
     let height = usize::from(area.height.saturating_sub(1));
-    list::window(rows.above, rows.at, rows.below, (height, line), |_| 1)
+    list::window(rows.above, rows.current, rows.below, (height, line), |_| 1)
 }
 
 /// Draws the frame of a pane, and returns the area inside. The pane's function key is put in front of the title.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: Pane, mut title: Vec<Part>) -> Rect {
     if let Some(filter) = filter(scene, pane) {
-        title.insert(title.len().min(1), part(1, format!("/{}", text::clean(filter)), scene.theme.active));
+        title.insert(title.len().min(1), part(1, format!("/{}", text::escape(filter)), scene.theme.active));
     }
-    canvas.on_click(area, ClickTarget::Pane(pane));
+    canvas.add_click_target(area, ClickTarget::Pane(pane));
 
-    let view = (1..).zip(VIEWS).find(|(_, other)| *other == Some(pane) && !scene.ui.is_web_page);
+    let view = (1..).zip(FUNCTION_KEY_VIEWS).find(|(_, other)| *other == Some(pane) && !scene.ui.is_web_page);
     if let (Some((view, _)), Some(name)) = (view, title.first_mut()) {
         name.spans.insert(0, Span::styled(format!("F{} ", view + 1), scene.theme.strong_accent));
         if is_framed(canvas, area) {
             let name_area = Rect { x: area.x + 2, width: to_u16(name.width()), height: 1, ..area };
-            canvas.on_click(name_area.intersection(area), ClickTarget::View(view));
+            canvas.add_click_target(name_area.intersection(area), ClickTarget::View(view));
         }
     }
     draw_frame(canvas, area, scene, has_focus(scene, pane).into(), title)
@@ -241,7 +241,7 @@ pub(super) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun
         Searched::All => "",
         Searched::AroundSelection => " near the selected row",
     };
-    let filter = text::clean(&scene.ui.filter);
+    let filter = text::escape(&scene.ui.filter);
     let message = format!("No {noun}{scope} matches “{filter}”. Press Esc to clear the filter.");
     draw_message(canvas, area, scene.theme.quiet, &message);
 }
@@ -249,8 +249,8 @@ pub(super) fn draw_no_match(canvas: &mut Canvas, area: Rect, scene: &Scene, noun
 /// Writes a wrapped message, such as the reason why a pane is empty. Returns the number of its lines.
 pub(super) fn draw_message(canvas: &mut Canvas, area: Rect, style: Style, message: &str) -> u16 {
     let area = padded(area);
-    let lines = text::wrap_to(message, area.width.into(), area.height.into());
+    let lines = text::wrap_limited(message, area.width.into(), area.height.into());
     let height = to_u16(lines.len());
-    canvas.write(area, lines.into_iter().map(|line| Line::styled(line, style)).collect());
+    canvas.write_lines(area, lines.into_iter().map(|line| Line::styled(line, style)).collect());
     height
 }

@@ -9,7 +9,7 @@ use super::{
     layout::PaneAreas,
     nodes, peers, queries, records, requests,
 };
-use crate::ui::{ClickTarget, Page, Pane, Spotlight, Ui, VIEWS};
+use crate::ui::{ClickTarget, FUNCTION_KEY_VIEWS, Page, Pane, Spotlight, Ui};
 
 /// The width of `F5 Log  F6 Network  F7 Records  F8 Requests`, with a blank on each side.
 pub(super) const PAGE_KEYS_WIDTH: u16 = 45;
@@ -62,21 +62,21 @@ fn item_count(scene: &Scene, pane: Pane) -> usize {
     let state = scene.state;
     match pane {
         Pane::Peers => state.peers.len(),
-        Pane::Buckets => state.buckets.entries(),
+        Pane::Buckets => state.buckets.entry_count(),
         Pane::Queries => state.queries.len(),
         Pane::Nodes => scene.demo.nodes.len(),
         Pane::Records => state.records.len(),
-        Pane::Requests => usize::try_from(state.requests.served()).unwrap_or(usize::MAX),
+        Pane::Requests => usize::try_from(state.requests.received_count()).unwrap_or(usize::MAX),
     }
 }
 
 /// Draws the tabs of a window that shows one pane at a time.
 pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { ui, theme, .. } = *scene;
-    let has_room_for_counts = area.width >= if ui.pane.is_alone() { 56 } else { 40 };
+    let has_room_for_counts = area.width >= if ui.pane.is_full_screen() { 56 } else { 40 };
 
     let mut x = area.x;
-    for &pane in Pane::VARIANTS.iter().filter(|pane| !pane.is_alone() || ui.pane == **pane) {
+    for &pane in Pane::VARIANTS.iter().filter(|pane| !pane.is_full_screen() || ui.pane == **pane) {
         if x > area.x {
             x = canvas.print(area, x, area.y, &[Span::styled("│", theme.frame)]).right();
         }
@@ -89,7 +89,7 @@ pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         };
         let style = if pane == ui.pane { theme.selected } else { theme.quiet };
         let tab = canvas.print(area, x, area.y, &[Span::styled(title, style)]);
-        canvas.on_click(tab, ClickTarget::Pane(pane));
+        canvas.add_click_target(tab, ClickTarget::Pane(pane));
         x = tab.right();
     }
 }
@@ -98,7 +98,7 @@ pub(super) fn draw_tabs(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 pub(super) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let mut x = area.right().saturating_sub(PAGE_KEYS_WIDTH);
-    for (view, pane) in (1..).zip(VIEWS).filter(|(_, pane)| pane.is_none_or(Pane::is_alone)) {
+    for (view, pane) in (1..).zip(FUNCTION_KEY_VIEWS).filter(|(_, pane)| pane.is_none_or(Pane::is_full_screen)) {
         let key = format!(" F{} ", view + 1);
         let title = format!("{} ", pane.map_or("Log", name));
         let width = to_u16(key.len() + title.len());
@@ -108,14 +108,14 @@ pub(super) fn draw_page_keys(canvas: &mut Canvas, area: Rect, scene: &Scene) {
             [Span::styled(key, theme.strong_accent), Span::styled(title, theme.quiet)]
         };
         let entry = canvas.print(area, x, area.y, &spans);
-        canvas.on_click(entry, ClickTarget::View(view));
+        canvas.add_click_target(entry, ClickTarget::View(view));
         x += width;
     }
 }
 
 /// Returns whether a pane covers the main screen. `None` stands for the log.
 fn is_open(ui: &Ui, pane: Option<Pane>) -> bool {
-    match (ui.page(), pane) {
+    match (ui.top_page(), pane) {
         (Some(top), None) => matches!(top, Page::Notices | Page::Notice(_)),
         (None, Some(pane)) => ui.pane == pane,
         (Some(_), Some(_)) | (None, None) => false,

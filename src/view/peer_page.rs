@@ -11,8 +11,8 @@ use super::{
 };
 use crate::ui::Row;
 use kadscope_engine::{
-    dht::{Direction, PeerId, Position, hex, kad_index, tail, times},
-    state::{Peer, State, Status, peers::via_word},
+    dht::{Direction, PeerId, Position, hex, kad_index, pluralize, short_id},
+    state::{Peer, PeerStatus, State, peers::source_label},
 };
 
 /// A list of peers has at most this many names.
@@ -26,21 +26,21 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, id: PeerId) {
         write_distance(page, scene, id);
     }
 
-    page.title("Identity");
-    page.fact("peer ID", &id.to_base58());
-    page.fact("hash", &hex(Position::of_peer(&id).bytes()));
+    page.heading("Identity");
+    page.field("peer ID", &id.to_base58());
+    page.field("hash", &hex(Position::from_peer(&id).bytes()));
     write_demo_node(page, scene, id);
-    let was_crawled = state.crawls.last.as_ref().is_some_and(|crawl| crawl.get(&id).is_some());
+    let was_crawled = state.crawls.latest.as_ref().is_some_and(|crawl| crawl.get(&id).is_some());
     match state.peers.get(&id) {
         Some(peer) => {
             write_identification(page, scene, peer);
             write_connection(page, scene, peer);
         }
         None if was_crawled || is_this_node => {}
-        None => page.text("This node knows nothing else about the peer."),
+        None => page.paragraph("This node knows nothing else about the peer."),
     }
 
-    census::write_of(page, scene, &id);
+    census::write_peer_section(page, scene, &id);
     if let Some(state) = state_of(scene, &id) {
         write_activity(page, &Scene { state, ..*scene });
     }
@@ -55,12 +55,12 @@ pub(super) fn state_of<'a>(scene: &Scene<'a>, peer: &PeerId) -> Option<&'a State
     if scene.state.session.peer == *peer {
         return Some(scene.state);
     }
-    scene.demo.inside.as_deref().filter(|state| state.session.peer == *peer && scene.ui.replay.is_none())
+    scene.demo.inspected_state.as_deref().filter(|state| state.session.peer == *peer && scene.ui.replay.is_none())
 }
 
 fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let Scene { state, demo, ui, theme, .. } = *scene;
-    let actions = ui.offers(&id, state, demo);
+    let actions = ui.peer_actions(&id, state, demo);
     for action in &actions {
         let label = match action {
             Row::SwitchTo(_) => "Switch to this node",
@@ -71,40 +71,43 @@ fn write_actions(page: &mut PageWriter, scene: &Scene, id: PeerId) {
         page.row(*action, vec![Line::from(vec![Span::styled("▸ ", theme.accent), Span::raw(label)])]);
     }
     if id == state.session.peer {
-        page.text("This is the selected node: your commands run on it.");
+        page.paragraph("This is the selected node: your commands run on it.");
     } else if !actions.is_empty() && !ui.is_replay() && !ui.is_web_page {
-        page.line(Line::styled(format!("  To query it for a key, type `ask {} KEY`.", tail(&id)), theme.quiet));
+        page.line(Line::styled(format!("  To query it for a key, type `ask {} KEY`.", short_id(&id)), theme.quiet));
     }
 }
 
 fn write_distance(page: &mut PageWriter, scene: &Scene, id: PeerId) {
     let state = scene.state;
     let name = names::short(scene, &id);
-    let position = Position::of_peer(&id);
+    let position = Position::from_peer(&id);
     let cpl = position.common_prefix(&state.position);
-    let conclusion = if state.buckets.bucket_of(&id).is_some() {
+    let conclusion = if state.buckets.bucket_containing(&id).is_some() {
         format!("so it is in bucket #{cpl} (kad's index {})", kad_index(cpl))
     } else {
         format!("so bucket #{cpl}, but it is not in the table")
     };
 
-    page.title("XOR distance");
+    page.heading("XOR distance");
     let operands = [Operand { name: "you", position: state.position }, Operand { name: &name, position }];
     page.lines.extend(xor::lines(scene.theme, operands, &conclusion, page.width));
 }
 
 fn write_demo_node(page: &mut PageWriter, scene: &Scene, id: PeerId) {
-    let Some(index) = scene.demo.number(&id) else { return };
+    let Some(index) = scene.demo.index_of(&id) else { return };
     let node = &scene.demo.nodes[index];
-    let mut facts = vec![format!("n{index}"), node.life.text().to_owned()];
+    let mut facts = vec![format!("n{index}"), node.state.text().to_owned()];
     // Recordings do not have the statistics.
     if scene.ui.replay.is_none() {
-        facts.push(format!("{} in its table", times(node.table, "peer")));
-        facts.push(times(node.connections, "connection"));
-        facts.push(format!("{} stored", times(node.holds, "key")));
-        facts.push(format!("{} received", times(usize::try_from(node.served).unwrap_or(usize::MAX), "request")));
+        facts.push(format!("{} in its table", pluralize(node.table_size, "peer")));
+        facts.push(pluralize(node.connection_count, "connection"));
+        facts.push(format!("{} stored", pluralize(node.record_count, "key")));
+        facts.push(format!(
+            "{} received",
+            pluralize(usize::try_from(node.requests_served).unwrap_or(usize::MAX), "request")
+        ));
     }
-    page.fact("demo node", &facts.join(", "));
+    page.field("demo node", &facts.join(", "));
 }
 
 /// Writes what a peer has reported about itself.
@@ -112,21 +115,21 @@ fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     let is_agent_hidden = peers::is_agent_hidden(scene, peer);
     if !is_agent_hidden {
         let unknown = if peers::is_unidentified(scene, peer) { "not identified" } else { "not known yet" };
-        page.fact("agent", peer.agent.as_deref().unwrap_or(unknown));
+        page.field("agent", peer.agent.as_deref().unwrap_or(unknown));
     }
 
-    let role = match (peer.server, peer.kademlia()) {
-        (_, Some(protocol)) if peer.stranger => {
+    let role = match (peer.is_server, peer.kademlia_protocol()) {
+        (_, Some(protocol)) if peer.is_foreign_server => {
             &format!("serves another DHT, {protocol}: no requests in either direction")
         }
         (Some(true), _) => "server: responds to requests in this protocol",
         (Some(false), _) => "client, or no Kademlia: receives no requests",
-        (None, _) if is_agent_hidden && peer.status == Status::Connected => {
+        (None, _) if is_agent_hidden && peer.status == PeerStatus::Connected => {
             "not known: kad learns it from identify, or from a request"
         }
         (None, _) => "not known yet",
     };
-    page.fact("Kademlia", role);
+    page.field("Kademlia", role);
     if !is_agent_hidden || !peer.protocols.is_empty() {
         page.list("protocols", &peer.protocols);
     }
@@ -134,69 +137,72 @@ fn write_identification(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
 
 fn write_connection(page: &mut PageWriter, scene: &Scene, peer: &Peer) {
     let Scene { state, now, .. } = *scene;
-    page.title("Connection");
-    page.facts("status", vec![StatusLabel::for_peer(scene, peer, peer.status).to_line()]);
+    page.heading("Connection");
+    page.field_lines("status", vec![StatusLabel::for_peer(scene, peer, peer.status).to_line()]);
     let direction = peer.direction.map(|direction| match direction {
         Direction::In => "dialed by the peer",
         Direction::Out => "dialed by this node",
     });
-    page.known_fact("last connection", direction);
-    page.known_fact("why not connected", peer.failure.as_ref());
-    page.known_fact("reachable", peer.only_by().map(|way| format!("only {way}")));
-    if peer.status == Status::Gone {
-        page.known_fact("not reached", state.loopback_only(&peer.id));
+    page.optional_field("last connection", direction);
+    page.optional_field("why not connected", peer.last_failure.as_ref());
+    page.optional_field("reachable", peer.unsupported_transport().map(|way| format!("only {way}")));
+    if peer.status == PeerStatus::Unreachable {
+        page.optional_field("not reached", state.loopback_only_advice(&peer.id));
     }
     page.list("addresses", &peer.addresses);
 
-    let last_seen = peer.seen.map(|seen| text::ago(seen, now));
-    page.fact("last seen", last_seen.as_deref().unwrap_or("never; other peers returned it"));
+    let last_seen = peer.last_seen.map(|seen| text::format_ago(seen, now));
+    page.field("last seen", last_seen.as_deref().unwrap_or("never; other peers returned it"));
     if peer.rtt.is_some() || !peers::is_agent_hidden(scene, peer) {
-        page.fact("ping", peer.rtt.map(text::duration).as_deref().unwrap_or("not measured"));
+        page.field("ping", peer.rtt.map(text::format_short_duration).as_deref().unwrap_or("not measured"));
     }
-    if !peer.times.is_empty() {
-        page.fact("last two minutes", &text::sparkline_of(peer.times.last(now, 24)));
+    if !peer.rtt_history.is_empty() {
+        page.field("last two minutes", &text::duration_sparkline(peer.rtt_history.recent(now, 24)));
     }
 
-    let sources = peer.via.iter().map(|via| via_word(*via)).collect::<Vec<_>>().join(", ");
-    let expiry = if peer.lapsed { " (mDNS announcement expired)" } else { "" };
-    page.fact("found by", &format!("{sources}{expiry}"));
-    page.fact("found", &text::ago(peer.since, now));
-    page.known_fact("announced", state.mdns.peers.get(&peer.id).map(|heard| mdns::announcement(scene, heard)));
+    let sources = peer.sources.iter().map(|via| source_label(*via)).collect::<Vec<_>>().join(", ");
+    let expiry = if peer.is_mdns_expired { " (mDNS announcement expired)" } else { "" };
+    page.field("found by", &format!("{sources}{expiry}"));
+    page.field("found", &text::format_ago(peer.discovered_at, now));
+    page.optional_field(
+        "announced",
+        state.mdns.announcements.get(&peer.id).map(|heard| mdns::format_announcement(scene, heard)),
+    );
 }
 
 /// Writes the connections, routing table, records and requests of the node in `scene`.
 fn write_activity(page: &mut PageWriter, scene: &Scene) {
     let Scene { state, now, .. } = *scene;
-    page.title("Activity");
-    page.fact("running for", text::age(state.records.stores.start, now).as_deref().unwrap_or("<5 s"));
+    page.heading("Activity");
+    page.field("running for", text::format_age(state.records.schedule.started_at, now).as_deref().unwrap_or("<5 s"));
     let connected: Vec<PeerId> = state.peers.iter().take(state.peers.connected_count()).map(|peer| peer.id).collect();
-    page.fact("connected to", &names::several(scene, &connected, MAX_NAMED));
+    page.field("connected to", &names::format_list(scene, &connected, MAX_NAMED));
 
-    page.title("Routing table");
+    page.heading("Routing table");
     for bucket in state.buckets.iter() {
         let peers: Vec<PeerId> = bucket.entries.iter().map(|entry| entry.peer).collect();
         let pending = if bucket.pending { "+" } else { "" };
         let name = format!("bucket #{} · {}/{}{pending}", bucket.cpl, peers.len(), state.session.k);
-        page.fact(&name, &names::several(scene, &peers, MAX_NAMED));
+        page.field(&name, &names::format_list(scene, &peers, MAX_NAMED));
     }
 
-    page.title("Records");
-    records::write_of(page, scene);
-    page.title("Requests");
-    requests::write_of(page, scene);
+    page.heading("Records");
+    records::write_node_store(page, scene);
+    page.heading("Requests");
+    requests::write_node_requests(page, scene);
 }
 
 /// Writes the results of `ping`, `table` and `ask`.
 fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     let Scene { state, now, .. } = *scene;
     let mut results = Vec::new();
-    if let Some((time, ping)) = state.reports.ping_of(peer) {
+    if let Some((time, ping)) = state.peer_reports.latest_ping(peer) {
         results.push(("ping", *time, ping.to_string()));
     }
-    if let Some(read) = state.tables.of(peer) {
-        results.push(("table", read.at, read.table.to_string()));
+    if let Some(read) = state.remote_tables.get(peer) {
+        results.push(("table", read.read_at, read.table.to_string()));
     }
-    for (time, report) in state.reports.keys_of(peer) {
+    for (time, report) in state.peer_reports.key_reports(peer) {
         results.push(("ask", *time, report.to_string()));
     }
 
@@ -204,18 +210,18 @@ fn write_direct_queries(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
     if results.is_empty() && state.session.program.is_some() {
         return;
     }
-    page.title("Direct queries");
+    page.heading("Direct queries");
     if results.is_empty() {
-        page.text("None yet. Use `ping`, `ask` or `table` to query this peer directly.");
+        page.paragraph("None yet. Use `ping`, `ask` or `table` to query this peer directly.");
     }
     for (command, time, result) in results {
-        page.fact(&format!("{command}, {}", text::ago(time, now)), &result);
+        page.field(&format!("{command}, {}", text::format_ago(time, now)), &result);
     }
 }
 
 fn write_received(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
-    page.title("Records and requests from this peer");
-    let count = scene.state.records.iter().filter(|(_, record)| record.from().as_ref() == Some(peer)).count();
-    page.fact("Records", &format!("{count} in this node's store last came from this peer{}", scene.key_hint(" (F7)")));
-    requests::write_from(page, scene, peer);
+    page.heading("Records and requests from this peer");
+    let count = scene.state.records.iter().filter(|(_, record)| record.sender().as_ref() == Some(peer)).count();
+    page.field("Records", &format!("{count} in this node's store last came from this peer{}", scene.key_hint(" (F7)")));
+    requests::write_peer_requests(page, scene, peer);
 }

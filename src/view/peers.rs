@@ -25,12 +25,12 @@ use crate::ui::{Pane, Row};
 use kadscope_engine::{
     dht::{
         Entry, IDENTIFY_TIMEOUT, LISTEN_TIMEOUT, Mode, Multiaddr, Obstacle, PeerId, TAIL, Timestamp, Via, Warning, Way,
-        approximately, tail,
+        count_to_f64, short_id,
     },
     state::{
-        Peer, Query, Status,
-        notices::What,
-        peers::{MAX_SEARCHED, via_word},
+        Peer, PeerStatus, Query,
+        notices::NoticeKind,
+        peers::{MAX_FILTERED_PEERS, source_label},
     },
 };
 
@@ -54,17 +54,23 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         pane::draw_message(canvas, inside, scene.theme.quiet, "Hidden until you answer.");
         return;
     }
-    if demo.is_building() && state.peers.is_empty() {
+    if demo.is_starting() && state.peers.is_empty() {
         return draw_startup_progress(canvas, inside, scene);
     }
     if state.peers.is_empty() {
-        let used = pane::draw_message(canvas, inside, Style::new(), &text::clean(&why_empty(scene)));
+        let used = pane::draw_message(canvas, inside, Style::new(), &text::escape(&why_empty(scene)));
         return draw_own_address(canvas, split_top(inside, used).1, scene);
     }
 
-    let window = pane::visible_rows(scene, Pane::Peers, inside, ui.peers(ui.place_in(Pane::Peers), state, demo));
+    let window = pane::visible_rows(scene, Pane::Peers, inside, ui.peer_rows(ui.anchor_for(Pane::Peers), state, demo));
     if window.rows.is_empty() {
-        return pane::draw_no_match(canvas, inside, scene, "peer", Searched::new(state.peers.len(), MAX_SEARCHED));
+        return pane::draw_no_match(
+            canvas,
+            inside,
+            scene,
+            "peer",
+            Searched::new(state.peers.len(), MAX_FILTERED_PEERS),
+        );
     }
     let shown = window.rows.len();
     let legend = legend(scene, window.rows.iter().map(|(_, peer)| *peer));
@@ -127,15 +133,15 @@ fn title(scene: &Scene) -> Vec<Part> {
 /// Shows the address at which other machines can reach this node, if there are spare lines at the bottom of `area`.
 fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
-    let Some(address) = state.listening.iter().find(|address| header::is_reachable_from_outside(address)) else {
+    let Some(address) = state.listen_addresses.iter().find(|address| header::is_reachable_from_outside(address)) else {
         return;
     };
     let area = padded(area);
     let mut lines = vec![Line::styled("Others can reach you at", theme.quiet)];
-    lines.extend(text::lines(&address.to_string(), area.width.into()));
+    lines.extend(text::wrap_escaped(&address.to_string(), area.width.into()));
     let height = to_u16(lines.len());
-    if area.height > height && !ui.presents {
-        canvas.write(split_top(area, area.height - height).1, lines);
+    if area.height > height && !ui.is_presenting {
+        canvas.write_lines(split_top(area, area.height - height).1, lines);
     }
 }
 
@@ -143,7 +149,7 @@ fn draw_own_address(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 #[derive(Clone, Copy)]
 pub(super) struct PeerRow<'a> {
     id: PeerId,
-    status: Status,
+    status: PeerStatus,
     cpl: u16,
     peer: Option<&'a Peer>,
 }
@@ -157,9 +163,9 @@ impl<'a> From<&'a Peer> for PeerRow<'a> {
 impl<'a> PeerRow<'a> {
     pub(super) fn from_entry(entry: &Entry, cpl: u16, peer: Option<&'a Peer>) -> Self {
         let status = match peer {
-            _ if entry.connected => Status::Connected,
-            Some(peer) if peer.status != Status::Connected => peer.status,
-            _ => Status::Known,
+            _ if entry.connected => PeerStatus::Connected,
+            Some(peer) if peer.status != PeerStatus::Connected => peer.status,
+            _ => PeerStatus::Known,
         };
         Self { id: entry.peer, status, cpl, peer }
     }
@@ -181,17 +187,17 @@ pub(super) struct StatusLabel {
 }
 
 impl StatusLabel {
-    pub(super) fn new(scene: &Scene, status: Status) -> Self {
+    pub(super) fn new(scene: &Scene, status: PeerStatus) -> Self {
         let theme = scene.theme;
         match status {
-            Status::Connected => Self { glyph: "●", word: "connected", style: theme.good },
-            Status::Known => Self { glyph: "○", word: "known", style: theme.quiet },
-            Status::Gone => Self { glyph: "×", word: "failed", style: theme.bad },
+            PeerStatus::Connected => Self { glyph: "●", word: "connected", style: theme.good },
+            PeerStatus::Known => Self { glyph: "○", word: "known", style: theme.quiet },
+            PeerStatus::Unreachable => Self { glyph: "×", word: "failed", style: theme.bad },
         }
     }
 
-    pub(super) fn for_peer(scene: &Scene, peer: &Peer, status: Status) -> Self {
-        if peer.stranger && status == Status::Connected {
+    pub(super) fn for_peer(scene: &Scene, peer: &Peer, status: PeerStatus) -> Self {
+        if peer.is_foreign_server && status == PeerStatus::Connected {
             Self { glyph: "≠", word: "other DHT", style: scene.theme.active }
         } else if peer.is_silent() {
             Self { glyph: "◌", word: "silent", style: scene.theme.active }
@@ -214,13 +220,13 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
 
     let name_width = if is_demo && demo.guests.iter().len() == 0 { demo_name_width(scene) } else { TAIL };
     let status_width = if is_detailed { 11 } else { 1 };
-    let has_addresses = !ui.presents && (!is_demo || is_detailed);
-    let has_announcements = is_detailed && !state.mdns.peers.is_empty();
+    let has_addresses = !ui.is_presenting && (!is_demo || is_detailed);
+    let has_announcements = is_detailed && !state.mdns.announcements.is_empty();
     let active_peers = incoming::recent_senders(scene);
 
     let quiet = |text: String| Line::styled(text, theme.quiet);
-    let age = |then: Timestamp| quiet(text::age(then, now).unwrap_or_else(|| "now".to_owned()));
-    let announcement = |row: &PeerRow| state.mdns.peers.get(&row.id);
+    let age = |then: Timestamp| quiet(text::format_age(then, now).unwrap_or_else(|| "now".to_owned()));
+    let announcement = |row: &PeerRow| state.mdns.announcements.get(&row.id);
 
     Columns::<PeerRow>::new()
         .text(if is_detailed { "status" } else { "" }, [status_width; 2], 0, |row, _| {
@@ -232,7 +238,7 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             let style = if is_active { theme.active.patch(theme.strong) } else { Style::new() };
             Line::styled(super::names::short(scene, &row.id), style)
         })
-        .text("ID", width_if(is_demo && is_detailed, [TAIL, TAIL + 1]), 6, |row, _| quiet(tail(&row.id)))
+        .text("ID", width_if(is_demo && is_detailed, [TAIL, TAIL + 1]), 6, |row, _| quiet(short_id(&row.id)))
         .text("hash", width_if(is_demo, [9, if area.width >= 50 { 20 } else { 15 }]), 1, |row, width| {
             let bit_count = to_u16((width + 1) / 5 * 4);
             Line::from(bits::with_shared_prefix(theme, &state.peers.position(&row.id), row.cpl, bit_count))
@@ -244,20 +250,24 @@ pub(super) fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene, pane: P
             row.peer.map(|peer| if is_detailed { full_address(scene, peer) } else { short_address(scene, peer) })
         })
         .number("bucket", [6, if is_demo && !is_detailed { usize::MAX } else { 6 }], 4, |row, _| bucket(scene, row))
-        .number("ping", [6, 7], 2, |row, _| row.peer.and_then(|peer| peer.rtt).map(|rtt| quiet(text::duration(rtt))))
-        .number("seen", width_if(is_detailed, [6, 6]), 5, |row, _| row.peer.and_then(|peer| peer.seen).map(age))
-        .number("mDNS", width_if(has_announcements, [6, 6]), 9, |row, _| announcement(row).map(|heard| age(heard.at)))
+        .number("ping", [6, 7], 2, |row, _| {
+            row.peer.and_then(|peer| peer.rtt).map(|rtt| quiet(text::format_short_duration(rtt)))
+        })
+        .number("seen", width_if(is_detailed, [6, 6]), 5, |row, _| row.peer.and_then(|peer| peer.last_seen).map(age))
+        .number("mDNS", width_if(has_announcements, [6, 6]), 9, |row, _| {
+            announcement(row).map(|heard| age(heard.received_at))
+        })
         .number("TTL", width_if(has_announcements, [6, 6]), 10, |row, _| {
-            announcement(row).map(|heard| mdns::left(scene, heard))
+            announcement(row).map(|heard| mdns::format_time_left(scene, heard))
         })
         .text("last minute", width_if(is_detailed, [PING_CHART_WIDTH; 2]), 11, |row, width| {
-            row.peer.map(|peer| text::sparkline_of(peer.times.last(now, width)))
+            row.peer.map(|peer| text::duration_sparkline(peer.rtt_history.recent(now, width)))
         })
         // Demo nodes all report the same agent.
-        .text("agent", width_if(is_detailed && !ui.presents, [12, 30]), if is_demo { 12 } else { 8 }, |row, _| {
+        .text("agent", width_if(is_detailed && !ui.is_presenting, [12, 30]), if is_demo { 12 } else { 8 }, |row, _| {
             row.peer.map(|peer| agent(scene, peer))
         })
-        .number("since", width_if(is_detailed, [6, 6]), 13, |row, _| row.peer.map(|peer| age(peer.since)))
+        .number("since", width_if(is_detailed, [6, 6]), 13, |row, _| row.peer.map(|peer| age(peer.discovered_at)))
         .draw(canvas, area, scene, pane, rows);
 }
 
@@ -272,11 +282,11 @@ fn has_request_in_flight(scene: &Scene, peer: &PeerId) -> bool {
     const MAX_QUERIES: usize = 8;
 
     let queries = &scene.state.queries;
-    let running = queries.iter().take(queries.in_flight().min(MAX_QUERIES));
+    let running = queries.iter().take(queries.running_count().min(MAX_QUERIES));
     let position = scene.state.peers.position(peer);
     running
         .filter_map(Query::lookup)
-        .any(|lookup| lookup.hops.get(&position.distance(&lookup.target)).is_some_and(|hop| hop.is_waiting(scene.now)))
+        .any(|lookup| lookup.peers.get(&position.distance(&lookup.target)).is_some_and(|hop| hop.is_pending(scene.now)))
 }
 
 /// Returns the number of the bucket that holds a peer, or a dash if the peer is not in the routing table.
@@ -287,15 +297,19 @@ fn bucket(scene: &Scene, row: &PeerRow) -> Line<'static> {
 }
 
 /// Returns the status of a peer according to this node or the demo network, or `None` if neither knows it.
-pub(super) fn known_status(scene: &Scene, peer: &PeerId) -> Option<Status> {
-    if scene.is_stopped(peer) { Some(Status::Gone) } else { scene.state.peers.get(peer).map(|known| known.status) }
+pub(super) fn known_status(scene: &Scene, peer: &PeerId) -> Option<PeerStatus> {
+    if scene.is_stopped(peer) {
+        Some(PeerStatus::Unreachable)
+    } else {
+        scene.state.peers.get(peer).map(|known| known.status)
+    }
 }
 
 fn found_by(scene: &Scene, peer: &Peer) -> Line<'static> {
-    let word = match peer.first_via() {
+    let word = match peer.primary_source() {
         _ if scene.demo.guests.contains(&peer.id) => "guest",
-        Some(Via::Mdns) if peer.lapsed => "stale",
-        Some(via) => via_word(via),
+        Some(Via::Mdns) if peer.is_mdns_expired => "stale",
+        Some(via) => source_label(via),
         None => "",
     };
     Line::styled(word, scene.theme.quiet)
@@ -303,11 +317,11 @@ fn found_by(scene: &Scene, peer: &Peer) -> Line<'static> {
 
 fn agent(scene: &Scene, peer: &Peer) -> String {
     if is_agent_hidden(scene, peer) {
-        let role = match (scene.state.program.obstacle(&peer.id), peer.server) {
+        let role = match (scene.state.program.obstacle(&peer.id), peer.is_server) {
             (Some(Obstacle::NoAddress), _) => "no address",
             (Some(Obstacle::Manual), _) => "not added",
             (None, Some(true)) => "server",
-            (None, Some(false)) => peer.kademlia().unwrap_or("client"),
+            (None, Some(false)) => peer.kademlia_protocol().unwrap_or("client"),
             (None, None) => "",
         };
         return role.to_owned();
@@ -317,9 +331,9 @@ fn agent(scene: &Scene, peer: &Peer) -> String {
     }
 
     let agent = peer.agent.as_deref().unwrap_or_default();
-    match peer.kademlia() {
-        Some(protocol) if peer.stranger => format!("{protocol} ({agent})"),
-        _ if peer.server == Some(false) => format!("{agent} (client)"),
+    match peer.kademlia_protocol() {
+        Some(protocol) if peer.is_foreign_server => format!("{protocol} ({agent})"),
+        _ if peer.is_server == Some(false) => format!("{agent} (client)"),
         _ => agent.to_owned(),
     }
 }
@@ -331,28 +345,28 @@ pub(super) fn is_agent_hidden(scene: &Scene, peer: &Peer) -> bool {
 
 /// Returns whether a connected peer has not identified itself, although it had enough time while this node was watched.
 pub(super) fn is_unidentified(scene: &Scene, peer: &Peer) -> bool {
-    let watched_since = scene.state.looked_at.after(SNAPSHOT_DELAY);
+    let watched_since = scene.state.selected_at.after(SNAPSHOT_DELAY);
     let had_enough_time =
         |connected: Timestamp| connected > watched_since && scene.now.since(connected) > IDENTIFY_TIMEOUT;
-    peer.status == Status::Connected
+    peer.status == PeerStatus::Connected
         && peer.agent.is_none()
-        && scene.demo.number(&peer.id).is_none()
-        && peer.connected.is_some_and(had_enough_time)
+        && scene.demo.index_of(&peer.id).is_none()
+        && peer.connected_at.is_some_and(had_enough_time)
 }
 
 /// Returns why none of a peer's addresses can be dialed, if that is the case.
 fn why_undialable(scene: &Scene, peer: &Peer) -> Option<String> {
-    if let Some(way) = peer.only_by() {
+    if let Some(way) = peer.unsupported_transport() {
         return Some(format!("only {way}"));
     }
     if !peer.addresses.is_empty() {
         return None;
     }
-    Some(scene.state.mdns.peers.get(&peer.id)?.unusable?.to_string())
+    Some(scene.state.mdns.announcements.get(&peer.id)?.unusable?.to_string())
 }
 
 pub(super) fn dialable_address(peer: &Peer) -> Option<&Multiaddr> {
-    peer.addresses.iter().find(|address| Way::of(address) == Way::Spoken)
+    peer.addresses.iter().find(|address| Way::from_address(address) == Way::Spoken)
 }
 
 /// Returns a peer's first dialable multiaddr, and how many more it has.
@@ -366,7 +380,7 @@ fn full_address(scene: &Scene, peer: &Peer) -> String {
 
 /// Returns a peer's IP address or host name.
 fn short_address(scene: &Scene, peer: &Peer) -> String {
-    let address = dialable_address(peer).or(peer.came_from.as_ref());
+    let address = dialable_address(peer).or(peer.inbound_address.as_ref());
     why_undialable(scene, peer).unwrap_or_else(|| match address.and_then(|address| address.iter().next()) {
         Some(Protocol::Ip4(ip)) => ip.to_string(),
         Some(Protocol::Ip6(ip)) => ip.to_string(),
@@ -382,11 +396,12 @@ fn why_empty(scene: &Scene) -> String {
     let state = scene.state;
     let session = &state.session;
     let protocol = &session.protocol;
-    let has_no_interface =
-        state.listening.is_empty() && session.mode == Mode::Server && scene.now > Timestamp::from(LISTEN_TIMEOUT);
-    let has_no_ipv4 = !state.listening.is_empty() && !state.listening.iter().any(is_announced_by_mdns);
+    let has_no_interface = state.listen_addresses.is_empty()
+        && session.mode == Mode::Server
+        && scene.now > Timestamp::from(LISTEN_TIMEOUT);
+    let has_no_ipv4 = !state.listen_addresses.is_empty() && !state.listen_addresses.iter().any(is_announced_by_mdns);
 
-    if state.program.has_yet_to_respond() {
+    if state.program.is_awaiting_first_poll() {
         "The program has not responded yet.".to_owned()
     } else if scene.ui.is_replay() || session.program.is_some() {
         "No peers known yet.".to_owned()
@@ -396,7 +411,7 @@ fn why_empty(scene: &Scene) -> String {
         "No network interface is up. Connect to a network, or run `kadscope demo`.".to_owned()
     } else if session.mdns && has_no_ipv4 {
         "mDNS needs IPv4, but this machine has only a loopback address. Use `dial` or --peer.".to_owned()
-    } else if state.notices.newest_first().any(|notice| notice.what == What::Warned(Warning::InWsl)) {
+    } else if state.notices.newest_first().any(|notice| notice.kind == NoticeKind::Warning(Warning::InWsl)) {
         format!("No peers found yet, and {}.", Warning::InWsl)
     } else if session.mdns {
         "No peers found yet. Start a second kadscope on this network, `dial` a peer, or run `kadscope demo`.".to_owned()
@@ -412,9 +427,9 @@ fn is_announced_by_mdns(address: &Multiaddr) -> bool {
 
 fn draw_startup_progress(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { demo, theme, .. } = *scene;
-    let used = pane::draw_message(canvas, area, theme.strong, &text::building(demo));
+    let used = pane::draw_message(canvas, area, theme.strong, &text::format_startup_progress(demo));
     let (bar, _) = split_top(split_top(area, used).1, 1);
-    let ratio = (approximately(demo.started) / approximately(demo.wanted)).clamp(0.0, 1.0);
+    let ratio = (count_to_f64(demo.started_count) / count_to_f64(demo.initial_size)).clamp(0.0, 1.0);
     let gauge = LineGauge::default().ratio(ratio).filled_style(theme.accent).unfilled_style(theme.frame).label("");
     canvas.render_widget(gauge, padded(bar));
 }

@@ -13,7 +13,7 @@ use crate::ui::{Focus, Ui};
 
 /// Returns whether this screen replaces the main one. It does not while the presenter looks around in a pane or page.
 pub(super) fn is_shown(ui: &Ui) -> bool {
-    ui.presents && (ui.focus.is_at_prompt() || ui.is_guessing())
+    ui.is_presenting && (ui.focus.is_at_prompt() || ui.is_guessing())
 }
 
 pub(super) fn draw(canvas: &mut Canvas, window: Rect, scene: &Scene) {

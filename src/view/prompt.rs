@@ -31,9 +31,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { ui, theme, .. } = scene;
     let input = &ui.prompt.input;
     let (prefix, line, cursor) = match ui.focus {
-        Focus::Filter => ("/".to_owned(), ui.typed_filter(), ui.typed_filter().chars().count()),
+        Focus::Filter => ("/".to_owned(), ui.active_filter(), ui.active_filter().chars().count()),
         Focus::Search => {
-            let pattern = &ui.prompt.search.sought;
+            let pattern = &ui.prompt.search.pattern;
             ("history: ".to_owned(), pattern.as_str(), pattern.chars().count())
         }
         Focus::Prompt | Focus::Pane => (prompt_text(scene), input.value(), input.cursor()),
@@ -43,7 +43,8 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut remaining = input_width.saturating_sub(input_spans.iter().map(Span::width).sum::<usize>());
 
     let suggestion = if is_command_input(scene) { ui.prompt.suggestion() } else { None };
-    let suggestion = suggestion.map(|rest| text::clean_cut(text::beginning(&rest, remaining, 1), remaining));
+    let suggestion =
+        suggestion.map(|rest| text::escape_truncated(text::visible_prefix(&rest, remaining, 1), remaining));
     remaining = remaining.saturating_sub(suggestion.as_deref().map_or(0, text::width));
 
     let style = if ui.focus == Focus::Pane { theme.quiet } else { theme.strong_accent };
@@ -57,9 +58,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 }
 
 /// Returns the screen column of a byte of the line, or the left edge if the line is scrolled.
-pub(super) fn column_of(scene: &Scene, area: Rect, byte_offset: usize) -> u16 {
+pub(super) fn screen_column(scene: &Scene, area: Rect, byte_offset: usize) -> u16 {
     let prefix_width = text::width(&prompt_text(scene)) + 1;
-    let before = scene.ui.prompt.line().get(..byte_offset).map_or(0, |before| text::width(&text::clean(before)));
+    let before = scene.ui.prompt.line().get(..byte_offset).map_or(0, |before| text::width(&text::escape(before)));
     let column = prefix_width + before;
     if column < usize::from(area.width) { area.x.saturating_add(u16::try_from(column).unwrap_or(0)) } else { area.x }
 }
@@ -101,8 +102,8 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
         .grapheme_indices(true)
         .map(|(offset, grapheme)| {
             let offset = start + offset;
-            let text = text::clean(grapheme);
-            let is_in_error = error.is_some_and(|error| error.at.contains(&offset));
+            let text = text::escape(grapheme);
+            let is_in_error = error.is_some_and(|error| error.span.contains(&offset));
             (offset, InputGrapheme { width: text::width(&text), text, is_in_error })
         })
         .peekable();
@@ -136,7 +137,7 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
             Span::styled(grapheme.text, style)
         })
         .collect();
-    let is_word_missing = error.is_some_and(|error| error.at.is_empty() && error.at.start >= line.len());
+    let is_word_missing = error.is_some_and(|error| error.span.is_empty() && error.span.start >= line.len());
     if is_word_missing {
         spans.push(Span::styled(" ", scene.theme.badge));
     }
@@ -146,26 +147,27 @@ fn visible_input<'a>(scene: &Scene, line: &'a str, cursor: usize, width: usize) 
 /// Returns what the typed command expects, or what can be typed, as far as it fits.
 fn hint(scene: &Scene, line: &str, width: usize) -> Option<Span<'static>> {
     let message = match (scene.ui.focus, line.is_empty()) {
-        (Focus::Filter, true) if scene.ui.page().is_some() => "text to find".to_owned(),
+        (Focus::Filter, true) if scene.ui.top_page().is_some() => "text to find".to_owned(),
         (Focus::Filter, true) => "text that rows must contain".to_owned(),
         (Focus::Filter, false) => return None,
         (Focus::Search, true) => "text in an earlier line".to_owned(),
-        (Focus::Search, false) => match scene.ui.prompt.search.found(&scene.ui.prompt.history) {
-            Some(found) => format!("  {}", text::clean(text::beginning(found, width, 1))),
+        (Focus::Search, false) => match scene.ui.prompt.search.current_match(&scene.ui.prompt.history) {
+            Some(found) => format!("  {}", text::escape(text::visible_prefix(found, width, 1))),
             None => "  no earlier line matches".to_owned(),
         },
-        (Focus::Prompt, true) if scene.ui.caption().is_some_and(Script::is_waiting_for_viewer) => {
+        (Focus::Prompt, true) if scene.ui.active_script().is_some_and(Script::is_waiting_for_user) => {
             card::prompt_hint(scene)?
         }
         (_, true) if scene.state.session.program.is_some() => "type ? for help".to_owned(),
         (_, true) if scene.ui.is_replay() => "type a command, e.g. jump 1m30s".to_owned(),
         (_, true) if scene.state.session.mode == Mode::Client => "type a command, e.g. closest greeting".to_owned(),
         (_, true) => "put KEY VALUE, get KEY, provide KEY, providers KEY, help".to_owned(),
-        (_, false) => match &scene.ui.prompt.understood.1 {
+        (_, false) => match &scene.ui.prompt.interpretation.1 {
             Some(meaning) => format!("  {meaning}"),
-            None => command::hint(line).map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, spec.about))?,
+            None => command::command_for_line(line)
+                .map(|spec| format!("  {} {} · {}", spec.name, spec.arguments, spec.about))?,
         },
     };
     let width = width.checked_sub(2).filter(|width| *width >= 8)?;
-    Some(Span::styled(format!(" {}", text::cut(&message, width)), scene.theme.quiet))
+    Some(Span::styled(format!(" {}", text::truncate(&message, width)), scene.theme.quiet))
 }

@@ -8,7 +8,7 @@ use ratatui::{
 };
 
 use super::{Scene, canvas::Canvas, text};
-use kadscope_engine::state::requests::Pulse;
+use kadscope_engine::state::requests::ActivitySample;
 
 const MIN_CHART_WIDTH: u16 = 12;
 const MAX_CHART_WIDTH: u16 = 36;
@@ -18,7 +18,7 @@ const VALUE_WIDTH: u16 = 7;
 struct Chart {
     name: &'static str,
     /// Extracts the chart's value from one interval.
-    sample: fn(&Pulse) -> Option<u64>,
+    sample: fn(&ActivitySample) -> Option<u64>,
     kind: MetricKind,
     style: Style,
 }
@@ -38,15 +38,15 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let theme = scene.theme;
     let chart = |name, kind, style, sample| Chart { name, sample, kind, style };
     let charts = [
-        chart("out", MetricKind::Counter, theme.good, |pulse| Some(sum(&pulse.asked))),
-        chart("in", MetricKind::Counter, theme.accent, |pulse| Some(sum(&pulse.served))),
+        chart("out", MetricKind::Counter, theme.good, |pulse| Some(sum(&pulse.sent))),
+        chart("in", MetricKind::Counter, theme.accent, |pulse| Some(sum(&pulse.received))),
         chart("failed", MetricKind::Counter, theme.bad, |pulse| Some(pulse.failed.into())),
-        chart("lost", MetricKind::Counter, theme.bad, |pulse| Some(pulse.lost.into())),
+        chart("lost", MetricKind::Counter, theme.bad, |pulse| Some(pulse.peers_lost.into())),
         chart("rtt", MetricKind::Micros, Style::new(), |pulse| {
-            pulse.rtt.map(|rtt| rtt.as_micros().try_into().unwrap_or(0))
+            pulse.max_rtt.map(|rtt| rtt.as_micros().try_into().unwrap_or(0))
         }),
-        chart("table", MetricKind::Gauge, Style::new(), |pulse| pulse.table.map(u64::from)),
-        chart("records", MetricKind::Gauge, Style::new(), |pulse| pulse.records.map(u64::from)),
+        chart("table", MetricKind::Gauge, Style::new(), |pulse| pulse.table_size.map(u64::from)),
+        chart("records", MetricKind::Gauge, Style::new(), |pulse| pulse.record_count.map(u64::from)),
     ];
 
     let text_width = |chart: &Chart| u16::try_from(chart.name.len()).unwrap_or(0) + VALUE_WIDTH + 3;
@@ -75,7 +75,9 @@ fn draw_chart(canvas: &mut Canvas, area: Rect, scene: &Scene, chart: &Chart, wid
     let values = chart_values(scene, chart, width.into());
     let latest = values.last().copied().flatten();
     let latest_text = match latest {
-        Some(micros) if chart.kind == MetricKind::Micros => text::duration(std::time::Duration::from_micros(micros)),
+        Some(micros) if chart.kind == MetricKind::Micros => {
+            text::format_short_duration(std::time::Duration::from_micros(micros))
+        }
         Some(value) => value.to_string(),
         None => String::new(),
     };
@@ -87,10 +89,10 @@ fn draw_chart(canvas: &mut Canvas, area: Rect, scene: &Scene, chart: &Chart, wid
 
 /// Returns a chart's values for the last columns.
 fn chart_values(scene: &Scene, chart: &Chart, columns: usize) -> Vec<Option<u64>> {
-    let pulse = &scene.state.requests.pulse;
-    let mut last = pulse.before(scene.now, columns).and_then(chart.sample);
+    let pulse = &scene.state.requests.activity;
+    let mut last = pulse.last_before(scene.now, columns).and_then(chart.sample);
     let mut samples = Vec::with_capacity(columns);
-    for interval in pulse.last(scene.now, columns) {
+    for interval in pulse.recent(scene.now, columns) {
         let fallback = match chart.kind {
             MetricKind::Counter => Some(0),
             MetricKind::Micros => None,

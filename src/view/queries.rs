@@ -21,10 +21,10 @@ use super::{
     pane::{self, Legend, Searched},
     pulse, text,
 };
-use crate::ui::{ClickTarget, LookupView, Pane, Place, Row};
+use crate::ui::{ClickTarget, LookupView, Pane, Row, RowAnchor};
 use kadscope_engine::{
-    command::Figure,
-    dht::{Cause, Kind, SignedValue, peers, times, value_in_words},
+    command::ScriptVariable,
+    dht::{Cause, Kind, SignedValue, describe_record_value, format_peer_count, pluralize},
     state::Query,
 };
 
@@ -45,7 +45,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 
 fn title(scene: &Scene) -> Vec<Part> {
     let Scene { state, theme, .. } = *scene;
-    let in_flight = state.queries.in_flight();
+    let in_flight = state.queries.running_count();
     let mut title = vec![part(0, "Queries", theme.strong)];
     if in_flight > 0 {
         title.push(part(1, format!("{in_flight} in flight"), theme.active));
@@ -53,8 +53,8 @@ fn title(scene: &Scene) -> Vec<Part> {
     if state.queries.len() > in_flight {
         title.push(part(2, format!("{} done", state.queries.len() - in_flight), theme.quiet));
     }
-    if state.requests.served() > 0 {
-        title.push(part(3, format!("{} incoming", state.requests.served()), theme.quiet));
+    if state.requests.received_count() > 0 {
+        title.push(part(3, format!("{} incoming", state.requests.received_count()), theme.quiet));
     }
     title
 }
@@ -62,21 +62,21 @@ fn title(scene: &Scene) -> Vec<Part> {
 /// Draws everything inside the frame. Returns the legend, and whether queries are hidden.
 pub(super) fn draw_contents(canvas: &mut Canvas, area: Rect, scene: &Scene) -> (Legend, Overflow) {
     let Scene { state, ui, .. } = *scene;
-    let has_charts = !ui.presents
-        && ui.caption().is_none()
+    let has_charts = !ui.is_presenting
+        && ui.active_script().is_none()
         && (ui.zoomed && area.height >= 24 || area.height >= MIN_HEIGHT_FOR_CHARTS);
     let (charts, area) = split_top(area, has_charts.into());
     if has_charts {
         pulse::draw(canvas, charts, scene);
     }
-    if ui.lookup_view == LookupView::Off && !state.queries.is_empty() {
+    if ui.lookup_view == LookupView::Hidden && !state.queries.is_empty() {
         return (Legend::default(), table::draw(canvas, area, scene));
     }
     if let Some(legend) = idle::draw_lesson_figure(canvas, padded(area), scene) {
         return (legend, Overflow::default());
     }
 
-    let followed = ui.followed(state);
+    let followed = ui.followed_query(state);
     let mut rest = draw_list(canvas, area, scene, followed);
     rest = incoming::draw(canvas, rest, scene, if area.height < 20 && followed.is_some() { 2 } else { 3 });
     if rest.height < area.height && area.height >= 12 {
@@ -96,15 +96,15 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
     let is_filtered = pane::filter(scene, Pane::Queries).is_some();
     let height = if pane::has_focus(scene, Pane::Queries) || is_filtered {
         area.height / 3
-    } else if ui.presents || ui.spotlight(state).is_some() {
+    } else if ui.is_presenting || ui.spotlight(state).is_some() {
         1
     } else {
-        (area.height / 8).max(to_u16(state.queries.in_flight()).min(area.height / 3))
+        (area.height / 8).max(to_u16(state.queries.running_count()).min(area.height / 3))
     };
 
-    let rows = ui.queries(Place::from(followed.map(|query| Row::Query(query.id))), state);
+    let rows = ui.query_rows(RowAnchor::from(followed.map(|query| Row::Query(query.id))), state);
     let size = (usize::from(height.max(1)), pane::clicked_line(scene, Pane::Queries));
-    let window = list::window(rows.above, rows.at, rows.below, size, |_| 1);
+    let window = list::window(rows.above, rows.current, rows.below, size, |_| 1);
     if window.rows.is_empty() && is_filtered {
         let (message, rest) = split_top(area, 1);
         pane::draw_no_match(canvas, message, scene, "query", Searched::All);
@@ -118,7 +118,7 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, followed: Option<&Q
         let is_followed = followed.is_some_and(|followed| followed.id == query.id);
         let text_area = padded(row_area);
         canvas.render_widget(list_row(scene, query, is_followed, name_width, text_area.width.into()), text_area);
-        canvas.on_click(row_area, ClickTarget::Row(Pane::Queries, *row, Some(line_index)));
+        canvas.add_click_target(row_area, ClickTarget::Row(Pane::Queries, *row, Some(line_index)));
         animate_if_running(canvas, scene, query);
 
         if let Some(style) = pane::selection_style(scene, Pane::Queries, *row) {
@@ -136,7 +136,7 @@ fn name(query: &Query) -> String {
     if query.kind == Kind::Bootstrap {
         return query.kind.word().to_owned();
     }
-    format!("{} {}", query.kind.word(), text::clean_key(&query.target(), MAX_KEY_WIDTH))
+    format!("{} {}", query.kind.word(), text::escape_key(&query.format_target(), MAX_KEY_WIDTH))
 }
 
 fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, width: usize) -> Line<'static> {
@@ -155,12 +155,15 @@ fn list_row(scene: &Scene, query: &Query, is_followed: bool, name_width: usize, 
         Line::from(vec![glyph(scene, query), Span::raw(" "), Span::styled(name, name_style), Span::raw(padding)]);
     line.push_span(Span::styled(summary(scene, query), summary_style));
     if let Some(source) = query.call.as_ref().and_then(|call| call.source.as_ref()) {
-        line.push_span(Span::styled(format!(" · {}", text::clean(source)), theme.quiet));
+        line.push_span(Span::styled(format!(" · {}", text::escape(source)), theme.quiet));
     }
 
     // The time of a paused query would only measure how long the viewer takes.
-    let time =
-        if is_running && state.paused.is_some() { "paused".to_owned() } else { text::duration(query.lasted(now)) };
+    let time = if is_running && state.paused.is_some() {
+        "paused".to_owned()
+    } else {
+        text::format_short_duration(query.elapsed(now))
+    };
     let number = query.id.to_string();
     let ending =
         [format!("{number}  {time:>6}"), time].into_iter().find(|ending| line.width() + 2 + ending.len() <= width);
@@ -176,7 +179,7 @@ pub(super) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
     match (&query.finished, &query.verdict) {
         (None, _) if scene.state.paused.is_some() => Span::styled("‖", theme.active),
         (None, _) => {
-            let frame = query.lasted(scene.now).as_millis() / SPINNER_INTERVAL.as_millis() % SPINNER.len() as u128;
+            let frame = query.elapsed(scene.now).as_millis() / SPINNER_INTERVAL.as_millis() % SPINNER.len() as u128;
             Span::styled(SPINNER[usize::try_from(frame).unwrap_or(0)], theme.active)
         }
         (Some(_), Some(verdict)) if !verdict.is_ok() => Span::styled("✗", theme.bad),
@@ -186,50 +189,50 @@ pub(super) fn glyph(scene: &Scene, query: &Query) -> Span<'static> {
 
 /// Requests further frames if a query's spinner is turning.
 pub(super) fn animate_if_running(canvas: &mut Canvas, scene: &Scene, query: &Query) {
-    let is_time_passing = scene.ui.replay.as_ref().is_none_or(|replay| replay.playing);
+    let is_time_passing = scene.ui.replay.as_ref().is_none_or(|replay| replay.is_playing);
     canvas.drawn.is_animated |= query.finished.is_none() && scene.state.paused.is_none() && is_time_passing;
 }
 
 /// Returns a query's progress or result in a few words.
 pub(super) fn summary(scene: &Scene, query: &Query) -> String {
-    if matches!(scene.quiz(), Some(Figure::Holders | Figure::Asked | Figure::K)) {
+    if matches!(scene.quiz(), Some(ScriptVariable::Holders | ScriptVariable::Asked | ScriptVariable::K)) {
         return String::new();
     }
     let counts = query.counts(scene.now);
     let mut parts = Vec::new();
-    if !scene.state.broken_by(query).is_empty() {
+    if !scene.state.visible_violations(query).is_empty() {
         parts.push("breaks a rule".to_owned());
     }
 
     if query.finished.is_some() {
         parts.push(short_result(scene, query));
-    } else if query.stores > 0 {
-        parts.push(format!("stored on {} of {}", query.stored.len(), query.stores));
-    } else if counts.asked > 0 {
-        parts.push(format!("{} responded", counts.answered));
-        if counts.open > 0 {
-            parts.push(format!("{} waiting", counts.open));
+    } else if query.store_requests > 0 {
+        parts.push(format!("stored on {} of {}", query.stored_at.len(), query.store_requests));
+    } else if counts.requests > 0 {
+        parts.push(format!("{} responded", counts.responses));
+        if counts.pending > 0 {
+            parts.push(format!("{} waiting", counts.pending));
         }
     }
-    let failures = counts.failed + counts.silent + query.unstored;
+    let failures = counts.failures + counts.timed_out + query.failed_stores;
     if failures > 0 {
         parts.push(format!("{failures} failed"));
     }
 
     // The diagram shows the next peers of only one query.
-    if scene.state.queries.in_flight() > 1 {
+    if scene.state.queries.running_count() > 1 {
         let next = lookup::next_peers(scene, query);
         if !next.is_empty() {
-            parts.push(format!("next: {}", names::several(scene, &next, MAX_NAMED_NEXT)));
+            parts.push(format!("next: {}", names::format_list(scene, &next, MAX_NAMED_NEXT)));
         }
     }
-    text::clean(&parts.join(", ")).into_owned()
+    text::escape(&parts.join(", ")).into_owned()
 }
 
 fn short_result(scene: &Scene, query: &Query) -> String {
     let Some(verdict) = &query.verdict else { return "ended".to_owned() };
     let opening_clause = || verdict.text.split(['.', ';', '(']).next().unwrap_or_default().trim_end().to_owned();
-    if !verdict.is_ok() || query.is_past() || query.is_partly_seen() {
+    if !verdict.is_ok() || query.finished_before_attach() || query.is_partly_observed() {
         return opening_clause();
     }
     match (query.kind, query.best_value()) {
@@ -237,19 +240,21 @@ fn short_result(scene: &Scene, query: &Query) -> String {
             let holders = query.values.iter().find(|(other, _)| other == value).map(|(_, holders)| holders);
             let source = match holders.into_iter().flatten().flatten().count() {
                 0 => "this node".to_owned(),
-                count => peers(count),
+                count => format_peer_count(count),
             };
-            if SignedValue::of(&query.key, value).is_some() {
+            if SignedValue::decode(&query.key, value).is_some() {
                 return format!("IPNS record from {source}");
             }
-            let value = value_in_words(&query.key, value, query.started_at);
-            format!("“{}” from {source}", text::cut(&value, MAX_KEY_WIDTH))
+            let value = describe_record_value(&query.key, value, query.wall_clock_start);
+            format!("“{}” from {source}", text::truncate(&value, MAX_KEY_WIDTH))
         }
-        (Kind::Put | Kind::Republish | Kind::Replicate, _) => format!("stored on {}", peers(query.stored.len())),
-        (Kind::Provide | Kind::Reprovide, _) => format!("announced to {}", peers(query.stored.len())),
-        (Kind::Providers, _) => times(query.providers.len() + query.more_providers, "provider"),
+        (Kind::Put | Kind::Republish | Kind::Replicate, _) => {
+            format!("stored on {}", format_peer_count(query.stored_at.len()))
+        }
+        (Kind::Provide | Kind::Reprovide, _) => format!("announced to {}", format_peer_count(query.stored_at.len())),
+        (Kind::Providers, _) => pluralize(query.providers.len() + query.dropped_providers, "provider"),
         (Kind::Closest | Kind::Bootstrap, _) => {
-            format!("{} responded", peers(query.counts(scene.now).answered as usize))
+            format!("{} responded", format_peer_count(query.counts(scene.now).responses as usize))
         }
         (Kind::Get | Kind::Copies | Kind::ProviderCopies, _) => opening_clause(),
     }
@@ -258,8 +263,8 @@ fn short_result(scene: &Scene, query: &Query) -> String {
 /// Returns the complete result of a query, or its progress while it runs.
 pub(super) fn outcome(scene: &Scene, query: &Query) -> String {
     match &query.verdict {
-        Some(verdict) => text::clean(&format!("{}{}", verdict.text, query.late_text())).into_owned(),
-        None if query.asked == 0 && query.finished.is_none() => "starting…".to_owned(),
+        Some(verdict) => text::escape(&format!("{}{}", verdict.text, query.late_responses_suffix())).into_owned(),
+        None if query.requests == 0 && query.finished.is_none() => "starting…".to_owned(),
         None => summary(scene, query),
     }
 }

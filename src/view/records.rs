@@ -2,7 +2,7 @@
 
 mod page;
 
-pub(super) use page::{write, write_of};
+pub(super) use page::{write, write_node_store};
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -21,13 +21,15 @@ use super::{
     pane::{self, Legend, Searched},
     text,
 };
-use crate::ui::{MAX_FILTERED, Pane, Row};
+use crate::ui::{MAX_FILTERED_RECORDS, Pane, Row};
 use kadscope_engine::{
-    dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, approximately, as_text, hex, name},
+    dht::{Key, PeerId, Position, RemovalReason, SignedValue, Timestamp, count_to_f64, hex, name, value_as_text},
     state::{
         State,
         copy_expiry::KnownCopies,
-        records::{Again, Item, KeptRecord, record_called, record_came, records_counts},
+        records::{
+            NextResend, RecordEntry, RecordIdentity, format_record_counts, format_record_name, format_record_origin,
+        },
     },
 };
 
@@ -59,7 +61,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let inside = pane::draw(canvas, area, scene, Pane::Records, title(scene));
     let list_area = draw_history(canvas, inside, scene);
     if state.records.is_empty() {
-        let message = if state.program.is_store_closed {
+        let message = if state.program.is_store_unreadable {
             "The program has a store of its own, which is not read. `Tap::read_store` allows it, if the store's `records` \
              and `provided` work."
         } else if state.session.program.is_some() {
@@ -74,10 +76,16 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         return;
     }
 
-    let rows = ui.records(ui.place_in(Pane::Records), state, scene.demo);
+    let rows = ui.record_rows(ui.anchor_for(Pane::Records), state, scene.demo);
     let window = pane::visible_rows(scene, Pane::Records, list_area, rows);
     if window.rows.is_empty() {
-        pane::draw_no_match(canvas, list_area, scene, "record", Searched::new(state.records.len(), MAX_FILTERED));
+        pane::draw_no_match(
+            canvas,
+            list_area,
+            scene,
+            "record",
+            Searched::new(state.records.len(), MAX_FILTERED_RECORDS),
+        );
         return;
     }
     draw_rows(canvas, list_area, scene, window.rows);
@@ -89,7 +97,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
 }
 
 /// Draws the store of the node in `scene` within the frame of a page. Also sets how far the page can be scrolled.
-pub(super) fn draw_of(canvas: &mut Canvas, inside: Rect, scene: &Scene) {
+pub(super) fn draw_node_store(canvas: &mut Canvas, inside: Rect, scene: &Scene) {
     let records = &scene.state.records;
     let list_area = draw_history(canvas, inside, scene);
     if records.is_empty() {
@@ -99,7 +107,7 @@ pub(super) fn draw_of(canvas: &mut Canvas, inside: Rect, scene: &Scene) {
 
     let height = usize::from(list_area.height.saturating_sub(1));
     let max_scroll = records.len().saturating_sub(height);
-    let first_visible = usize::from(scene.ui.scroll()).min(max_scroll);
+    let first_visible = usize::from(scene.ui.page_scroll()).min(max_scroll);
     let rows = records.iter().skip(first_visible).take(height).map(|(id, record)| (Row::Record(id), record));
     draw_rows(canvas, list_area, scene, rows.collect());
     canvas.drawn.max_scroll = to_u16(max_scroll);
@@ -110,11 +118,11 @@ fn draw_history(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Rect {
     let lines = if area.height >= MIN_HEIGHT_FOR_HISTORY { history_lines(scene, area) } else { Vec::new() };
     let height = u16::try_from(lines.len()).unwrap_or(0);
     let [list_area, history_area] = Layout::vertical([Constraint::Fill(1), Constraint::Length(height)]).areas(area);
-    canvas.write(history_area, lines);
+    canvas.write_lines(history_area, lines);
     list_area
 }
 
-fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &KeptRecord)>) {
+fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &RecordEntry)>) {
     let has_expired_record = rows.iter().any(|(_, record)| record.is_expired(scene.now));
     let has_expired_copies = rows.iter().any(|(_, record)| expired_copies(scene, record).is_some());
     let expiry_widths = match (has_expired_copies, has_expired_record) {
@@ -129,27 +137,33 @@ fn draw_rows(canvas: &mut Canvas, area: Rect, scene: &Scene, rows: Vec<(Row, &Ke
     let Scene { state, now, .. } = *scene;
     let neighbors = Neighbors::new(state);
     let short_name = |peer: PeerId| names::short(scene, &peer);
-    Columns::<&KeptRecord>::styled(|record| record_style(scene, record))
-        .text("key", [10, usize::from(area.width / 6).max(12)], 0, |record, _| KeyText(name::spoken(&record.item.key)))
-        .text("kind", [8, 8], 3, |record, _| if record.item.provider().is_some() { "provider" } else { "value" })
-        .text("value or provider", [10, usize::MAX], 2, |record, _| {
-            record.item.provider().map_or_else(|| format_value(record), short_name)
+    Columns::<&RecordEntry>::styled(|record| record_style(scene, record))
+        .text("key", [10, usize::from(area.width / 6).max(12)], 0, |record, _| {
+            KeyText(name::display_key(&record.identity.key))
         })
-        .number("size", [6, 6], 8, |record, _| record.item.provider().is_none().then(|| record.size.to_string()))
-        .text("origin", [17, 22], 4, |record, _| record_came(record.how(), record.from().map(short_name).as_deref()))
+        .text("kind", [8, 8], 3, |record, _| if record.identity.provider().is_some() { "provider" } else { "value" })
+        .text("value or provider", [10, usize::MAX], 2, |record, _| {
+            record.identity.provider().map_or_else(|| format_value(record), short_name)
+        })
+        .number("size", [6, 6], 8, |record, _| record.identity.provider().is_none().then(|| record.size.to_string()))
+        .text("origin", [17, 22], 4, |record, _| {
+            format_record_origin(record.origin(), record.sender().map(short_name).as_deref())
+        })
         .text("publisher", [9, 12], 7, |record, _| record.publisher.map(short_name))
-        .text("rank", [9, 9], 6, |record, _| neighbors.format_rank(&record.item.key))
+        .text("rank", [9, 9], 6, |record, _| neighbors.format_rank(&record.identity.key))
         .text("TTL left", [8, 8], 5, |record, width| ttl_bar(scene, record, width))
         .number("expires", expiry_widths, 1, |record, width| format_expiry(scene, record, width))
-        .number("resend", [8, 8], 9, |record, _| match state.records.stores.again(record, &state.session, now) {
-            Again::At(at) => format!("~{}", clock(at.since(now))),
-            Again::Never => "–".to_owned(),
+        .number("resend", [8, 8], 9, |record, _| {
+            match state.records.schedule.next_resend(record, &state.session, now) {
+                NextResend::At(at) => format!("~{}", format_remaining(at.since(now))),
+                NextResend::Never => "–".to_owned(),
+            }
         })
         .draw(canvas, area, scene, Pane::Records, rows);
 }
 
-fn record_style(scene: &Scene, record: &KeptRecord) -> Style {
-    if record.is_lit(scene.now) {
+fn record_style(scene: &Scene, record: &RecordEntry) -> Style {
+    if record.is_highlighted(scene.now) {
         scene.theme.good.patch(scene.theme.strong)
     } else if scene.state.is_unsent(record) {
         scene.theme.mark
@@ -166,22 +180,22 @@ fn title(scene: &Scene) -> Vec<Part> {
     let mut title = vec![part(0, "Records", theme.strong)];
     if !records.is_empty() {
         let [values, providers] = records.counts();
-        title.push(part(1, records_counts(values, providers), theme.strong));
+        title.push(part(1, format_record_counts(values, providers), theme.strong));
     }
-    if !state.unsent.is_empty() {
-        title.push(part(1, format!("{} waiting for a server", state.unsent.len()), theme.mark));
+    if !state.unsent_records.is_empty() {
+        title.push(part(1, format!("{} waiting for a server", state.unsent_records.len()), theme.mark));
     }
-    if records.unlisted > 0 {
-        title.push(part(2, format!("{} more, not listed", records.unlisted), theme.active));
+    if records.unlisted_count > 0 {
+        title.push(part(2, format!("{} more, not listed", records.unlisted_count), theme.active));
     }
     title
 }
 
 /// Returns a value as text, or in hex.
-fn format_value(record: &KeptRecord) -> String {
+fn format_value(record: &RecordEntry) -> String {
     let Some(value) = record.value.as_deref() else { return "…".to_owned() };
-    let signed = SignedValue::of(&record.item.key, value).map(|signed| signed.to_string());
-    signed.or_else(|| as_text(value)).unwrap_or_else(|| hex(value))
+    let signed = SignedValue::decode(&record.identity.key, value).map(|signed| signed.to_string());
+    signed.or_else(|| value_as_text(value)).unwrap_or_else(|| hex(value))
 }
 
 /// The positions of this node and of the peers in its table, computed once per frame.
@@ -215,9 +229,9 @@ impl Neighbors {
 }
 
 /// Returns the remaining part of the TTL as a bar.
-fn ttl_bar(scene: &Scene, record: &KeptRecord, width: usize) -> Line<'static> {
+fn ttl_bar(scene: &Scene, record: &RecordEntry, width: usize) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
-    let Some(expires) = record.expires else {
+    let Some(expires) = record.expires_at else {
         let are_copies_expired = remote_copies(scene, record).is_some_and(|copies| copies.are_all_expired(now));
         let glyph = if are_copies_expired { BAR_EMPTY } else { BAR_FILLED };
         return Line::styled(glyph.repeat(width), theme.quiet);
@@ -225,8 +239,8 @@ fn ttl_bar(scene: &Scene, record: &KeptRecord, width: usize) -> Line<'static> {
 
     let ttl_secs = state.session.record_ttl.as_secs_f64().max(1.0);
     let fraction = round_up_remaining(expires.since(now)).as_secs_f64() / ttl_secs;
-    let filled = text::bar_columns((fraction * approximately(width)).ceil()).min(width);
-    let style = if record.is_lit(now) { theme.good.patch(theme.strong) } else { theme.good };
+    let filled = text::bar_columns((fraction * count_to_f64(width)).ceil()).min(width);
+    let style = if record.is_highlighted(now) { theme.good.patch(theme.strong) } else { theme.good };
     Line::from(vec![
         Span::styled(BAR_FILLED.repeat(filled), style),
         Span::styled(BAR_EMPTY.repeat(width - filled), theme.quiet),
@@ -234,8 +248,8 @@ fn ttl_bar(scene: &Scene, record: &KeptRecord, width: usize) -> Line<'static> {
 }
 
 /// Returns the time until a record expires, in at most `max_width` columns.
-fn format_expiry(scene: &Scene, record: &KeptRecord, max_width: usize) -> String {
-    match record.expires {
+fn format_expiry(scene: &Scene, record: &RecordEntry, max_width: usize) -> String {
+    match record.expires_at {
         _ if scene.state.is_unsent(record) => NOT_SENT.to_owned(),
         None => {
             let copies = expired_copies(scene, record).filter(|label| text::width(label) <= max_width);
@@ -245,19 +259,19 @@ fn format_expiry(scene: &Scene, record: &KeptRecord, max_width: usize) -> String
             let labels = [EXPIRED_LABEL, SHORT_EXPIRED_LABEL];
             labels.into_iter().find(|label| text::width(label) <= max_width).unwrap_or_default().to_owned()
         }
-        Some(at) => clock(at.since(scene.now)),
+        Some(at) => format_remaining(at.since(scene.now)),
     }
 }
 
 /// Returns how many copies of this node's own value have expired at other peers; `None` if none has.
-fn expired_copies(scene: &Scene, record: &KeptRecord) -> Option<String> {
-    remote_copies(scene, record)?.expired(scene.now)
+fn expired_copies(scene: &Scene, record: &RecordEntry) -> Option<String> {
+    remote_copies(scene, record)?.describe_expired(scene.now)
 }
 
 /// Returns the copies of this node's own value at other peers.
-fn remote_copies(scene: &Scene, record: &KeptRecord) -> Option<KnownCopies> {
-    let is_own_value = record.expires.is_none() && record.item.provider().is_none();
-    is_own_value.then(|| scene.state.known_copies(&record.item.key))
+fn remote_copies(scene: &Scene, record: &RecordEntry) -> Option<KnownCopies> {
+    let is_own_value = record.expires_at.is_none() && record.identity.provider().is_none();
+    is_own_value.then(|| scene.state.known_copies(&record.identity.key))
 }
 
 /// Rounds a remaining time up: to seconds below a minute, then to larger steps, so that an idle screen rarely changes.
@@ -268,9 +282,9 @@ fn round_up_remaining(remaining: Duration) -> Duration {
 }
 
 /// Returns a remaining time as `0:42` or `1:25`, and from an hour on as `47 h`.
-pub(super) fn clock(remaining: Duration) -> String {
+pub(super) fn format_remaining(remaining: Duration) -> String {
     let seconds = round_up_remaining(remaining).as_secs();
-    if seconds >= 3_600 { text::long(seconds) } else { format!("{}:{:02}", seconds / 60, seconds % 60) }
+    if seconds >= 3_600 { text::format_long_duration(seconds) } else { format!("{}:{:02}", seconds / 60, seconds % 60) }
 }
 
 /// A record that was recently removed or refused.
@@ -284,23 +298,29 @@ struct HistoryEntry {
 fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     let Scene { state, theme, now, .. } = *scene;
     let mut entries = Vec::new();
-    for removed in state.records.just_gone(now) {
-        let mut subject = item_name(scene, &removed.record.item);
+    for removed in state.records.recently_removed(now) {
+        let mut subject = item_name(scene, &removed.record.identity);
         let mut replaced_by = None;
-        if removed.why == Some(RemovalReason::Replaced) {
-            subject = format!("{subject} “{}”", text::clean_cut(&format_value(&removed.record), 20));
-            replaced_by = state.records.after(removed).map(|arrival| arrival.from.unwrap_or(state.session.peer));
+        if removed.reason == Some(RemovalReason::Replaced) {
+            subject = format!("{subject} “{}”", text::escape_truncated(&format_value(&removed.record), 20));
+            replaced_by =
+                state.records.replacement_for(removed).map(|arrival| arrival.sender.unwrap_or(state.session.peer));
         }
         let replaced_by = replaced_by.map(|peer| names::short(scene, &peer));
-        let description = format_removal(&subject, removed.why, replaced_by.as_deref(), &text::ago(removed.at, now));
-        entries.push(HistoryEntry { at: removed.at, marker: Span::styled(" × ", theme.quiet), description });
+        let description = format_removal(
+            &subject,
+            removed.reason,
+            replaced_by.as_deref(),
+            &text::format_ago(removed.removed_at, now),
+        );
+        entries.push(HistoryEntry { at: removed.removed_at, marker: Span::styled(" × ", theme.quiet), description });
     }
-    for refused in state.records.just_refused(now) {
-        let sender = names::short(scene, &refused.from);
-        let subject = item_name(scene, &refused.item);
-        let ago = text::ago(refused.at, now);
+    for refused in state.records.recently_refused(now) {
+        let sender = names::short(scene, &refused.sender);
+        let subject = item_name(scene, &refused.identity);
+        let ago = text::format_ago(refused.refused_at, now);
         let description = format!("{subject} from {sender} was refused {ago}: {}", refused.failure);
-        entries.push(HistoryEntry { at: refused.at, marker: Span::styled(" ✗ ", theme.bad), description });
+        entries.push(HistoryEntry { at: refused.refused_at, marker: Span::styled(" ✗ ", theme.bad), description });
     }
     entries.sort_by_key(|entry| Reverse(entry.at));
     entries.truncate(usize::from(area.height / HISTORY_HEIGHT_DIVISOR));
@@ -309,17 +329,17 @@ fn history_lines(scene: &Scene, area: Rect) -> Vec<Line<'static>> {
     entries
         .into_iter()
         .map(|entry| {
-            let description = text::clean_cut(&entry.description, width);
+            let description = text::escape_truncated(&entry.description, width);
             Line::from(vec![entry.marker, Span::styled(description, theme.quiet)])
         })
         .collect()
 }
 
 /// Returns the name of a value or a provider record.
-fn item_name(scene: &Scene, item: &Item) -> String {
+fn item_name(scene: &Scene, item: &RecordIdentity) -> String {
     let provider = item.provider().map(|peer| names::short(scene, &peer));
-    let key = name::spoken(&item.key);
-    record_called(&text::clean_key(&key, 40), provider.as_deref())
+    let key = name::display_key(&item.key);
+    format_record_name(&text::escape_key(&key, 40), provider.as_deref())
 }
 
 fn format_removal(subject: &str, reason: Option<RemovalReason>, replaced_by: Option<&str>, ago: &str) -> String {

@@ -20,7 +20,7 @@ use super::{
 use crate::ui::Row;
 use kadscope_engine::{
     dht::{Bucket, Entry, PeerId, RemoteEntry},
-    state::{Buckets, Status, tables::ReadTable},
+    state::{Buckets, PeerStatus, tables::TableSnapshot},
 };
 
 const NAME_WIDTH: usize = 18;
@@ -30,20 +30,20 @@ const MAX_NAMED_PEERS: usize = 6;
 const MAP_HEIGHT: u16 = 14;
 
 pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
-    let read = scene.state.tables.of(owner);
-    if let Some((at, reason)) = scene.state.tables.unread(owner) {
-        let at = text::clock(*at);
-        page.text(&match read.map(|read| text::clock(read.at)) {
+    let read = scene.state.remote_tables.get(owner);
+    if let Some((at, reason)) = scene.state.remote_tables.failed_read(owner) {
+        let at = text::format_session_time(*at);
+        page.paragraph(&match read.map(|read| text::format_session_time(read.read_at)) {
             Some(before) => {
                 format!("Could not read the table again at {at}: {reason}. Below is the table read at {before}.")
             }
             None => format!("Could not read the table at {at}: {reason}. `table PEER` tries again."),
         });
-        page.blank();
+        page.blank_line();
     }
     let Some(read) = read else {
-        if scene.state.tables.unread(owner).is_none() {
-            page.text("Reading the table. This takes seconds, or up to 20 s if the peer does not respond.");
+        if scene.state.remote_tables.failed_read(owner).is_none() {
+            page.paragraph("Reading the table. This takes seconds, or up to 20 s if the peer does not respond.");
         }
         return;
     };
@@ -51,7 +51,7 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     let (added, removed) = read.changes();
     write_summary(page, scene, read, &added, &removed);
 
-    page.title("Buckets (● known to this node)");
+    page.heading("Buckets (● known to this node)");
     let table = to_local_buckets(scene, read);
     let max_entries = table.iter().map(|bucket| bucket.entries.len()).max().unwrap_or(0);
     for bucket in table.iter() {
@@ -59,16 +59,16 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
     }
 
     let width = to_u16(page.width);
-    if map::fits(Rect::new(0, 0, width, MAP_HEIGHT)) && table.entries() > 0 {
+    if map::fits(Rect::new(0, 0, width, MAP_HEIGHT)) && table.entry_count() > 0 {
         let mut legend = Legend::default();
-        page.blank();
+        page.blank_line();
         page.lines.extend(capture::render_lines(width, MAP_HEIGHT, |canvas, area| {
             legend = map::draw_remote_table(canvas, area, scene, owner, &table);
         }));
         page.line(legend.to_line(scene, page.width));
     }
 
-    page.title("Entries");
+    page.heading("Entries");
     let new_peers: BTreeSet<PeerId> = added.into_iter().collect();
     for bucket in &read.table.buckets {
         for entry in &bucket.entries {
@@ -76,48 +76,48 @@ pub(super) fn write(page: &mut PageWriter, scene: &Scene, owner: &PeerId) {
             page.row(Row::Peer(entry.peer), vec![line]);
         }
     }
-    page.blank();
-    page.text(
+    page.blank_line();
+    page.paragraph(
         "As reported by the peer: entries may be stale. The peer does not report entries without an address, pending \
          entries, or the order and age of entries.",
     );
 }
 
-fn write_summary(page: &mut PageWriter, scene: &Scene, read: &ReadTable, added: &[PeerId], removed: &[PeerId]) {
-    let status = format!("at {}, {}", text::clock(read.at), read.table.completeness());
-    page.fact("read", &status);
+fn write_summary(page: &mut PageWriter, scene: &Scene, read: &TableSnapshot, added: &[PeerId], removed: &[PeerId]) {
+    let status = format!("at {}, {}", text::format_session_time(read.read_at), read.table.describe_completeness());
+    page.field("read", &status);
 
     let local_peer = scene.state.session.peer;
     let membership =
         read.table.buckets.iter().find(|bucket| bucket.entries.iter().any(|entry| entry.peer == local_peer));
     let membership = membership.map(|bucket| format!("in its table, in bucket {}", bucket.cpl));
-    page.fact("this node", &membership.unwrap_or_else(|| "not in its table".to_owned()));
+    page.field("this node", &membership.unwrap_or_else(|| "not in its table".to_owned()));
 
     let known: Vec<_> = read.table.entries().filter_map(|entry| peers::known_status(scene, &entry.peer)).collect();
-    let gone = known.iter().filter(|status| **status == Status::Gone).count();
+    let gone = known.iter().filter(|status| **status == PeerStatus::Unreachable).count();
     let total = read.table.len();
     let known = known.len() - gone;
     let gone = if gone == 0 { String::new() } else { format!(", {gone} unreachable") };
-    page.fact("entries", &format!("{total}, {known} known to this node{gone}"));
+    page.field("entries", &format!("{total}, {known} known to this node{gone}"));
 
-    if let Some((previous_time, _)) = &read.before {
-        let added = names::several(scene, added, MAX_NAMED_PEERS);
-        let removed = names::several(scene, removed, MAX_NAMED_PEERS);
-        page.fact("changes", &format_changes(&text::clock(*previous_time), &added, &removed));
+    if let Some((previous_time, _)) = &read.previous {
+        let added = names::format_list(scene, added, MAX_NAMED_PEERS);
+        let removed = names::format_list(scene, removed, MAX_NAMED_PEERS);
+        page.field("changes", &format_changes(&text::format_session_time(*previous_time), &added, &removed));
     }
-    if let Some((missing, gone)) = read.against_truth() {
-        let missing = names::several(scene, &missing, MAX_NAMED_PEERS);
-        let gone = names::several(scene, &gone, MAX_NAMED_PEERS);
-        page.fact("true table", &format_true_table_diff(&missing, &gone));
+    if let Some((missing, gone)) = read.discrepancies() {
+        let missing = names::format_list(scene, &missing, MAX_NAMED_PEERS);
+        let gone = names::format_list(scene, &gone, MAX_NAMED_PEERS);
+        page.field("true table", &format_true_table_diff(&missing, &gone));
     }
 }
 
 /// Converts the buckets to those of this node, for drawing. Entries count as connected if this node knows them and has
 /// not failed to reach them.
-fn to_local_buckets(scene: &Scene, read: &ReadTable) -> Buckets {
+fn to_local_buckets(scene: &Scene, read: &TableSnapshot) -> Buckets {
     let entry = |entry: &RemoteEntry| {
         let status = peers::known_status(scene, &entry.peer);
-        Entry { peer: entry.peer, connected: status.is_some_and(|status| status != Status::Gone) }
+        Entry { peer: entry.peer, connected: status.is_some_and(|status| status != PeerStatus::Unreachable) }
     };
     let buckets = read.table.buckets.iter().map(|bucket| {
         let entries = bucket.entries.iter().map(entry).collect();
@@ -147,7 +147,7 @@ fn bucket_line(scene: &Scene, bucket: &Bucket, max_entries: usize, width: usize)
     }
 
     let mut line = Line::from(Span::styled(format!("{:>4}", format!("#{}", bucket.cpl)), theme.accent));
-    line.push_span(Span::styled(format!(" {:>7}  ", text::share(bucket.cpl)), theme.quiet));
+    line.push_span(Span::styled(format!(" {:>7}  ", text::format_keyspace_share(bucket.cpl)), theme.quiet));
     line.spans.extend(slots);
     line.push_span(Span::styled(format!("  {}/{k}", bucket.entries.len()), theme.quiet));
     line
@@ -160,7 +160,7 @@ fn entry_line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width:
         None => Line::styled("? unknown", scene.theme.quiet),
     };
     let padding = STATUS_WIDTH.saturating_sub(status.width());
-    let name = text::cut(&names::full(scene, &entry.peer), NAME_WIDTH).into_owned();
+    let name = text::truncate(&names::full(scene, &entry.peer), NAME_WIDTH).into_owned();
     let gap = NAME_WIDTH.saturating_sub(text::width(&name));
 
     let mut spans = vec![Span::raw(format!(" {cpl:>3}  {name}{}", " ".repeat(gap)))];
@@ -169,10 +169,10 @@ fn entry_line(scene: &Scene, cpl: u16, entry: &RemoteEntry, is_new: bool, width:
     if is_new {
         spans.push(Span::styled("new  ", scene.theme.active));
     }
-    if !scene.ui.presents {
+    if !scene.ui.is_presenting {
         let addresses = entry.addresses.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
         let address_width = width.saturating_sub(NAME_WIDTH + STATUS_WIDTH + 8);
-        spans.push(Span::styled(text::clean_cut(&addresses, address_width), scene.theme.quiet));
+        spans.push(Span::styled(text::escape_truncated(&addresses, address_width), scene.theme.quiet));
     }
     Line::from(spans)
 }

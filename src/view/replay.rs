@@ -8,27 +8,27 @@ use ratatui::{
 use super::{Scene, canvas::Canvas, text};
 use crate::ui::ClickTarget;
 use kadscope_engine::{
-    dht::{Timestamp, clock},
+    dht::{Timestamp, format_session_time},
     recording::TimelineMark,
-    session::playback::Replay,
+    session::playback::PlaybackState,
 };
 
 /// A timeline narrower than this is not useful, and is omitted.
 const MIN_TIMELINE_WIDTH: usize = 8;
 
-pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &Replay) {
+pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &PlaybackState) {
     let Scene { theme, .. } = scene;
-    let speed = match replay.speed {
+    let speed = match replay.speed_exponent {
         speed @ 0.. => format!("{}×", 1_u32 << speed.min(30)),
         speed => format!("1/{}×", 1_u32 << (-speed).min(30)),
     };
-    let glyph = if replay.playing { "▶" } else { "■" };
+    let glyph = if replay.is_playing { "▶" } else { "■" };
     // A plus sign marks totals that may still grow.
-    let suffix = if replay.is_whole { "" } else { "+" };
-    let format_time = if replay.place.is_some() { clock } else { format_precise_time };
+    let suffix = if replay.is_fully_read { "" } else { "+" };
+    let format_time = if replay.source_name.is_some() { format_session_time } else { format_precise_time };
     let short_status = format!("{glyph} {speed}  {}", format_time(replay.now));
     let full_status = format!("{short_status} of {}{suffix}", format_time(replay.end));
-    let events = format!("event {} of {}{suffix}", replay.event, replay.events);
+    let events = format!("event {} of {}{suffix}", replay.event_index, replay.event_count);
 
     let width = usize::from(area.width);
     let status = if text::width(&full_status) <= width { full_status } else { short_status };
@@ -51,16 +51,16 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, replay: &Repl
 }
 
 /// Makes each column of the timeline a click target.
-fn add_timeline_click_targets(canvas: &mut Canvas, area: Rect, replay: &Replay, columns: usize) {
+fn add_timeline_click_targets(canvas: &mut Canvas, area: Rect, replay: &PlaybackState, columns: usize) {
     let length = replay.end.0.saturating_sub(replay.begin.0);
     for (index, x) in (0..columns as u64).zip(area.x..) {
         let at = length.saturating_mul(index) / (columns as u64 - 1).max(1);
-        canvas.on_click(Rect { x, width: 1, ..area }, ClickTarget::Moment(Timestamp(replay.begin.0 + at)));
+        canvas.add_click_target(Rect { x, width: 1, ..area }, ClickTarget::SeekBar(Timestamp(replay.begin.0 + at)));
     }
 }
 
 /// Returns the timeline. The part already played is heavier, and each column shows the worst event in it.
-fn timeline(scene: &Scene, replay: &Replay, columns: usize) -> Vec<Span<'static>> {
+fn timeline(scene: &Scene, replay: &PlaybackState, columns: usize) -> Vec<Span<'static>> {
     let theme = scene.theme;
     let length = replay.end.0.saturating_sub(replay.begin.0).max(1);
     let column_at =
@@ -68,7 +68,7 @@ fn timeline(scene: &Scene, replay: &Replay, columns: usize) -> Vec<Span<'static>
 
     let mut marks = vec![TimelineMark::Nothing; columns];
     for (index, mark) in (0..).zip(replay.marks.iter()) {
-        let column = column_at(replay.mark.saturating_mul(index));
+        let column = column_at(replay.micros_per_mark.saturating_mul(index));
         marks[column] = marks[column].max(*mark);
     }
 

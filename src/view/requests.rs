@@ -1,7 +1,7 @@
 //! The Requests pane: statistics for each kind of request, the latest incoming requests, and the most active peers
 //! and keys.
 
-mod kinds;
+mod stats;
 
 use ratatui::{
     layout::{Constraint, Layout, Rect},
@@ -22,10 +22,10 @@ use super::{
 };
 use crate::ui::Pane;
 use kadscope_engine::{
-    dht::{Direction, Key, Mode, PeerId, Reply, RpcKind, name, times},
-    state::requests::ServedRequest,
+    dht::{Direction, Key, Mode, PeerId, Reply, RpcKind, name, pluralize},
+    state::requests::ReceivedRequest,
 };
-use kinds::RequestStatsTable;
+use stats::RequestStatsTable;
 
 /// The statistics table has a header, one line per kind, one line for identify, and a blank line.
 const STATS_HEIGHT: u16 = 8;
@@ -45,13 +45,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let stats_height = if inside.height >= min_height { STATS_HEIGHT } else { 0 };
     let [stats_area, lower_area] =
         Layout::vertical([Constraint::Length(stats_height), Constraint::Fill(1)]).areas(inside);
-    canvas.write(stats_area, RequestStatsTable::new(scene, stats_area.width.into()).lines());
+    canvas.write_lines(stats_area, RequestStatsTable::new(scene, stats_area.width.into()).lines());
 
     let rankings_width = if lower_area.width >= MIN_WIDTH_FOR_RANKINGS { lower_area.width / 3 } else { 0 };
     let [list_area, rankings_area] =
         Layout::horizontal([Constraint::Fill(1), Constraint::Length(rankings_width)]).areas(lower_area);
     if rankings_width > 0 {
-        canvas.write(rankings_area, ranking_lines(scene, rankings_area.width.into()));
+        canvas.write_lines(rankings_area, ranking_lines(scene, rankings_area.width.into()));
     }
     let overflow = draw_list(canvas, list_area, scene);
 
@@ -69,13 +69,13 @@ fn title(scene: &Scene) -> Vec<Part> {
     let log = &state.requests;
     let mut title = vec![
         part(0, "Requests", theme.strong),
-        part(1, format!("{} in", log.served()), theme.quiet),
-        part(2, format!("{} out", log.sent()), theme.quiet),
+        part(1, format!("{} in", log.received_count()), theme.quiet),
+        part(2, format!("{} out", log.sent_count()), theme.quiet),
     ];
-    if log.failed() > 0 {
-        title.push(part(3, format!("{} failed", log.failed()), theme.bad));
+    if log.failed_count() > 0 {
+        title.push(part(3, format!("{} failed", log.failed_count()), theme.bad));
     }
-    let dropped = log.served().saturating_sub(log.newest_first().len() as u64);
+    let dropped = log.received_count().saturating_sub(log.newest_first().len() as u64);
     if dropped > 0 {
         title.push(part(4, format!("{dropped} older, counted but not listed"), theme.quiet));
     }
@@ -87,12 +87,12 @@ fn ranking_lines(scene: &Scene, width: usize) -> Vec<Line<'static>> {
     let Scene { state, theme, .. } = *scene;
     let line = |label: String, count: usize| {
         let label_width = width.saturating_sub(8);
-        Line::from(vec![Span::raw(format!(" {count:>5} ")), Span::raw(text::clean_cut(&label, label_width))])
+        Line::from(vec![Span::raw(format!(" {count:>5} ")), Span::raw(text::escape_truncated(&label, label_width))])
     };
     let title = |heading: &str| Line::styled(format!(" {heading}"), theme.quiet);
 
     let mut lines = vec![title("most requests from")];
-    let top_peers = state.requests.top_askers(RANKING_LEN);
+    let top_peers = state.requests.top_senders(RANKING_LEN);
     if top_peers.is_empty() {
         lines.push(title("none"));
     }
@@ -123,14 +123,14 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
         return Overflow::default();
     }
 
-    let rows = ui.requests(ui.place_in(Pane::Requests), state, demo);
+    let rows = ui.request_rows(ui.anchor_for(Pane::Requests), state, demo);
     let window = pane::visible_rows(scene, Pane::Requests, area, rows);
     if window.rows.is_empty() {
         pane::draw_no_match(canvas, area, scene, "listed request", Searched::All);
         return Overflow::default();
     }
-    Columns::<&ServedRequest>::new()
-        .number("when", [7, 7], 3, |request, _| text::clock(request.at))
+    Columns::<&ReceivedRequest>::new()
+        .number("when", [7, 7], 3, |request, _| text::format_session_time(request.at))
         .text("from", [8, 20], 0, |request, _| names::full(scene, &request.peer))
         .text("request", [13, 13], 1, |request, _| request.kind.word())
         .text("key", [12, usize::MAX], 2, |request, _| request.key.as_ref().map(|key| KeyText(format_key(scene, key))))
@@ -142,53 +142,55 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
 /// Returns the name of a requested key: a peer's, if the key is certainly a peer ID, or that of a known peer.
 fn format_key(scene: &Scene, key: &Key) -> String {
     let is_known = |peer: &PeerId| {
-        *peer == scene.state.session.peer || scene.state.peers.get(peer).is_some() || scene.demo.number(peer).is_some()
+        *peer == scene.state.session.peer
+            || scene.state.peers.get(peer).is_some()
+            || scene.demo.index_of(peer).is_some()
     };
-    let peer = name::certain_peer(key).or_else(|| name::possible_peer(key).filter(is_known));
-    peer.map_or_else(|| name::spoken(key), |peer| names::full(scene, &peer))
+    let peer = name::unambiguous_peer_id(key).or_else(|| name::possible_peer_id(key).filter(is_known));
+    peer.map_or_else(|| name::display_key(key), |peer| names::full(scene, &peer))
 }
 
 /// Writes the latest requests of a peer, for its page.
-pub(super) fn write_from(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
-    let is_from_peer = |request: &&ServedRequest| request.peer == *peer;
+pub(super) fn write_peer_requests(page: &mut PageWriter, scene: &Scene, peer: &PeerId) {
+    let is_from_peer = |request: &&ReceivedRequest| request.peer == *peer;
     let log = &scene.state.requests;
     let count = log.newest_first().filter(is_from_peer).count();
-    page.fact("Requests", &format!("{count} of the listed requests{}", scene.key_hint(" (F8)")));
+    page.field("Requests", &format!("{count} of the listed requests{}", scene.key_hint(" (F8)")));
     for request in log.newest_first().filter(is_from_peer).take(MAX_LISTED_REQUESTS) {
         page.line(request_line(page, scene, request));
     }
 }
 
 /// Writes the requests of the node in `scene`, for its page.
-pub(super) fn write_of(page: &mut PageWriter, scene: &Scene) {
+pub(super) fn write_node_requests(page: &mut PageWriter, scene: &Scene) {
     let log = &scene.state.requests;
     for kind in RpcKind::ALL {
         let incoming = log.total(Direction::In, kind);
         let outgoing = log.total(Direction::Out, kind);
-        page.fact(kind.word(), &format!("{incoming} in, {outgoing} out"));
+        page.field(kind.word(), &format!("{incoming} in, {outgoing} out"));
     }
     for request in log.newest_first().take(MAX_LISTED_REQUESTS) {
         page.line(request_line(page, scene, request));
     }
 }
 
-fn request_line(page: &PageWriter, scene: &Scene, request: &ServedRequest) -> Line<'static> {
+fn request_line(page: &PageWriter, scene: &Scene, request: &ReceivedRequest) -> Line<'static> {
     let key = request.key.as_ref().map_or_else(String::new, |key| format_key(scene, key));
     let reply = request.reply.map_or_else(String::new, format_reply);
-    let ago = text::ago(request.at, scene.now);
+    let ago = text::format_ago(request.at, scene.now);
     let sender = names::short(scene, &request.peer);
     let kind = request.kind.word();
-    let key = text::clean_key(&key, 28);
+    let key = text::escape_key(&key, 28);
     let line = format!(" {ago:<10} {sender:<8} {kind:<13} {key:<28} {reply}");
-    Line::raw(text::clean_cut(&line, page.width))
+    Line::raw(text::escape_truncated(&line, page.width))
 }
 
 fn format_reply(reply: Reply) -> String {
     match reply {
         Reply::Value => "value".to_owned(),
-        Reply::Providers(count) => times(count, "provider"),
+        Reply::Providers(count) => pluralize(count, "provider"),
         Reply::Closer(0) => "no closer peer".to_owned(),
-        Reply::Closer(count) => times(count, "closer peer"),
+        Reply::Closer(count) => pluralize(count, "closer peer"),
         Reply::Stored => "stored".to_owned(),
         Reply::Refused => "refused".to_owned(),
         Reply::Ignored => "ignored".to_owned(),

@@ -30,14 +30,14 @@ impl Scrolled {
     pub(super) fn new(scene: &Scene, line_count: usize, selected: Option<Range<usize>>, height: u16) -> Self {
         let height = usize::from(height);
         let max_first_line = line_count.saturating_sub(height);
-        let clicked_line = scene.ui.pages.last().and_then(|page| page.line);
+        let clicked_line = scene.ui.pages.last().and_then(|page| page.clicked_line);
         let anchor = selected.map_or(0, |lines| {
             // A clicked row stays under the mouse. Any other is centered, as far as all of its lines remain visible.
             let centered = (height / 2).min(height.saturating_sub(lines.len()));
             let lines_above = clicked_line.map_or(centered, usize::from).min(height.saturating_sub(1));
             lines.start.saturating_sub(lines_above).min(max_first_line)
         });
-        let first_line = anchor.saturating_add(scene.ui.scroll().into()).min(max_first_line);
+        let first_line = anchor.saturating_add(scene.ui.page_scroll().into()).min(max_first_line);
         Self { first_line, max_first_line, anchor, height }
     }
 
@@ -49,12 +49,12 @@ impl Scrolled {
         }
         let line = to_u16(visible.start - self.first_line);
         let row_area = Rect { y: area.y + line, height: to_u16(visible.len()), ..area };
-        canvas.on_click(row_area, ClickTarget::PageRow(row, Some(line)));
+        canvas.add_click_target(row_area, ClickTarget::PageRow(row, Some(line)));
 
-        if scene.ui.page_row() == Some(row) {
+        if scene.ui.selected_page_row() == Some(row) {
             let theme = scene.theme;
             let pointer = Rect { x: area.x.saturating_sub(1), width: 1, height: 1, ..row_area };
-            canvas.write(pointer, vec![Line::styled("›", theme.strong_accent)]);
+            canvas.write_lines(pointer, vec![Line::styled("›", theme.strong_accent)]);
             canvas.replace_style(
                 row_area,
                 if scene.ui.focus.is_at_prompt() { theme.selected_unfocused } else { theme.selected },

@@ -10,7 +10,7 @@ use kadscope_engine::{
     state::DemoNetwork,
 };
 
-pub(super) use kadscope_engine::dht::{clock, duration, long};
+pub(super) use kadscope_engine::dht::{format_long_duration, format_session_time, format_short_duration};
 
 /// Returns the first of several sentences, without its period.
 pub(super) fn first_sentence(text: &str) -> &str {
@@ -20,7 +20,7 @@ pub(super) fn first_sentence(text: &str) -> &str {
 
 /// Escapes control, bidirectional and invisible characters (`\n`, `\u{202e}`): text from other peers must neither control
 /// the terminal nor hide anything.
-pub(super) fn clean(text: &str) -> Cow<'_, str> {
+pub(super) fn escape(text: &str) -> Cow<'_, str> {
     if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) || !text.chars().any(needs_escaping) {
         return Cow::Borrowed(text);
     }
@@ -51,7 +51,7 @@ pub(super) fn width(text: &str) -> usize {
 }
 
 /// Truncates a text to `max_width` columns, ending it with an ellipsis. The rest of the text is never examined.
-pub(super) fn cut(text: &str, max_width: usize) -> Cow<'_, str> {
+pub(super) fn truncate(text: &str, max_width: usize) -> Cow<'_, str> {
     let end = prefix_len(text, max_width);
     if end == text.len() {
         return Cow::Borrowed(text);
@@ -61,19 +61,19 @@ pub(super) fn cut(text: &str, max_width: usize) -> Cow<'_, str> {
 }
 
 /// Escapes a text and truncates it at the end.
-pub(super) fn clean_cut(text: &str, max_width: usize) -> String {
-    cut(&clean(text), max_width).into_owned()
+pub(super) fn escape_truncated(text: &str, max_width: usize) -> String {
+    truncate(&escape(text), max_width).into_owned()
 }
 
 /// Escapes a key and truncates it in the middle.
-pub(super) fn clean_key(key: &str, max_width: usize) -> String {
-    cut_middle(&clean(key), max_width).into_owned()
+pub(super) fn escape_key(key: &str, max_width: usize) -> String {
+    truncate_middle(&escape(key), max_width).into_owned()
 }
 
 /// Replaces the middle of a long text with an ellipsis, so that keys with a common prefix remain distinguishable.
-pub(super) fn cut_middle(text: &str, max_width: usize) -> Cow<'_, str> {
+pub(super) fn truncate_middle(text: &str, max_width: usize) -> Cow<'_, str> {
     if max_width < 5 || prefix_len(text, max_width) == text.len() {
-        return cut(text, max_width);
+        return truncate(text, max_width);
     }
 
     let mut suffix_start = text.len();
@@ -103,7 +103,7 @@ pub(super) fn sparkline(columns: impl Iterator<Item = Option<u64>>) -> String {
 }
 
 /// Returns a [`sparkline`] of durations.
-pub(super) fn sparkline_of<'a>(times: impl Iterator<Item = Option<&'a Duration>>) -> String {
+pub(super) fn duration_sparkline<'a>(times: impl Iterator<Item = Option<&'a Duration>>) -> String {
     sparkline(times.map(|time| time.map(|time| u64::try_from(time.as_micros()).unwrap_or(u64::MAX))))
 }
 
@@ -185,17 +185,17 @@ pub(super) fn wrap(text: &str, max_width: usize) -> Vec<String> {
 }
 
 /// Escapes a text and wraps it into lines of at most `max_width` columns.
-pub(super) fn lines(text: &str, max_width: usize) -> Vec<Line<'static>> {
-    wrap(&clean(text), max_width).into_iter().map(Line::from).collect()
+pub(super) fn wrap_escaped(text: &str, max_width: usize) -> Vec<Line<'static>> {
+    wrap(&escape(text), max_width).into_iter().map(Line::from).collect()
 }
 
 /// Breaks a text into at most `max_lines` lines, with an ellipsis if it is longer.
-pub(super) fn wrap_to(text: &str, max_width: usize, max_lines: usize) -> Vec<String> {
+pub(super) fn wrap_limited(text: &str, max_width: usize, max_lines: usize) -> Vec<String> {
     let mut lines = wrap(text, max_width);
     if lines.len() > max_lines {
         lines.truncate(max_lines);
         if let Some(last) = lines.last_mut() {
-            *last = format!("{}…", cut(last, max_width.saturating_sub(1)).trim_end_matches('…'));
+            *last = format!("{}…", truncate(last, max_width.saturating_sub(1)).trim_end_matches('…'));
         }
     }
     lines
@@ -203,33 +203,33 @@ pub(super) fn wrap_to(text: &str, max_width: usize, max_lines: usize) -> Vec<Str
 
 /// Returns at least as much of a text as fits into `lines` lines, with some reserve for combining marks, which take no
 /// column. A result that exceeds these lines shows that the text continues.
-pub(super) fn beginning(text: &str, max_width: usize, lines: usize) -> &str {
+pub(super) fn visible_prefix(text: &str, max_width: usize, lines: usize) -> &str {
     let max_chars = (max_width + 1).saturating_mul(lines + 1).saturating_mul(2);
     text.char_indices().nth(max_chars).map_or(text, |(end, _)| &text[..end])
 }
 
 /// Returns how long ago something was, rounded, so that an idle screen rarely changes. `None` means just now.
-pub(super) fn age(then: Timestamp, now: Timestamp) -> Option<String> {
+pub(super) fn format_age(then: Timestamp, now: Timestamp) -> Option<String> {
     match now.since(then).as_secs() {
         0..5 => None,
         seconds @ 5..60 => Some(format!("{} s", seconds / 5 * 5)),
-        seconds => Some(long(seconds)),
+        seconds => Some(format_long_duration(seconds)),
     }
 }
 
 /// Formats an age as `40 s ago` or `just now`.
-pub(super) fn ago(then: Timestamp, now: Timestamp) -> String {
-    age(then, now).map_or_else(|| "just now".to_owned(), |age| format!("{age} ago"))
+pub(super) fn format_ago(then: Timestamp, now: Timestamp) -> String {
+    format_age(then, now).map_or_else(|| "just now".to_owned(), |age| format!("{age} ago"))
 }
 
 /// Returns how long the session has lasted, rounded to minutes or more. `None` means less than a minute.
-pub(super) fn uptime(now: Timestamp) -> Option<String> {
+pub(super) fn format_uptime(now: Timestamp) -> Option<String> {
     let seconds = now.since(Timestamp::default()).as_secs();
-    (seconds >= 60).then(|| long(seconds))
+    (seconds >= 60).then(|| format_long_duration(seconds))
 }
 
 /// Returns the share of the keyspace that a bucket covers: half of it for bucket 0, and half as much for each next one.
-pub(super) fn share(cpl: u16) -> String {
+pub(super) fn format_keyspace_share(cpl: u16) -> String {
     match cpl {
         0 => "50%".to_owned(),
         1 => "25%".to_owned(),
@@ -240,8 +240,8 @@ pub(super) fn share(cpl: u16) -> String {
 }
 
 /// Returns how many demo nodes have been started.
-pub(super) fn building(demo: &DemoNetwork) -> String {
-    format!("starting node {} of {}", (demo.started + 1).min(demo.wanted), demo.wanted)
+pub(super) fn format_startup_progress(demo: &DemoNetwork) -> String {
+    format!("starting node {} of {}", (demo.started_count + 1).min(demo.initial_size), demo.initial_size)
 }
 
 #[cfg(test)]
@@ -250,10 +250,10 @@ mod tests {
 
     #[test]
     fn long_key_is_cut_in_middle() {
-        assert_eq!(cut_middle("greeting", 8), "greeting");
-        assert_eq!(cut_middle("a-long-key-0001", 9), "a-lo…0001");
+        assert_eq!(truncate_middle("greeting", 8), "greeting");
+        assert_eq!(truncate_middle("a-long-key-0001", 9), "a-lo…0001");
         for max_width in 0..20 {
-            assert!(width(&cut_middle("漢字a漢字b漢字c漢字", max_width)) <= max_width, "{max_width}");
+            assert!(width(&truncate_middle("漢字a漢字b漢字c漢字", max_width)) <= max_width, "{max_width}");
         }
     }
 
@@ -266,21 +266,21 @@ mod tests {
 
     #[test]
     fn control_characters_are_escaped() {
-        assert_eq!(clean("a\u{1b}[2Jb"), "a\\u{1b}[2Jb");
-        assert_eq!(clean("line\nbreak\ttab"), "line\\nbreak\\ttab");
-        assert_eq!(clean("\u{202e}txt"), "\\u{202e}txt");
-        assert_eq!(clean("a\u{200b}b\u{3164}"), "a\\u{200b}b\\u{3164}");
-        assert_eq!(clean("grün 漢字 0x12"), "grün 漢字 0x12");
+        assert_eq!(escape("a\u{1b}[2Jb"), "a\\u{1b}[2Jb");
+        assert_eq!(escape("line\nbreak\ttab"), "line\\nbreak\\ttab");
+        assert_eq!(escape("\u{202e}txt"), "\\u{202e}txt");
+        assert_eq!(escape("a\u{200b}b\u{3164}"), "a\\u{200b}b\\u{3164}");
+        assert_eq!(escape("grün 漢字 0x12"), "grün 漢字 0x12");
     }
 
     #[test]
     fn text_is_cut_between_graphemes() {
-        assert_eq!(cut("hello", 5), "hello");
-        assert_eq!(cut("hello", 4), "hel…");
-        assert_eq!(cut("漢字漢字", 4), "漢…");
-        assert_eq!(cut("e\u{301}e\u{301}e\u{301}", 2), "e\u{301}…");
-        assert_eq!(cut("hello", 1), "…");
-        assert_eq!(cut("hello", 0), "");
+        assert_eq!(truncate("hello", 5), "hello");
+        assert_eq!(truncate("hello", 4), "hel…");
+        assert_eq!(truncate("漢字漢字", 4), "漢…");
+        assert_eq!(truncate("e\u{301}e\u{301}e\u{301}", 2), "e\u{301}…");
+        assert_eq!(truncate("hello", 1), "…");
+        assert_eq!(truncate("hello", 0), "");
     }
 
     #[test]
@@ -301,21 +301,21 @@ mod tests {
             assert_eq!(wrapped.concat(), word);
         }
         assert_eq!(wrap("e\u{301}e\u{301}e\u{301} abc", 2), ["e\u{301}e\u{301}", "e\u{301}", "ab", "c"]);
-        assert_eq!(beginning(&"x".repeat(1_000), 10, 2).len(), 66);
-        assert_eq!(beginning("short", 10, 2), "short");
+        assert_eq!(visible_prefix(&"x".repeat(1_000), 10, 2).len(), 66);
+        assert_eq!(visible_prefix("short", 10, 2), "short");
     }
 
     #[test]
     fn ages_and_durations_are_rounded() {
         let at = |seconds: u64| Timestamp(seconds * 1_000_000);
-        assert_eq!([0, 4].map(|seconds| age(at(0), at(seconds))), [None, None]);
-        let ages = [44, 60, 3_599, 3_600, 200_000].map(|seconds| age(at(0), at(seconds)).unwrap_or_default());
+        assert_eq!([0, 4].map(|seconds| format_age(at(0), at(seconds))), [None, None]);
+        let ages = [44, 60, 3_599, 3_600, 200_000].map(|seconds| format_age(at(0), at(seconds)).unwrap_or_default());
         assert_eq!(ages, ["40 s", "1 min", "59 min", "1 h", "2 d"]);
-        assert_eq!(clock(at(3_725)), "1:02:05");
-        assert_eq!(uptime(at(59)), None);
-        assert_eq!(uptime(at(60)).as_deref(), Some("1 min"));
+        assert_eq!(format_session_time(at(3_725)), "1:02:05");
+        assert_eq!(format_uptime(at(59)), None);
+        assert_eq!(format_uptime(at(60)).as_deref(), Some("1 min"));
         let durations = [310, 4_200, 42_000, 4_200_000, 42_000_000, 130_000_000];
-        let durations = durations.map(|micros| duration(Duration::from_micros(micros)));
+        let durations = durations.map(|micros| format_short_duration(Duration::from_micros(micros)));
         assert_eq!(durations, ["0.3 ms", "4.2 ms", "42 ms", "4.2 s", "42 s", "2 min"]);
     }
 }

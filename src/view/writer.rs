@@ -38,14 +38,14 @@ impl PageWriter {
         self.lines.push(line);
     }
 
-    pub(super) fn blank(&mut self) {
+    pub(super) fn blank_line(&mut self) {
         self.lines.push(Line::default());
     }
 
     /// Starts a section: a blank line, and the title followed by a rule.
-    pub(super) fn title(&mut self, title: &str) {
+    pub(super) fn heading(&mut self, title: &str) {
         if !self.lines.is_empty() {
-            self.blank();
+            self.blank_line();
         }
         let rule = "─".repeat(self.width.saturating_sub(text::width(title) + 1));
         self.lines.push(Line::from(vec![
@@ -55,47 +55,47 @@ impl PageWriter {
     }
 
     /// Adds a paragraph, wrapped to the width of the page.
-    pub(super) fn text(&mut self, paragraph: &str) {
-        self.lines.extend(text::lines(paragraph, self.width));
+    pub(super) fn paragraph(&mut self, paragraph: &str) {
+        self.lines.extend(text::wrap_escaped(paragraph, self.width));
     }
 
     /// Adds a label, and a wrapped text beside it.
-    pub(super) fn fact(&mut self, label: &str, value: &str) {
-        self.facts(label, text::lines(value, self.value_width()));
+    pub(super) fn field(&mut self, label: &str, value: &str) {
+        self.field_lines(label, text::wrap_escaped(value, self.value_width()));
     }
 
     /// Adds a command, key or term, and its explanation beside it.
     pub(super) fn definition(&mut self, term: &str, explanation: &str) {
-        self.labeled(term, self.theme.accent, text::lines(explanation, self.value_width()));
+        self.labeled(term, self.theme.accent, text::wrap_escaped(explanation, self.value_width()));
     }
 
     /// Adds a fact if there is a value.
-    pub(super) fn known_fact(&mut self, label: &str, value: Option<impl Display>) {
+    pub(super) fn optional_field(&mut self, label: &str, value: Option<impl Display>) {
         if let Some(value) = value {
-            self.fact(label, &value.to_string());
+            self.field(label, &value.to_string());
         }
     }
 
     /// Adds a label, and one item per line beside it.
     pub(super) fn list(&mut self, label: &str, items: &[impl Display]) {
         if items.is_empty() {
-            self.fact(label, "none");
+            self.field(label, "none");
         }
         for (index, item) in items.iter().enumerate() {
-            self.fact(if index == 0 { label } else { "" }, &item.to_string());
+            self.field(if index == 0 { label } else { "" }, &item.to_string());
         }
     }
 
     /// Adds a label, and lines beside it that are not wrapped.
-    pub(super) fn facts(&mut self, label: &str, lines: Vec<Line<'static>>) {
+    pub(super) fn field_lines(&mut self, label: &str, lines: Vec<Line<'static>>) {
         self.labeled(label, self.theme.quiet, lines);
     }
 
     fn labeled(&mut self, label: &str, label_style: Style, lines: Vec<Line<'static>>) {
         let label_width = self.width - self.value_width();
-        let mut label = text::clean(label).into_owned();
+        let mut label = text::escape(label).into_owned();
         if !label.is_empty() && text::width(&label) >= label_width {
-            self.lines.push(Line::styled(text::cut(&label, self.width).into_owned(), label_style));
+            self.lines.push(Line::styled(text::truncate(&label, self.width).into_owned(), label_style));
             label.clear();
         }
         for line in lines {

@@ -10,7 +10,7 @@
 use ratatui::text::{Line, Span};
 
 use super::{Theme, bits, text};
-use kadscope_engine::dht::{KEY_BITS, Position, times};
+use kadscope_engine::dht::{KEY_BITS, Position, pluralize};
 
 /// Bits shown at most: enough to tell the nodes of any real network apart.
 const MAX_BITS: u16 = 32;
@@ -43,11 +43,11 @@ pub(super) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, wid
         .collect();
 
     let xor = bits::format_bits(&first.position.distance(&second.position).bytes(), shown);
-    let summary = format!("{}, {conclusion}", times(shared.into(), "shared bit"));
+    let summary = format!("{}, {conclusion}", pluralize(shared.into(), "shared bit"));
     if shared >= shown {
         lines.push(row("XOR", vec![Span::raw(xor)]));
         let summary = if shared == KEY_BITS { "The hashes are identical.".to_owned() } else { summary };
-        lines.extend(text::lines(&summary, width));
+        lines.extend(text::wrap_escaped(&summary, width));
         return lines;
     }
 
@@ -66,7 +66,7 @@ pub(super) fn lines(theme: &Theme, operands: [Operand; 2], conclusion: &str, wid
         lines.push(pointer);
     } else {
         lines.push(pointer);
-        lines.extend(text::lines(&summary, width));
+        lines.extend(text::wrap_escaped(&summary, width));
     }
     lines
 }
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn arrow_points_to_first_differing_bit() {
-        let position = Position::of(b"key");
+        let position = Position::from_preimage(b"key");
         for bit in 0..MAX_BITS {
             let operands =
                 [Operand { name: "you", position }, Operand { name: "n1234", position: position.flipped(bit) }];

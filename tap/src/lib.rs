@@ -18,32 +18,32 @@ mod compat;
 mod event;
 mod failure;
 pub mod field;
-mod file;
-mod finished;
 mod handler;
 mod instances;
 mod key;
 mod line;
+mod macros;
 pub mod name;
-mod outlets;
+mod poll_monitor;
 mod program;
 mod query;
 mod query_ids;
+mod query_summary;
 mod reader;
 pub mod reason;
 mod reporter;
 mod requests;
+mod rotating_file;
 mod routing_table;
 mod rpc;
 mod session;
+mod sinks;
 mod socket;
 pub mod stored;
 pub mod table;
 mod tap;
 mod text;
-mod watch;
 mod way;
-mod words;
 
 use std::{
     collections::VecDeque,

@@ -15,9 +15,9 @@
 //! the dial would change the prediction.
 
 mod candidates;
-mod open;
+mod incoming;
+mod outgoing;
 pub(crate) mod queries;
-mod served;
 pub(crate) mod translate;
 
 use std::{
@@ -33,7 +33,7 @@ use libp2p::{
 
 use crate::{Direction, KadHandler, Key, Kind, Phase, Reply, Rpc, RpcKind, push_bounded, query::QueryCounts, reason};
 use candidates::Candidates;
-use open::{PendingRequest, RequestId, RequestState};
+use outgoing::{PendingRequest, RequestId, RequestState};
 use translate::{IncomingRequest, answered_phase, outbound_request};
 
 // libp2p does not export these two types, so they can only be named through the handler.

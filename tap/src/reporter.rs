@@ -1,8 +1,8 @@
 //! Turns the reader's reports, and the events of kad and the swarm, into [`NodeEvent`]s for the sinks.
 
-mod held;
-mod passed;
-mod past;
+mod filtered;
+mod history;
+mod removals;
 mod snapshot;
 
 use std::{
@@ -29,15 +29,16 @@ use crate::{
     QueryEnd, QueryId, QueryIds, QueryReturn, Reply, Requests, RoutingChange, Rpc, RpcKind, Timestamp, Via,
     handler::ProtocolUpdates,
     lock,
-    outlets::Sinks,
     query::QueryCounts,
     reader::{FromHandler, Reader, Report, queries::infer_local_peer, translate},
-    reason, stored,
+    reason,
+    sinks::Sinks,
+    stored,
     table::routing_table,
 };
-use held::RemovalDetector;
-use passed::FilteredRecords;
-use past::{FinishedQuery, History};
+use filtered::FilteredRecords;
+use history::{FinishedQuery, History};
+use removals::RemovalDetector;
 
 /// How long to wait after a change before reporting the whole routing table. Changes tend to come in bursts.
 const TABLE_REPORT_DELAY: Duration = Duration::from_millis(200);

@@ -12,14 +12,14 @@ use std::{
 use flate2::{Compression, write::GzEncoder};
 use kadscope::check::{self, Config, Outcome};
 use kadscope_engine::{
-    dht::{Key, PeerId, Position, tail},
+    dht::{Key, PeerId, Position, short_id},
     state::lookup::RuleSet,
 };
 use serde_json::{Value, json};
 
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
-    id, no_such_file,
+    file_not_found_message, fixed_peer_id,
     process::{KADSCOPE_BIN, stderr_text, stdout_text},
 };
 
@@ -38,12 +38,12 @@ impl LookupLog {
     /// Starts a query of the given kind, with k = 4 and alpha = 3, that initially knows `known_peers`.
     fn new(kind: &str, known_peers: &[usize]) -> Self {
         let target = Key::new(LOOKUP_KEY).position();
-        let mut peers: Vec<PeerId> = (1..13).map(id).collect();
-        peers.sort_by_key(|peer| Position::of_peer(peer).distance(&target));
+        let mut peers: Vec<PeerId> = (1..13).map(fixed_peer_id).collect();
+        peers.sort_by_key(|peer| Position::from_peer(peer).distance(&target));
 
         let mut log = Self { events: Vec::new(), peers };
         log.push(json!({
-            "event": "session", "version": 1, "peer": id(0).to_base58(), "protocol": "/course/1.0.0", "k": 4, "alpha": 3,
+            "event": "session", "version": 1, "peer": fixed_peer_id(0).to_base58(), "protocol": "/course/1.0.0", "k": 4, "alpha": 3,
             "mode": "server",
         }));
         log.push(json!({
@@ -125,7 +125,7 @@ impl LookupLog {
     fn violations(self, rules: RuleSet) -> Vec<Violation> {
         let report = check_logs_with(&[&self.finish()], |config| {
             config.rules = Some(rules);
-            config.is_json = true;
+            config.json = true;
         });
 
         let mut violations = Vec::new();
@@ -137,7 +137,7 @@ impl LookupLog {
                 violations.push(Violation::new(rule, line_number));
             }
         }
-        assert_eq!(report.outcome == Outcome::Kept, violations.is_empty(), "{}", report.output);
+        assert_eq!(report.outcome == Outcome::Passed, violations.is_empty(), "{}", report.output);
         violations
     }
 }
@@ -161,7 +161,7 @@ struct CheckResult {
 }
 
 fn default_config(files: Vec<PathBuf>) -> Config {
-    Config { files, rules: None, k: None, alpha: None, is_json: false, is_quiet: false }
+    Config { files, rules: None, k: None, alpha: None, json: false, quiet: false }
 }
 
 fn check_logs(logs: &[&str]) -> CheckResult {
@@ -221,7 +221,7 @@ fn correct_lookup_violates_no_rule() {
 
     let result = check_logs(&[&correct_put().finish()]);
     assert_eq!(result.output, "put moby-dick   follows the rules\nthe lookup follows the rules\n");
-    assert_eq!(result.outcome, Outcome::Kept);
+    assert_eq!(result.outcome, Outcome::Passed);
 }
 
 #[test]
@@ -286,7 +286,7 @@ fn each_violation_is_reported_with_its_line_number() {
 
     // Replace peer 0 with the local peer, so that the second request goes to the node itself.
     let mut lookup = closest_lookup(&[0]).requests(&[0]);
-    lookup.peers[0] = id(0);
+    lookup.peers[0] = fixed_peer_id(0);
     assert_eq!(lookup.requests(&[0]).violations(RuleSet::Simple)[0], Violation::new("asked_itself", 4));
 }
 
@@ -333,9 +333,9 @@ fn violation_lists_the_peers_involved() {
         .empty_responses(&[0, 1, 2])
         .store_at(&[0, 1, 2, 3]);
 
-    let local_peer = id(0);
-    let [first, second, third, queried] = [0, 1, 2, 3].map(|rank| tail(&incorrect_put.peers[rank]));
-    let cpl = Position::of_peer(&incorrect_put.peers[3]).common_prefix(&Key::new(LOOKUP_KEY).position());
+    let local_peer = fixed_peer_id(0);
+    let [first, second, third, queried] = [0, 1, 2, 3].map(|rank| short_id(&incorrect_put.peers[rank]));
+    let cpl = Position::from_peer(&incorrect_put.peers[3]).common_prefix(&Key::new(LOOKUP_KEY).position());
     let bits = if cpl == 1 { "1 equal bit".to_owned() } else { format!("{cpl} equal bits") };
     let expected = format!(
         "0.jsonl   peer {local_peer}\n\
@@ -349,9 +349,9 @@ fn violation_lists_the_peers_involved() {
     let correct_log = correct_put().finish();
     let result = check_logs(&[&incorrect_log, &correct_log]);
     assert_starts_with(&result.output, &expected);
-    assert_eq!(result.outcome, Outcome::Broken);
+    assert_eq!(result.outcome, Outcome::Failed);
 
-    let quiet = check_logs_with(&[&incorrect_log, &correct_log], |config| config.is_quiet = true);
+    let quiet = check_logs_with(&[&incorrect_log, &correct_log], |config| config.quiet = true);
     assert_eq!(quiet.output, "0.jsonl: 1 of 1 lookups breaks a rule\n1.jsonl: the lookup follows the rules\n");
 }
 
@@ -365,7 +365,7 @@ fn lookups_that_reuse_a_query_id_are_counted_separately() {
 
     let result = check_logs(&[&[&log, late_response, "\n", same_session, &log].concat()]);
 
-    assert_eq!(result.outcome, Outcome::Kept, "{}", result.output);
+    assert_eq!(result.outcome, Outcome::Passed, "{}", result.output);
     assert_eq!(result.output.lines().last(), Some("all 3 lookups follow the rules"), "{}", result.output);
 }
 
@@ -375,22 +375,22 @@ fn other_implementations_are_checked_only_with_explicit_rules() {
 
     let result = check_logs(&[&log]);
     assert_ends_with(&result.output, "\nno lookup was judged\n");
-    assert_eq!(result.outcome, Outcome::Kept, "{}", result.output);
+    assert_eq!(result.outcome, Outcome::Passed, "{}", result.output);
 
     let result = check_logs_with(&[&log], |config| config.rules = Some(RuleSet::Simple));
-    assert_eq!(result.outcome, Outcome::Broken);
+    assert_eq!(result.outcome, Outcome::Failed);
 }
 
 #[test]
 fn options_override_k_and_alpha_of_session_event() {
     let log = closest_lookup(&[0, 1, 2, 3]).requests(&[0, 1, 2, 3]).empty_responses(&[0, 1]).finish();
-    assert_eq!(check_logs(&[&log]).outcome, Outcome::Broken);
+    assert_eq!(check_logs(&[&log]).outcome, Outcome::Failed);
 
     let result = check_logs_with(&[&log], |config| {
         config.k = Some(2);
         config.alpha = Some(4);
     });
-    assert_eq!(result.outcome, Outcome::Kept);
+    assert_eq!(result.outcome, Outcome::Passed);
 }
 
 /// This simulates a course whose nodes are named node0 to node7 and have 160-bit positions.
@@ -429,7 +429,7 @@ fn peers_may_have_custom_names_and_positions() {
         response(3, &[]),
     ]);
     let result = check_logs(&[&correct_log]);
-    assert_eq!(result.outcome, Outcome::Kept);
+    assert_eq!(result.outcome, Outcome::Passed);
     assert_eq!(result.output, "closest whale   follows the rules\nthe lookup follows the rules\n");
 
     let incorrect_log = build_log(&[request(7), response(7, &[])]);
@@ -447,7 +447,7 @@ fn unfinished_lookup_is_skipped_unless_it_violates_a_rule() {
     assert_eq!(result.outcome, Outcome::NotChecked);
 
     let result = check_logs(&[&farthest_first_lookup().requests(&[0]).unfinished()]);
-    assert_eq!(result.outcome, Outcome::Broken);
+    assert_eq!(result.outcome, Outcome::Failed);
 }
 
 #[test]
@@ -470,7 +470,7 @@ fn closed_output_does_not_change_the_outcome() {
 
     let outcome = check::run(&default_config(vec![path]), ClosedPipe).expect("a closed pipe should not be an error");
 
-    assert_eq!(outcome, Outcome::Broken);
+    assert_eq!(outcome, Outcome::Failed);
 }
 
 /// Runs `kadscope check FILE` as a child process, with the given standard input.
@@ -511,5 +511,5 @@ fn exit_code_reports_the_outcome() {
 
     let output = run_check_command("no-such-file.jsonl", b"");
     assert_eq!(output.status.code(), Some(2));
-    assert_contains(&stderr_text(&output), &no_such_file());
+    assert_contains(&stderr_text(&output), &file_not_found_message());
 }

@@ -2,11 +2,11 @@
 
 use std::{fs, process::Command};
 
-use kadscope_engine::state::{Lookup, demo::Life};
+use kadscope_engine::state::{Lookup, demo::LifecycleState};
 use serde_json::Value;
 
 use crate::common::{
-    Watched,
+    NodeHarness,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
 };
@@ -107,17 +107,18 @@ fn crawl_reports_routing_table_health() {
 /// The lookup queries other peers while it waits for the two silent ones, but those requests do not delay it.
 #[tokio::test(flavor = "multi_thread")]
 async fn lookup_delay_is_attributed_to_silent_nodes() {
-    let mut network = Watched::demo(200, |config| config.k = 4).await;
+    let mut network = NodeHarness::demo(200, |config| config.k = 4).await;
     for line in ["latency 150ms", "kill --silent closest:2:a", "be far:1:a", "closest a"] {
         network.run_ok(line).await;
     }
 
-    let query = network.state.queries.iter().find(|query| query.is_commanded()).expect("the query should be listed");
-    let time_spent = query.lookup().and_then(Lookup::time_spent).expect("the lookup should have finished");
+    let query = network.state.queries.iter().find(|query| query.is_from_command()).expect("the query should be listed");
+    let time_spent = query.lookup().and_then(Lookup::time_breakdown).expect("the lookup should have finished");
     let demo = network.demo.borrow();
-    let is_silent = |peer| demo.number(peer).is_some_and(|node_index| demo.nodes[node_index].life == Life::Silent);
-    assert!(!time_spent.silent.is_empty(), "{time_spent:?}");
-    assert!(time_spent.silent.iter().all(is_silent), "{time_spent:?}");
+    let is_silent =
+        |peer| demo.index_of(peer).is_some_and(|node_index| demo.nodes[node_index].state == LifecycleState::Silent);
+    assert!(!time_spent.unresponsive_peers.is_empty(), "{time_spent:?}");
+    assert!(time_spent.unresponsive_peers.iter().all(is_silent), "{time_spent:?}");
 }
 
 #[test]

@@ -5,29 +5,28 @@ use std::{collections::BTreeSet, time::Duration};
 
 use kadscope_engine::{
     demo,
-    dht::{Copies, CopyKind, Event, Failure, HeldCopy, NodeEvent, PeerId, Position, Truth},
-    state::{DemoNetwork, demo::Holding},
+    dht::{CopyKind, CopyReport, Event, Failure, GroundTruth, NodeEvent, PeerCopy, PeerId, Position},
+    state::{DemoNetwork, demo::RecordKind},
 };
 
 use crate::common::{
-    Watched,
+    NodeHarness,
     assertions::{assert_contains, assert_starts_with},
-    default_node_config,
-    hand::{Answer, GET_VALUE, RECORD, ScriptedPeer, field, message, record},
-    key,
+    default_node_config, key,
+    scripted::{GET_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record},
 };
 
 /// What a `copies` command reported.
 struct CopiesResult {
     text: String,
-    copies: Copies,
+    copies: CopyReport,
     /// The true holders and closest nodes. This is empty outside a demo network.
-    truth: Truth,
+    truth: GroundTruth,
 }
 
-async fn run_copies(network: &mut Watched, line: &str) -> CopiesResult {
+async fn run_copies(network: &mut NodeHarness, line: &str) -> CopiesResult {
     network.events.clear();
-    let (_, text) = network.line(line).await;
+    let (_, text) = network.run(line).await;
 
     let copies = network.events.iter().rev().find_map(|event| match event {
         Event::Copies { copies, .. } => Some((**copies).clone()),
@@ -41,36 +40,36 @@ async fn run_copies(network: &mut Watched, line: &str) -> CopiesResult {
 }
 
 /// Waits for the next round of a repeating `copies` command.
-async fn next_round(network: &mut Watched) -> Copies {
-    match network.until(|event| matches!(event, Event::Copies { .. })).await {
+async fn next_round(network: &mut NodeHarness) -> CopyReport {
+    match network.wait_for_event(|event| matches!(event, Event::Copies { .. })).await {
         Event::Copies { copies, .. } => (*copies).clone(),
         event => unreachable!("{event:?} does not match the predicate"),
     }
 }
 
-fn peers_where(copies: &Copies, predicate: impl Fn(&HeldCopy) -> bool) -> BTreeSet<PeerId> {
+fn peers_where(copies: &CopyReport, predicate: impl Fn(&PeerCopy) -> bool) -> BTreeSet<PeerId> {
     copies.closest.iter().filter(|copy| predicate(copy)).map(|copy| copy.peer).collect()
 }
 
 /// Returns the true holders among the closest nodes.
-fn closest_holders(truth: &Truth) -> BTreeSet<PeerId> {
+fn closest_holders(truth: &GroundTruth) -> BTreeSet<PeerId> {
     truth.holders.iter().filter(|holder| truth.closest.contains(holder)).copied().collect()
 }
 
 /// Provides a key and waits until every recipient has stored the record, because announcements are not acknowledged.
-async fn provide_and_wait(network: &mut Watched, name: &str) {
+async fn provide_and_wait(network: &mut NodeHarness, name: &str) {
     network.run_ok(&format!("provide {name}")).await;
 
-    let recipients = network.state.queries.iter().next().expect("the query has just finished").stored.clone();
+    let recipients = network.state.queries.iter().next().expect("the query has just finished").stored_at.clone();
     let holders = |demo: &DemoNetwork| {
-        demo.holders(Holding::Provider, &key(name)).map(|node_index| demo.nodes[node_index].peer).collect()
+        demo.holders(RecordKind::Provider, &key(name)).map(|node_index| demo.nodes[node_index].peer).collect()
     };
-    network.until_demo(|demo| recipients.is_subset(&holders(demo))).await;
+    network.wait_for_demo(|demo| recipients.is_subset(&holders(demo))).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_match_true_holders_after_some_holders_stop() {
-    let mut network = Watched::demo(200, |_| {}).await;
+    let mut network = NodeHarness::demo(200, |_| {}).await;
     for i in (0..100).step_by(9) {
         network.run_ok(&format!("put key{i} v{i}")).await;
     }
@@ -83,7 +82,7 @@ async fn copies_match_true_holders_after_some_holders_stop() {
         // Slow nodes may time out, so only the peers that responded are compared.
         let responders = peers_where(&copies, |copy| copy.failure.is_none());
         let holders = &closest_holders(&truth) & &responders;
-        assert_eq!(peers_where(&copies, |copy| copy.has), holders, "{text}");
+        assert_eq!(peers_where(&copies, |copy| copy.has_record), holders, "{text}");
         assert!(!holders.is_empty(), "{text}");
 
         let value = format!("v{i}").into_bytes();
@@ -94,7 +93,7 @@ async fn copies_match_true_holders_after_some_holders_stop() {
         assert_starts_with(&text, &summary);
 
         let target = key(&format!("key{i}")).position();
-        let distance = |copy: &HeldCopy| Position::of_peer(&copy.peer).distance(&target);
+        let distance = |copy: &PeerCopy| Position::from_peer(&copy.peer).distance(&target);
         assert!(copies.closest.iter().is_sorted_by_key(distance), "{copies:?}");
 
         unresponsive_count += copies.closest.len() - responders.len();
@@ -104,10 +103,10 @@ async fn copies_match_true_holders_after_some_holders_stop() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn partitioned_holders_time_out() {
-    let mut network = Watched::demo(60, |_| {}).await;
+    let mut network = NodeHarness::demo(60, |_| {}).await;
     network.run_ok("put a v").await;
     let before = run_copies(&mut network, "copies a").await;
-    assert_eq!(before.copies.held(), 20);
+    assert_eq!(before.copies.holder_count(), 20);
 
     network.run_ok("partition n30-n59").await;
     let CopiesResult { text, copies, truth } = run_copies(&mut network, "copies a").await;
@@ -115,7 +114,7 @@ async fn partitioned_holders_time_out() {
     let partitioned: BTreeSet<_> = network.demo.borrow().nodes.iter().skip(30).map(|node| node.peer).collect();
     let mut reachable_holders: BTreeSet<_> = truth.holders.iter().copied().collect();
     reachable_holders.retain(|peer| *peer != network.state.session.peer && !partitioned.contains(peer));
-    assert_eq!(peers_where(&copies, |copy| copy.has), reachable_holders, "{text}");
+    assert_eq!(peers_where(&copies, |copy| copy.has_record), reachable_holders, "{text}");
 
     let timed_out = peers_where(&copies, |copy| copy.failure == Some(Failure::TimedOut));
     assert_eq!(peers_where(&copies, |copy| copy.failure.is_some()), timed_out, "{text}");
@@ -126,27 +125,27 @@ async fn partitioned_holders_time_out() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_mentions_peers_that_joined_after_the_put() {
-    let mut network = Watched::demo(20, |config| config.k = 8).await;
+    let mut network = NodeHarness::demo(20, |config| config.k = 8).await;
     network.run_ok("put a v").await;
     network.run_ok("spawn 10").await;
-    network.until_demo(|demo| demo.living().count() == 30).await;
+    network.wait_for_demo(|demo| demo.running_nodes().count() == 30).await;
     // Looking up the new nodes makes them known.
     for node_index in 20..30 {
-        network.line(&format!("closest n{node_index}")).await;
+        network.run(&format!("closest n{node_index}")).await;
     }
 
     let CopiesResult { text, copies, truth } = run_copies(&mut network, "copies a").await;
 
-    assert!(!truth.later.is_empty(), "a third of all nodes joined later: {text}");
-    let newcomers = peers_where(&copies, |copy| truth.later.contains(&copy.peer));
-    let without_copy = peers_where(&copies, |copy| !copy.has);
+    assert!(!truth.late_joiners.is_empty(), "a third of all nodes joined later: {text}");
+    let newcomers = peers_where(&copies, |copy| truth.late_joiners.contains(&copy.peer));
+    let without_copy = peers_where(&copies, |copy| !copy.has_record);
     assert!(newcomers.is_subset(&without_copy), "new nodes should not hold the value: {text}");
     assert_contains(&text, "started after it was stored");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_repeats_until_turned_off() {
-    let mut network = Watched::demo(30, |_| {}).await;
+    let mut network = NodeHarness::demo(30, |_| {}).await;
     network.run_ok("put a v").await;
 
     let first_round = run_copies(&mut network, "copies a --every 1s").await;
@@ -154,12 +153,12 @@ async fn copies_repeats_until_turned_off() {
     for _ in 0..2 {
         next_round(&mut network).await;
     }
-    let history = network.state.copies.of(&key("a"), CopyKind::Value).expect("the rounds should be recorded");
-    assert_eq!(history.marks.len(), 3);
+    let history = network.state.copy_history.get(&key("a"), CopyKind::Value).expect("the rounds should be recorded");
+    assert_eq!(history.summaries.len(), 3);
 
     network.run_ok("copies off").await;
     network.events.clear();
-    network.wait(Duration::from_millis(2_500)).await;
+    network.process_events_for(Duration::from_millis(2_500)).await;
 
     // One round may have been about to start.
     let started =
@@ -170,7 +169,7 @@ async fn copies_repeats_until_turned_off() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_dials_every_reported_provider() {
-    let mut network = Watched::demo(60, |_| {}).await;
+    let mut network = NodeHarness::demo(60, |_| {}).await;
     provide_and_wait(&mut network, "a").await;
     network.run_ok("be n5").await;
     provide_and_wait(&mut network, "a").await;
@@ -190,7 +189,7 @@ async fn copies_dials_every_reported_provider() {
 
     let mut holders = closest_holders(&truth);
     holders.remove(&network.state.session.peer);
-    assert_eq!(peers_where(&copies, |copy| copy.has), holders, "{text}");
+    assert_eq!(peers_where(&copies, |copy| copy.has_record), holders, "{text}");
     assert!(peers_where(&copies, |copy| !copy.providers.is_empty()).len() >= 15, "{text}");
     for copy in &copies.closest {
         assert!(copy.providers.iter().all(|peer| providers.contains(peer)), "{copy:?}");
@@ -209,17 +208,24 @@ async fn copies_dials_every_reported_provider() {
 async fn copies_reports_different_values_and_missing_responses() {
     let respond_with_value = |value: &'static [u8]| {
         move |message_type, _| match message_type {
-            GET_VALUE => Answer::Bytes(message(GET_VALUE, &[field(RECORD, record(b"a", value))])),
-            _ => Answer::Bytes(message(message_type, &[])),
+            GET_VALUE => ScriptedResponse::Bytes(encode_message(
+                GET_VALUE,
+                &[encode_field(RECORD_FIELD, encode_record(b"a", value))],
+            )),
+            _ => ScriptedResponse::Bytes(encode_message(message_type, &[])),
         }
     };
     let respond_with_garbage = |message_type, _| match message_type {
-        GET_VALUE => Answer::Bytes(vec![3, 0xff, 0xff, 0xff]),
-        _ => Answer::Bytes(message(message_type, &[])),
+        GET_VALUE => ScriptedResponse::Bytes(vec![3, 0xff, 0xff, 0xff]),
+        _ => ScriptedResponse::Bytes(encode_message(message_type, &[])),
     };
-    let respond_without_value = |message_type, _| Answer::Bytes(message(message_type, &[]));
-    let respond_with_other_key =
-        |message_type, _| Answer::Bytes(message(message_type, &[field(RECORD, record(b"b", b"hello"))]));
+    let respond_without_value = |message_type, _| ScriptedResponse::Bytes(encode_message(message_type, &[]));
+    let respond_with_other_key = |message_type, _| {
+        ScriptedResponse::Bytes(encode_message(
+            message_type,
+            &[encode_field(RECORD_FIELD, encode_record(b"b", b"hello"))],
+        ))
+    };
     let peers = [
         ScriptedPeer::start(respond_with_value(b"hello")).await,
         ScriptedPeer::start(respond_with_value(b"hello")).await,
@@ -228,7 +234,7 @@ async fn copies_reports_different_values_and_missing_responses() {
         ScriptedPeer::start(respond_without_value).await,
         ScriptedPeer::start(respond_with_other_key).await,
     ];
-    let mut node = Watched::knowing(&peers).await;
+    let mut node = NodeHarness::start_with_peers(&peers).await;
 
     let CopiesResult { text, copies, .. } = run_copies(&mut node, "copies a").await;
 
@@ -238,9 +244,9 @@ async fn copies_reports_different_values_and_missing_responses() {
     assert_eq!(copies.best_value(&key("a"), None), Some(&b"hello"[..]));
     assert_eq!(minority.value.as_deref(), Some(&b"goodbye"[..]));
     assert!(garbage.failure.is_some(), "{garbage:?}");
-    assert!(!garbage.has, "{garbage:?}");
+    assert!(!garbage.has_record, "{garbage:?}");
     for copy in [without_value, other_key] {
-        assert!(!copy.has, "{copy:?}");
+        assert!(!copy.has_record, "{copy:?}");
         assert_eq!(copy.failure, None, "{text}");
     }
 
@@ -252,10 +258,10 @@ async fn copies_reports_different_values_and_missing_responses() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copies_fails_without_holders_or_peers() {
-    let mut network = Watched::demo(30, |_| {}).await;
+    let mut network = NodeHarness::demo(30, |_| {}).await;
     network.assert_fails("copies nothing", "held by none of the 20 closest").await;
 
-    let mut isolated_node = Watched::lonely(|_| {}).await;
+    let mut isolated_node = NodeHarness::start_isolated(|_| {}).await;
     isolated_node.assert_fails("copies a", "No peers to query").await;
 }
 
@@ -263,23 +269,23 @@ async fn copies_fails_without_holders_or_peers() {
 async fn repeated_copies_pauses_while_another_node_is_selected() {
     let config =
         demo::Config { latency: Duration::from_millis(100), ..demo::Config::new(40, 7, default_node_config()) };
-    let mut network = Watched::demo_with(config).await;
+    let mut network = NodeHarness::start_demo_with_config(config).await;
     network.run_ok("put a v").await;
-    network.type_line("copies a --every 1s").await;
-    network.until(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
+    network.submit("copies a --every 1s").await;
+    network.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::QueryFinished { .. }))).await;
 
     // Switching nodes abandons the current round.
-    network.type_line("be n9").await;
+    network.submit("be n9").await;
     let abandoned = next_round(&mut network).await;
     assert!(abandoned.closest.iter().all(|copy| copy.failure == Some(Failure::GivenUp)), "{abandoned:?}");
 
-    network.until(|event| matches!(event, Event::Looking { .. })).await;
+    network.wait_for_event(|event| matches!(event, Event::Looking { .. })).await;
     network.events.clear();
-    network.wait(Duration::from_millis(2_500)).await;
+    network.process_events_for(Duration::from_millis(2_500)).await;
     let rounds = network.events.iter().filter(|event| matches!(event, Event::Copies { .. })).count();
     assert_eq!(rounds, 0, "no round should run while another node is selected");
 
-    network.type_line("be n0").await;
+    network.submit("be n0").await;
     let resumed = next_round(&mut network).await;
-    assert_eq!(resumed.held(), 20, "rounds should resume when the node is selected again");
+    assert_eq!(resumed.holder_count(), 20, "rounds should resume when the node is selected again");
 }

@@ -16,11 +16,11 @@ use std::{
 use kadscope::cli;
 use kadscope_engine::{
     command::{COMMANDS, NameMatch, parse},
-    dht::{Failure, PeerId, Warning, verdict::Code},
+    dht::{Failure, PeerId, Warning, verdict::OutcomeCode},
 };
 use kadscope_tap::{Key, Position};
 
-use crate::common::skip;
+use crate::common::report_skipped;
 
 /// A Markdown file of the documentation.
 struct Page {
@@ -165,12 +165,12 @@ fn python_example_computes_same_prefix_length_as_kadscope() {
 
     for peer in [ED25519_PEER, SECP256K1_PEER, RSA_PEER] {
         let Ok(output) = Command::new("python3").args(["-c", program, "greeting", peer]).output() else {
-            skip("there is no python3");
+            report_skipped("there is no python3");
             return;
         };
 
         let peer_id: PeerId = peer.parse().expect("valid peer ID");
-        let cpl = Key::new("greeting").position().common_prefix(&Position::of_peer(&peer_id));
+        let cpl = Key::new("greeting").position().common_prefix(&Position::from_peer(&peer_id));
         assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), cpl.to_string(), "{peer}: {output:?}");
     }
 }
@@ -297,7 +297,7 @@ fn generated_tables_are_up_to_date() {
     // The WebSocket variant of this failure occurs only in older recordings.
     let describe_failure = |failure: &Failure| failure.to_string().replace(" or over WebSocket", "");
     let failures = Failure::samples().into_iter().map(|failure| (failure.code(), describe_failure(&failure)));
-    let outcomes = Code::ALL.iter().map(|code| (code.word(), code.about().to_owned()));
+    let outcomes = OutcomeCode::ALL.iter().map(|code| (code.word(), code.about().to_owned()));
     let warnings = Warning::samples().into_iter().map(|warning| (warning.code(), warning.to_string()));
     let tables = [
         ("failures", format_code_table("| `failure` | for example |", failures)),

@@ -15,12 +15,12 @@ use std::{
     thread,
 };
 
-use kadscope_engine::files::{self, PUBLIC, WRITE_TIMEOUT};
+use kadscope_engine::files::{self, DEFAULT_FILE_MODE, WRITE_TIMEOUT};
 
 use crate::common::{
     assertions::{assert_contains, assert_ends_with, assert_starts_with},
     process::{KADSCOPE_BIN, combined_output, command_args},
-    skip,
+    report_skipped,
 };
 
 /// The user and group ID of `nobody`.
@@ -28,7 +28,7 @@ const NOBODY_ID: u32 = 65_534;
 
 /// Creates a device like `/dev/null` in `dir`. If that is not permitted, reports the test as skipped and returns
 /// `None`.
-pub(crate) fn null_device(dir: &Path) -> Option<PathBuf> {
+pub(crate) fn create_null_device(dir: &Path) -> Option<PathBuf> {
     let path = dir.join("null");
     let mknod = Command::new("mknod").arg(&path).args(["c", "1", "3"]).output();
     let was_created = mknod.is_ok_and(|output| output.status.success());
@@ -36,13 +36,13 @@ pub(crate) fn null_device(dir: &Path) -> Option<PathBuf> {
     if was_created && fs::write(&path, "").is_ok() {
         Some(path)
     } else {
-        skip("creating a device needs root");
+        report_skipped("creating a device needs root");
         None
     }
 }
 
 /// Creates a named pipe in `dir`.
-pub(crate) fn pipe(dir: &Path) -> PathBuf {
+pub(crate) fn create_named_pipe(dir: &Path) -> PathBuf {
     let path = dir.join("pipe");
     let status = Command::new("mkfifo").arg(&path).status().expect("failed to run mkfifo");
     assert!(status.success(), "mkfifo: {status}");
@@ -111,7 +111,7 @@ fn writing_to_symlink_updates_its_target_and_keeps_the_link() {
         assert!(fs::symlink_metadata(&link).expect("the link should exist").is_symlink());
     }
 
-    let mut file = files::append(&link, PUBLIC, WRITE_TIMEOUT).expect("failed to open the file");
+    let mut file = files::open_append(&link, DEFAULT_FILE_MODE, WRITE_TIMEOUT).expect("failed to open the file");
     file.write_all(b", and more").expect("failed to append");
     drop(file);
     assert_ends_with(&read_file(&link), "file, and more");
@@ -135,10 +135,10 @@ fn replacing_a_file_updates_its_hard_links() {
 #[test]
 fn device_is_written_but_not_replaced() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let Some(path) = null_device(dir.path()) else { return };
+    let Some(path) = create_null_device(dir.path()) else { return };
 
     files::replace(&path, b"new").expect("failed to write to the device");
-    let mut device = files::append(&path, PUBLIC, WRITE_TIMEOUT).expect("failed to open the device");
+    let mut device = files::open_append(&path, DEFAULT_FILE_MODE, WRITE_TIMEOUT).expect("failed to open the device");
     device.write_all(b"new").expect("failed to append to the device");
     drop(device);
 
@@ -148,7 +148,7 @@ fn device_is_written_but_not_replaced() {
 #[test]
 fn named_pipe_receives_all_data() {
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let path = pipe(dir.path());
+    let path = create_named_pipe(dir.path());
     let reader = thread::spawn({
         let path = path.clone();
         move || fs::read(path).expect("failed to read from the pipe")
@@ -198,7 +198,7 @@ fn file_in_read_only_directory_can_be_written() {
     let output = match command.current_dir("/").output() {
         Ok(output) => output,
         Err(error) => {
-            skip(&format!("another user cannot run the program: {error}"));
+            report_skipped(&format!("another user cannot run the program: {error}"));
             return;
         }
     };
@@ -225,7 +225,7 @@ fn full_disk_leaves_old_contents_intact() {
     {
         Ok(output) if output.status.success() => combined_output(&output),
         failure => {
-            skip(&format!("no small file system can be mounted: {failure:?}"));
+            report_skipped(&format!("no small file system can be mounted: {failure:?}"));
             return;
         }
     };
@@ -288,7 +288,7 @@ fn named_pipe_without_reader_is_rejected() {
     const REASON: &str = "no program reads from this pipe";
 
     let dir = tempfile::tempdir().expect("failed to create a temp dir");
-    let path = pipe(dir.path()).display().to_string();
+    let path = create_named_pipe(dir.path()).display().to_string();
 
     let output = run_kadscope(&["--demo", "2", "--record", &path], &["put a b"]);
     assert_eq!(output.status.code(), Some(2));

@@ -7,26 +7,25 @@ use tokio::{
 };
 
 use crate::common::{
-    Watched,
-    hand::{Answer, ScriptedPeer, message},
-    says,
+    NodeHarness, assert_command_result,
+    scripted::{ScriptedPeer, ScriptedResponse, encode_message},
 };
 
 /// Starts a node whose automatic dial to `peer` hangs in the handshake, and types `dial PEER`. Returns the node and the
 /// accepted connection, once the command is waiting.
-async fn dial_during_automatic_dial(peer: PeerId) -> (Watched, TcpStream) {
+async fn dial_during_automatic_dial(peer: PeerId) -> (NodeHarness, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port is free");
     let port = listener.local_addr().expect("the listener has an address").port();
     let address = format!("/ip4/127.0.0.1/tcp/{port}/p2p/{peer}").parse().expect("the address is valid");
-    let mut node = Watched::lonely(|config| config.peers = vec![address]).await;
+    let mut node = NodeHarness::start_isolated(|config| config.peers = vec![address]).await;
     let (connection, _) = listener.accept().await.expect("the node dials its bootstrap peer");
-    node.type_line(&format!("dial {peer}")).await;
-    node.until(|event| matches!(event, Event::Command { .. })).await;
+    node.submit(&format!("dial {peer}")).await;
+    node.wait_for_event(|event| matches!(event, Event::Command { .. })).await;
     (node, connection)
 }
 
-async fn wait_for_command_result(node: &mut Watched) -> String {
-    match node.until(|event| matches!(event, Event::CommandFinished { .. })).await {
+async fn wait_for_command_result(node: &mut NodeHarness) -> String {
+    match node.wait_for_event(|event| matches!(event, Event::CommandFinished { .. })).await {
         Event::CommandFinished { answer, .. } => answer.text,
         other => unreachable!("{other:?} does not finish a command"),
     }
@@ -34,11 +33,11 @@ async fn wait_for_command_result(node: &mut Watched) -> String {
 
 #[tokio::test]
 async fn dial_reports_the_success_of_a_dial_in_progress() {
-    let server = Watched::lonely(|_| {}).await;
+    let server = NodeHarness::start_isolated(|_| {}).await;
     let (mut node, mut inbound) = dial_during_automatic_dial(server.state.session.peer).await;
 
     // Let the handshake proceed by forwarding the stalled connection to the real server.
-    let listening = server.state.listening[0].to_string();
+    let listening = server.state.listen_addresses[0].to_string();
     let port: u16 =
         listening.rsplit('/').next().and_then(|port| port.parse().ok()).expect("the address ends in a port");
     let mut outbound = TcpStream::connect(("127.0.0.1", port)).await.expect("the server listens");
@@ -60,24 +59,25 @@ async fn dial_reports_the_failure_of_a_dial_in_progress() {
 #[tokio::test]
 async fn providers_suggests_the_hash_form_among_go_and_javascript_peers() {
     for (agent, expects_hint) in [("kubo/0.40.0/", true), ("js-libp2p/3.3.0", true), ("rust-libp2p/0.47.0", false)] {
-        let peer = ScriptedPeer::start_as(agent, |kind, _| Answer::Bytes(message(kind, &[]))).await;
-        let mut node = Watched::in_memory(|_| {}).await;
-        says(&mut node, &format!("dial {}", peer.address), true, "connected to").await;
-        node.until_table(1).await;
-        node.until_state(|state| state.peers.servers() == 1).await;
+        let peer =
+            ScriptedPeer::start_with_agent(agent, |kind, _| ScriptedResponse::Bytes(encode_message(kind, &[]))).await;
+        let mut node = NodeHarness::start_in_memory(|_| {}).await;
+        assert_command_result(&mut node, &format!("dial {}", peer.address), true, "connected to").await;
+        node.wait_for_table_size(1).await;
+        node.wait_for_state(|state| state.peers.server_count() == 1).await;
 
-        let (_, result) = node.line("providers 'meet me here'").await;
+        let (_, result) = node.run("providers 'meet me here'").await;
         assert!(result.contains(": none known. "), "{agent}: {result}");
         assert_eq!(result.contains(r#"try `providers hash:"meet me here"`"#), expects_hint, "{agent}: {result}");
 
-        let (_, result) = node.line(r#"providers hash:"meet me here""#).await;
+        let (_, result) = node.run(r#"providers hash:"meet me here""#).await;
         assert!(!result.contains("try `providers"), "{agent}: {result}");
     }
 }
 
 #[tokio::test]
 async fn get_explains_an_empty_value() {
-    let mut node = Watched::lonely(|_| {}).await;
-    node.line(r#"put price """#).await;
-    assert_eq!(node.line("get price").await, (true, "get price: 0x (empty value, found here)".to_owned()));
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    node.run(r#"put price """#).await;
+    assert_eq!(node.run("get price").await, (true, "get price: 0x (empty value, found here)".to_owned()));
 }

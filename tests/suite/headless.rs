@@ -11,13 +11,13 @@ use std::{
     time::{Duration, Instant, SystemTime},
 };
 
-use kadscope_engine::recording::line::{Read, read};
+use kadscope_engine::recording::line::{DecodedLine, decode_line};
 use libp2p::PeerId;
 use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::common::{
-    TIME_LIMIT,
+    TEST_TIMEOUT,
     assertions::{assert_contains, assert_ends_with, assert_not_contains, assert_starts_with},
     free_port,
     process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
@@ -65,14 +65,14 @@ fn assert_exit_code(output: &Output, expected: i32) {
     assert_eq!(output.status.code(), Some(expected), "{output:?}");
 }
 
-/// Waits for a process to exit, and returns its exit code. Kills it and panics after [`TIME_LIMIT`].
+/// Waits for a process to exit, and returns its exit code. Kills it and panics after [`TEST_TIMEOUT`].
 fn wait_for_exit(child: &mut Child) -> Option<i32> {
     let start = Instant::now();
     loop {
         if let Some(status) = child.try_wait().expect("failed to get the process status") {
             return status.code();
         }
-        if start.elapsed() > TIME_LIMIT {
+        if start.elapsed() > TEST_TIMEOUT {
             let _ = child.kill();
             panic!("timed out waiting for the process to exit");
         }
@@ -226,7 +226,10 @@ fn json_output_reports_put_and_get() {
     for line in stdout.split_inclusive('\n') {
         assert_ends_with(line, "\n");
         parse_json(line);
-        assert!(!matches!(read(line.as_bytes()), Ok(Read::Unknown(_)) | Err(_)), "unreadable event: {line}");
+        assert!(
+            !matches!(decode_line(line.as_bytes()), Ok(DecodedLine::Unknown(_)) | Err(_)),
+            "unreadable event: {line}"
+        );
     }
 
     let first_line = stdout.lines().next().expect("stdout should not be empty");
@@ -660,7 +663,7 @@ fn signal_inherited_as_ignored_still_stops_program() {
         stdout.read_line(&mut String::new()).expect("failed to read stdout");
 
         // The signal is ignored until kadscope has installed its handlers, so it must be sent repeatedly.
-        let deadline = Instant::now() + TIME_LIMIT;
+        let deadline = Instant::now() + TEST_TIMEOUT;
         while child.try_wait().expect("failed to get the process status").is_none() && Instant::now() < deadline {
             send_signal(&child, signal);
             thread::sleep(EXIT_POLL_INTERVAL);

@@ -12,7 +12,7 @@ use kadscope_engine::{
 use tokio::process::Command;
 
 use crate::common::{
-    Watched,
+    NodeHarness,
     assertions::{assert_contains, assert_not_contains},
     key,
     process::{KADSCOPE_BIN, command_args, stderr_text, stdout_text},
@@ -32,43 +32,43 @@ fn put_command(record: &[u8]) -> String {
 
 /// Starts one holder for each record, and a node without records that is connected to all of them. Returns the node and
 /// the holders.
-async fn start_node_and_holders(records: &[&[u8]]) -> (Watched, Vec<Watched>) {
-    let mut node = Watched::lonely(|_| {}).await;
+async fn start_node_and_holders(records: &[&[u8]]) -> (NodeHarness, Vec<NodeHarness>) {
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     // In a real session, the recorder sets the start time.
     node.state.session.started = Some(SystemTime::now());
 
     let mut holders = Vec::new();
     for record in records {
         // The holder has no peers yet, so the record is stored nowhere else.
-        let mut holder = Watched::lonely(|config| {
-            config.records = RecordRules::Any;
+        let mut holder = NodeHarness::start_isolated(|config| {
+            config.record_rules = RecordRules::Any;
             config.policy.retries_unsent = false;
         })
         .await;
-        let (_, result) = holder.line(&put_command(record)).await;
+        let (_, result) = holder.run(&put_command(record)).await;
         assert_contains(&result, "kept here only");
 
         node.run_ok(&format!("dial {}", holder.address())).await;
         holders.push(holder);
     }
 
-    node.until_table(records.len()).await;
+    node.wait_for_table_size(records.len()).await;
     (node, holders)
 }
 
-async fn assert_resolves_to_sequence_8(node: &mut Watched) {
-    let (_, result) = node.line(&format!("get {IPNS_NAME}")).await;
+async fn assert_resolves_to_sequence_8(node: &mut NodeHarness) {
+    let (_, result) = node.run(&format!("get {IPNS_NAME}")).await;
     assert_contains(&result, "sequence 8");
 }
 
 /// Returns the outcome code of the most recent query that a command started.
-fn last_outcome(node: &Watched) -> Option<&'static str> {
-    let query = node.state.queries.iter().find(|query| query.is_commanded())?;
+fn last_outcome(node: &NodeHarness) -> Option<&'static str> {
+    let query = node.state.queries.iter().find(|query| query.is_from_command())?;
     query.verdict.as_ref().map(|verdict| verdict.code.word())
 }
 
 fn notice_texts(state: &State) -> Vec<String> {
-    state.notices.newest_first().map(|notice| notice.what.said()).collect()
+    state.notices.newest_first().map(|notice| notice.kind.text()).collect()
 }
 
 #[tokio::test]
@@ -128,7 +128,7 @@ async fn expired_and_forged_records_are_shown_as_invalid() {
 
 #[tokio::test]
 async fn demo_network_accepts_forged_record_with_a_warning() {
-    let mut network = Watched::demo(5, |_| {}).await;
+    let mut network = NodeHarness::demo(5, |_| {}).await;
 
     network.run_ok(&put_command(FORGED)).await;
 
@@ -139,15 +139,15 @@ async fn demo_network_accepts_forged_record_with_a_warning() {
 #[tokio::test]
 async fn older_record_is_not_republished() {
     let (_, mut holders) = start_node_and_holders(&[SEQUENCE_8]).await;
-    let mut node = Watched::lonely(|config| config.republish = Duration::from_secs(1)).await;
-    let (_, result) = node.line(&put_command(SEQUENCE_7)).await;
+    let mut node = NodeHarness::start_isolated(|config| config.republish_interval = Duration::from_secs(1)).await;
+    let (_, result) = node.run(&put_command(SEQUENCE_7)).await;
     assert_contains(&result, "kept here only");
 
-    node.line(&format!("dial {}", holders[0].address())).await;
+    node.run(&format!("dial {}", holders[0].address())).await;
     let is_expected_warning = |notice: &String| notice.contains("is not republished") && notice.contains("sequence 8");
-    node.until_state(|state| notice_texts(state).iter().any(is_expected_warning)).await;
+    node.wait_for_state(|state| notice_texts(state).iter().any(is_expected_warning)).await;
 
-    let (_, result) = node.line(&format!("copies {IPNS_NAME}")).await;
+    let (_, result) = node.run(&format!("copies {IPNS_NAME}")).await;
     assert_contains(&result, "sequence 7");
     assert_not_contains(&result, "0x");
     assert_resolves_to_sequence_8(&mut holders[0]).await;
@@ -157,19 +157,20 @@ async fn older_record_is_not_republished() {
 async fn copy_of_older_record_is_not_replicated() {
     let (_, mut holders) = start_node_and_holders(&[SEQUENCE_8]).await;
     let newer_holder = &mut holders[0];
-    let mut older_holder = Watched::lonely(|config| config.republish = Duration::from_secs(1)).await;
-    let mut publisher = Watched::lonely(|_| {}).await;
+    let mut older_holder =
+        NodeHarness::start_isolated(|config| config.republish_interval = Duration::from_secs(1)).await;
+    let mut publisher = NodeHarness::start_isolated(|_| {}).await;
     publisher.assert_succeeds(&format!("dial {}", older_holder.address()), "connected").await;
-    publisher.until_table(1).await;
+    publisher.wait_for_table_size(1).await;
     publisher.assert_succeeds(&put_command(SEQUENCE_7), "1 of 1").await;
     publisher.assert_succeeds("put other value", "1 of 1").await;
 
     older_holder.assert_succeeds(&format!("dial {}", newer_holder.address()), "connected").await;
     for _ in 0..2 {
-        newer_holder.until(|event| matches!(event, Event::Node(NodeEvent::RecordStored(_)))).await;
+        newer_holder.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RecordStored(_)))).await;
     }
 
-    assert!(newer_holder.state.records.value_of(&key("other")).is_some(), "other values should be replicated");
+    assert!(newer_holder.state.records.find_value(&key("other")).is_some(), "other values should be replicated");
     let result = newer_holder.run_ok(&format!("copies {IPNS_NAME}")).await;
     assert_contains(&result, "this node has another value: /ipfs/bafkreigh2");
     assert_contains(&result, "the peers' value: /ipfs/");

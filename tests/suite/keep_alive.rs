@@ -5,33 +5,33 @@ use std::time::{Duration, Instant};
 use kadscope_engine::{
     command::ModeChoice,
     dht::{Event, Failure, NodeEvent, PeerId},
-    state::Status,
+    state::PeerStatus,
 };
 
-use crate::common::{Watched, says};
+use crate::common::{NodeHarness, assert_command_result};
 
 const SHORT_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 /// This timeout is just long enough that a node attributes the close to idleness rather than to a rejection.
 const REMOTE_IDLE_TIMEOUT: Duration = Duration::from_secs(6);
 
-async fn dial(node: &mut Watched, other: &Watched) {
-    says(node, &format!("dial {}", other.address()), true, "connected to").await;
+async fn dial(node: &mut NodeHarness, other: &NodeHarness) {
+    assert_command_result(node, &format!("dial {}", other.address()), true, "connected to").await;
 }
 
-fn is_connected(node: &Watched, other: &Watched) -> bool {
-    node.state.peers.get(&other.state.session.peer).is_some_and(|peer| peer.status == Status::Connected)
+fn is_connected(node: &NodeHarness, other: &NodeHarness) -> bool {
+    node.state.peers.get(&other.state.session.peer).is_some_and(|peer| peer.status == PeerStatus::Connected)
 }
 
-async fn wait_for_idle_close(node: &mut Watched, other: PeerId) {
-    node.until_state(|state| {
-        state.peers.get(&other).is_some_and(|peer| matches!(peer.failure, Some(Failure::Idle(_))))
+async fn wait_for_idle_close(node: &mut NodeHarness, other: PeerId) {
+    node.wait_for_state(|state| {
+        state.peers.get(&other).is_some_and(|peer| matches!(peer.last_failure, Some(Failure::Idle(_))))
     })
     .await;
 }
 
 /// Starts a peer that serves another DHT, so that no lookups create traffic or further connections.
-async fn start_quiet_peer() -> Watched {
-    Watched::lonely(|config| "/other/kad/1.0.0".clone_into(&mut config.protocol)).await
+async fn start_quiet_peer() -> NodeHarness {
+    NodeHarness::start_isolated(|config| "/other/kad/1.0.0".clone_into(&mut config.protocol)).await
 }
 
 #[tokio::test]
@@ -39,8 +39,8 @@ async fn named_peers_outlast_the_idle_timeout_and_other_peers_do_not() {
     let configured = start_quiet_peer().await;
     let dialed = start_quiet_peer().await;
     let bootstrap = start_quiet_peer().await;
-    let mut node = Watched::lonely(|config| {
-        config.policy.idle = SHORT_IDLE_TIMEOUT;
+    let mut node = NodeHarness::start_isolated(|config| {
+        config.policy.idle_timeout = SHORT_IDLE_TIMEOUT;
         config.peers = vec![configured.address(), bootstrap.address()];
         config.network_peers = vec![bootstrap.address()];
     })
@@ -58,8 +58,8 @@ async fn named_peers_outlast_the_idle_timeout_and_other_peers_do_not() {
 
 #[tokio::test]
 async fn peers_beyond_the_limit_are_closed_when_idle() {
-    let mut node = Watched::lonely(|config| {
-        config.policy.idle = SHORT_IDLE_TIMEOUT;
+    let mut node = NodeHarness::start_isolated(|config| {
+        config.policy.idle_timeout = SHORT_IDLE_TIMEOUT;
         config.policy.max_kept_peers = 1;
     })
     .await;
@@ -73,28 +73,28 @@ async fn peers_beyond_the_limit_are_closed_when_idle() {
 
 #[tokio::test]
 async fn forgotten_peer_is_closed_when_idle() {
-    let mut node = Watched::lonely(|config| config.policy.idle = SHORT_IDLE_TIMEOUT).await;
-    let server = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|config| config.policy.idle_timeout = SHORT_IDLE_TIMEOUT).await;
+    let server = NodeHarness::start_isolated(|_| {}).await;
     let peer = server.state.session.peer;
     dial(&mut node, &server).await;
-    node.until_state(|state| state.has_bootstrapped).await;
-    says(&mut node, &format!("forget {peer}"), true, "removed").await;
+    node.wait_for_state(|state| state.has_bootstrapped).await;
+    assert_command_result(&mut node, &format!("forget {peer}"), true, "removed").await;
     wait_for_idle_close(&mut node, peer).await;
 }
 
 async fn assert_redials_without_backoff(mode: ModeChoice) {
-    let remote = Watched::lonely(|config| {
-        config.policy.idle = REMOTE_IDLE_TIMEOUT;
+    let remote = NodeHarness::start_isolated(|config| {
+        config.policy.idle_timeout = REMOTE_IDLE_TIMEOUT;
         config.mode = mode;
     })
     .await;
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     dial(&mut node, &remote).await;
     // With the backoff that applies to other peers, the third pause would last 16 seconds.
     for _ in 0..3 {
-        node.until(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
+        node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
         let closed_at = Instant::now();
-        node.until(|event| matches!(event, Event::Node(NodeEvent::Connected { .. }))).await;
+        node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Connected { .. }))).await;
         assert!(closed_at.elapsed() < Duration::from_secs(12), "reconnected after {:?}", closed_at.elapsed());
     }
 }

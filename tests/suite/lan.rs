@@ -5,20 +5,20 @@
 
 #![cfg(target_os = "linux")]
 
+mod address_changes;
 mod announcer;
-mod boot;
-mod classic;
+mod diagnostics;
 mod firewall;
-mod foreign;
 mod ipfs;
+mod kv_store_peer;
+mod kv_store_session;
 mod laptop;
-mod moves;
-mod names;
+mod late_network;
+mod legacy_mdns;
+mod name_server;
 mod net;
-mod old;
 mod router;
-mod shared;
-mod truths;
+mod shared_address;
 mod vpn;
 
 use std::{env, path::Path};
@@ -58,16 +58,16 @@ fn machine_joins_demo_network_by_mdns() {
         screen.contains("Routing table · ") && !screen.contains("Routing table · 0 peers")
     });
 
-    teacher.line("put greeting hello class");
+    teacher.type_line("put greeting hello class");
     teacher.wait_for("acknowledged by 20 of 20");
-    student.line("get greeting");
+    student.type_line("get greeting");
     student.wait_for("hello class");
 
-    student.line("put answer hello teacher");
+    student.type_line("put answer hello teacher");
     student.wait_for("acknowledged by 20 of 20");
-    teacher.line("be n39");
+    teacher.type_line("be n39");
     teacher.wait_for("n39>");
-    teacher.line("get answer");
+    teacher.type_line("get answer");
     teacher.wait_for("hello teacher");
 }
 
@@ -88,23 +88,23 @@ fn programs_found_by_mdns_exchange_values() {
     }
     example.wait_for("discovered 2");
 
-    first.line("put first from kadscope one");
+    first.type_line("put first from kadscope one");
     first.wait_for("acknowledged by 2 of 2 peers");
-    second.line("get first");
+    second.type_line("get first");
     second.wait_for("from kadscope one");
     example.send_line("GET first");
     example.wait_for("GOT from kadscope one");
 
-    second.line("put second from kadscope two");
+    second.type_line("put second from kadscope two");
     second.wait_for("acknowledged by 2 of 2 peers");
-    first.line("get second");
+    first.type_line("get second");
     first.wait_for("from kadscope two");
 
     example.send_line("PUT third from-elsewhere");
     example.wait_for("STORED");
-    first.line("get third");
+    first.type_line("get third");
     first.wait_for("from-elsewhere");
-    second.line("get third");
+    second.type_line("get third");
     second.wait_for("from-elsewhere");
 }
 
@@ -128,10 +128,10 @@ fn example_program_and_kadscope_share_values_side_by_side() {
     program.wait_for("Stored greeting");
     viewer.wait_for("put greeting: acknowledged by 1 of 1 peer");
     viewer.wait_for("stored on 1 peer");
-    node.line("get greeting");
+    node.type_line("get greeting");
     node.wait_for("hello");
 
-    node.line("put answer 42");
+    node.type_line("put answer 42");
     node.wait_for("acknowledged by 1 of 1 peer");
     program.send_line("GET answer");
     program.wait_for("Got answer = 42");
@@ -149,7 +149,7 @@ fn mdns_response_in_js_format_is_understood() {
     announcer.send_line("");
     announcer.wait_for("announces");
     screen.wait_for("2 by mDNS");
-    screen.line("mdns");
+    screen.type_line("mdns");
     screen.wait_for("10.99.0.1/24");
     screen.wait_for("from 10.99.0.2, just now, expires in 1 min: loopback addresses only");
 }
@@ -159,10 +159,10 @@ fn mdns_response_in_js_format_is_understood() {
 fn helper_process() {
     let Some(helper) = env::var_os(HELPER_ENV_VAR) else { return };
     match helper.to_string_lossy().as_ref() {
-        "foreign" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(foreign::run()),
+        "foreign" => tokio::runtime::Runtime::new().expect("a runtime starts").block_on(kv_store_peer::run()),
         "announcer" => announcer::run(),
-        "names" => names::run(),
-        "old" => old::run(),
+        "names" => name_server::run(),
+        "old" => legacy_mdns::run(),
         "router" => router::run(),
         other => panic!("unknown helper {other}"),
     }

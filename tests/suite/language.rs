@@ -5,10 +5,11 @@ use std::{num::NonZeroUsize, path::PathBuf, time::Duration};
 
 use kadscope_engine::{
     command::{
-        ByKey, COMMANDS, Command, DemoCommand, DialTarget, Drawing, Expected, Figure, Known, ModeChoice, Moment,
-        NameMatch, NodeCommand, Nodes, PlainKey, SPEEDS, ScriptCommand, SessionCommand, complete, parse,
+        COMMANDS, Command, CompletionSources, DemoCommand, DialTarget, Expectation, JumpTarget, KeySelector,
+        ModeChoice, NameMatch, NodeCommand, NodeSelector, PlainKey, SPEED_EXPONENTS, ScreenFormat, ScriptCommand,
+        ScriptVariable, SessionCommand, complete, parse,
     },
-    dht::{Key, Multiaddr, PeerId, Quorum, verdict::Code},
+    dht::{Key, Multiaddr, PeerId, Quorum, verdict::OutcomeCode},
 };
 use proptest::{
     collection::vec,
@@ -137,23 +138,23 @@ fn durations() -> impl Strategy<Value = Duration> {
     (0..3_600_000_u64).prop_map(Duration::from_millis)
 }
 
-fn key_selectors() -> impl Strategy<Value = ByKey> {
+fn key_selectors() -> impl Strategy<Value = KeySelector> {
     prop_oneof![
-        (1..10_000_usize).prop_map(ByKey::Holders),
-        Just(ByKey::HalfOfHolders),
-        Just(ByKey::AllHolders),
-        (1..10_000_usize).prop_map(ByKey::Closest),
-        (1..10_000_usize).prop_map(ByKey::Far),
+        (1..10_000_usize).prop_map(KeySelector::Holders),
+        Just(KeySelector::HalfOfHolders),
+        Just(KeySelector::AllHolders),
+        (1..10_000_usize).prop_map(KeySelector::Closest),
+        (1..10_000_usize).prop_map(KeySelector::Far),
     ]
 }
 
-fn node_selections() -> impl Strategy<Value = Nodes> {
+fn node_selections() -> impl Strategy<Value = NodeSelector> {
     prop_oneof![
-        (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| Nodes::Range { first, last: first + offset }),
-        (1..10_000_usize).prop_map(Nodes::Random),
-        Just(Nodes::RandomHalf),
-        (key_selectors(), option::of(keys())).prop_map(|(which, key)| Nodes::ByKey { which, key }),
-        any::<u8>().prop_map(|seed| Nodes::Peer(peer_from_seed(seed))),
+        (0..10_000_usize, 0..100_usize).prop_map(|(first, offset)| NodeSelector::Range { first, last: first + offset }),
+        (1..10_000_usize).prop_map(NodeSelector::Random),
+        Just(NodeSelector::RandomHalf),
+        (key_selectors(), option::of(keys())).prop_map(|(which, key)| NodeSelector::ByKey { selector: which, key }),
+        any::<u8>().prop_map(|seed| NodeSelector::Peer(peer_from_seed(seed))),
     ]
 }
 
@@ -161,8 +162,8 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
     let selections = || vec(node_selections(), 1..4);
     prop_oneof![
         node_selections()
-            .prop_filter("one node", Nodes::is_one)
-            .prop_map(|node| DemoCommand::Be { has_paths: false, node }),
+            .prop_filter("one node", NodeSelector::is_single)
+            .prop_map(|node| DemoCommand::Be { disjoint_paths: false, node }),
         (1..10_000_usize).prop_map(|count| DemoCommand::Spawn { count }),
         (any::<bool>(), selections()).prop_map(|(silent, nodes)| DemoCommand::Kill { silent, nodes }),
         selections().prop_map(|nodes| DemoCommand::Restart { nodes }),
@@ -171,9 +172,9 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
         (0..=100_u8).prop_map(|percent| DemoCommand::Loss { percent }),
         (0..=100_u8).prop_map(|percent| DemoCommand::Liars { percent }),
         (0..=100_u8).prop_map(|percent| DemoCommand::Unreachable { percent }),
-        Just(DemoCommand::EndSybils),
+        Just(DemoCommand::StopSybils),
         ("\\PC{1,12}", option::of(1..100_usize)).prop_filter_map("plain text", |(text, count)| {
-            Some(DemoCommand::Sybils { key: PlainKey::of(&text)?, count })
+            Some(DemoCommand::Sybils { key: PlainKey::new(&text)?, count })
         }),
         selections().prop_map(|nodes| DemoCommand::Partition { nodes }),
         Just(DemoCommand::Heal),
@@ -183,16 +184,16 @@ fn demo_commands() -> impl Strategy<Value = DemoCommand> {
 fn session_commands() -> impl Strategy<Value = SessionCommand> {
     let files = || "[a-z \"'/.]{1,12}".prop_map(PathBuf::from);
     let expected = prop_oneof![
-        "\\PC{1,12}".prop_filter("not blank", |text| !text.trim().is_empty()).prop_map(Expected::Text),
-        select(Code::ALL.to_vec()).prop_map(Expected::Outcome),
-        select(Code::ALL.to_vec()).prop_map(Expected::NotOutcome),
+        "\\PC{1,12}".prop_filter("not blank", |text| !text.trim().is_empty()).prop_map(Expectation::Text),
+        select(OutcomeCode::ALL.to_vec()).prop_map(Expectation::Outcome),
+        select(OutcomeCode::ALL.to_vec()).prop_map(Expectation::NotOutcome),
     ];
     let moments = prop_oneof![
-        durations().prop_map(Moment::At),
-        (0..=100_u8).prop_map(Moment::Part),
-        durations().prop_map(Moment::Back),
-        (0..86_400_u64).prop_map(|second| Moment::TimeOfDay(Duration::from_secs(second))),
-        Just(Moment::Now)
+        durations().prop_map(JumpTarget::At),
+        (0..=100_u8).prop_map(JumpTarget::Percent),
+        durations().prop_map(JumpTarget::Back),
+        (0..86_400_u64).prop_map(|second| JumpTarget::TimeOfDay(Duration::from_secs(second))),
+        Just(JumpTarget::Now)
     ];
 
     prop_oneof![
@@ -203,19 +204,19 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
         (files(), option::of(durations())).prop_map(|(file, last)| SessionCommand::Export { file, last }),
         files()
             .prop_filter("not an SVG file", |file| file.extension().is_none_or(|extension| extension != "svg"))
-            .prop_map(|file| SessionCommand::Screen { file, drawing: Drawing::Text { is_alone: false } }),
+            .prop_map(|file| SessionCommand::Screen { file, format: ScreenFormat::Text { diagram_only: false } }),
         ("[a-z \"'/]{0,8}[a-z]\\.svg", any::<[bool; 2]>()).prop_map(|(file, [is_light, is_alone])| {
-            SessionCommand::Screen { file: file.into(), drawing: Drawing::Svg { is_light, is_alone } }
+            SessionCommand::Screen { file: file.into(), format: ScreenFormat::Svg { is_light, diagram_only: is_alone } }
         }),
         any::<bool>().prop_map(|on| SessionCommand::Mouse { on }),
         vec(any::<u8>().prop_map(peer_from_seed), 0..4).prop_map(|peers| SessionCommand::Guess { peers }),
-        (select(Figure::ALL.to_vec()), "[a-z ]{0,9}[a-z]")
-            .prop_map(|(figure, text)| SessionCommand::Quiz { figure, text }),
+        (select(ScriptVariable::ALL.to_vec()), "[a-z ]{0,9}[a-z]")
+            .prop_map(|(figure, text)| SessionCommand::Quiz { variable: figure, text }),
         files().prop_map(|file| SessionCommand::Script(ScriptCommand::Play(file))),
         Just(SessionCommand::Script(ScriptCommand::Tour)),
-        Just(SessionCommand::Script(ScriptCommand::Again)),
-        Just(SessionCommand::Script(ScriptCommand::Off)),
-        moments.prop_map(|to| SessionCommand::Jump { to }),
+        Just(SessionCommand::Script(ScriptCommand::Restart)),
+        Just(SessionCommand::Script(ScriptCommand::Stop)),
+        moments.prop_map(|to| SessionCommand::Jump { target: to }),
         select(vec![None, Some("put".to_owned())]).prop_map(|topic| SessionCommand::Help { topic }),
         Just(SessionCommand::Clear),
         Just(SessionCommand::Peers),
@@ -223,7 +224,7 @@ fn session_commands() -> impl Strategy<Value = SessionCommand> {
         Just(SessionCommand::Queries),
         Just(SessionCommand::Log),
         Just(SessionCommand::Network),
-        SPEEDS.prop_map(|power| SessionCommand::Speed { power }),
+        SPEED_EXPONENTS.prop_map(|power| SessionCommand::Speed { exponent: power }),
         Just(SessionCommand::Quit),
     ]
 }
@@ -246,7 +247,7 @@ proptest! {
     #[test]
     fn parse_error_has_valid_position_and_message(line in lines()) {
         if let Err(error) = parse(&line, &find_peer) {
-            prop_assert!(line.get(error.at.clone()).is_some(), "{:?}", error.at);
+            prop_assert!(line.get(error.span.clone()).is_some(), "{:?}", error.span);
 
             let message = error.to_string();
             prop_assert!(!message.is_empty());
@@ -288,20 +289,20 @@ proptest! {
 
 /// Applies each completion to the line, and checks that no parse error starts before the end of the inserted word.
 fn check_completions(line: &str, cursor: usize, keys: &[Key]) -> Result<(), TestCaseError> {
-    let known = Known { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
+    let known = CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
     let completions = complete(line, cursor, known);
-    prop_assert!(line.get(completions.at.clone()).is_some(), "invalid range {:?}", completions.at);
+    prop_assert!(line.get(completions.span.clone()).is_some(), "invalid range {:?}", completions.span);
     prop_assert!(completions.candidates.len() <= 100, "{} candidates", completions.candidates.len());
 
-    let before = &line[..completions.at.start];
-    let after = &line[completions.at.end..];
+    let before = &line[..completions.span.start];
+    let after = &line[completions.span.end..];
     for candidate in completions.candidates {
-        prop_assert!(!candidate.what.about().is_empty(), "{} has no description", candidate.word);
+        prop_assert!(!candidate.kind.description().is_empty(), "{} has no description", candidate.word);
 
         let completed = format!("{before}{}{after}", candidate.word);
         let word_end = before.len() + candidate.word.len();
         if let Err(error) = parse(&completed, &find_peer) {
-            prop_assert!(error.at.start >= word_end, "{completed}: {error:?}");
+            prop_assert!(error.span.start >= word_end, "{completed}: {error:?}");
         }
     }
     Ok(())

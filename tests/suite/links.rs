@@ -6,8 +6,10 @@ use std::{
 };
 
 use crate::common::{
-    Watched, free_port,
-    hand::{Answer, KEY, PUT_VALUE, RECORD, ScriptedPeer, field, message, record},
+    NodeHarness, free_port,
+    scripted::{
+        KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_record,
+    },
 };
 use kadscope_engine::{
     dht::{Event, Multiaddr, NodeEvent},
@@ -20,7 +22,7 @@ static NEXT_PORT: AtomicU64 = AtomicU64::new(1 << 41);
 
 /// A running node and its listen address.
 struct LinkedNode {
-    node: Watched,
+    node: NodeHarness,
     address: Multiaddr,
 }
 
@@ -32,16 +34,16 @@ async fn start_pair(paths: &Paths, new_address: impl Fn() -> Multiaddr) -> (Link
     let config_for = |local: usize, remote: usize| {
         let mut config = node::Config::new(identities[local].clone());
         config.listen = vec![addresses[local].clone()];
-        config.link = Some(paths.end(&addresses[local]));
-        config.table = Some(vec![(identities[remote].public().to_peer_id(), addresses[remote].clone())]);
-        config.nodes = 2;
+        config.link = Some(paths.register_node(&addresses[local]));
+        config.initial_table = Some(vec![(identities[remote].public().to_peer_id(), addresses[remote].clone())]);
+        config.demo_node_count = 2;
         config
     };
     let first_config = config_for(0, 1);
     let second_config = config_for(1, 0);
 
-    let first = LinkedNode { node: Watched::node(first_config).await, address: addresses[0].clone() };
-    let second = LinkedNode { node: Watched::node(second_config).await, address: addresses[1].clone() };
+    let first = LinkedNode { node: NodeHarness::start_node(first_config).await, address: addresses[0].clone() };
+    let second = LinkedNode { node: NodeHarness::start_node(second_config).await, address: addresses[1].clone() };
     (first, second)
 }
 
@@ -69,7 +71,7 @@ async fn assert_recovery_after_partition(new_address: impl Fn() -> Multiaddr) {
     assert_eq!(alice.node.run_ok("put a b c").await, "put a: acknowledged by 1 of 1 peer");
     let elapsed = alice.node.now().since(start);
     assert!(elapsed > Duration::from_millis(80), "a dial and a request take two round trips: {elapsed:?}");
-    assert_eq!(bob.node.line("get a").await.1, "get a: b c (found here and at 1 peer)");
+    assert_eq!(bob.node.run("get a").await.1, "get a: b c (found here and at 1 peer)");
 
     paths.partition([&bob.address]);
     let output = alice.node.run_err("put a d").await;
@@ -77,7 +79,7 @@ async fn assert_recovery_after_partition(new_address: impl Fn() -> Multiaddr) {
 
     paths.heal();
     assert_eq!(alice.node.run_ok("put a e").await, "put a: acknowledged by 1 of 1 peer");
-    assert_eq!(bob.node.line("get a").await.1, "get a: e (found here and at 1 peer)");
+    assert_eq!(bob.node.run("get a").await.1, "get a: e (found here and at 1 peer)");
 }
 
 #[tokio::test]
@@ -97,14 +99,14 @@ async fn killed_node_disconnects_but_muted_node_stays_connected() {
     let (mut observer, killed) = start_pair(&paths, memory_address).await;
     observer.node.run_ok("put a b").await;
     drop(killed);
-    observer.node.until(is_disconnect).await;
+    observer.node.wait_for_event(is_disconnect).await;
 
     let (mut observer, mut muted) = start_pair(&paths, memory_address).await;
     observer.node.run_ok("put a b").await;
     muted.node.run_ok("put c d").await;
     paths.mute(&muted.address);
     drop(muted);
-    observer.node.wait(Duration::from_secs(2)).await;
+    observer.node.process_events_for(Duration::from_secs(2)).await;
     assert!(!observer.node.events.iter().any(is_disconnect), "the connection should stay open");
 
     let output = observer.node.run_err("put a e").await;
@@ -114,46 +116,52 @@ async fn killed_node_disconnects_but_muted_node_stays_connected() {
 /// Runs a `put` against a peer that reacts to the first `PUT_VALUE` with `close` and to later ones with `response`.
 ///
 /// Returns whether the command succeeded, and its output.
-async fn put_on_closing_connection(close: fn(Multiaddr) -> Answer, response: fn() -> Vec<u8>) -> (bool, String) {
+async fn put_on_closing_connection(
+    close: fn(Multiaddr) -> ScriptedResponse,
+    response: fn() -> Vec<u8>,
+) -> (bool, String) {
     let address = memory_address();
 
     let has_closed = AtomicBool::new(false);
     let node_address = address.clone();
     let peer = ScriptedPeer::start(move |kind, _| match kind {
         PUT_VALUE if !has_closed.swap(true, Ordering::Relaxed) => close(node_address.clone()),
-        PUT_VALUE => Answer::Bytes(response()),
-        _ => Answer::Bytes(message(kind, &[])),
+        PUT_VALUE => ScriptedResponse::Bytes(response()),
+        _ => ScriptedResponse::Bytes(encode_message(kind, &[])),
     })
     .await;
 
     let mut config = node::Config::new(Keypair::generate_ed25519());
     config.listen = vec![address];
-    config.table = Some(vec![(peer.peer, peer.address)]);
-    Watched::node(config).await.line("put a value").await
+    config.initial_table = Some(vec![(peer.peer, peer.address)]);
+    NodeHarness::start_node(config).await.run("put a value").await
 }
 
 fn acknowledgment() -> Vec<u8> {
-    message(PUT_VALUE, &[field(KEY, b"a".to_vec()), field(RECORD, record(b"a", b"value"))])
+    encode_message(
+        PUT_VALUE,
+        &[encode_field(KEY_FIELD, b"a".to_vec()), encode_field(RECORD_FIELD, encode_record(b"a", b"value"))],
+    )
 }
 
 /// Either side may close an idle connection just as the other is about to send a request.
 #[tokio::test(flavor = "multi_thread")]
 async fn request_is_retried_when_connection_closes() {
-    let (ok, output) = put_on_closing_connection(|_| Answer::Disconnect, acknowledgment).await;
+    let (ok, output) = put_on_closing_connection(|_| ScriptedResponse::Disconnect, acknowledgment).await;
     assert!(ok, "{output}");
     assert_eq!(output, "put a: acknowledged by 1 of 1 peer");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn request_is_retried_on_replacement_connection() {
-    let (ok, output) = put_on_closing_connection(Answer::Replace, acknowledgment).await;
+    let (ok, output) = put_on_closing_connection(ScriptedResponse::ReplaceConnection, acknowledgment).await;
     assert!(ok, "{output}");
     assert_eq!(output, "put a: acknowledged by 1 of 1 peer");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_retry_is_reported_without_waiting_for_timeout() {
-    let (ok, output) = put_on_closing_connection(Answer::Replace, || vec![1, 0xff]).await;
+    let (ok, output) = put_on_closing_connection(ScriptedResponse::ReplaceConnection, || vec![1, 0xff]).await;
     assert!(!ok, "{output}");
     assert!(!output.contains("timed out"), "{output}");
 }

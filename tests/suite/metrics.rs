@@ -15,13 +15,13 @@ use kadscope_engine::{
     demo,
     dht::{Direction, RpcKind},
     node,
-    session::{self, Commands, Observed, Session},
+    session::{self, CommandSender, ObservedState, Session},
     state::State,
 };
 use libp2p::identity::Keypair;
 use tokio::{sync::watch, task::spawn_blocking};
 
-use crate::common::{self, TIME_LIMIT, free_port};
+use crate::common::{self, TEST_TIMEOUT, free_port};
 
 /// Metric values by series, that is, by metric name and labels.
 type Samples = BTreeMap<String, f64>;
@@ -32,7 +32,7 @@ const ISOLATED_NODE_ARGS: [&str; 3] = ["--no-mdns", "--listen", "/ip4/127.0.0.1/
 /// Sends a raw HTTP request and returns the whole response.
 fn send_request(address: SocketAddr, request: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("the server should be listening");
-    stream.set_read_timeout(Some(TIME_LIMIT)).expect("failed to set the timeout");
+    stream.set_read_timeout(Some(TEST_TIMEOUT)).expect("failed to set the timeout");
     stream.write_all(request.as_bytes()).expect("failed to write");
     let mut response = String::new();
     stream.read_to_string(&mut response).expect("failed to read the response");
@@ -125,7 +125,7 @@ fn expected_samples(state: &State) -> Samples {
         if kind != RpcKind::AddProvider {
             let name = format!("kadscope_request_duration_seconds_count{{kind=\"{}\"}}", kind.word());
             // The session is short, so the log still holds every duration.
-            samples.insert(name, requests.took(kind).len() as f64);
+            samples.insert(name, requests.timings(kind).len() as f64);
         }
     }
 
@@ -157,13 +157,13 @@ async fn assert_metrics_match(state: &watch::Receiver<Arc<State>>, address: Sock
     }
 }
 
-fn submit(commands: &mut Commands, line: &str) {
+fn submit(commands: &mut CommandSender, line: &str) {
     let command = parse(line, &|_| NameMatch::None).expect("valid command");
-    commands.give(line.to_owned(), command).expect("the inbox has room");
+    commands.submit(line.to_owned(), command).expect("the inbox has room");
 }
 
 /// Starts a metrics server on a free port and returns its address.
-fn serve_metrics(observed: &Observed) -> SocketAddr {
+fn serve_metrics(observed: &ObservedState) -> SocketAddr {
     let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("failed to bind a port");
     let address = listener.address();
     listener.serve(observed.clone()).expect("failed to start the metrics server");
@@ -173,10 +173,11 @@ fn serve_metrics(observed: &Observed) -> SocketAddr {
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_match_state_of_first_node() {
     let config = demo::Config::new(100, 7, node::Config::new(Keypair::generate_ed25519()));
-    let Session { task: _task, mut observed, demo: _demo, mut commands } = common::start(session::Config::Demo(config));
+    let Session { task: _task, mut observed, demo: _demo, mut commands } =
+        common::start_session(session::Config::Demo(config));
     let address = serve_metrics(&observed);
     let mut first_state = observed.borrow_and_update().clone();
-    first_state.wait_for(|state| state.buckets.entries() > 0).await.expect("the node should be running");
+    first_state.wait_for(|state| state.buckets.entry_count() > 0).await.expect("the node should be running");
 
     submit(&mut commands, "put greeting hello");
     let has_finished_query = |state: &State| state.queries.iter().any(|query| query.finished.is_some());
@@ -194,14 +195,14 @@ async fn metrics_match_state_of_first_node() {
     submit(&mut commands, "be n7");
     observed.changed().await.expect("another node is shown");
     let mut other_state = observed.borrow_and_update().clone();
-    other_state.wait_for(|state| state.buckets.entries() > 0).await.expect("the node should be running");
+    other_state.wait_for(|state| state.buckets.entry_count() > 0).await.expect("the node should be running");
     assert_metrics_match(&first_state, address).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_metrics_are_served_and_slow_clients_block_nothing() {
     let config = demo::Config::new(2, 7, node::Config::new(Keypair::generate_ed25519()));
-    let session = common::start(session::Config::Demo(config));
+    let session = common::start_session(session::Config::Demo(config));
     let address = serve_metrics(&session.observed);
     let run_clients = move || {
         let oversized = format!("GET /metrics HTTP/1.1\r\nX: {}\r\n\r\n", "x".repeat(9_000));
@@ -289,7 +290,7 @@ fn explorer_exposes_metrics() {
     let mut terminal = common::terminal::Terminal::start(command, 120, 40);
     terminal.wait_for("Peers");
     assert!(!scrape(([127, 0, 0, 1], port).into()).is_empty());
-    terminal.line("quit");
+    terminal.type_line("quit");
 }
 
 #[test]

@@ -3,11 +3,11 @@
 
 use cid::{CidGeneric, multibase::Base, multihash::Multihash};
 use kadscope_engine::{
-    command::{Command, DialTarget, Meaning, NameMatch, NodeCommand, meaning, parse},
+    command::{Command, DialTarget, Interpretation, NameMatch, NodeCommand, interpret, parse},
     dht::{
         Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, Position, QueryId, SessionInfo, Timestamp, Via,
-        name::{Name, spoken},
-        tail,
+        name::{Name, display_key},
+        short_id,
     },
     glossary,
     state::{Query, State},
@@ -84,7 +84,7 @@ fn parse_peer(word: &str) -> PeerId {
 
 /// Returns the hint that the prompt shows for a line.
 fn hint(line: &str) -> Option<String> {
-    meaning(line, &find_no_peer).map(|meaning| meaning.to_string())
+    interpret(line, &find_no_peer).map(|meaning| meaning.to_string())
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn cid_becomes_multihash_for_provider_commands() {
             format!("ipfs://{cid}/docs?a=b#c"),
         ] {
             for command in ["provide", "providers", "unprovide", "closest"] {
-                assert_eq!(parse_key(&format!("{command} {word}")), Key::hash_of("hello"), "{command} {word}");
+                assert_eq!(parse_key(&format!("{command} {word}")), Key::sha256_multihash("hello"), "{command} {word}");
 
                 let quoted = parse_key(&format!("{command} \"{word}\""));
                 assert_eq!(quoted, Key::new(word.as_str()), "a quoted word is text");
@@ -106,7 +106,7 @@ fn cid_becomes_multihash_for_provider_commands() {
 
             for line in [format!("get {word}"), format!("put {word} x"), format!("remove {word}")] {
                 assert_eq!(parse_key(&line), Key::new(word.as_str()), "{line}");
-                assert_eq!(meaning(&line, &find_no_peer), Some(Meaning::TextOfCid), "{line}");
+                assert_eq!(interpret(&line, &find_no_peer), Some(Interpretation::CidAsText), "{line}");
             }
         }
     }
@@ -129,7 +129,7 @@ fn ipns_key_is_prefix_and_peer_id_bytes() {
             }
             assert_eq!(parse_key(&format!("put {word} x")), expected);
         }
-        assert_eq!(parse_key(&format!("get {}", spoken(&expected))), expected, "the displayed form can be typed");
+        assert_eq!(parse_key(&format!("get {}", display_key(&expected))), expected, "the displayed form can be typed");
     }
 }
 
@@ -162,13 +162,13 @@ fn hint_warns_that_malformed_name_is_used_as_text() {
     for word in ["/ipfs/foo", "https://example.org/film", "/ip4/1.2.3.4/tcp/4001", "n99"] {
         for command in ["provide", "providers", "closest"] {
             let line = format!("{command} {word}");
-            assert_eq!(meaning(&line, &find_no_peer), Some(Meaning::NearlyName), "{line}");
-            assert_eq!(meaning(&format!("{command} \"{word}\""), &find_no_peer), None, "a quoted word is text");
+            assert_eq!(interpret(&line, &find_no_peer), Some(Interpretation::ResemblesName), "{line}");
+            assert_eq!(interpret(&format!("{command} \"{word}\""), &find_no_peer), None, "a quoted word is text");
         }
     }
 
     for word in ["greeting", "/x/a", "Qm", "n", "bafy", "httpd", "k51"] {
-        assert!(meaning(&format!("provide {word}"), &find_no_peer).is_none(), "{word}");
+        assert!(interpret(&format!("provide {word}"), &find_no_peer).is_none(), "{word}");
     }
 }
 
@@ -227,12 +227,12 @@ fn gateway_url_is_equivalent_to_its_path() {
 /// Students who hash the base58 text of a peer ID get a different node order, so the glossary must mention decoding.
 #[test]
 fn position_is_hash_of_decoded_peer_id() {
-    let position = Position::of_peer(&parse_peer(PEER));
+    let position = Position::from_peer(&parse_peer(PEER));
     // This digest was computed independently with Python's hashlib.
     let expected = "566b086a16b7d002b1b1f465d5f837985b1fbde5d760234fc435819fea030b39";
     assert_eq!(Base::Base16Lower.encode(position.bytes()), expected);
 
-    let is_explained = glossary::entries("hash").into_iter().any(|(_, (_, text))| text.contains("decoded from base58"));
+    let is_explained = glossary::search("hash").into_iter().any(|(_, (_, text))| text.contains("decoded from base58"));
     assert!(is_explained, "the glossary should say that the peer ID is decoded first");
 }
 
@@ -316,13 +316,13 @@ fn ordinary_words_stay_text() {
         "grün",
         "键",
     ] {
-        assert_eq!(Name::of(word), None, "{word}");
+        assert_eq!(Name::parse(word), None, "{word}");
     }
 }
 
 /// Returns how the target of a query for `key` is displayed by a node that knows the given peers.
 fn displayed_target(key: Key, known: &[PeerId]) -> String {
-    let mut state = State::new(SessionInfo::of(PeerId::random()));
+    let mut state = State::new(SessionInfo::new(PeerId::random()));
     for peer in known {
         let event = Event::Node(NodeEvent::PeerDiscovered { peer: *peer, via: Via::Dial, addresses: Vec::new() });
         state.apply(&event, Timestamp(1));
@@ -330,7 +330,7 @@ fn displayed_target(key: Key, known: &[PeerId]) -> String {
 
     let query = QueryId(1);
     state.apply(&query_started(query, Kind::Closest, key), Timestamp(2));
-    state.queries.get(query).expect("the query should exist").target()
+    state.queries.get(query).expect("the query should exist").format_target()
 }
 
 fn query_started(query: QueryId, kind: Kind, key: Key) -> Event {
@@ -339,12 +339,12 @@ fn query_started(query: QueryId, kind: Kind, key: Key) -> Event {
 
 #[test]
 fn query_target_is_displayed_in_most_specific_form() {
-    let hello = Key::hash_of("hello");
+    let hello = Key::sha256_multihash("hello");
     let peer_with_same_hash: PeerId = HELLO_V0.parse().expect("valid peer ID");
     assert!(displayed_target(hello.clone(), &[]).starts_with("sha2-256 2cf24d"));
-    assert_eq!(displayed_target(hello, &[peer_with_same_hash]), format!("peer {}", tail(&peer_with_same_hash)));
+    assert_eq!(displayed_target(hello, &[peer_with_same_hash]), format!("peer {}", short_id(&peer_with_same_hash)));
     let peer: PeerId = PEER.parse().expect("valid peer ID");
-    assert_eq!(displayed_target(Key::new(peer.to_bytes()), &[]), format!("peer {}", tail(&peer)));
+    assert_eq!(displayed_target(Key::new(peer.to_bytes()), &[]), format!("peer {}", short_id(&peer)));
     assert_eq!(
         displayed_target(parse_key(&format!("get /ipns/{PEER}")), &[]),
         format!("/ipns/{}", encode_base36(&peer))
@@ -359,14 +359,14 @@ fn get_and_put_explain_that_cids_have_no_values() {
         (Kind::Get, "greeting", false),
         (Kind::Providers, HELLO_V1, false),
     ] {
-        let mut state = State::new(SessionInfo::of(PeerId::random()));
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
         let query = QueryId(1);
         state.apply(&query_started(query, kind, Key::new(cid)), Timestamp(1));
         let finished =
             NodeEvent::QueryFinished { query, asked: 0, answered: 0, failed: 0, outcome: Outcome::default() };
         state.apply(&Event::Node(finished), Timestamp(2));
 
-        let output = state.queries.get(query).and_then(Query::said).expect("the query has ended");
+        let output = state.queries.get(query).and_then(Query::format_result).expect("the query has ended");
         assert_eq!(output.contains("No value is stored under a CID"), is_explained, "{kind:?} {cid}: {output}");
     }
 }
@@ -441,6 +441,6 @@ proptest! {
         "[a-z]{1,40}", "[A-Z]{1,40}", "[0-9]{1,40}", "[0-9a-f]{1,64}", "[0-9A-F]{1,64}", "[a-zA-Z0-9_-]{1,40}",
         "(baf|bag|k5|k2|z|f01|F01|m|u|Qm)[a-z0-9]{0,60}", "/[a-z]{1,8}/[a-zA-Z0-9]{1,50}",
     ]) {
-        prop_assert_eq!(Name::of(&word), None, "{}", word);
+        prop_assert_eq!(Name::parse(&word), None, "{}", word);
     }
 }

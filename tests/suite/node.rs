@@ -20,14 +20,13 @@ use kadscope_engine::{
 use libp2p::identity::Keypair;
 
 use crate::common::{
-    Watched, key,
-    settled::{Fate, Network},
-    skip,
+    NodeHarness, key, report_skipped,
+    static_network::{NodeCondition, StaticNetwork},
 };
 
 /// Parses a kadscope command line and returns the configuration of the node that it would start.
 fn node_config_from_args(args: &[&str]) -> node::Config {
-    let task = cli::parse(args.iter().copied(), None).expect("the arguments should be valid").task();
+    let task = cli::parse(args.iter().copied(), None).expect("the arguments should be valid").into_task();
     let Ok(Task::Explore(app::Config { session: session::Config::Node(config), .. })) = task else {
         panic!("{args:?} does not start a single node");
     };
@@ -40,7 +39,7 @@ fn is_query_finished(event: &Event) -> bool {
 
 #[tokio::test]
 async fn value_in_demo_network_is_stored_and_found() {
-    let mut network = Watched::demo(60, |_| {}).await;
+    let mut network = NodeHarness::demo(60, |_| {}).await;
 
     let output = network.run_ok("put greeting hello world").await;
     let expected = "put greeting: acknowledged by 20 of 20 peers. Stored at 20 of the true 20 closest";
@@ -54,7 +53,7 @@ async fn value_in_demo_network_is_stored_and_found() {
 
 #[tokio::test]
 async fn classic_commands_on_isolated_node_report_missing_peers() {
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     let no_peers = "No peers to query. `dial` one, or start with --peer";
     let later = "will be sent as soon as a server is reachable";
     let cases = [
@@ -65,7 +64,7 @@ async fn classic_commands_on_isolated_node_report_missing_peers() {
         ("GET 234", false, format!("get 234: not found. {no_peers}")),
     ];
     for (line, should_succeed, expected) in cases {
-        assert_eq!(node.line(line).await, (should_succeed, expected), "{line}");
+        assert_eq!(node.run(line).await, (should_succeed, expected), "{line}");
     }
 
     let output = node.run_ok("GET_PROVIDERS 234").await;
@@ -74,14 +73,14 @@ async fn classic_commands_on_isolated_node_report_missing_peers() {
 
 #[tokio::test]
 async fn connected_nodes_exchange_values_and_providers() {
-    let mut alice = Watched::lonely(|_| {}).await;
-    let mut bob = Watched::lonely(|_| {}).await;
+    let mut alice = NodeHarness::start_isolated(|_| {}).await;
+    let mut bob = NodeHarness::start_isolated(|_| {}).await;
     bob.run_ok(&format!("dial {}", alice.address())).await;
-    bob.until_table(1).await;
-    alice.until_table(1).await;
+    bob.wait_for_table_size(1).await;
+    alice.wait_for_table_size(1).await;
 
     assert_eq!(bob.run_ok("put a b c").await, "put a: acknowledged by 1 of 1 peer");
-    assert_eq!(alice.line("get a").await.1, "get a: b c (found here and at 1 peer)");
+    assert_eq!(alice.run("get a").await.1, "get a: b c (found here and at 1 peer)");
 
     let output = alice.run_ok("provide film").await;
     assert!(output.starts_with("provide film: told 1 peer that this node has it"), "{output}");
@@ -91,25 +90,25 @@ async fn connected_nodes_exchange_values_and_providers() {
 
 #[tokio::test]
 async fn inspector_stays_out_of_routing_tables() {
-    let mut alice = Watched::lonely(|_| {}).await;
-    let mut bob = Watched::lonely(|_| {}).await;
+    let mut alice = NodeHarness::start_isolated(|_| {}).await;
+    let mut bob = NodeHarness::start_isolated(|_| {}).await;
     bob.run_ok(&format!("dial {}", alice.address())).await;
-    alice.until_table(1).await;
+    alice.wait_for_table_size(1).await;
 
     let config = node_config_from_args(&["kadscope", "inspect", &alice.address().to_string()]);
-    let mut inspector = Watched::node(config).await;
+    let mut inspector = NodeHarness::start_node(config).await;
     let inspector_id = inspector.state.session.peer;
-    inspector.until_table(2).await;
+    inspector.wait_for_table_size(2).await;
     assert!(!inspector.state.is_tapped(), "an inspector should not get the advice meant for users of the tap");
 
     let identifies_inspector =
         |event: &Event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == inspector_id);
-    alice.until(identifies_inspector).await;
-    bob.until(identifies_inspector).await;
+    alice.wait_for_event(identifies_inspector).await;
+    bob.wait_for_event(identifies_inspector).await;
     for node in [&mut alice, &mut bob] {
         node.run_ok("bootstrap").await;
-        assert_eq!(node.state.buckets.entries(), 1, "each routing table contains only the other node");
-        assert!(node.state.buckets.bucket_of(&inspector_id).is_none());
+        assert_eq!(node.state.buckets.entry_count(), 1, "each routing table contains only the other node");
+        assert!(node.state.buckets.bucket_containing(&inspector_id).is_none());
     }
 }
 
@@ -126,19 +125,19 @@ async fn named_networks_are_joined_and_crawled() {
         ("kusama", "/b0a8d493285c2df73290dfb7e61f870f17b41801197a149ca93654499ea3dafe/kad"),
     ] {
         let use_protocol = |config: &mut node::Config| protocol.clone_into(&mut config.protocol);
-        let alice = Watched::lonely(use_protocol).await;
-        let mut bob = Watched::lonely(use_protocol).await;
-        let (ok, output) = bob.line(&format!("dial {}", alice.address())).await;
+        let alice = NodeHarness::start_isolated(use_protocol).await;
+        let mut bob = NodeHarness::start_isolated(use_protocol).await;
+        let (ok, output) = bob.run(&format!("dial {}", alice.address())).await;
         assert!(ok, "{name}: {output}");
-        bob.until_table(1).await;
+        bob.wait_for_table_size(1).await;
 
         let bootstrap = bob.address().to_string();
         let config = node_config_from_args(&["kadscope", "inspect", "--network", name, "--bootstrap", &bootstrap]);
         assert_eq!(config.peers, [bob.address()], "no other peer should be dialed");
 
-        let mut inspector = Watched::node(config).await;
-        inspector.until_table(2).await;
-        let (ok, output) = inspector.line("crawl").await;
+        let mut inspector = NodeHarness::start_node(config).await;
+        inspector.wait_for_table_size(2).await;
+        let (ok, output) = inspector.run("crawl").await;
         assert!(ok, "{name}: {output}");
         assert!(output.contains("2 peers found, 2 reached"), "{name}: {output}");
     }
@@ -161,27 +160,27 @@ async fn every_key_type_connects_over_tcp_and_quic() {
     for transport in ["tcp/0", "udp/0/quic-v1"] {
         for (key_type, identity) in key_pairs() {
             let case = format!("{key_type} over {transport}");
-            let mut remote = Watched::lonely(|config| {
+            let mut remote = NodeHarness::start_isolated(|config| {
                 config.identity = identity;
                 config.listen = vec![format!("/ip4/127.0.0.1/{transport}").parse().expect("valid multiaddr")];
             })
             .await;
-            let mut node = Watched::lonely(|_| {}).await;
+            let mut node = NodeHarness::start_isolated(|_| {}).await;
 
-            let (ok, output) = node.line(&format!("dial {}", remote.address())).await;
+            let (ok, output) = node.run(&format!("dial {}", remote.address())).await;
             assert!(ok, "{case}: {output}");
-            node.until_table(1).await;
-            remote.until_table(1).await;
+            node.wait_for_table_size(1).await;
+            remote.wait_for_table_size(1).await;
 
-            let (ok, output) = node.line("put a b").await;
+            let (ok, output) = node.run("put a b").await;
             assert!(ok, "{case}: {output}");
             assert_eq!(output, "put a: acknowledged by 1 of 1 peer", "{case}");
-            let (_, output) = remote.line("get a").await;
+            let (_, output) = remote.run("get a").await;
             assert!(output.contains("found here and at 1 peer"), "{case}: {output}");
 
-            let (ok, output) = remote.line("provide film").await;
+            let (ok, output) = remote.run("provide film").await;
             assert!(ok, "{case}: {output}");
-            let (_, output) = node.line("providers film").await;
+            let (_, output) = node.run("providers film").await;
             assert!(output.starts_with("providers film: 1 peer ("), "{case}: {output}");
         }
     }
@@ -235,8 +234,8 @@ fn count_requests(events: &[Event]) -> HashMap<QueryId, RequestCounts> {
 async fn rpc_events_add_up_to_query_counts() {
     const QUERY_COUNT: usize = 100;
 
-    let fate = |node_index| if node_index % 10 < 3 { Fate::Dead } else { Fate::Alive };
-    let mut network = Network::start(200, fate, |_| {}).await;
+    let fate = |node_index| if node_index % 10 < 3 { NodeCondition::Dead } else { NodeCondition::Alive };
+    let mut network = StaticNetwork::start(200, fate, |_| {}).await;
     let node = &mut network.node;
 
     for index in 0..QUERY_COUNT {
@@ -251,7 +250,7 @@ async fn rpc_events_add_up_to_query_counts() {
         node.send_command(command).await;
     }
     for _ in 0..QUERY_COUNT {
-        node.until(is_query_finished).await;
+        node.wait_for_event(is_query_finished).await;
     }
 
     let counts = count_requests(&node.events);
@@ -267,13 +266,13 @@ async fn rpc_events_add_up_to_query_counts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn at_least_half_of_demo_lookups_discover_closer_peers() {
-    let mut network = Watched::demo(200, |_| {}).await;
+    let mut network = NodeHarness::demo(200, |_| {}).await;
     let mut discoveries = 0;
     for index in 0..40 {
-        network.line(&format!("closest \"random {index}\"")).await;
+        network.run(&format!("closest \"random {index}\"")).await;
         let query = network.state.queries.iter().next().expect("the query has just ended");
         let lookup = query.lookup().expect("a query has a lookup");
-        if lookup.closest().any(|hop| hop.source.is_some()) {
+        if lookup.closest_responders().any(|hop| hop.referrer.is_some()) {
             discoveries += 1;
         }
     }
@@ -282,14 +281,14 @@ async fn at_least_half_of_demo_lookups_discover_closer_peers() {
 
 #[tokio::test]
 async fn largest_value_is_stored_and_larger_one_refused() {
-    let mut network = Watched::demo(30, |_| {}).await;
+    let mut network = NodeHarness::demo(30, |_| {}).await;
 
     // Find the largest accepted size by bisection.
     let mut largest_accepted = 1;
-    let mut smallest_refused = node::MAX_MESSAGE;
+    let mut smallest_refused = node::MAX_MESSAGE_SIZE;
     while smallest_refused - largest_accepted > 1 {
         let size = largest_accepted.midpoint(smallest_refused);
-        let (_, output) = network.line(&format!("put k {}", "x".repeat(size))).await;
+        let (_, output) = network.run(&format!("put k {}", "x".repeat(size))).await;
         if output.contains("too large") {
             smallest_refused = size;
         } else {
@@ -297,7 +296,7 @@ async fn largest_value_is_stored_and_larger_one_refused() {
         }
     }
 
-    let (ok, output) = network.line(&format!("put k {}", "x".repeat(largest_accepted))).await;
+    let (ok, output) = network.run(&format!("put k {}", "x".repeat(largest_accepted))).await;
     assert!(ok, "{largest_accepted} bytes: {output}");
     assert!(output.contains("acknowledged by 20 of 20"), "{largest_accepted} bytes: {output}");
 
@@ -313,7 +312,7 @@ async fn every_bootstrap_peer_is_dialed() {
 
     let unused_ports = (1_u64 << 50..).take(PEER_COUNT);
     let addresses = unused_ports.map(|port| format!("/memory/{port}").parse().expect("valid multiaddr")).collect();
-    let mut node = Watched::lonely(|config| config.peers = addresses).await;
+    let mut node = NodeHarness::start_isolated(|config| config.peers = addresses).await;
 
     let dial_failure = |event: &Event| match event {
         Event::Notice { warning: Warning::PeerNotReached { failure, .. } } => Some(failure.clone()),
@@ -321,7 +320,7 @@ async fn every_bootstrap_peer_is_dialed() {
     };
     let mut failures: Vec<Failure> = node.events.iter().filter_map(dial_failure).collect();
     while failures.len() < PEER_COUNT {
-        let event = node.until(|event| dial_failure(event).is_some()).await;
+        let event = node.wait_for_event(|event| dial_failure(event).is_some()).await;
         failures.extend(dial_failure(&event));
     }
 
@@ -338,28 +337,28 @@ async fn one_port_serves_ipv4_and_ipv6() {
     for (transport, suffix) in [("tcp", ""), ("udp", "/quic-v1")] {
         for hosts in [[IPV4, IPV6], [IPV6, IPV4]] {
             let Ok(listener) = std::net::TcpListener::bind("[::]:0") else {
-                return skip("this machine does not support IPv6");
+                return report_skipped("this machine does not support IPv6");
             };
             let port = listener.local_addr().expect("the socket is bound").port();
             drop(listener);
 
             let addresses =
                 hosts.map(|host| format!("{host}/{transport}/{port}{suffix}").parse().expect("valid multiaddr"));
-            let mut node = Watched::lonely(|config| config.listen = addresses.to_vec()).await;
+            let mut node = NodeHarness::start_isolated(|config| config.listen = addresses.to_vec()).await;
             while !(listens_on(&node, "/ip4/127.0.0.1") && listens_on(&node, "/ip6/::1")) {
-                node.until(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
+                node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
             }
         }
     }
 }
 
-fn listens_on(node: &Watched, host: &str) -> bool {
-    node.state.listening.iter().any(|address| address.to_string().starts_with(host))
+fn listens_on(node: &NodeHarness, host: &str) -> bool {
+    node.state.listen_addresses.iter().any(|address| address.to_string().starts_with(host))
 }
 
 #[tokio::test]
 async fn peer_is_marked_gone_only_after_failed_dial() {
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     let output = node.run_err("dial /ip4/127.0.0.1/tcp/1").await;
     assert!(output.starts_with("could not connect: "), "{output}");
     node.run_err("dial /memory/1125899906842624").await;
@@ -375,15 +374,15 @@ async fn peer_is_marked_gone_only_after_failed_dial() {
 
 #[tokio::test]
 async fn peer_that_becomes_client_leaves_routing_table() {
-    let mut alice = Watched::lonely(|_| {}).await;
-    let mut bob = Watched::lonely(|_| {}).await;
-    bob.line(&format!("dial {}", alice.address())).await;
-    bob.until_table(1).await;
+    let mut alice = NodeHarness::start_isolated(|_| {}).await;
+    let mut bob = NodeHarness::start_isolated(|_| {}).await;
+    bob.run(&format!("dial {}", alice.address())).await;
+    bob.wait_for_table_size(1).await;
 
-    alice.line("mode client").await;
+    alice.run("mode client").await;
 
     let client = alice.state.session.peer;
-    bob.until(|event| {
+    bob.wait_for_event(|event| {
         let Event::Node(NodeEvent::RoutingChanged(routing)) = event else { return false };
         routing.peer == client && routing.change == Change::Removed
     })
@@ -392,16 +391,16 @@ async fn peer_that_becomes_client_leaves_routing_table() {
 
 #[tokio::test]
 async fn inbound_requests_are_reported_with_peer_and_key() {
-    let mut alice = Watched::lonely(|_| {}).await;
-    let mut bob = Watched::lonely(|_| {}).await;
-    bob.line(&format!("dial {}", alice.address())).await;
-    bob.until_table(1).await;
+    let mut alice = NodeHarness::start_isolated(|_| {}).await;
+    let mut bob = NodeHarness::start_isolated(|_| {}).await;
+    bob.run(&format!("dial {}", alice.address())).await;
+    bob.wait_for_table_size(1).await;
 
-    bob.line("put a b").await;
+    bob.run("put a b").await;
 
     let sender = bob.state.session.peer;
     alice
-        .until(|event| {
+        .wait_for_event(|event| {
             let Event::Node(NodeEvent::Rpc(rpc)) = event else { return false };
             rpc.direction == Direction::In
                 && rpc.kind == RpcKind::PutValue
@@ -413,43 +412,43 @@ async fn inbound_requests_are_reported_with_peer_and_key() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn value_too_large_to_fetch_is_reported() {
-    let mut network = Watched::demo(60, |_| {}).await;
+    let mut network = NodeHarness::demo(60, |_| {}).await;
     for (size, is_fetchable) in [(9_000, true), (16_000, false)] {
         let output = network.run_ok(&format!("put size{size} {}", "x".repeat(size))).await;
         assert!(output.contains("acknowledged by 20 of 20"), "{output}");
 
-        let event = network.until(|event| matches!(event, Event::ReadBack { .. })).await;
+        let event = network.wait_for_event(|event| matches!(event, Event::ReadBack { .. })).await;
         let Event::ReadBack { holders, .. } = event else { panic!("only ReadBack events match: {event:?}") };
         assert_eq!(holders > 0, is_fetchable, "{size} bytes: {holders} returned it");
 
-        let output = network.state.notices.last().expect("the check adds a notice").what.said();
+        let output = network.state.notices.last().expect("the check adds a notice").kind.text();
         assert_eq!(output.contains("up to 16 KiB"), !is_fetchable, "{output}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bootstrap_reports_final_routing_table_size() {
-    let mut network = Network::start(50, |_| Fate::Alive, |_| {}).await;
-    let (_, output) = network.node.line("bootstrap").await;
-    let table_size = network.node.state.buckets.entries();
+    let mut network = StaticNetwork::start(50, |_| NodeCondition::Alive, |_| {}).await;
+    let (_, output) = network.node.run("bootstrap").await;
+    let table_size = network.node.state.buckets.entry_count();
 
     // Give a late routing table update the chance to arrive.
     let is_table_update = |event: &Event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }));
-    let _ = tokio::time::timeout(Duration::from_secs(2), network.node.until(is_table_update)).await;
+    let _ = tokio::time::timeout(Duration::from_secs(2), network.node.wait_for_event(is_table_update)).await;
 
-    assert_eq!(network.node.state.buckets.entries(), table_size, "{output}");
+    assert_eq!(network.node.state.buckets.entry_count(), table_size, "{output}");
     assert!(output.contains(&format!("{table_size} peers in the routing table")), "{output}");
 }
 
 #[tokio::test]
 async fn queued_bootstraps_run_once_each() {
-    let mut network = Watched::demo(40, |_| {}).await;
-    network.line("pause").await;
-    network.type_line("bootstrap").await;
-    network.type_line("bootstrap").await;
-    network.type_line("resume").await;
+    let mut network = NodeHarness::demo(40, |_| {}).await;
+    network.run("pause").await;
+    network.submit("bootstrap").await;
+    network.submit("bootstrap").await;
+    network.submit("resume").await;
     for _ in 0..2 {
-        network.until(is_query_finished).await;
+        network.wait_for_event(is_query_finished).await;
     }
 
     assert!(network.starts_no_query_for(Duration::from_secs(2)).await, "a bootstrap was repeated");

@@ -36,7 +36,7 @@ use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtyPair, PtySiz
 use tempfile::TempDir;
 use vt100::MouseProtocolMode;
 
-use crate::common::TIME_LIMIT;
+use crate::common::TEST_TIMEOUT;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_kadscope");
 /// The arguments for a small demo network without the tour and without latency.
@@ -96,7 +96,7 @@ impl Output {
 }
 
 /// A program running in a pseudo-terminal.
-struct Session {
+struct PtySession {
     master: Box<dyn MasterPty + Send>,
     /// The program's side of the terminal stays open until the program has ended.
     slave: Option<Box<dyn SlavePty + Send>>,
@@ -108,40 +108,41 @@ struct Session {
     home: TempDir,
 }
 
-impl Session {
+impl PtySession {
     fn start(arguments: &[&str]) -> Self {
-        Self::start_with(arguments, &[])
+        Self::start_with_env(arguments, &[])
     }
 
-    fn start_with(arguments: &[&str], variables: &[(&str, &str)]) -> Self {
+    fn start_with_env(arguments: &[&str], variables: &[(&str, &str)]) -> Self {
         Self::start_program(PROGRAM, arguments, variables)
     }
 
     fn start_program(program: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Self {
-        Self::start_in(size(30, 100), program, arguments, variables)
+        Self::start_with_size(pty_size(30, 100), program, arguments, variables)
     }
 
     /// Starts a program in a terminal that reports this size. If the size is 0, the emulator uses 80x24.
-    fn start_in(reported: PtySize, program: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Self {
+    fn start_with_size(reported: PtySize, program: &str, arguments: &[&str], variables: &[(&str, &str)]) -> Self {
         let home = temp_dir();
         let PtyPair { master, slave } = open_pty(reported);
         let initial_settings = terminal_settings(master.as_ref());
-        let actual = if reported.rows == 0 { size(24, 80) } else { reported };
+        let actual = if reported.rows == 0 { pty_size(24, 80) } else { reported };
         let terminal = emulator(actual);
         let output = Arc::new(Mutex::new(Output { bytes: Vec::new(), processed: 0, terminal }));
         let reader = spawn_reader(master.as_ref(), Arc::clone(&output));
         let keyboard = master.take_writer().expect("failed to open the terminal for writing");
-        let child = slave.spawn_command(command(program, arguments, variables, &home)).expect("failed to start");
+        let child =
+            slave.spawn_command(terminal_command(program, arguments, variables, &home)).expect("failed to start");
         Self { master, slave: Some(slave), reader, child, keyboard, output, initial_settings, home }
     }
 
     /// Opens a small demo network, and waits until it is built.
-    fn demo() -> Self {
-        Self::demo_with(&[], &[])
+    fn start_small_demo() -> Self {
+        Self::start_small_demo_with(&[], &[])
     }
 
-    fn demo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Self {
-        let session = Self::start_with(&[&SMALL_DEMO, arguments].concat(), variables);
+    fn start_small_demo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Self {
+        let session = Self::start_with_env(&[&SMALL_DEMO, arguments].concat(), variables);
         session.wait_for("demo, 12 nodes");
         session
     }
@@ -172,14 +173,14 @@ impl Session {
         self.type_keys(&format!("\x1b[<{button};{column};{row}M\x1b[<{button};{column};{row}m"));
     }
 
-    fn signal(&self, name: &str) {
+    fn send_signal(&self, name: &str) {
         send_signal(self.child.process_id().expect("the program should be running"), name);
     }
 
     fn resize(&self, rows: u16, columns: u16) {
         // The emulator is resized first, so that it has the new size when the next frame arrives.
         lock(&self.output).terminal.screen_mut().set_size(nonzero(rows), nonzero(columns));
-        self.master.resize(size(rows, columns)).expect("failed to resize the terminal");
+        self.master.resize(pty_size(rows, columns)).expect("failed to resize the terminal");
     }
 
     fn contents(&self) -> String {
@@ -187,7 +188,7 @@ impl Session {
     }
 
     /// Returns the screen as one line without vertical borders, so that wrapped sentences can be found.
-    fn text(&self) -> String {
+    fn unwrapped_text(&self) -> String {
         unwrap_lines(&self.contents())
     }
 
@@ -218,7 +219,7 @@ impl Session {
     /// Waits until `extract` finds something on the screen, and returns it.
     #[track_caller]
     fn wait_for_value<T>(&self, description: &str, extract: impl Fn(&str) -> Option<T>) -> T {
-        let deadline = Instant::now() + TIME_LIMIT;
+        let deadline = Instant::now() + TEST_TIMEOUT;
         loop {
             let screen = self.contents();
             if let Some(value) = extract(&screen) {
@@ -270,36 +271,36 @@ impl Session {
 
     #[track_caller]
     fn assert_succeeds(self) {
-        let (status, screen) = self.end();
+        let (status, screen) = self.wait_for_end();
         assert_eq!(status.exit_code(), 0, "{screen}");
     }
 
     /// Ends the program with SIGTERM, which works wherever the focus is.
     fn terminate(self) {
-        self.signal("TERM");
-        self.end();
+        self.send_signal("TERM");
+        self.wait_for_end();
     }
 
     /// Waits until the program ends, and checks that the terminal is restored. Returns the exit status and the screen.
-    fn end(mut self) -> (ExitStatus, String) {
+    fn wait_for_end(mut self) -> (ExitStatus, String) {
         let Some(status) = wait_for_exit(self.child.as_mut()) else {
             panic!("the program did not end:\n{}", self.contents());
         };
         // Closing this side lets the reader reach the end of the output.
         self.slave = None;
         wait_until(|| self.reader.is_finished(), || format!("the terminal is still open:\n{}", self.contents()));
-        self.check_terminal_restored();
+        self.assert_terminal_restored();
         (status, self.contents())
     }
 
     /// Waits until the program ends, and returns everything that it wrote, including escape sequences.
     fn into_raw_output(self) -> String {
         let output = Arc::clone(&self.output);
-        self.end();
+        self.wait_for_end();
         String::from_utf8_lossy(&lock(&output).bytes).into_owned()
     }
 
-    fn check_terminal_restored(&self) {
+    fn assert_terminal_restored(&self) {
         let has_default_modes = || {
             let output = lock(&self.output);
             let screen = output.terminal.screen();
@@ -340,7 +341,7 @@ fn unwrap_lines(screen: &str) -> String {
 
 /// Returns the exit status of a program, or `None` if it did not end in time and was killed.
 fn wait_for_exit(child: &mut dyn Child) -> Option<ExitStatus> {
-    let deadline = Instant::now() + TIME_LIMIT;
+    let deadline = Instant::now() + TEST_TIMEOUT;
     while Instant::now() < deadline {
         if let Some(status) = child.try_wait().expect("failed to wait for the program") {
             return Some(status);
@@ -353,7 +354,7 @@ fn wait_for_exit(child: &mut dyn Child) -> Option<ExitStatus> {
 
 #[track_caller]
 fn wait_until(condition: impl Fn() -> bool, failure_message: impl FnOnce() -> String) {
-    let deadline = Instant::now() + TIME_LIMIT;
+    let deadline = Instant::now() + TEST_TIMEOUT;
     while !condition() {
         assert!(Instant::now() < deadline, "{}", failure_message());
         thread::sleep(POLL_INTERVAL);
@@ -366,7 +367,7 @@ fn send_signal(pid: u32, name: &str) {
 }
 
 /// Prepares a program for a terminal, isolated from the user's files and environment.
-fn command(program: &str, arguments: &[&str], variables: &[(&str, &str)], home: &TempDir) -> CommandBuilder {
+fn terminal_command(program: &str, arguments: &[&str], variables: &[(&str, &str)], home: &TempDir) -> CommandBuilder {
     let mut command = CommandBuilder::new(program);
     command.args(arguments);
     command.cwd(home.path());
@@ -405,7 +406,7 @@ fn search_path_with_program() -> String {
     format!("{}:{}", folder.display(), std::env::var("PATH").unwrap_or_default())
 }
 
-fn size(rows: u16, cols: u16) -> PtySize {
+fn pty_size(rows: u16, cols: u16) -> PtySize {
     PtySize { rows, cols, pixel_width: 0, pixel_height: 0 }
 }
 
@@ -477,7 +478,7 @@ fn assert_lacks(text: &str, unexpected: &str) {
 /// Runs kadscope, expecting it to fail with this status and one message. Returns the message without line breaks.
 #[track_caller]
 fn run_to_error(arguments: &[&str], expected_status: u32) -> String {
-    let (status, screen) = Session::start(arguments).end();
+    let (status, screen) = PtySession::start(arguments).wait_for_end();
     assert_eq!(status.exit_code(), expected_status, "{arguments:?}: {screen}");
     let message = screen.trim().replace('\n', "");
     assert!(message.starts_with("kadscope: "), "{message}");

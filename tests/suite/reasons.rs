@@ -7,16 +7,18 @@ use std::{
 };
 
 use kadscope_engine::{
-    dht::{self, Event, Failure, NodeEvent, Verdict, Warning, Way, verdict::Code},
+    dht::{self, Event, Failure, NodeEvent, Verdict, Warning, Way, verdict::OutcomeCode},
     node,
 };
 use libp2p::{identity::Keypair, multiaddr::Protocol};
 
 use crate::common::{
-    Watched,
-    hand::{Answer, FIND_NODE, GET_VALUE, KEY, PUT_VALUE, RECORD, ScriptedPeer, field, message, record},
-    refusing_port,
-    settled::{Fate, Network},
+    NodeHarness, bind_refusing_port,
+    scripted::{
+        FIND_NODE, GET_VALUE, KEY_FIELD, PUT_VALUE, RECORD_FIELD, ScriptedPeer, ScriptedResponse, encode_field,
+        encode_message, encode_record,
+    },
+    static_network::{NodeCondition, StaticNetwork},
 };
 
 /// The number of well-behaved peers next to the scripted one.
@@ -42,22 +44,22 @@ fn spawn_tcp_server(handler: impl Fn(TcpStream) + Send + Sync + 'static) -> u16 
 }
 
 /// Runs a command that finishes without starting a query, and returns its result.
-async fn run_without_query(node: &mut Watched, line: &str) -> dht::Answer {
-    node.type_line(line).await;
-    let event = node.until(|event| matches!(event, Event::CommandFinished { .. })).await;
+async fn run_without_query(node: &mut NodeHarness, line: &str) -> dht::CommandReply {
+    node.submit(line).await;
+    let event = node.wait_for_event(|event| matches!(event, Event::CommandFinished { .. })).await;
     let Event::CommandFinished { answer, .. } = event else { unreachable!() };
     answer
 }
 
 /// Dials an address that must be unreachable. Returns the failure and the message shown for it.
-async fn failing_dial(node: &mut Watched, address: &str) -> (Failure, String) {
+async fn failing_dial(node: &mut NodeHarness, address: &str) -> (Failure, String) {
     let result = run_without_query(node, &format!("dial {address}")).await;
     (result.failure.expect("the dial should fail"), result.text)
 }
 
-async fn assert_refused(node: &mut Watched, line: &str, expected: &str) {
+async fn assert_refused(node: &mut NodeHarness, line: &str, expected: &str) {
     let result = run_without_query(node, line).await;
-    assert_eq!(result.code, Code::Refused, "{}", result.text);
+    assert_eq!(result.code, OutcomeCode::Refused, "{}", result.text);
     assert_eq!(result.text, expected);
 }
 
@@ -77,10 +79,10 @@ fn drain(mut stream: TcpStream) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_dial_reports_true_reason() {
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     let no_transport = |way| Failure::NoTransport(vec![way]);
 
-    let (_socket, refused) = refusing_port();
+    let (_socket, refused) = bind_refusing_port();
     let closing = spawn_tcp_server(drop);
     let garbage = spawn_tcp_server(|mut stream| {
         let _ = stream.write_all(b"\x07/hello\nHTTP/1.1 400 Bad Request\r\n\r\n");
@@ -156,11 +158,11 @@ async fn failed_dial_reports_true_reason() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn unsupported_transports_of_peer_are_all_listed() {
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     for address in
         ["/ip4/127.0.0.1/udp/1/webrtc-direct", &format!("/ip4/127.0.0.1/tcp/1/p2p/{OFFLINE_PEER}/p2p-circuit")]
     {
-        node.line(&format!("add {OFFLINE_PEER} {address}")).await;
+        node.run(&format!("add {OFFLINE_PEER} {address}")).await;
     }
 
     let (failure, output) = failing_dial(&mut node, OFFLINE_PEER).await;
@@ -168,15 +170,15 @@ async fn unsupported_transports_of_peer_are_all_listed() {
     let expected = "could not connect: reachable only through a relay or over WebRTC, which this node does not use";
     assert_eq!(output, expected);
 
-    let (_socket, refused) = refusing_port();
-    node.line(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/{refused}")).await;
+    let (_socket, refused) = bind_refusing_port();
+    node.run(&format!("add {OFFLINE_PEER} /ip4/127.0.0.1/tcp/{refused}")).await;
     let (failure, _) = failing_dial(&mut node, OFFLINE_PEER).await;
     assert_eq!(failure, Failure::Refused, "a refused connection takes precedence over a missing transport");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn demo_node_does_not_dial_ip_addresses() {
-    let mut demo = Watched::demo(2, |_| {}).await;
+    let mut demo = NodeHarness::demo(2, |_| {}).await;
     let (failure, output) = failing_dial(&mut demo, "/ip4/127.0.0.1/tcp/4001").await;
     assert_eq!(failure, Failure::NoTransport(vec![Way::Spoken]));
     assert_eq!(
@@ -193,15 +195,15 @@ async fn duplicate_identity_is_reported_on_both_sides() {
         config.identity = identity.clone();
         config.listen = vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr")];
     };
-    let mut dialer = Watched::lonely(configure).await;
-    let mut listener = Watched::lonely(configure).await;
+    let mut dialer = NodeHarness::start_isolated(configure).await;
+    let mut listener = NodeHarness::start_isolated(configure).await;
 
     let full_address = listener.address().to_string();
     let (address, _) = full_address.split_once("/p2p/").expect("the address should end with a peer ID");
     let (failure, output) = failing_dial(&mut dialer, address).await;
     assert_eq!(failure, Failure::Twin, "{output}");
 
-    let notice = listener.until(|event| matches!(event, Event::Notice { .. })).await;
+    let notice = listener.wait_for_event(|event| matches!(event, Event::Notice { .. })).await;
     assert!(matches!(notice, Event::Notice { warning: Warning::Twin { ref at } } if at == "127.0.0.1"), "{notice:?}");
 }
 
@@ -209,44 +211,51 @@ async fn duplicate_identity_is_reported_on_both_sides() {
 ///
 /// The peer replies to `PUT_VALUE` with `put_response`, and to `GET_VALUE` with `stored_value`. If `put_response` is
 /// `None`, it replies to neither.
-async fn network_with_peer(agent: &str, put_response: Option<Vec<u8>>, stored_value: Option<&'static str>) -> Network {
-    let mut network = Network::start(HONEST_PEERS + 1, |_| Fate::Alive, |_| {}).await;
+async fn network_with_peer(
+    agent: &str,
+    put_response: Option<Vec<u8>>,
+    stored_value: Option<&'static str>,
+) -> StaticNetwork {
+    let mut network = StaticNetwork::start(HONEST_PEERS + 1, |_| NodeCondition::Alive, |_| {}).await;
     let respond = move |kind, _| match (kind, &put_response) {
-        (PUT_VALUE | GET_VALUE, None) => Answer::Unfinished(Vec::new()),
-        (PUT_VALUE, Some(response)) => Answer::Bytes(response.clone()),
+        (PUT_VALUE | GET_VALUE, None) => ScriptedResponse::Unfinished(Vec::new()),
+        (PUT_VALUE, Some(response)) => ScriptedResponse::Bytes(response.clone()),
         (GET_VALUE, Some(_)) => {
-            let record = stored_value.map(|value| field(RECORD, record(b"k", value.as_bytes())));
-            Answer::Bytes(message(GET_VALUE, record.as_slice()))
+            let record = stored_value.map(|value| encode_field(RECORD_FIELD, encode_record(b"k", value.as_bytes())));
+            ScriptedResponse::Bytes(encode_message(GET_VALUE, record.as_slice()))
         }
-        _ => Answer::Bytes(message(FIND_NODE, &[])),
+        _ => ScriptedResponse::Bytes(encode_message(FIND_NODE, &[])),
     };
-    connect(&mut network, ScriptedPeer::start_as(agent, respond).await).await;
+    connect(&mut network, ScriptedPeer::start_with_agent(agent, respond).await).await;
     network
 }
 
 /// Adds a peer to the routing table, and waits until it is identified.
-async fn connect(network: &mut Network, ScriptedPeer { peer, address }: ScriptedPeer) {
+async fn connect(network: &mut StaticNetwork, ScriptedPeer { peer, address }: ScriptedPeer) {
     network.node.run_ok(&format!("add {peer} {address}")).await;
-    network.node.line(&format!("dial {peer}")).await;
+    network.node.run(&format!("dial {peer}")).await;
 
     let is_identified =
         |event: &Event| matches!(event, Event::Node(NodeEvent::Identified { peer: other, .. }) if *other == peer);
-    network.node.until(is_identified).await;
+    network.node.wait_for_event(is_identified).await;
 }
 
 /// Runs a `put` and waits until its unconfirmed stores have been checked. Returns the verdict and the full output.
-async fn put_and_check(network: &mut Network) -> (Verdict, String) {
-    network.node.line("put k value").await;
+async fn put_and_check(network: &mut StaticNetwork) -> (Verdict, String) {
+    network.node.run("put k value").await;
     let query =
-        network.node.state.queries.iter().find(|query| query.is_commanded()).expect("a command has started a query");
+        network.node.state.queries.iter().find(|query| query.is_from_command()).expect("a command has started a query");
     let verdict = Verdict::clone(query.verdict.as_ref().expect("the query has ended"));
-    let output = query.said().expect("the query has ended");
+    let output = query.format_result().expect("the query has ended");
     (verdict, output)
 }
 
 /// Returns the response that acknowledges a `PUT_VALUE` by echoing its record.
 fn acknowledgment() -> Vec<u8> {
-    message(PUT_VALUE, &[field(KEY, b"k".to_vec()), field(RECORD, record(b"k", b"value"))])
+    encode_message(
+        PUT_VALUE,
+        &[encode_field(KEY_FIELD, b"k".to_vec()), encode_field(RECORD_FIELD, encode_record(b"k", b"value"))],
+    )
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -256,7 +265,7 @@ async fn unconfirmed_store_is_checked_with_get() {
     for (agent, put_response, stored_value) in [
         ("mute/1", no_acknowledgment(), Some("value")),
         ("py-libp2p/1", no_acknowledgment(), Some("older")),
-        ("py-libp2p/0.7", Some(message(PUT_VALUE, &[])), Some("value")), // It acknowledges without echoing the record.
+        ("py-libp2p/0.7", Some(encode_message(PUT_VALUE, &[])), Some("value")), // It acknowledges without echoing the record.
         ("kubo/1", no_acknowledgment(), None),
         ("js-libp2p/1", Some(acknowledgment()), None),
         ("js-libp2p/1", Some(acknowledgment()), Some("value")),
@@ -282,17 +291,17 @@ async fn silent_peer_counts_as_timed_out() {
 #[tokio::test(flavor = "multi_thread")]
 async fn put_fails_if_all_peers_refuse_it() {
     let answer = |kind, _| match kind {
-        PUT_VALUE => Answer::Bytes(Vec::new()),
-        _ => Answer::Bytes(message(kind, &[])),
+        PUT_VALUE => ScriptedResponse::Bytes(Vec::new()),
+        _ => ScriptedResponse::Bytes(encode_message(kind, &[])),
     };
-    let mut network = Network::start(1, |_| Fate::Alive, |_| {}).await;
+    let mut network = StaticNetwork::start(1, |_| NodeCondition::Alive, |_| {}).await;
     for _ in 0..2 {
         let ScriptedPeer { peer, address } = ScriptedPeer::start(answer).await;
-        network.node.line(&format!("add {peer} {address}")).await;
+        network.node.run(&format!("add {peer} {address}")).await;
     }
 
     let (verdict, output) = put_and_check(&mut network).await;
-    assert_eq!(verdict.code, Code::Refused, "{output}");
+    assert_eq!(verdict.code, OutcomeCode::Refused, "{output}");
     assert_eq!(
         output,
         "put k: acknowledged by 0 of 2 peers, 2 did not store it (checked): kept here only. Peers refuse values if \
@@ -311,11 +320,11 @@ async fn provide_warns_of_keys_that_js_ignores() {
          ignores it: the key is not a sha2-256 multihash. Use hash:TEXT"
     );
 
-    let (_, output) = network.node.line("provide hash:k").await;
+    let (_, output) = network.node.run("provide hash:k").await;
     assert!(output.ends_with("that this node has it (the protocol has no acknowledgment)"), "{output}");
 
     let sha2_512 = format!("0x1340{}", "ab".repeat(64));
-    let (_, output) = network.node.line(&format!("provide {sha2_512}")).await;
+    let (_, output) = network.node.run(&format!("provide {sha2_512}")).await;
     assert!(output.contains("1 of them (js-libp2p) ignores it"), "{output}");
 }
 
@@ -323,7 +332,7 @@ async fn provide_warns_of_keys_that_js_ignores() {
 async fn provide_warns_of_keys_that_go_ignores() {
     let mut network = network_with_peer("kubo/0.34.0/", Some(acknowledgment()), None).await;
     for (bytes, is_ignored) in [(80, false), (81, true)] {
-        let (ok, output) = network.node.line(&format!("provide {}", "k".repeat(bytes))).await;
+        let (ok, output) = network.node.run(&format!("provide {}", "k".repeat(bytes))).await;
         assert!(ok, "the other peers should store it: {output}");
         assert_eq!(
             output.contains("1 of them (go-libp2p) ignores it: the key is longer than 80 bytes"),
@@ -335,8 +344,11 @@ async fn provide_warns_of_keys_that_go_ignores() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn provide_fails_if_all_peers_ignore_it() {
-    let mut network = Network::start(1, |_| Fate::Alive, |_| {}).await;
-    let peer = ScriptedPeer::start_as("js-libp2p/3.3.0", |_, _| Answer::Bytes(message(FIND_NODE, &[]))).await;
+    let mut network = StaticNetwork::start(1, |_| NodeCondition::Alive, |_| {}).await;
+    let peer = ScriptedPeer::start_with_agent("js-libp2p/3.3.0", |_, _| {
+        ScriptedResponse::Bytes(encode_message(FIND_NODE, &[]))
+    })
+    .await;
     connect(&mut network, peer).await;
 
     let output = network.node.run_err("provide k").await;
@@ -346,8 +358,8 @@ async fn provide_fails_if_all_peers_ignore_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn dial_reports_actual_peer_id_on_mismatch() {
-    let remote = Watched::lonely(|_| {}).await;
-    let mut node = Watched::lonely(|_| {}).await;
+    let remote = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     let actual_id = remote.state.session.peer;
     let address = remote.address().to_string().replace(&actual_id.to_string(), OFFLINE_PEER);
 
@@ -358,9 +370,9 @@ async fn dial_reports_actual_peer_id_on_mismatch() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn full_store_reports_limit_and_remedy() {
-    let mut node = Watched::lonely(|config| config.max_records = 2).await;
+    let mut node = NodeHarness::start_isolated(|config| config.max_records = 2).await;
     for line in ["put a 1", "put b 2", "provide a", "provide b"] {
-        node.line(line).await;
+        node.run(line).await;
     }
 
     for (line, expected) in [
@@ -378,14 +390,14 @@ async fn full_store_reports_limit_and_remedy() {
         assert_refused(&mut node, line, expected).await;
     }
 
-    node.line("remove a").await;
-    let (_, output) = node.line("put c 3").await;
+    node.run("remove a").await;
+    let (_, output) = node.run("put c 3").await;
     assert!(output.starts_with("put c: kept here only"), "{output}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn overlong_key_is_refused_with_reason() {
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     let expected = |bytes| {
         format!(
             "nothing sent: the key is too long. It has {bytes} bytes, and peers accept messages of at most 16384 \
@@ -420,9 +432,12 @@ async fn warnings_and_failures_have_readable_messages() {
 async fn put_result_depends_on_checked_copies() {
     let responder = |put_response: Vec<u8>, has_value: bool| {
         move |kind, _| match kind {
-            PUT_VALUE => Answer::Bytes(put_response.clone()),
-            GET_VALUE if has_value => Answer::Bytes(message(GET_VALUE, &[field(RECORD, record(b"k", b"value"))])),
-            _ => Answer::Bytes(message(kind, &[])),
+            PUT_VALUE => ScriptedResponse::Bytes(put_response.clone()),
+            GET_VALUE if has_value => ScriptedResponse::Bytes(encode_message(
+                GET_VALUE,
+                &[encode_field(RECORD_FIELD, encode_record(b"k", b"value"))],
+            )),
+            _ => ScriptedResponse::Bytes(encode_message(kind, &[])),
         }
     };
     for (agent, put_response, has_value, code, expected) in [
@@ -430,7 +445,7 @@ async fn put_result_depends_on_checked_copies() {
             "js-libp2p/1",
             acknowledgment(),
             false,
-            Code::Refused,
+            OutcomeCode::Refused,
             "put k: acknowledged by 1 of 1 peer, 1 of these does not have it (checked): kept here only. Peers refuse \
              values if their store is full, or if they cannot validate the key (most accept only /pk/… and /ipns/…)",
         ),
@@ -438,12 +453,12 @@ async fn put_result_depends_on_checked_copies() {
             "py-libp2p/1",
             Vec::new(),
             true,
-            Code::Ok,
+            OutcomeCode::Ok,
             "put k: acknowledged by 0 of 1 peer, 1 has it but did not acknowledge it",
         ),
     ] {
-        let mut network = Network::start(1, |_| Fate::Alive, |_| {}).await;
-        connect(&mut network, ScriptedPeer::start_as(agent, responder(put_response, has_value)).await).await;
+        let mut network = StaticNetwork::start(1, |_| NodeCondition::Alive, |_| {}).await;
+        connect(&mut network, ScriptedPeer::start_with_agent(agent, responder(put_response, has_value)).await).await;
         let (verdict, output) = put_and_check(&mut network).await;
         assert_eq!(verdict.code, code, "{output}");
         assert_eq!(output, expected);
@@ -453,14 +468,14 @@ async fn put_result_depends_on_checked_copies() {
 /// js-libp2p accepts at most five connections per second from one host, and closes further ones immediately.
 #[tokio::test(flavor = "multi_thread")]
 async fn direct_request_retries_after_immediate_disconnect() {
-    let remote = Watched::lonely(|_| {}).await;
+    let remote = NodeHarness::start_isolated(|_| {}).await;
     let remote_port = remote.address().iter().find_map(|protocol| match protocol {
         Protocol::Tcp(port) => Some(port),
         _ => None,
     });
     let proxy_port = spawn_flaky_proxy(remote_port.expect("the node should listen on TCP"));
 
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     let address = format!("/ip4/127.0.0.1/tcp/{proxy_port}/p2p/{}", remote.state.session.peer);
     let output = node.run_ok(&format!("ping {address}")).await;
     assert!(output.contains("round trips"), "{output}");
@@ -487,11 +502,11 @@ fn spawn_flaky_proxy(target_port: u16) -> u16 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn put_fails_if_all_stores_are_full() {
-    let mut network = Network::start(3, |_| Fate::Alive, |config| config.max_records = 1).await;
-    network.node.line("put first 1").await;
-    network.node.line("remove first").await;
+    let mut network = StaticNetwork::start(3, |_| NodeCondition::Alive, |config| config.max_records = 1).await;
+    network.node.run("put first 1").await;
+    network.node.run("remove first").await;
 
     let (verdict, output) = put_and_check(&mut network).await;
-    assert_eq!(verdict.code, Code::Refused, "{output}");
+    assert_eq!(verdict.code, OutcomeCode::Refused, "{output}");
     assert!(output.starts_with("put k: acknowledged by 0 of 2 peers, 2 did not store it (checked)"), "{output}");
 }

@@ -13,7 +13,7 @@ use std::{
 
 use fastrand::Rng;
 use kadscope_engine::{
-    command::{Command, node_number, parse},
+    command::{Command, parse, parse_node_index},
     demo,
     dht::{Direction, Event, Failure, Multiaddr, NodeEvent, PeerId, RpcKind, SessionInfo, Timestamp, Warning},
     node,
@@ -21,14 +21,14 @@ use kadscope_engine::{
         Milestone, Player, Replayable, TimelineMark,
         line::{Derived, Encoder},
     },
-    session::{self, Past, Progress, Session},
-    state::{DemoNetwork, Query, State, demo::Life, find},
+    session::{self, Progress, ReplayModel, Session},
+    state::{DemoNetwork, Query, State, demo::LifecycleState, resolve_peer_name},
 };
 use libp2p::identity::Keypair;
 use serde_json::Value;
 use tokio::time::{sleep, timeout};
 
-use crate::common::{self, TIME_LIMIT};
+use crate::common::{self, TEST_TIMEOUT};
 
 const LOCAL_PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
 const REMOTE_PEER: &str = "12D3KooWEyoppNCUx8Yx66oV9fJnriXwCcXwDDUA2kj6vnc6iDEp";
@@ -87,7 +87,10 @@ struct NodeLiveness {
 }
 
 fn node_liveness(demo: &DemoNetwork) -> Vec<NodeLiveness> {
-    demo.nodes.iter().map(|node| NodeLiveness { peer: node.peer, is_alive: node.life == Life::Alive }).collect()
+    demo.nodes
+        .iter()
+        .map(|node| NodeLiveness { peer: node.peer, is_alive: node.state == LifecycleState::Running })
+        .collect()
 }
 
 async fn poll_until(condition: impl Fn() -> bool) {
@@ -107,40 +110,41 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
     let started = Instant::now();
     let file = fs::File::create(path).expect("failed to create file");
     let clock = Arc::new(move || Timestamp::from(started.elapsed()));
-    let (Session { task, observed, demo, mut commands }, mut progress) = session::start_with(config, clock, |hub| {
-        hub.write_lines(file, |error| panic!("{error:?}")).map(|()| hub.progress())
+    let (Session { task, observed, demo, mut commands }, mut progress) = session::start(config, clock, |hub| {
+        hub.start_json_output(file, |error| panic!("{error:?}")).map(|()| hub.subscribe_progress())
     })
     .expect("failed to start the writer thread");
 
     let state = || observed.borrow().borrow().clone();
-    poll_until(|| !demo.borrow().is_building() && !state().listening.is_empty()).await;
+    poll_until(|| !demo.borrow().is_starting() && !state().listen_addresses.is_empty()).await;
 
     for line in script {
         if let Some(millis) = line.strip_prefix("wait ") {
             sleep(Duration::from_millis(millis.parse().expect("invalid duration"))).await;
         } else if let Some(kind) = line.strip_prefix("until ") {
             let query_started = poll_until(|| state().queries.iter().any(|query| query.kind.word() == kind));
-            timeout(TIME_LIMIT, query_started).await.unwrap_or_else(|_| panic!("`{line}` timed out"));
+            timeout(TEST_TIMEOUT, query_started).await.unwrap_or_else(|_| panic!("`{line}` timed out"));
         } else if let Some(name) = line.strip_prefix("joined ") {
-            let node_index = node_number(name).expect("invalid node name");
+            let node_index = parse_node_index(name).expect("invalid node name");
             let mut demo = demo.clone();
             let joined = demo.wait_for(|demo| {
                 let node = &demo.nodes[node_index];
-                node.life == Life::Alive && node.table > 10
+                node.state == LifecycleState::Running && node.table_size > 10
             });
-            let _ = timeout(TIME_LIMIT, joined).await.unwrap_or_else(|_| panic!("`{line}` timed out"));
+            let _ = timeout(TEST_TIMEOUT, joined).await.unwrap_or_else(|_| panic!("`{line}` timed out"));
         } else {
             let current_state = state();
             let current_demo = demo.borrow().clone();
-            let command = parse(line, &|word| find(&current_state, &current_demo, word))
+            let command = parse(line, &|word| resolve_peer_name(&current_state, &current_demo, word))
                 .unwrap_or_else(|error| panic!("{line}: {error:?}"));
             let is_node_command = matches!(command, Command::Node(_));
-            let Ok(command_id) = commands.give(line.clone(), command) else { continue };
+            let Ok(command_id) = commands.submit(line.clone(), command) else { continue };
 
             // A query on a paused node cannot finish, so only its start is awaited.
             loop {
-                match timeout(TIME_LIMIT, progress.recv()).await.expect("timed out").expect("the session ended early") {
-                    Progress::Ended(outcome) if outcome.n == command_id => break,
+                match timeout(TEST_TIMEOUT, progress.recv()).await.expect("timed out").expect("the session ended early")
+                {
+                    Progress::Ended(outcome) if outcome.command_id == command_id => break,
                     Progress::Started(id) if id == command_id && is_node_command && state().paused.is_some() => break,
                     Progress::Ended(_) | Progress::Started(_) => {}
                 }
@@ -150,21 +154,21 @@ async fn record_session(config: session::Config, script: &[String], path: &Path)
 
     // A joining node is recorded as started before it runs, so wait until the live state has caught up.
     let mut demo_updates = demo.clone();
-    let all_joined = demo_updates.wait_for(|demo| demo.nodes.iter().all(|node| node.life != Life::Waiting));
+    let all_joined = demo_updates.wait_for(|demo| demo.nodes.iter().all(|node| node.state != LifecycleState::Waiting));
     let nodes =
-        node_liveness(&timeout(TIME_LIMIT, all_joined).await.expect("timed out").expect("the session ended early"));
+        node_liveness(&timeout(TEST_TIMEOUT, all_joined).await.expect("timed out").expect("the session ended early"));
 
     // Dropping the commands ends the session. The demo channel closes once every node has stopped.
     let hub = commands.hub.clone();
     drop(commands);
-    let _ = timeout(TIME_LIMIT, task).await.expect("timed out");
+    let _ = timeout(TEST_TIMEOUT, task).await.expect("timed out");
     if demo.borrow().exists() {
-        while timeout(TIME_LIMIT, demo_updates.changed()).await.expect("timed out").is_ok() {}
+        while timeout(TEST_TIMEOUT, demo_updates.changed()).await.expect("timed out").is_ok() {}
     }
 
     let mut state_updates = observed.borrow().clone();
     state_updates.mark_unchanged();
-    assert_eq!(hub.finish(TIME_LIMIT), session::Finish { is_printed: true, missing: None });
+    assert_eq!(hub.finish(TEST_TIMEOUT), session::ShutdownReport { is_output_complete: true, recording_warning: None });
     assert!(!state_updates.has_changed().unwrap_or(false), "an event was reported after the end");
 
     FinalState { state: State::clone(&state()), nodes }
@@ -183,7 +187,17 @@ fn isolated_config() -> session::Config {
 ///
 /// `State` does not implement `PartialEq`, so states are compared by these descriptions.
 fn describe_state(state: &State) -> Vec<String> {
-    let State { session, listening, quorum, buckets, paused, requests, records, changes, .. } = state;
+    let State {
+        session,
+        listen_addresses: listening,
+        quorum,
+        buckets,
+        paused,
+        requests,
+        records,
+        routing_changes: changes,
+        ..
+    } = state;
     let totals =
         [Direction::In, Direction::Out].map(|direction| RpcKind::ALL.map(|kind| requests.total(direction, kind)));
 
@@ -195,18 +209,18 @@ fn describe_state(state: &State) -> Vec<String> {
         format!("paused: {paused:?}"),
         format!("changes: {changes:?}"),
         format!("request totals: {totals:?}"),
-        format!("request pulse: {:?}", requests.pulse),
-        format!("removed records: {:?}", records.gone),
+        format!("request pulse: {:?}", requests.activity),
+        format!("removed records: {:?}", records.removed),
         format!("refused records: {:?}", records.refused),
-        format!("stores: {:?}", records.stores),
+        format!("stores: {:?}", records.schedule),
     ];
     lines.extend(requests.newest_first().map(|request| format!("request: {request:?}")));
     lines.extend(records.iter().map(|record| format!("record: {record:?}")));
-    lines.extend(state.copies.iter().map(|copies| format!("copies: {copies:?}")));
-    lines.extend(state.keys.iter().map(|key| format!("key: {key:?}")));
+    lines.extend(state.copy_history.iter().map(|copies| format!("copies: {copies:?}")));
+    lines.extend(state.known_keys.iter().map(|key| format!("key: {key:?}")));
     lines.extend(state.peers.iter().map(|peer| format!("peer: {peer:?}")));
-    lines.extend(state.notices.newest_first().map(|notice| format!("notice: {:?} {}", notice.at, notice.what.said())));
-    for (name, crawl) in [("last", &state.crawls.last), ("previous", &state.crawls.before)] {
+    lines.extend(state.notices.newest_first().map(|notice| format!("notice: {:?} {}", notice.at, notice.kind.text())));
+    for (name, crawl) in [("last", &state.crawls.latest), ("previous", &state.crawls.previous)] {
         if let Some(crawl) = crawl {
             lines.push(format!("{name} crawl: {:?} {:?} {:?}", crawl.finished, crawl.peers, crawl.changes));
         }
@@ -233,16 +247,16 @@ fn assert_same_state(expected: &State, actual: &State) {
 
 /// Returns the text of all notices, newest first.
 fn notice_texts(state: &State) -> Vec<String> {
-    state.notices.newest_first().map(|notice| notice.what.said()).collect()
+    state.notices.newest_first().map(|notice| notice.kind.text()).collect()
 }
 
 fn golden_path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name)
 }
 
-fn open_at_end(path: &Path) -> Player<Past> {
-    let mut player = Player::open(path, Past::default()).expect("failed to open recording");
-    player.to_end();
+fn open_at_end(path: &Path) -> Player<ReplayModel> {
+    let mut player = Player::open(path, ReplayModel::default()).expect("failed to open recording");
+    player.seek_to_end();
     player
 }
 
@@ -265,23 +279,23 @@ async fn random_sessions_replay_to_same_state() {
 /// to it.
 fn assert_replay_matches(live: &FinalState, path: &Path, seed: u64) {
     let mut player = open_at_end(path);
-    let event_count = player.place().0;
-    assert_same_state(&live.state, player.past().state().expect("a node is selected"));
-    assert_eq!(live.nodes, node_liveness(player.past().demo()));
+    let event_count = player.position().0;
+    assert_same_state(&live.state, player.state().state().expect("a node is selected"));
+    assert_eq!(live.nodes, node_liveness(player.state().demo()));
 
     let mut rng = Rng::with_seed(seed);
     for _ in 0..3 {
         let target = rng.u64(1..=event_count);
-        let mut sequential = Player::open(path, Past::default()).expect("failed to open recording");
-        while sequential.place().0 < target {
+        let mut sequential = Player::open(path, ReplayModel::default()).expect("failed to open recording");
+        while sequential.position().0 < target {
             assert!(sequential.step(), "the recording ended before event {target}");
         }
-        player.to_event(target);
+        player.seek_to_event(target);
 
-        let expected = sequential.past().state().expect("a node is selected");
-        let actual = player.past().state().expect("a node is selected");
+        let expected = sequential.state().state().expect("a node is selected");
+        let actual = player.state().state().expect("a node is selected");
         assert_same_state(expected, actual);
-        assert_eq!(node_liveness(sequential.past().demo()), node_liveness(player.past().demo()));
+        assert_eq!(node_liveness(sequential.state().demo()), node_liveness(player.state().demo()));
     }
 }
 
@@ -323,7 +337,7 @@ async fn automatic_queries_are_replayed() {
     let path = dir.path().join("clock.jsonl");
     let mut node = node::Config::new(Keypair::generate_ed25519());
     node.record_ttl = Duration::from_secs(30);
-    node.republish = Duration::from_secs(1);
+    node.republish_interval = Duration::from_secs(1);
     let config = session::Config::Demo(demo::Config::new(20, 3, node));
 
     // A holder skips replication if another holder has just done it, so the script leaves only one holder running.
@@ -345,9 +359,9 @@ impl Replayable for NoticeLog {
         let number: u64 = text.parse().unwrap_or(1);
         self.0.push(text);
         Milestone {
-            query: number.is_multiple_of(1_000),
-            round: number.is_multiple_of(10),
-            failure: number.is_multiple_of(7_000),
+            query_started: number.is_multiple_of(1_000),
+            round_ended: number.is_multiple_of(10),
+            query_failed: number.is_multiple_of(7_000),
             ..Milestone::default()
         }
     }
@@ -363,7 +377,7 @@ fn write_notices(path: &Path, count: u64) {
     let mut encoder = Encoder::default();
     for number in 1..=count {
         let event = Event::Notice { warning: Warning::Recorded(number.to_string()) };
-        file.write_all(encoder.lines(Timestamp(number * 1_000), &event, &Derived::Nothing))
+        file.write_all(encoder.encode(Timestamp(number * 1_000), &event, &Derived::Nothing))
             .expect("failed to write file");
     }
 }
@@ -376,18 +390,18 @@ fn notice_line(number: u64) -> String {
 /// Plays a recording to its end and returns all notices, including those about damaged lines.
 fn replay_notices(path: &Path) -> Vec<String> {
     let mut player = Player::open(path, NoticeLog::default()).expect("failed to open recording");
-    player.to_end();
-    player.past().0.clone()
+    player.seek_to_end();
+    player.state().0.clone()
 }
 
 /// Returns the number of events played so far, after asserting that exactly those were applied, in order.
 fn verified_position(player: &Player<NoticeLog>) -> u64 {
-    let notices = &player.past().0;
+    let notices = &player.state().0;
     for (index, text) in notices.iter().enumerate() {
         assert_eq!(*text, (index + 1).to_string());
     }
 
-    let position = player.place().0;
+    let position = player.position().0;
     assert_eq!(position, notices.len() as u64);
     position
 }
@@ -407,45 +421,45 @@ fn player_seeks_to_any_event_time_or_milestone() {
         match rng.u8(..6) {
             0 => {
                 let target = rng.u64(..105_000);
-                player.to_event(target);
+                player.seek_to_event(target);
                 assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
             }
             1 => {
                 let target = rng.u64(..105_000);
-                player.to_time(Timestamp(target * 1_000 + 500));
+                player.seek_to_time(Timestamp(target * 1_000 + 500));
                 assert_eq!(verified_position(&player), target.min(EVENT_COUNT));
             }
             2 => {
-                let found = player.forward_to(|milestone| milestone.query);
+                let found = player.seek_next(|milestone| milestone.query_started);
                 let next_query = (before / 1_000 + 1) * 1_000;
                 assert_eq!(found, next_query <= EVENT_COUNT, "iteration {iteration}");
                 assert_eq!(verified_position(&player), next_query.min(EVENT_COUNT), "iteration {iteration}");
             }
             3 => {
-                let found = player.back_to(|milestone| milestone.query);
+                let found = player.seek_previous(|milestone| milestone.query_started);
                 let previous_query = before.saturating_sub(1) / 1_000 * 1_000;
                 assert_eq!(found, previous_query > 0, "iteration {iteration}");
                 let expected = if found { previous_query } else { before };
                 assert_eq!(verified_position(&player), expected, "iteration {iteration}");
             }
             4 => {
-                player.back_to(|milestone| milestone.round);
+                player.seek_previous(|milestone| milestone.round_ended);
             }
             _ => {
                 player.step();
             }
         }
     }
-    player.to_end();
+    player.seek_to_end();
     assert_eq!(verified_position(&player), EVENT_COUNT);
 
     // The overview is built in the background.
     let start = Instant::now();
-    while !player.overview().is_whole && start.elapsed() < TIME_LIMIT {
+    while !player.overview().is_complete && start.elapsed() < TEST_TIMEOUT {
         std::thread::sleep(POLL_INTERVAL);
     }
     let overview = player.overview();
-    assert_eq!(overview.events, EVENT_COUNT);
+    assert_eq!(overview.event_count, EVENT_COUNT);
     assert_eq!(overview.end, Timestamp(100_000_000));
     assert!(overview.marks.len() <= 512, "{} marks", overview.marks.len());
     assert!(overview.marks.contains(&TimelineMark::Failure), "{:?}", overview.marks);
@@ -460,14 +474,14 @@ fn gzipped_recording_plays_even_if_truncated() {
     fs::write(&gzip_path, gzip(&fs::read(&plain).expect("failed to read file"))).expect("failed to write file");
 
     let mut player = Player::open(&gzip_path, NoticeLog::default()).expect("failed to open recording");
-    player.to_end();
+    player.seek_to_end();
     assert_eq!(verified_position(&player), 5_000);
 
     let compressed = fs::read(&gzip_path).expect("failed to read file");
     fs::write(&gzip_path, &compressed[..compressed.len() / 2]).expect("failed to write file");
     let mut player = Player::open(&gzip_path, NoticeLog::default()).expect("the first lines should be readable");
-    player.to_end();
-    let event_count = player.place().0;
+    player.seek_to_end();
+    let event_count = player.position().0;
     assert!(event_count > 100, "only {event_count} events were played");
 }
 
@@ -535,10 +549,10 @@ fn recording_in_manual_can_be_played() {
     fs::write(&path, manual_example()).expect("failed to write file");
 
     let player = open_at_end(&path);
-    let state = player.past().state().expect("a node is selected");
+    let state = player.state().state().expect("a node is selected");
     let query = state.queries.iter().next().expect("the recording has a query");
     assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{:?}", query.verdict);
-    assert_eq!(query.said().as_deref(), Some("get greeting: hello (found at 1 peer)"));
+    assert_eq!(query.format_result().as_deref(), Some("get greeting: hello (found at 1 peer)"));
     assert_eq!(state.notices.newest_first().count(), 2, "the example should cause no warnings");
 }
 
@@ -557,12 +571,12 @@ fn invalid_field_does_not_discard_rest_of_line() {
     fs::write(&path, lines.replace("ME", LOCAL_PEER).replace("OTHER", REMOTE_PEER)).expect("failed to write file");
 
     let player = open_at_end(&path);
-    let state = player.past().state().expect("a node is selected");
+    let state = player.state().state().expect("a node is selected");
     let query = state.queries.iter().next().expect("the recording has a query");
     let verdict = query.verdict.as_ref().expect("the query has ended");
     assert!(verdict.is_ok(), "{}", verdict.text);
     assert!(verdict.text.contains("0g"), "{}", verdict.text);
-    assert_eq!(query.lookup().expect("a query has a lookup").hops.len(), 1);
+    assert_eq!(query.lookup().expect("a query has a lookup").peers.len(), 1);
 
     let notices = notice_texts(state);
     assert!(notices.iter().any(|text| text.starts_with("line 5: value: 0g is not pairs of hex digits")), "{notices:?}");
@@ -592,7 +606,7 @@ fn lines_written_by_other_tools_are_accepted() {
         fs::write(&path, lines).expect("failed to write file");
 
         let player = open_at_end(&path);
-        let state = player.past().state().expect("a node is selected");
+        let state = player.state().state().expect("a node is selected");
         assert_eq!(state.session.started, Some(expected), "{started}");
         assert_eq!(state.session.k, 20);
         let query = state.queries.iter().next().expect("the recording has a query");
@@ -657,7 +671,7 @@ fn unknown_events_are_reported_once() {
     let path = dir.path().join("later.jsonl");
     let notices_for = |lines: &[&str]| {
         fs::write(&path, lines.join("\n") + "\n").expect("failed to write file");
-        notice_texts(open_at_end(&path).past().state().expect("a node is selected"))
+        notice_texts(open_at_end(&path).state().state().expect("a node is selected"))
     };
 
     // A newer format version causes a warning.
@@ -694,11 +708,11 @@ fn warnings_are_repeated_after_seeking_back() {
 
     let mut player = Player::open(&path, NoticeLog::default()).expect("failed to open recording");
     while player.step() {}
-    let first_pass = player.past().0.clone();
+    let first_pass = player.state().0.clone();
 
-    player.to_event(1);
+    player.seek_to_event(1);
     while player.step() {}
-    assert_eq!(player.past().0, first_pass);
+    assert_eq!(player.state().0, first_pass);
 }
 
 #[test]
@@ -728,7 +742,7 @@ fn files_that_are_not_recordings_are_refused_with_reason() {
     };
 
     assert_eq!(open_error(dir.path()), "this is a folder");
-    assert_eq!(open_error(&path), format!("cannot read the file: {}", common::no_such_file()));
+    assert_eq!(open_error(&path), format!("cannot read the file: {}", common::file_not_found_message()));
     assert_eq!(error_for(b""), "the file is empty");
     assert_eq!(error_for(b"\x7fELF\0\x01\x02\n"), "not a recording: line 1: column 1: expected value");
 
@@ -778,7 +792,7 @@ const PIPE_OVERFLOW_BYTES: usize = 200_000;
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
 async fn record_off_does_not_block_while_writing() {
-    use kadscope_engine::{command::SessionCommand, dht::verdict::Code};
+    use kadscope_engine::{command::SessionCommand, dht::verdict::OutcomeCode};
 
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let pipe = dir.path().join("pipe");
@@ -796,11 +810,11 @@ async fn record_off_does_not_block_while_writing() {
         }
     });
 
-    let Session { mut commands, .. } = common::start(isolated_config());
+    let Session { mut commands, .. } = common::start_session(isolated_config());
     let hub = commands.hub.clone();
-    let mut progress = hub.progress();
+    let mut progress = hub.subscribe_progress();
     let mut perform_record = |file| {
-        session::perform(
+        session::run_file_command(
             &mut commands,
             "record".to_owned(),
             SessionCommand::Record { file, last: None },
@@ -814,15 +828,15 @@ async fn record_off_does_not_block_while_writing() {
     assert!(matches!(progress.recv().await, Some(Progress::Ended(_))));
 
     // Fill the pipe, so that `record off` cannot finish until the reader drains it.
-    hub.say(Event::Notice { warning: Warning::Recorded("long ".repeat(PIPE_OVERFLOW_BYTES / 5)) });
+    hub.emit(Event::Notice { warning: Warning::Recorded("long ".repeat(PIPE_OVERFLOW_BYTES / 5)) });
     let receipt = perform_record(None);
     assert_eq!(receipt.answer, None, "the result comes once everything is written");
     assert!(progress.try_recv().is_err());
 
     start_reading_tx.send(()).expect("the reader waits");
     let Some(Progress::Ended(outcome)) = progress.recv().await else { panic!("`record off` did not finish") };
-    assert_eq!(outcome.n, receipt.n);
-    assert_eq!(outcome.code, Code::Ok, "{outcome:?}");
+    assert_eq!(outcome.command_id, receipt.command_id);
+    assert_eq!(outcome.code, OutcomeCode::Ok, "{outcome:?}");
 
     let recorded = reader.join().expect("the reader panicked");
     assert!(recorded.len() > PIPE_OVERFLOW_BYTES, "only {} bytes were written", recorded.len());
@@ -862,7 +876,7 @@ fn parse_json(text: &str) -> Value {
 
 /// Returns the document that `export` would write.
 fn export_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
-    let document = session::document(Path::new("now.json"), (state, demo, now), None);
+    let document = session::export_document(Path::new("now.json"), (state, demo, now), None);
     parse_json(&document.expect("a JSON export needs no crawl"))
 }
 
@@ -876,10 +890,10 @@ fn golden_queries() -> Vec<(String, Value)> {
         let finished = finished_queries(&path);
         assert_eq!(finished.len(), query_count, "{name}");
 
-        let mut player = Player::open(&path, Past::default()).expect("failed to open recording");
+        let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
         for FinishedQuery { time, id, ok } in finished {
-            player.to_time(time);
-            let past = player.past();
+            player.seek_to_time(time);
+            let past = player.state();
             let mut document = export_json(past.state().expect("a node is selected"), past.demo(), time);
 
             let exported = document["queries"].as_array_mut().expect("`queries` is an array");
@@ -961,11 +975,11 @@ fn collect_field_types(types: &mut BTreeMap<String, BTreeSet<&'static str>>, pat
 fn export_keeps_its_fields() {
     let mut field_types = BTreeMap::new();
     for name in ["every-event.jsonl", "practice.jsonl.gz", "real.jsonl.gz"] {
-        let mut player = Player::open(&golden_path(name), Past::default()).expect("failed to open recording");
+        let mut player = Player::open(&golden_path(name), ReplayModel::default()).expect("failed to open recording");
         for second in 0..60 {
             let now = Timestamp::from(Duration::from_secs(second));
-            player.to_time(now);
-            let past = player.past();
+            player.seek_to_time(now);
+            let past = player.state();
             if let Some(state) = past.state() {
                 collect_field_types(&mut field_types, "", &export_json(state, past.demo(), now));
             }
@@ -1000,17 +1014,17 @@ fn record_last_includes_earlier_events() {
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(stdout.contains(" lines to "), "{stdout}");
 
-    let mut player = Player::open(&recording_path, Past::default()).expect("failed to open recording");
-    player.to_time(Timestamp(u64::MAX));
-    let state = player.past().state().expect("a node is selected");
-    let verdicts: Vec<_> = state.queries.iter().filter_map(Query::said).collect();
+    let mut player = Player::open(&recording_path, ReplayModel::default()).expect("failed to open recording");
+    player.seek_to_time(Timestamp(u64::MAX));
+    let state = player.state().state().expect("a node is selected");
+    let verdicts: Vec<_> = state.queries.iter().filter_map(Query::format_result).collect();
     for (command, expected) in
         [("put a", "acknowledged by 11 of 11"), ("get a", "get a: b"), ("get nothing", "not found")]
     {
         let verdict = verdicts.iter().find(|verdict| verdict.starts_with(command));
         assert!(verdict.is_some_and(|verdict| verdict.contains(expected)), "{command}: {verdicts:?}");
     }
-    assert_eq!(state.buckets.entries(), 11);
+    assert_eq!(state.buckets.entry_count(), 11);
     let notices = notice_texts(state);
     assert!(!notices.iter().any(|text| text.contains("line ")), "a line is damaged: {notices:?}");
 
@@ -1077,11 +1091,11 @@ fn start_of_large_network_is_recorded_in_few_lines() {
         assert!((2..=3).contains(&started), "{started} network_started events");
         assert!(!text.contains("node_started"), "nodes should not be listed one by one");
 
-        let mut player = Player::open(&path, Past::default()).expect("failed to open recording");
-        player.to_time(Timestamp(u64::MAX));
-        let demo = player.past().demo();
+        let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
+        player.seek_to_time(Timestamp(u64::MAX));
+        let demo = player.state().demo();
         assert_eq!(demo.nodes.len(), 12_000, "{}", path.display());
-        assert_eq!(demo.living().count(), 11_999, "{}", path.display());
+        assert_eq!(demo.running_nodes().count(), 11_999, "{}", path.display());
     }
 }
 
@@ -1089,24 +1103,24 @@ fn start_of_large_network_is_recorded_in_few_lines() {
 async fn recording_during_start_lists_each_node_once() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("early.jsonl");
-    let result = session::start_with(demo_config(40, 7), Arc::new(Default::default), |hub| {
+    let result = session::start(demo_config(40, 7), Arc::new(Default::default), |hub| {
         Ok::<_, std::convert::Infallible>(hub.clone())
     });
     let Ok((Session { demo, task, .. }, hub)) = result;
-    hub.record(&path, None, None).expect("failed to write file");
+    hub.start_recording(&path, None, None).expect("failed to write file");
 
-    let is_ready = |demo: &DemoNetwork| !demo.is_building() && demo.living().count() == 40;
-    timeout(TIME_LIMIT, demo.clone().wait_for(is_ready)).await.expect("timed out").expect("the session ended early");
+    let is_ready = |demo: &DemoNetwork| !demo.is_starting() && demo.running_nodes().count() == 40;
+    timeout(TEST_TIMEOUT, demo.clone().wait_for(is_ready)).await.expect("timed out").expect("the session ended early");
 
     let read_recording = || fs::read_to_string(&path).expect("failed to read file");
     let count_starts = || read_recording().lines().filter(|line| line.contains(r#""event":"node_started""#)).count();
-    timeout(TIME_LIMIT, poll_until(|| count_starts() >= 40)).await.expect("every start should be recorded");
+    timeout(TEST_TIMEOUT, poll_until(|| count_starts() >= 40)).await.expect("every start should be recorded");
     task.abort();
-    assert_eq!(hub.finish(TIME_LIMIT).missing, None);
+    assert_eq!(hub.finish(TEST_TIMEOUT).recording_warning, None);
 
-    let mut player = Player::open(&path, Past::default()).expect("failed to open recording");
-    player.to_time(Timestamp(u64::MAX));
-    assert_eq!(player.past().demo().living().count(), 40);
+    let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
+    player.seek_to_time(Timestamp(u64::MAX));
+    assert_eq!(player.state().demo().running_nodes().count(), 40);
     assert_eq!(count_starts(), 40, "each node is listed once");
     assert!(
         read_recording().starts_with("{\"t\":0.000000,\"event\":\"session\""),
@@ -1122,21 +1136,21 @@ fn guests_join_and_leave_in_replay() {
     let leaving = numbered_peer(3);
     let address: Multiaddr = "/ip4/10.0.0.9/tcp/4001".parse().expect("valid multiaddr");
     let events = [
-        Event::Node(NodeEvent::Session(SessionInfo { nodes: 1, ..SessionInfo::of(numbered_peer(1)) })),
+        Event::Node(NodeEvent::Session(SessionInfo { nodes: 1, ..SessionInfo::new(numbered_peer(1)) })),
         Event::GuestJoined { peer: staying, address: address.clone() },
         Event::GuestJoined { peer: leaving, address },
         Event::GuestLeft { peer: leaving, failure: Failure::Refused },
     ];
     write_events(&path, events.iter().map(|event| (Timestamp(0), event)));
 
-    let mut player = Player::open(&path, Past::default()).expect("failed to open recording");
-    player.to_time(Timestamp(u64::MAX));
-    let guests = &player.past().demo().guests;
+    let mut player = Player::open(&path, ReplayModel::default()).expect("failed to open recording");
+    player.seek_to_time(Timestamp(u64::MAX));
+    let guests = &player.state().demo().guests;
     assert_eq!(guests.present().collect::<Vec<_>>(), [&staying]);
     assert_eq!(guests.iter().len(), 2);
 
-    let state = player.past().state().expect("a node is selected");
-    let text = state.notices.last().expect("a notice is shown").what.said();
+    let state = player.state().state().expect("a node is selected");
+    let text = state.notices.last().expect("a notice is shown").kind.text();
     assert!(text.ends_with("is unreachable: connection refused"), "{text}");
 }
 
@@ -1148,7 +1162,7 @@ fn write_events<'a>(path: &Path, events: impl Iterator<Item = (Timestamp, &'a Ev
     let mut encoder = Encoder::default();
     let mut bytes = Vec::new();
     for (time, event) in events {
-        bytes.extend_from_slice(encoder.lines(time, event, &Derived::Nothing));
+        bytes.extend_from_slice(encoder.encode(time, event, &Derived::Nothing));
     }
     fs::write(path, bytes).expect("failed to write file");
 }
@@ -1159,18 +1173,18 @@ async fn lecture_with_late_caption_waits_for_first_key_press() {
     let dir = tempfile::tempdir().expect("failed to create temp dir");
     let path = dir.path().join("lecture.jsonl");
     let events = [
-        Event::Node(NodeEvent::Session(SessionInfo { nodes: 1, ..SessionInfo::of(numbered_peer(1)) })),
+        Event::Node(NodeEvent::Session(SessionInfo { nodes: 1, ..SessionInfo::new(numbered_peer(1)) })),
         Event::Node(NodeEvent::Requests(Box::default())), // This event ends the snapshot.
         Event::Node(NodeEvent::RoutingTable { buckets: Vec::new() }),
         Event::Caption(kadscope_engine::dht::Caption::plain("1 of 1  Where is it stored?").into()),
-        Event::Command { n: 1, line: "put greeting hello".to_owned() },
+        Event::Command { command_id: 1, line: "put greeting hello".to_owned() },
     ];
     write_events(&path, (0..).map(Timestamp).zip(&events));
 
     let playback = session::replay(&path, true, &|_| {}).expect("failed to open recording");
-    let replay = playback.replay.borrow().clone();
+    let replay = playback.playback.borrow().clone();
     assert!(replay.is_lecture, "a recording with captions is a lecture");
-    assert!(!replay.playing, "a lecture should wait for a key press");
+    assert!(!replay.is_playing, "a lecture should wait for a key press");
     assert_eq!(playback.session.demo.borrow().caption.text, "1 of 1  Where is it stored?");
 }
 
@@ -1179,7 +1193,7 @@ async fn recording_without_captions_autoplays_even_when_presenting() {
     let path = golden_path("practice.jsonl.gz");
     for is_presenting in [false, true] {
         let mut playback = session::replay(&path, is_presenting, &|_| {}).expect("failed to open recording");
-        let started = playback.replay.wait_for(|replay| replay.playing && !replay.is_lecture);
-        assert!(timeout(TIME_LIMIT, started).await.is_ok(), "playback did not start");
+        let started = playback.playback.wait_for(|replay| replay.is_playing && !replay.is_lecture);
+        assert!(timeout(TEST_TIMEOUT, started).await.is_ok(), "playback did not start");
     }
 }

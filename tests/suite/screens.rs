@@ -31,12 +31,12 @@ use kadscope::{
 use kadscope_engine::{
     dht::{
         Bucket, Cause, Change, Direction, Entry, Event, Failure, Key, Kind, Multiaddr, NodeEvent, Outcome, PeerId,
-        Phase, Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, tail,
+        Phase, Position, QueryId, Reply, RoutingChange, Rpc, RpcKind, SessionInfo, Timestamp, Via, short_id,
     },
-    session::playback::Replay,
+    session::playback::PlaybackState,
     state::{
         DemoNetwork, State,
-        demo::{Holding, Life},
+        demo::{LifecycleState, RecordKind},
     },
 };
 use ratatui::{

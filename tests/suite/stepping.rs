@@ -12,31 +12,30 @@ use kadscope_engine::{
     node,
     state::{
         Lookup,
-        lookup::{Stage, Storing},
+        lookup::{PeerStage, StoreStatus},
     },
 };
 use libp2p::identity::Keypair;
 use tokio::{sync::mpsc, time::timeout};
 
 use crate::common::{
-    TIME_LIMIT, Watched,
-    hand::{
-        ADD_PROVIDER, Answer, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY, PROVIDERS, PUT_VALUE, RECORD, ScriptedClient,
-        ScriptedPeer, field, message, named, record,
+    NodeHarness, TEST_TIMEOUT, key,
+    scripted::{
+        ADD_PROVIDER, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY_FIELD, PROVIDER_PEERS_FIELD, PUT_VALUE, RECORD_FIELD,
+        ScriptedClient, ScriptedPeer, ScriptedResponse, encode_field, encode_message, encode_peer, encode_record,
     },
-    key,
-    settled::{Fate, Network, new_peer},
+    static_network::{NodeCondition, StaticNetwork, random_identity},
 };
 
 /// An idle timeout that leaves enough time for a response, but closes connections soon afterwards.
 const SHORT_IDLE_TIMEOUT: Duration = Duration::from_millis(500);
 
-fn one_tenth_dead(node_index: usize) -> Fate {
-    if node_index % 10 == 3 { Fate::Dead } else { Fate::Alive }
+fn one_tenth_dead(node_index: usize) -> NodeCondition {
+    if node_index % 10 == 3 { NodeCondition::Dead } else { NodeCondition::Alive }
 }
 
-fn two_fifths_silent(node_index: usize) -> Fate {
-    if node_index % 5 < 2 { Fate::Silent } else { Fate::Alive }
+fn two_fifths_silent(node_index: usize) -> NodeCondition {
+    if node_index % 5 < 2 { NodeCondition::Silent } else { NodeCondition::Alive }
 }
 
 fn is_query_finished(event: &Event) -> bool {
@@ -47,20 +46,22 @@ fn is_rpc(event: &Event, direction: Direction) -> bool {
     matches!(event, Event::Node(NodeEvent::Rpc(rpc)) if rpc.direction == direction)
 }
 
-fn is_in_flight(stage: Stage) -> bool {
-    matches!(stage, Stage::Dialing | Stage::Asked)
+fn is_in_flight(stage: PeerStage) -> bool {
+    matches!(stage, PeerStage::Dialing | PeerStage::Requested)
 }
 
-fn current_lookup(node: &Watched, query: QueryId) -> Option<&Lookup> {
+fn current_lookup(node: &NodeHarness, query: QueryId) -> Option<&Lookup> {
     node.state.queries.get(query)?.lookup()
 }
 
 /// Starts a query and returns its ID.
-async fn start_query(node: &mut Watched, command: NodeCommand) -> QueryId {
+async fn start_query(node: &mut NodeHarness, command: NodeCommand) -> QueryId {
     node.send_command(command).await;
     let is_started =
         |event: &Event| matches!(event, Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. }));
-    let Event::Node(NodeEvent::QueryStarted { query, .. }) = node.until(is_started).await else { unreachable!() };
+    let Event::Node(NodeEvent::QueryStarted { query, .. }) = node.wait_for_event(is_started).await else {
+        unreachable!()
+    };
     query
 }
 
@@ -72,44 +73,44 @@ struct StepPeers {
     queried: BTreeSet<PeerId>,
 }
 
-async fn step(node: &mut Watched, query: QueryId) -> StepPeers {
-    let announced = match node.state.next_asks(node.now()).into_iter().find(|(id, _)| *id == query) {
+async fn step(node: &mut NodeHarness, query: QueryId) -> StepPeers {
+    let announced = match node.state.next_recipients(node.now()).into_iter().find(|(id, _)| *id == query) {
         Some((_, peers)) => peers.into_iter().collect(),
         None => BTreeSet::new(),
     };
 
     node.send_command(NodeCommand::Step { steps: 1 }).await;
-    let event = node.until(|event| matches!(event, Event::Stepped { .. })).await;
-    let Event::Stepped { asks, .. } = event else { unreachable!() };
+    let event = node.wait_for_event(|event| matches!(event, Event::Stepped { .. })).await;
+    let Event::Stepped { queried_peers: asks, .. } = event else { unreachable!() };
     StepPeers { announced, queried: asks.into_iter().collect() }
 }
 
 /// Steps through a query until only its store requests remain, then waits until all idle connections have closed.
-async fn step_until_store_phase(node: &mut Watched, query: QueryId) {
-    while current_lookup(node, query).and_then(|lookup| lookup.ends(node.now())).is_none() {
+async fn step_until_store_phase(node: &mut NodeHarness, query: QueryId) {
+    while current_lookup(node, query).and_then(|lookup| lookup.end_condition(node.now())).is_none() {
         step(node, query).await;
         wait_for_responses(node, query).await;
     }
     while node.state.peers.connected_count() > 0 {
-        node.until(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
+        node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Disconnected { .. }))).await;
     }
 }
 
 /// Waits until all queried peers have responded or failed.
-async fn wait_for_responses(node: &mut Watched, query: QueryId) {
+async fn wait_for_responses(node: &mut NodeHarness, query: QueryId) {
     while has_requests_in_flight(node, query) {
-        node.until(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
+        node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
     }
 }
 
-fn has_requests_in_flight(node: &Watched, query: QueryId) -> bool {
+fn has_requests_in_flight(node: &NodeHarness, query: QueryId) -> bool {
     let Some(query) = node.state.queries.get(query) else { return false };
     let lookup = query.lookup().expect("a query has a lookup");
     query.finished.is_none()
-        && lookup.hops.values().any(|hop| is_in_flight(hop.stage) || hop.store == Some(Storing::Asked))
+        && lookup.peers.values().any(|hop| is_in_flight(hop.stage) || hop.store_status == Some(StoreStatus::Pending))
 }
 
-fn is_finished(node: &Watched, query: QueryId) -> bool {
+fn is_finished(node: &NodeHarness, query: QueryId) -> bool {
     node.state.queries.get(query).is_some_and(|query| query.finished.is_some())
 }
 
@@ -120,7 +121,7 @@ async fn each_step_queries_exactly_the_announced_peers() {
             config.k = k;
             config.alpha = alpha;
         };
-        let mut network = Network::start(120, one_tenth_dead, configure).await;
+        let mut network = StaticNetwork::start(120, one_tenth_dead, configure).await;
         let node = &mut network.node;
         node.run_ok("pause").await;
 
@@ -147,40 +148,43 @@ async fn each_step_queries_exactly_the_announced_peers() {
 #[tokio::test(flavor = "multi_thread")]
 async fn verdict_counts_only_stores_that_arrived() {
     // Keep idle connections open, so that none closes while kad waits for silent peers.
-    let mut network = Network::start(60, two_fifths_silent, |config| config.policy.idle = TIME_LIMIT).await;
+    let mut network =
+        StaticNetwork::start(60, two_fifths_silent, |config| config.policy.idle_timeout = TEST_TIMEOUT).await;
     for (line, kind) in [("put live value", RpcKind::PutValue), ("provide live", RpcKind::AddProvider)] {
         let output = network.node.run_ok(line).await;
         let query = network.node.state.queries.iter().next().expect("the query has just ended").clone();
 
-        network.arrived(kind, &query.key, query.stored.len()).await;
-        assert_eq!(query.stored.len(), network.received(kind, &query.key), "{output}");
-        assert!(query.stored.len() > 10, "{output}");
+        network.wait_for_requests(kind, &query.key, query.stored_at.len()).await;
+        assert_eq!(query.stored_at.len(), network.recipient_count(kind, &query.key), "{output}");
+        assert!(query.stored_at.len() > 10, "{output}");
     }
 }
 
 /// Sends 20 requests of each of the five kinds, and reports for each request whether it got a response.
 async fn send_requests(client: Arc<ScriptedClient>, client_index: usize, results: mpsc::UnboundedSender<bool>) {
     for round in 0..20 {
-        let key_field = move |prefix: &str| field(KEY, format!("{prefix}{client_index}.{round}").into_bytes());
-        let provider = field(PROVIDERS, named(&client.me.to_bytes(), &[]));
+        let key_field =
+            move |prefix: &str| encode_field(KEY_FIELD, format!("{prefix}{client_index}.{round}").into_bytes());
+        let provider = encode_field(PROVIDER_PEERS_FIELD, encode_peer(&client.peer_id.to_bytes(), &[]));
         for request in [
-            message(GET_VALUE, &[field(KEY, b"mine1".to_vec())]),
-            message(ADD_PROVIDER, &[key_field("film"), provider]),
-            message(GET_PROVIDERS, &[key_field("film")]),
-            message(FIND_NODE, &[key_field("place")]),
+            encode_message(GET_VALUE, &[encode_field(KEY_FIELD, b"mine1".to_vec())]),
+            encode_message(ADD_PROVIDER, &[key_field("film"), provider]),
+            encode_message(GET_PROVIDERS, &[key_field("film")]),
+            encode_message(FIND_NODE, &[key_field("place")]),
         ] {
-            let response = client.ask(request).await;
+            let response = client.request(request).await;
             let _ = results.send(!response.is_empty());
         }
 
         // When kad refuses a record, it resets the stream without waking it. Awaiting that response here would block
         // the loop, so it gets its own task.
-        let record = field(RECORD, record(format!("theirs{client_index}.{round}").as_bytes(), b"value"));
-        let request = message(PUT_VALUE, &[key_field("x"), record]);
+        let record =
+            encode_field(RECORD_FIELD, encode_record(format!("theirs{client_index}.{round}").as_bytes(), b"value"));
+        let request = encode_message(PUT_VALUE, &[key_field("x"), record]);
         let client = Arc::clone(&client);
         let results = results.clone();
         tokio::spawn(async move {
-            let response = client.ask(request).await;
+            let response = client.request(request).await;
             let _ = results.send(!response.is_empty());
         });
     }
@@ -190,7 +194,7 @@ async fn send_requests(client: Arc<ScriptedClient>, client_index: usize, results
 ///
 /// Only 700 get a response: the 200 `ADD_PROVIDER` requests never have one, and 100 of the 200 `PUT_VALUE` requests do
 /// not fit into the store.
-async fn assert_serves_requests(node: &mut Watched) {
+async fn assert_serves_requests(node: &mut NodeHarness) {
     const EXPECTED_REQUESTS: usize = 1_000;
     const EXPECTED_RESPONSES: usize = 700;
 
@@ -206,18 +210,19 @@ async fn assert_serves_requests(node: &mut Watched) {
 
     let mut responses = 0;
     while responses < EXPECTED_RESPONSES {
-        let got_response = timeout(TIME_LIMIT, results_rx.recv()).await.expect("timed out").expect("a sender is alive");
+        let got_response =
+            timeout(TEST_TIMEOUT, results_rx.recv()).await.expect("timed out").expect("a sender is alive");
         responses += usize::from(got_response);
     }
 
     let count_inbound =
-        |node: &Watched| node.events[first_event..].iter().filter(|event| is_rpc(event, Direction::In)).count();
+        |node: &NodeHarness| node.events[first_event..].iter().filter(|event| is_rpc(event, Direction::In)).count();
     while count_inbound(node) < EXPECTED_REQUESTS {
-        node.until(|event| is_rpc(event, Direction::In)).await;
+        node.wait_for_event(|event| is_rpc(event, Direction::In)).await;
     }
 
     // Give surplus events and responses the chance to arrive.
-    node.wait(Duration::from_millis(200)).await;
+    node.process_events_for(Duration::from_millis(200)).await;
     while let Ok(got_response) = results_rx.try_recv() {
         responses += usize::from(got_response);
     }
@@ -226,15 +231,15 @@ async fn assert_serves_requests(node: &mut Watched) {
 }
 
 /// Starts a node that knows no peers and has room for 100 more records.
-async fn start_half_full_node() -> Watched {
-    let (.., address) = new_peer();
-    let mut node = Watched::lonely(|config| {
+async fn start_half_full_node() -> NodeHarness {
+    let (.., address) = random_identity();
+    let mut node = NodeHarness::start_isolated(|config| {
         config.listen = vec![address];
         config.max_records = 200;
     })
     .await;
     for index in 0..100 {
-        node.line(&format!("put mine{index} value")).await;
+        node.run(&format!("put mine{index} value")).await;
     }
     node
 }
@@ -243,7 +248,7 @@ async fn start_half_full_node() -> Watched {
 async fn paused_node_serves_requests_but_sends_none() {
     let mut node = start_half_full_node().await;
     // Without a peer in its routing table, the node would have nobody to query anyway.
-    let (_, peer, address) = new_peer();
+    let (_, peer, address) = random_identity();
     node.run_ok(&format!("add {peer} {address}")).await;
     node.run_ok("pause").await;
     start_query(&mut node, NodeCommand::Get { key: key("not asked for while paused") }).await;
@@ -254,12 +259,12 @@ async fn paused_node_serves_requests_but_sends_none() {
     assert_eq!(outbound, None, "a paused node should send no requests");
 
     node.run_ok("resume").await;
-    node.until(is_query_finished).await;
+    node.wait_for_event(is_query_finished).await;
 }
 
 #[tokio::test]
 async fn invalid_pause_step_and_resume_are_explained() {
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     for (line, should_succeed, expected) in [
         ("step", false, "not paused"),
         ("resume", false, "not paused"),
@@ -268,7 +273,7 @@ async fn invalid_pause_step_and_resume_are_explained() {
         ("step", false, "no query is running"),
         ("resume", true, "resumed"),
     ] {
-        let (ok, output) = node.line(line).await;
+        let (ok, output) = node.run(line).await;
         assert_eq!(ok, should_succeed, "{line}: {output}");
         assert!(output.contains(expected), "{line}: {output}");
     }
@@ -280,7 +285,12 @@ async fn stores_arrive_after_lookup_connections_closed() {
         (NodeCommand::Provide { key: key("talk") }, RpcKind::AddProvider),
         (NodeCommand::Put { key: key("greeting"), value: b"hello".to_vec(), in_region: false }, RpcKind::PutValue),
     ] {
-        let mut network = Network::start(100, |_| Fate::Alive, |config| config.policy.idle = SHORT_IDLE_TIMEOUT).await;
+        let mut network = StaticNetwork::start(
+            100,
+            |_| NodeCondition::Alive,
+            |config| config.policy.idle_timeout = SHORT_IDLE_TIMEOUT,
+        )
+        .await;
         let node = &mut network.node;
         node.run_ok("pause").await;
         let query = start_query(node, command).await;
@@ -288,31 +298,31 @@ async fn stores_arrive_after_lookup_connections_closed() {
 
         step(node, query).await;
         node.send_command(NodeCommand::Resume).await;
-        node.until(is_query_finished).await;
+        node.wait_for_event(is_query_finished).await;
 
         let query = node.state.queries.get(query).expect("the query has just ended").clone();
-        assert_eq!(query.stored.len(), 20, "{:?}", query.verdict);
-        network.arrived(kind, &query.key, 20).await;
+        assert_eq!(query.stored_at.len(), 20, "{:?}", query.verdict);
+        network.wait_for_requests(kind, &query.key, 20).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn peers_lost_between_lookup_and_store_are_reported() {
     let mut config = demo::Config::new(60, 7, node::Config::new(Keypair::generate_ed25519()));
-    config.node.policy.idle = SHORT_IDLE_TIMEOUT;
-    let mut node = Watched::demo_with(config).await;
+    config.node.policy.idle_timeout = SHORT_IDLE_TIMEOUT;
+    let mut node = NodeHarness::start_demo_with_config(config).await;
     node.run_ok("pause").await;
     let query = start_query(&mut node, NodeCommand::Provide { key: key("talk") }).await;
     step_until_store_phase(&mut node, query).await;
 
     let lookup = current_lookup(&node, query).expect("a query has a lookup");
-    let victims: Vec<String> = lookup.closest().take(3).map(|hop| hop.peer.to_base58()).collect();
+    let victims: Vec<String> = lookup.closest_responders().take(3).map(|hop| hop.id.to_base58()).collect();
     node.run_ok(&format!("kill {}", victims.join(" "))).await;
     step(&mut node, query).await;
-    node.until(is_query_finished).await;
+    node.wait_for_event(is_query_finished).await;
 
     let query = node.state.queries.get(query).expect("the query has just ended");
-    let output = query.said().expect("the query has ended");
+    let output = query.format_result().expect("the query has ended");
     assert!(query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok()), "{output}");
     assert!(output.contains("told 17 peers that this node has it ("), "{output}");
     assert!(output.contains("), 3 could not be reached again ("), "{output}");

@@ -1,9 +1,9 @@
 //! End-to-end tests of `kadscope-tap`, using programs that embed it the way its users do.
 
 #[cfg(unix)]
-mod authors;
-#[cfg(unix)]
 mod mistakes;
+#[cfg(unix)]
+mod scenarios;
 mod slow;
 mod support;
 #[cfg(unix)]
@@ -158,7 +158,7 @@ async fn viewer_shows_lookup_live_from_socket_and_from_file() {
         viewer.wait_for("■ has it");
     }
 
-    socket_viewer.line("get answer");
+    socket_viewer.type_line("get answer");
     socket_viewer.wait_for("takes no commands from here");
 
     drop(serving_program);
@@ -195,7 +195,7 @@ fn python_program_in_manual_shows_a_lookup() {
     let query = state.queries.iter().next().expect("no query was reported");
     let verdict = query.verdict.as_ref().expect("the query did not finish");
     assert!(verdict.text.contains("hello"), "{}", verdict.text);
-    assert_eq!(query.lookup().expect("the query has no lookup").hops.len(), 9);
+    assert_eq!(query.lookup().expect("the query has no lookup").peers.len(), 9);
 }
 
 /// Feeds the js-libp2p adapter from the manual with events like those that the JavaScript DHT yields.
@@ -230,9 +230,9 @@ fn javascript_glue_in_manual_shows_a_lookup() {
     let query = state.queries.iter().next().expect("no query was reported");
     let verdict = query.verdict.as_ref().expect("the query did not finish");
     assert!(verdict.text.contains("hello"), "{}", verdict.text);
-    assert_eq!(query.asked, 2);
-    assert_eq!(query.answered, 2);
-    assert_eq!(query.lookup().expect("the query has no lookup").hops.len(), 2);
+    assert_eq!(query.requests, 2);
+    assert_eq!(query.responses, 2);
+    assert_eq!(query.lookup().expect("the query has no lookup").peers.len(), 2);
 }
 
 #[cfg(unix)]

@@ -5,47 +5,47 @@ use std::{collections::BTreeSet, net::TcpListener};
 
 use kadscope_engine::{
     command::ModeChoice,
-    dht::{Event, Multiaddr, NodeEvent, PeerId, Position, Warning, verdict::Code},
-    state::{Query, demo::Holding},
+    dht::{Event, Multiaddr, NodeEvent, PeerId, Position, Warning, verdict::OutcomeCode},
+    state::{Query, demo::RecordKind},
 };
 use libp2p::identity::Keypair;
 
 use crate::common::{
-    Watched,
-    hand::{
-        ADD_PROVIDER, Answer, CLOSER, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY, PROVIDERS, PUT_VALUE, RECORD,
-        ScriptedClient, ScriptedPeer, field, message, named, record,
+    NodeHarness, key,
+    scripted::{
+        ADD_PROVIDER, CLOSER_PEERS_FIELD, FIND_NODE, GET_PROVIDERS, GET_VALUE, KEY_FIELD, PROVIDER_PEERS_FIELD,
+        PUT_VALUE, RECORD_FIELD, ScriptedClient, ScriptedPeer, ScriptedResponse, encode_field, encode_message,
+        encode_peer, encode_record,
     },
-    key,
-    settled::{Fate, Network},
+    static_network::{NodeCondition, StaticNetwork},
 };
 
 /// Starts nodes on loopback that all have each other in their routing tables.
-async fn start_mesh(count: usize) -> Vec<Watched> {
+async fn start_mesh(count: usize) -> Vec<NodeHarness> {
     let mut nodes = Vec::new();
     for _ in 0..count {
-        nodes.push(Watched::lonely(|_| {}).await);
+        nodes.push(NodeHarness::start_isolated(|_| {}).await);
     }
 
-    let addresses: Vec<Multiaddr> = nodes.iter().map(Watched::address).collect();
+    let addresses: Vec<Multiaddr> = nodes.iter().map(NodeHarness::address).collect();
     for (index, node) in nodes.iter_mut().enumerate() {
         for address in &addresses[..index] {
-            node.line(&format!("dial {address}")).await;
+            node.run(&format!("dial {address}")).await;
         }
     }
 
     for node in &mut nodes {
-        node.until_table(count - 1).await;
+        node.wait_for_table_size(count - 1).await;
     }
     nodes
 }
 
 /// Returns the query of the most recent command.
-fn last_query(node: &Watched) -> &Query {
-    node.state.queries.iter().find(|query| query.is_commanded()).expect("a command has started a query")
+fn last_query(node: &NodeHarness) -> &Query {
+    node.state.queries.iter().find(|query| query.is_from_command()).expect("a command has started a query")
 }
 
-fn last_verdict_code(node: &Watched) -> Code {
+fn last_verdict_code(node: &NodeHarness) -> OutcomeCode {
     last_query(node).verdict.as_ref().expect("the query has ended").code
 }
 
@@ -72,7 +72,9 @@ async fn real_nodes_hold_acknowledged_records() {
         record.key == key("greeting") && record.value.as_deref() == Some(b"hello")
     };
     for other in &mut *others {
-        let Event::Node(NodeEvent::ProviderAdded(provider)) = other.until(adds_provider).await else { unreachable!() };
+        let Event::Node(NodeEvent::ProviderAdded(provider)) = other.wait_for_event(adds_provider).await else {
+            unreachable!()
+        };
         assert_eq!(provider.peer, peer_ids[0]);
         assert!(other.events.iter().any(stores_value), "a peer acknowledged the value without storing it");
     }
@@ -94,7 +96,7 @@ async fn real_nodes_hold_acknowledged_records() {
     let output = publisher.run_ok("closest place").await;
     assert!(output.contains("3 found"), "{output}");
     let mut by_distance = peer_ids[1..].to_vec();
-    by_distance.sort_by_key(|peer| Position::of_peer(peer).distance(&key("place").position()));
+    by_distance.sort_by_key(|peer| Position::from_peer(peer).distance(&key("place").position()));
     assert_eq!(last_query(publisher).outcome.closest, by_distance);
 
     let output = publisher.run_ok("bootstrap").await;
@@ -103,21 +105,21 @@ async fn real_nodes_hold_acknowledged_records() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn demo_nodes_hold_acknowledged_records() {
-    let mut network = Watched::demo(60, |_| {}).await;
+    let mut network = NodeHarness::demo(60, |_| {}).await;
     for index in 0..10 {
         for (line, holding) in
-            [(format!("put v{index} x"), Holding::Value), (format!("provide p{index}"), Holding::Provider)]
+            [(format!("put v{index} x"), RecordKind::Value), (format!("provide p{index}"), RecordKind::Provider)]
         {
             let output = network.run_ok(&line).await;
             let query = last_query(&network).clone();
-            assert!(!query.stored.is_empty(), "{output}");
+            assert!(!query.stored_at.is_empty(), "{output}");
 
             // Provider announcements are not acknowledged, so they may still be in flight.
-            let holders = |network: &Watched| -> BTreeSet<PeerId> {
+            let holders = |network: &NodeHarness| -> BTreeSet<PeerId> {
                 let demo = network.demo.borrow();
                 demo.holders(holding, &query.key).map(|node_index| demo.nodes[node_index].peer).collect()
             };
-            while !query.stored.is_subset(&holders(&network)) {
+            while !query.stored_at.is_subset(&holders(&network)) {
                 network.demo.changed().await.expect("the network should be running");
             }
         }
@@ -134,21 +136,21 @@ async fn demo_nodes_hold_acknowledged_records() {
 async fn provide_fails_without_external_address() {
     let external: Multiaddr = "/ip4/127.0.0.1/tcp/1".parse().expect("valid multiaddr");
     for external_addresses in [Vec::new(), vec![external.clone()]] {
-        let mut other = Watched::lonely(|_| {}).await;
-        let mut node = Watched::lonely(|config| {
+        let mut other = NodeHarness::start_isolated(|_| {}).await;
+        let mut node = NodeHarness::start_isolated(|config| {
             config.is_reachable = false;
             config.external = external_addresses.clone();
         })
         .await;
-        node.line(&format!("dial {}", other.address())).await;
-        node.until_table(1).await;
+        node.run(&format!("dial {}", other.address())).await;
+        node.wait_for_table_size(1).await;
 
-        let (ok, output) = node.line("provide film").await;
+        let (ok, output) = node.run("provide film").await;
         assert_eq!(ok, !external_addresses.is_empty(), "{output}");
         assert!(output.starts_with("provide film: told 1 peer that this node has it"), "{output}");
         assert_eq!(output.contains("--external ADDR"), !ok, "{output}");
-        assert_eq!(last_verdict_code(&node), if ok { Code::Ok } else { Code::KeptHere });
-        other.until(|event| matches!(event, Event::Node(NodeEvent::ProviderAdded(_)))).await;
+        assert_eq!(last_verdict_code(&node), if ok { OutcomeCode::Ok } else { OutcomeCode::StoredLocallyOnly });
+        other.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::ProviderAdded(_)))).await;
     }
 }
 
@@ -156,11 +158,11 @@ async fn provide_fails_without_external_address() {
 async fn unspecified_ip_in_identify_is_replaced_by_remote_ip() {
     // py-libp2p advertises its unspecified listen address like this.
     let unspecified = "/ip4/0.0.0.0/tcp/8000".parse().expect("valid multiaddr");
-    let mut node = Watched::lonely(|_| {}).await;
-    let mut other = Watched::lonely(|config| config.external = vec![unspecified]).await;
-    other.line(&format!("dial {}", node.address())).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    let mut other = NodeHarness::start_isolated(|config| config.external = vec![unspecified]).await;
+    other.run(&format!("dial {}", node.address())).await;
 
-    let identified = node.until(|event| matches!(event, Event::Node(NodeEvent::Identified { .. }))).await;
+    let identified = node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Identified { .. }))).await;
     let Event::Node(NodeEvent::Identified { addresses, .. }) = identified else { unreachable!() };
     let reported: Vec<String> = addresses.iter().map(ToString::to_string).collect();
     assert!(reported.contains(&"/ip4/127.0.0.1/tcp/8000".to_owned()), "{reported:?}");
@@ -169,26 +171,27 @@ async fn unspecified_ip_in_identify_is_replaced_by_remote_ip() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn own_provider_record_is_kept_beside_k_others() {
-    let mut node = Watched::in_memory(|config| config.k = 2).await;
+    let mut node = NodeHarness::start_in_memory(|config| config.k = 2).await;
 
     // Only the first k remote providers are accepted.
     let is_decision =
         |event: &Event| matches!(event, Event::Node(NodeEvent::ProviderAdded(_) | NodeEvent::ProviderRefused { .. }));
     for should_accept in [true, true, false] {
         let client = ScriptedClient::connect(node.address()).await;
-        let provider = field(PROVIDERS, named(&client.me.to_bytes(), &[encode_address("/memory/7")]));
-        client.ask(message(ADD_PROVIDER, &[field(KEY, b"film".to_vec()), provider])).await;
+        let provider =
+            encode_field(PROVIDER_PEERS_FIELD, encode_peer(&client.peer_id.to_bytes(), &[encode_address("/memory/7")]));
+        client.request(encode_message(ADD_PROVIDER, &[encode_field(KEY_FIELD, b"film".to_vec()), provider])).await;
 
-        let decision = node.until(is_decision).await;
+        let decision = node.wait_for_event(is_decision).await;
         assert_eq!(matches!(decision, Event::Node(NodeEvent::ProviderAdded(_))), should_accept, "{decision:?}");
     }
 
-    node.line("provide film").await;
+    node.run("provide film").await;
     let output = node.run_ok("providers film").await;
     assert!(output.starts_with("providers film: this peer and 2 peers ("), "{output}");
 
     let client = ScriptedClient::connect(node.address()).await;
-    let response = client.ask(message(GET_PROVIDERS, &[field(KEY, b"film".to_vec())])).await;
+    let response = client.request(encode_message(GET_PROVIDERS, &[encode_field(KEY_FIELD, b"film".to_vec())])).await;
     let local_id = node.state.session.peer.to_bytes();
     let lists_node = response.windows(local_id.len()).any(|window| window == local_id);
     assert!(lists_node, "the node should return itself as a provider");
@@ -198,20 +201,26 @@ async fn own_provider_record_is_kept_beside_k_others() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn closest_explains_result_for_target_peer() {
-    let client = Watched::in_memory(|config| config.mode = ModeChoice::Client).await;
+    let client = NodeHarness::start_in_memory(|config| config.mode = ModeChoice::Client).await;
     let client_id = client.state.session.peer;
     let offline_id = PeerId::random();
 
     // Like Kubo, this peer returns every peer that it is connected to, including clients.
     let closer_peers = [
-        field(CLOSER, named(&client_id.to_bytes(), &[client.state.listening[0].to_vec()])),
-        field(CLOSER, named(&offline_id.to_bytes(), &[encode_address("/memory/4611686018427387904")])),
+        encode_field(
+            CLOSER_PEERS_FIELD,
+            encode_peer(&client_id.to_bytes(), &[client.state.listen_addresses[0].to_vec()]),
+        ),
+        encode_field(
+            CLOSER_PEERS_FIELD,
+            encode_peer(&offline_id.to_bytes(), &[encode_address("/memory/4611686018427387904")]),
+        ),
     ];
-    let response = message(FIND_NODE, &closer_peers);
-    let referrer = ScriptedPeer::start(move |_, _| Answer::Bytes(response.clone())).await;
+    let response = encode_message(FIND_NODE, &closer_peers);
+    let referrer = ScriptedPeer::start(move |_, _| ScriptedResponse::Bytes(response.clone())).await;
 
-    let mut network = Network::start(6, |_| Fate::Alive, |_| {}).await;
-    network.node.line(&format!("add {} {}", referrer.peer, referrer.address)).await;
+    let mut network = StaticNetwork::start(6, |_| NodeCondition::Alive, |_| {}).await;
+    network.node.run(&format!("add {} {}", referrer.peer, referrer.address)).await;
     let server_id = network.node.state.buckets.iter().next().expect("the table should not be empty").entries[0].peer;
     let unknown_id = Keypair::generate_ed25519().public().to_peer_id();
 
@@ -231,15 +240,18 @@ async fn closest_explains_result_for_target_peer() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn provider_without_address_is_dialed_at_known_address() {
-    let mut network = Network::start(4, |_| Fate::Alive, |_| {}).await;
+    let mut network = StaticNetwork::start(4, |_| NodeCondition::Alive, |_| {}).await;
     let provider_peer = ScriptedPeer::start(|kind, peer_id| {
-        Answer::Bytes(match kind {
-            GET_PROVIDERS => message(GET_PROVIDERS, &[field(PROVIDERS, named(&peer_id.to_bytes(), &[]))]),
-            _ => message(FIND_NODE, &[]),
+        ScriptedResponse::Bytes(match kind {
+            GET_PROVIDERS => encode_message(
+                GET_PROVIDERS,
+                &[encode_field(PROVIDER_PEERS_FIELD, encode_peer(&peer_id.to_bytes(), &[]))],
+            ),
+            _ => encode_message(FIND_NODE, &[]),
         })
     })
     .await;
-    network.node.line(&format!("add {} {}", provider_peer.peer, provider_peer.address)).await;
+    network.node.run(&format!("add {} {}", provider_peer.peer, provider_peer.address)).await;
 
     let output = network.node.run_ok("copies --providers film").await;
     assert!(output.contains("knows 1 provider"), "{output}");
@@ -251,31 +263,34 @@ async fn large_response_is_accepted_but_large_request_is_refused() {
     const PROVIDER_COUNT: usize = 15_000;
     const ONE_MIB: usize = 1 << 20;
 
-    let mut network = Network::start(4, |_| Fate::Alive, |_| {}).await;
+    let mut network = StaticNetwork::start(4, |_| NodeCondition::Alive, |_| {}).await;
 
     // A direct request accepts a large response.
     let addresses: Vec<_> = (1..=10).map(|port| encode_address(&format!("/ip4/10.0.0.9/udp/{port}/quic-v1"))).collect();
-    let providers: Vec<_> =
-        (0..PROVIDER_COUNT).map(|_| field(PROVIDERS, named(&PeerId::random().to_bytes(), &addresses))).collect();
-    let response = message(GET_PROVIDERS, &providers);
+    let providers: Vec<_> = (0..PROVIDER_COUNT)
+        .map(|_| encode_field(PROVIDER_PEERS_FIELD, encode_peer(&PeerId::random().to_bytes(), &addresses)))
+        .collect();
+    let response = encode_message(GET_PROVIDERS, &providers);
     assert!(response.len() > 2 * ONE_MIB, "{} bytes", response.len());
     let peer = start_peer_with_response(GET_PROVIDERS, response).await;
     let output = network.node.run_ok(&format!("ask {}/p2p/{} film", peer.address, peer.peer)).await;
     assert!(output.contains("15000 providers"), "{output}");
 
     // A query accepts one too.
-    let response = message(GET_VALUE, &[field(RECORD, record(b"film", &vec![b'x'; 3 * ONE_MIB]))]);
+    let response =
+        encode_message(GET_VALUE, &[encode_field(RECORD_FIELD, encode_record(b"film", &vec![b'x'; 3 * ONE_MIB]))]);
     let peer = start_peer_with_response(GET_VALUE, response).await;
-    network.node.line(&format!("add {} {}", peer.peer, peer.address)).await;
+    network.node.run(&format!("add {} {}", peer.peer, peer.address)).await;
     let output = network.node.run_ok("get film").await;
     assert!(output.contains("found at 1 peer"), "{output}");
 
     // A request of that size gets no response.
-    let node = Watched::in_memory(|_| {}).await;
+    let node = NodeHarness::start_in_memory(|_| {}).await;
     let client = ScriptedClient::connect(node.address()).await;
     for (size, expects_response) in [(50_000, true), (2 * ONE_MIB, false)] {
-        let record = field(RECORD, record(b"big", &vec![b'x'; size]));
-        let response = client.ask(message(PUT_VALUE, &[field(KEY, b"big".to_vec()), record])).await;
+        let record = encode_field(RECORD_FIELD, encode_record(b"big", &vec![b'x'; size]));
+        let response =
+            client.request(encode_message(PUT_VALUE, &[encode_field(KEY_FIELD, b"big".to_vec()), record])).await;
         assert_eq!(!response.is_empty(), expects_response, "{size} bytes");
     }
 }
@@ -283,14 +298,14 @@ async fn large_response_is_accepted_but_large_request_is_refused() {
 /// Starts a peer that sends `response` to requests of one kind, and an empty list of peers to all others.
 async fn start_peer_with_response(request_kind: u8, response: Vec<u8>) -> ScriptedPeer {
     ScriptedPeer::start(move |kind, _| {
-        Answer::Bytes(if kind == request_kind { response.clone() } else { message(FIND_NODE, &[]) })
+        ScriptedResponse::Bytes(if kind == request_kind { response.clone() } else { encode_message(FIND_NODE, &[]) })
     })
     .await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn crawl_reaches_peer_behind_silent_addresses() {
-    let other = Watched::lonely(|_| {}).await;
+    let other = NodeHarness::start_isolated(|_| {}).await;
 
     // The kernel accepts connections to these listeners, but nothing ever responds.
     let silent: Vec<_> = (0..6).map(|_| TcpListener::bind("127.0.0.1:0").expect("failed to bind a port")).collect();
@@ -298,7 +313,7 @@ async fn crawl_reaches_peer_behind_silent_addresses() {
     let addresses = ports.map(|port| format!("/ip4/127.0.0.1/tcp/{port}")).chain([other.address().to_string()]);
 
     let peer = other.state.session.peer;
-    let mut node = Watched::lonely(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     for address in addresses {
         node.run_ok(&format!("add {peer} {address}")).await;
     }
@@ -310,8 +325,8 @@ async fn crawl_reaches_peer_behind_silent_addresses() {
 #[tokio::test(flavor = "multi_thread")]
 async fn quic_ping_reports_round_trips() {
     let quic_addresses = || vec!["/ip4/127.0.0.1/udp/0/quic-v1".parse().expect("valid multiaddr")];
-    let other = Watched::lonely(|config| config.listen = quic_addresses()).await;
-    let mut node = Watched::lonely(|config| config.listen = quic_addresses()).await;
+    let other = NodeHarness::start_isolated(|config| config.listen = quic_addresses()).await;
+    let mut node = NodeHarness::start_isolated(|config| config.listen = quic_addresses()).await;
     let output = node.run_ok(&format!("ping {}", other.address())).await;
     assert!(output.contains("round trips"), "{output}");
 }
@@ -319,7 +334,7 @@ async fn quic_ping_reports_round_trips() {
 #[tokio::test(flavor = "multi_thread")]
 async fn ecdsa_identity_triggers_warning() {
     for (identity, expects_warning) in [(Keypair::generate_ecdsa(), true), (Keypair::generate_ed25519(), false)] {
-        let node = Watched::lonely(|config| config.identity = identity).await;
+        let node = NodeHarness::start_isolated(|config| config.identity = identity).await;
         let is_warning = |event: &Event| matches!(event, Event::Notice { warning: Warning::EcdsaIdentity });
         assert_eq!(node.events.iter().any(is_warning), expects_warning);
     }

@@ -7,11 +7,14 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use crate::common::{Watched, key, skip};
+use crate::common::{NodeHarness, key, report_skipped};
 
 /// Starts a node that listens only on WebSocket.
-async fn start_websocket_node() -> Watched {
-    Watched::lonely(|config| config.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().expect("valid multiaddr")]).await
+async fn start_websocket_node() -> NodeHarness {
+    NodeHarness::start_isolated(|config| {
+        config.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().expect("valid multiaddr")]
+    })
+    .await
 }
 
 /// Builds a `kadscope run` command with the given options that executes `commands`.
@@ -59,15 +62,15 @@ async fn values_are_exchanged_over_websocket() {
     assert!(holder.address().to_string().contains("/ws/p2p/"), "{}", holder.address());
 
     publisher.run_ok(&format!("dial {}", holder.address())).await;
-    publisher.until_table(1).await;
+    publisher.wait_for_table_size(1).await;
     publisher.run_ok("put greeting hello").await;
-    holder.until_state(|state| state.records.value_of(&key("greeting")).is_some()).await;
+    holder.wait_for_state(|state| state.records.find_value(&key("greeting")).is_some()).await;
 
-    let mut reader = Watched::lonely(|_| {}).await;
+    let mut reader = NodeHarness::start_isolated(|_| {}).await;
     for command in ["dial", "ping", "table"] {
         reader.run_ok(&format!("{command} {}", holder.address())).await;
     }
-    reader.until_table(1).await;
+    reader.wait_for_table_size(1).await;
     let output = reader.run_ok("get greeting").await;
     assert!(output.contains("hello"), "{output}");
 }
@@ -111,10 +114,10 @@ impl Drop for ChildGuard {
 }
 
 /// Returns a command that runs Node.js in `tests/js`, or `None` if Node.js or the npm packages are not installed.
-pub(crate) fn node_js() -> Option<Command> {
+pub(crate) fn node_js_command() -> Option<Command> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/js");
     if !dir.join("node_modules").exists() || Command::new("node").arg("--version").output().is_err() {
-        skip("js-libp2p is missing: install Node.js, and run `npm install` in tests/js");
+        report_skipped("js-libp2p is missing: install Node.js, and run `npm install` in tests/js");
         return None;
     }
 
@@ -125,7 +128,7 @@ pub(crate) fn node_js() -> Option<Command> {
 
 /// Starts a js-libp2p node. Returns the process and its listen address.
 fn spawn_js_node() -> Option<(ChildGuard, String)> {
-    let mut child = node_js()?
+    let mut child = node_js_command()?
         .arg("node.mjs")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
@@ -144,12 +147,12 @@ async fn js_node_on_websocket_can_be_found_crawled_and_queried() {
     let peer = address.rsplit('/').next().expect("the address should end with a peer ID");
 
     // The node under test learns about the js-libp2p node only through the bridge.
-    let mut bridge = Watched::lonely(|_| {}).await;
+    let mut bridge = NodeHarness::start_isolated(|_| {}).await;
     bridge.run_ok(&format!("dial {address}")).await;
-    bridge.until_table(1).await;
-    let mut node = Watched::lonely(|_| {}).await;
+    bridge.wait_for_table_size(1).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
     node.run_ok(&format!("dial {}", bridge.address())).await;
-    node.until_table(1).await;
+    node.wait_for_table_size(1).await;
 
     let output = node.run_ok(&format!("closest {peer}")).await;
     assert!(output.contains("The peer itself was found at /ip4/127.0.0.1/tcp/"), "{output}");

@@ -14,19 +14,20 @@ use std::{
 use data_encoding::HEXLOWER_PERMISSIVE;
 
 use super::{
-    ByKey, Expected, Figure, Meaning, ModeChoice, Moment, NameMatch, Nodes, ParseError, ScriptCommand, Spec, spec,
+    CommandSpec, Expectation, Interpretation, JumpTarget, KeySelector, ModeChoice, NameMatch, NodeSelector, ParseError,
+    ScriptCommand, ScriptVariable, spec,
     words::{QuoteError, Word, Words, option_name},
 };
 use crate::{
-    dht::{Key, Multiaddr, PeerId, Quorum, name, peer_of, printable, verdict::Code},
+    dht::{Key, Multiaddr, PeerId, Quorum, name, peer_id_from_address, sanitize_input, verdict::OutcomeCode},
     files, glossary,
 };
 use names::ambiguous_suffix_message;
 
 /// Minimum length, in characters, of a suffix that identifies a peer ID. Shorter suffixes match too many peers.
-pub const MIN_TAIL: usize = 4;
+pub const MIN_PEER_SUFFIX_LEN: usize = 4;
 /// The playback speeds of a replay, as exponents of two.
-pub const SPEEDS: RangeInclusive<i32> = -3..=6;
+pub const SPEED_EXPONENTS: RangeInclusive<i32> = -3..=6;
 
 /// Maximum churn rate in nodes per minute, which is a hundred nodes per second.
 pub const MAX_CHURN_RATE: u32 = 6_000;
@@ -43,10 +44,10 @@ pub(super) struct ArgumentReader<'a> {
     line: &'a str,
     /// The words that have not been consumed yet.
     words: Words<'a>,
-    spec: &'static Spec,
+    spec: &'static CommandSpec,
     find_peer: &'a dyn Fn(&str) -> NameMatch,
     /// How the key or peer argument was interpreted, if it is more than plain text.
-    pub(super) interpretation: Option<Meaning>,
+    pub(super) interpretation: Option<Interpretation>,
 }
 
 impl<'a> ArgumentReader<'a> {
@@ -54,7 +55,7 @@ impl<'a> ArgumentReader<'a> {
     pub(super) fn new(
         line: &'a str,
         words: Words<'a>,
-        spec: &'static Spec,
+        spec: &'static CommandSpec,
         find_peer: &'a dyn Fn(&str) -> NameMatch,
     ) -> Self {
         Self { line, words, spec, find_peer, interpretation: None }
@@ -79,19 +80,21 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses the argument of `expect`: an unquoted outcome, optionally preceded by `not`. Anything else is text.
-    pub(super) fn expectation(&mut self) -> Result<Expected, ParseError> {
+    pub(super) fn expectation(&mut self) -> Result<Expectation, ParseError> {
         // A third word is enough to rule out both forms of an outcome.
         let words: Vec<_> = self.words.clone().take(3).collect();
         let all_bare = words.iter().all(Word::is_bare);
         let outcome = match words.as_slice() {
-            [code] if all_bare => Code::of_word(code.raw).map(Expected::Outcome),
-            [first, code] if all_bare && first.raw == "not" => Code::of_word(code.raw).map(Expected::NotOutcome),
+            [code] if all_bare => OutcomeCode::from_word(code.raw).map(Expectation::Outcome),
+            [first, code] if all_bare && first.raw == "not" => {
+                OutcomeCode::from_word(code.raw).map(Expectation::NotOutcome)
+            }
             _ => None,
         };
 
         // The rest of the line must be consumed even if it is an outcome.
         let text = self.text()?;
-        Ok(outcome.unwrap_or(Expected::Text(text)))
+        Ok(outcome.unwrap_or(Expectation::Text(text)))
     }
 
     pub(super) fn file(&mut self) -> Result<PathBuf, ParseError> {
@@ -99,7 +102,7 @@ impl<'a> ArgumentReader<'a> {
         if word.unquoted().is_empty() {
             return Err(self.error(&word, "the file name is empty"));
         }
-        Ok(files::typed_path(word.unquoted()))
+        Ok(files::expand_tilde(word.unquoted()))
     }
 
     /// Parses a file name, or returns `None` for an unquoted `off`.
@@ -110,9 +113,9 @@ impl<'a> ArgumentReader<'a> {
     /// Parses the argument of `script`: a file name, or an unquoted `again` or `off`.
     pub(super) fn script(&mut self) -> Result<ScriptCommand, ParseError> {
         if self.eat_flag("again") {
-            return Ok(ScriptCommand::Again);
+            return Ok(ScriptCommand::Restart);
         }
-        Ok(self.file_or_off()?.map_or(ScriptCommand::Off, ScriptCommand::Play))
+        Ok(self.file_or_off()?.map_or(ScriptCommand::Stop, ScriptCommand::Play))
     }
 
     pub(super) fn optional_name(&mut self) -> Option<String> {
@@ -129,10 +132,10 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses the name of a number that a quiz can ask for.
-    pub(super) fn variable(&mut self) -> Result<Figure, ParseError> {
+    pub(super) fn variable(&mut self) -> Result<ScriptVariable, ParseError> {
         let word = self.next_word("name of a number")?;
-        Figure::of_word(word.unquoted()).ok_or_else(|| {
-            let names = Figure::ALL.map(Figure::word).join(", ");
+        ScriptVariable::from_name(word.unquoted()).ok_or_else(|| {
+            let names = ScriptVariable::ALL.map(ScriptVariable::word).join(", ");
             self.invalid(&word, format!("is not a number that can be asked for: use {names}"))
         })
     }
@@ -158,11 +161,11 @@ impl<'a> ArgumentReader<'a> {
     /// Parses an address of `peer`, and rejects one that contains the ID of a different peer.
     pub(super) fn address_for(&mut self, peer: &PeerId) -> Result<Multiaddr, ParseError> {
         let word = self.next_word("multiaddr")?;
-        let Some(address) = name::address(word.unquoted()) else {
+        let Some(address) = name::parse_typed_address(word.unquoted()) else {
             return Err(self.error(&word, invalid_address_message(word.unquoted(), "is not")));
         };
 
-        if let Some(other) = peer_of(&address)
+        if let Some(other) = peer_id_from_address(&address)
             && other != *peer
         {
             return Err(self.error(&word, format!("this address belongs to another peer: {other}, not {peer}")));
@@ -230,17 +233,17 @@ impl<'a> ArgumentReader<'a> {
     }
 
     /// Parses a selector that matches exactly one demo node.
-    pub(super) fn node(&mut self) -> Result<Nodes, ParseError> {
+    pub(super) fn node(&mut self) -> Result<NodeSelector, ParseError> {
         let word = self.next_word("node")?;
         let selector = self.parse_selector(&word)?;
-        if !selector.is_one() {
+        if !selector.is_single() {
             return Err(self.invalid(&word, "selects more than one node"));
         }
         Ok(selector)
     }
 
     /// Parses one or more demo node selectors, up to the end of the line.
-    pub(super) fn nodes(&mut self) -> Result<Vec<Nodes>, ParseError> {
+    pub(super) fn nodes(&mut self) -> Result<Vec<NodeSelector>, ParseError> {
         let mut selectors = Vec::new();
         loop {
             let word = self.next_word("node")?;
@@ -251,57 +254,62 @@ impl<'a> ArgumentReader<'a> {
         }
     }
 
-    fn parse_selector(&mut self, word: &Word<'_>) -> Result<Nodes, ParseError> {
+    fn parse_selector(&mut self, word: &Word<'_>) -> Result<NodeSelector, ParseError> {
         let text = word.unquoted();
         if let Some((kind @ ("random" | "holders" | "closest" | "far"), parameters)) = text.split_once(':') {
             return self.parse_counted_selector(word, kind, parameters);
         }
 
         let (first, last) = text.split_once(RANGE_SEPARATORS).unwrap_or((text, text));
-        if let (Some(first), Some(last)) = (node_number(first), node_number(last)) {
+        if let (Some(first), Some(last)) = (parse_node_index(first), parse_node_index(last)) {
             if first > last {
                 return Err(self.invalid(word, "is in reverse order: put the smaller number first"));
             }
-            return Ok(Nodes::Range { first, last });
+            return Ok(NodeSelector::Range { first, last });
         }
 
         match self.resolve_peer(text) {
-            NameMatch::One(peer) => Ok(Nodes::Peer(peer)),
+            NameMatch::One(peer) => Ok(NodeSelector::Peer(peer)),
             NameMatch::Many(count) => Err(self.error(word, ambiguous_suffix_message(text, count))),
             NameMatch::None => Err(self.invalid(word, INVALID_NODE)),
         }
     }
 
     /// Parses a selector of the form `KIND:COUNT` or `KIND:COUNT:KEY`. `parameters` is the text after the first colon.
-    fn parse_counted_selector(&mut self, word: &Word<'_>, kind: &str, parameters: &str) -> Result<Nodes, ParseError> {
+    fn parse_counted_selector(
+        &mut self,
+        word: &Word<'_>,
+        kind: &str,
+        parameters: &str,
+    ) -> Result<NodeSelector, ParseError> {
         let (count, key) = match parameters.split_once(':') {
             Some((count, key)) => (count, Some(key)),
             None => (parameters, None),
         };
 
         let selector = match (kind, count.parse()) {
-            ("random", Ok(count @ 1..)) if key.is_none() => return Ok(Nodes::Random(count)),
-            ("random", _) if parameters.eq_ignore_ascii_case("half") => return Ok(Nodes::RandomHalf),
-            ("holders", Ok(count @ 1..)) => ByKey::Holders(count),
-            ("holders", _) if count.eq_ignore_ascii_case("half") => ByKey::HalfOfHolders,
-            ("holders", _) if count.eq_ignore_ascii_case("all") => ByKey::AllHolders,
-            ("closest", Ok(count @ 1..)) => ByKey::Closest(count),
-            ("far", Ok(count @ 1..)) => ByKey::Far(count),
+            ("random", Ok(count @ 1..)) if key.is_none() => return Ok(NodeSelector::Random(count)),
+            ("random", _) if parameters.eq_ignore_ascii_case("half") => return Ok(NodeSelector::RandomHalf),
+            ("holders", Ok(count @ 1..)) => KeySelector::Holders(count),
+            ("holders", _) if count.eq_ignore_ascii_case("half") => KeySelector::HalfOfHolders,
+            ("holders", _) if count.eq_ignore_ascii_case("all") => KeySelector::AllHolders,
+            ("closest", Ok(count @ 1..)) => KeySelector::Closest(count),
+            ("far", Ok(count @ 1..)) => KeySelector::Far(count),
             _ => {
                 let alternatives = match kind {
                     "holders" => ", half or all",
                     "random" => ", or half",
                     _ => "",
                 };
-                let parameters = printable(parameters);
-                let selector = printable(word.unquoted());
+                let parameters = sanitize_input(parameters);
+                let selector = sanitize_input(word.unquoted());
                 let message = format!("{parameters} must be a number from 1{alternatives} (in {selector})");
                 return Err(self.error(word, message));
             }
         };
 
         let key = key.map(|key| self.parse_embedded_key(key)).transpose()?;
-        Ok(Nodes::ByKey { which: selector, key })
+        Ok(NodeSelector::ByKey { selector, key })
     }
 
     /// Parses a churn rate in nodes per minute, or returns `None` for `off` and `0`.
@@ -330,23 +338,23 @@ impl<'a> ArgumentReader<'a> {
 
     /// Parses a position in a recording: an absolute time (`1:30`), a percentage (`50%`), a step back (`-5s`), a time
     /// of day (`at 14:05`), or `now`.
-    pub(super) fn jump_target(&mut self) -> Result<Moment, ParseError> {
+    pub(super) fn jump_target(&mut self) -> Result<JumpTarget, ParseError> {
         if self.words.peek().is_some_and(|word| word.unquoted().ends_with('%')) {
-            return self.percent().map(Moment::Part);
+            return self.percent().map(JumpTarget::Percent);
         }
 
         let word = self.next_word("duration")?;
         let text = word.unquoted();
         if text.eq_ignore_ascii_case("now") {
-            return Ok(Moment::Now);
+            return Ok(JumpTarget::Now);
         }
         if text.eq_ignore_ascii_case("at") {
-            return self.time_of_day().map(Moment::TimeOfDay);
+            return self.time_of_day().map(JumpTarget::TimeOfDay);
         }
 
         let target = match text.strip_prefix(['-', '−', '–']) {
-            Some(offset) => parse_offset(offset).map(Moment::Back),
-            None => parse_offset(text).map(Moment::At),
+            Some(offset) => parse_offset(offset).map(JumpTarget::Back),
+            None => parse_offset(text).map(JumpTarget::At),
         };
         target.ok_or_else(|| self.invalid(&word, INVALID_DURATION))
     }
@@ -391,7 +399,7 @@ impl<'a> ArgumentReader<'a> {
         }
 
         // A term that is only mentioned somewhere is rejected if it looks like a mistyped command.
-        let is_mentioned = !glossary::entries(&term).is_empty() || spec::explaining(&term).next().is_some();
+        let is_mentioned = !glossary::search(&term).is_empty() || spec::commands_mentioning(&term).next().is_some();
         if glossary::has_term(&term) || (is_mentioned && spec::suggest(&term).is_none()) {
             Ok(Some(term))
         } else {
@@ -430,7 +438,7 @@ impl<'a> ArgumentReader<'a> {
             None => Ok(word),
             Some(QuoteError::Unclosed(quote)) => Err(self.error(&word, format!("the closing {quote} is missing"))),
             Some(QuoteError::MissingSpace) => {
-                Err(self.error(&word, format!("a space must follow the closing quote in {}", printable(word.raw))))
+                Err(self.error(&word, format!("a space must follow the closing quote in {}", sanitize_input(word.raw))))
             }
         }
     }
@@ -438,8 +446,8 @@ impl<'a> ArgumentReader<'a> {
     /// Decodes `digits`, the part of `word` after `0x`.
     fn decode_hex(&self, word: &Word<'_>, digits: &str) -> Result<Vec<u8>, ParseError> {
         if let Some(invalid) = digits.chars().find(|c| !c.is_ascii_hexdigit()) {
-            let invalid = printable(&invalid.to_string());
-            let argument = printable(word.raw);
+            let invalid = sanitize_input(&invalid.to_string());
+            let argument = sanitize_input(word.raw);
             let message = format!("{invalid} is not a hex digit (in {argument}); quote the argument to use it as text");
             return Err(self.error(word, message));
         }
@@ -451,12 +459,12 @@ impl<'a> ArgumentReader<'a> {
 
     /// Builds an error whose message starts with the word, followed by `predicate`, such as "is not a mode".
     fn invalid(&self, word: &Word<'_>, predicate: impl Display) -> ParseError {
-        self.error(word, format!("{} {predicate}", printable(word.unquoted())))
+        self.error(word, format!("{} {predicate}", sanitize_input(word.unquoted())))
     }
 
     fn unexpected(&self, word: &Word<'_>) -> ParseError {
         let problem = if option_name(word.raw).is_some() { "unknown option" } else { "unexpected argument" };
-        self.error(word, format!("{problem} {} ({})", printable(word.raw), self.spec.usage()))
+        self.error(word, format!("{problem} {} ({})", sanitize_input(word.raw), self.spec.usage()))
     }
 
     fn error(&self, word: &Word<'_>, message: impl Display) -> ParseError {
@@ -478,9 +486,9 @@ fn matches_flag(word: &Word<'_>, flag: &str) -> bool {
 
 /// Explains why `text` is not an address. `negation` is inserted between the text and "a valid multiaddr".
 fn invalid_address_message(text: &str, negation: &str) -> String {
-    match name::with_dns(text) {
+    match name::suggest_dns_address(text) {
         Some(corrected) => format!("/ip4/ and /ip6/ take an IP address, not a name: use {corrected}"),
-        None => format!("{} {negation} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", printable(text)),
+        None => format!("{} {negation} a valid multiaddr (example: /ip4/127.0.0.1/tcp/4001)", sanitize_input(text)),
     }
 }
 
@@ -492,7 +500,7 @@ fn parse_speed(text: &str) -> Option<i32> {
         Some(_) => return None,
         None => text.parse().ok()?,
     };
-    SPEEDS.into_iter().find(|&exponent| (f64::from(exponent).exp2() - factor).abs() < f64::EPSILON)
+    SPEED_EXPONENTS.into_iter().find(|&exponent| (f64::from(exponent).exp2() - factor).abs() < f64::EPSILON)
 }
 
 /// Parses an offset into a recording, either with units (`90s`) or as it is displayed (`1:30`), with no upper limit.
@@ -522,7 +530,7 @@ fn parse_clock_duration(text: &str) -> Option<Duration> {
 }
 
 /// Parses the index in the name of a demo node, such as `n7`. Leading zeros are accepted (`n007`).
-pub fn node_number(name: &str) -> Option<usize> {
+pub fn parse_node_index(name: &str) -> Option<usize> {
     let digits = name.strip_prefix('n')?;
     // `str::parse` alone would also accept a leading `+`.
     if !digits.bytes().all(|byte| byte.is_ascii_digit()) {

@@ -3,13 +3,13 @@
 use std::ops::Range;
 
 use super::{
-    Spec,
-    copied::{command_span, command_words},
-    node_number, spec,
+    CommandSpec,
+    format::format_lookup_target,
+    format_key, parse_node_index,
+    pasted::{command_span, command_words},
+    spec,
     table::COMMANDS,
-    typed,
     words::{QuoteError, Word, Words},
-    write::format_lookup_target,
 };
 use crate::dht::Key;
 
@@ -23,7 +23,7 @@ const MULTI_NODE_SELECTORS: &[&str] =
     &["random:10", "random:half", "holders:10", "holders:half", "holders:all", "closest:10", "far:10"];
 
 /// The keys and peers from which candidates are drawn.
-pub struct Known<'a> {
+pub struct CompletionSources<'a> {
     /// The known keys, with the most likely ones first.
     pub keys: &'a mut dyn Iterator<Item = &'a Key>,
     /// The known peers, each as a node name or as a suffix of its ID.
@@ -35,13 +35,13 @@ pub struct Known<'a> {
 pub struct Candidate {
     /// The text to insert, quoted if necessary.
     pub word: String,
-    pub what: Offer,
+    pub kind: CandidateKind,
 }
 
 /// What a candidate refers to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Offer {
-    Command(&'static Spec),
+pub enum CandidateKind {
+    Command(&'static CommandSpec),
     /// A key that was typed, stored or looked up before.
     Key,
     /// A peer, identified by a suffix of its ID.
@@ -49,26 +49,26 @@ pub enum Offer {
     /// A demo node.
     Node,
     /// A keyword or an option of the command language.
-    Word(&'static str),
+    Keyword(&'static str),
 }
 
 /// The result of completing the word at the cursor.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Completion {
     /// The byte range of the line that a candidate replaces.
-    pub at: Range<usize>,
+    pub span: Range<usize>,
     /// The candidates, with the best match first.
     pub candidates: Vec<Candidate>,
 }
 
 /// Completes the word at `cursor`, which is a byte index into `line`.
-pub fn complete(line: &str, cursor: usize, mut sources: Known<'_>) -> Completion {
+pub fn complete(line: &str, cursor: usize, mut sources: CompletionSources<'_>) -> Completion {
     let mut cursor = cursor.min(line.len());
     while !line.is_char_boundary(cursor) {
         cursor -= 1;
     }
     if is_in_decoration(line, cursor) {
-        return Completion { at: cursor..cursor, candidates: Vec::new() };
+        return Completion { span: cursor..cursor, candidates: Vec::new() };
     }
 
     let word = WordAtCursor::find(line, cursor);
@@ -79,7 +79,7 @@ pub fn complete(line: &str, cursor: usize, mut sources: Known<'_>) -> Completion
     for syntax in word.expected_arguments(line) {
         collector.add_for_argument(syntax, &mut sources);
     }
-    Completion { at: word.span, candidates: collector.finish() }
+    Completion { span: word.span, candidates: collector.finish() }
 }
 
 /// Returns `true` if the cursor is outside the command, next to a bullet, a prompt or a backtick.
@@ -168,11 +168,11 @@ impl<'a> CandidateCollector<'a> {
     }
 
     /// Adds the candidates for an argument, given its syntax, such as `KEY|PEER` or `one|majority|all|N`.
-    fn add_for_argument(&mut self, syntax: &'static str, sources: &mut Known<'_>) {
+    fn add_for_argument(&mut self, syntax: &'static str, sources: &mut CompletionSources<'_>) {
         for choice in syntax.trim_matches(['[', ']', '…']).split('|') {
             match choice {
                 "KEY" if syntax.contains("PEER") => self.add_keys(sources.keys, format_lookup_target),
-                "KEY" => self.add_keys(sources.keys, typed),
+                "KEY" => self.add_keys(sources.keys, format_key),
                 "PEER" => self.add_peers(sources.peers),
                 "NODE" => {
                     let is_variadic = syntax.ends_with('…');
@@ -189,46 +189,46 @@ impl<'a> CandidateCollector<'a> {
 
     fn add_keys(&mut self, keys: &mut dyn Iterator<Item = &Key>, format: fn(&Key) -> String) {
         for key in keys {
-            self.add_if_contains(&key.to_string(), Offer::Key, || format(key));
+            self.add_if_contains(&key.to_string(), CandidateKind::Key, || format(key));
         }
     }
 
     /// Adds peers, including demo nodes.
     fn add_peers(&mut self, peers: &mut dyn Iterator<Item = String>) {
         for peer in peers {
-            let kind = if node_number(&peer).is_some() { Offer::Node } else { Offer::Peer };
+            let kind = if parse_node_index(&peer).is_some() { CandidateKind::Node } else { CandidateKind::Peer };
             self.add_if_contains(&peer, kind, || peer.clone());
         }
     }
 
     fn add_keywords(&mut self, keywords: &[&'static str]) {
         for keyword in keywords {
-            self.add_if_prefix(keyword, Offer::Word(keyword));
+            self.add_if_prefix(keyword, CandidateKind::Keyword(keyword));
         }
     }
 
     fn add_commands(&mut self) {
         for spec in COMMANDS {
-            self.add_if_prefix(spec.name, Offer::Command(spec));
+            self.add_if_prefix(spec.name, CandidateKind::Command(spec));
         }
     }
 
     /// Adds a candidate if `text` contains the fragment. `replacement` returns the text to insert.
-    fn add_if_contains(&mut self, text: &str, kind: Offer, replacement: impl FnOnce() -> String) {
+    fn add_if_contains(&mut self, text: &str, kind: CandidateKind, replacement: impl FnOnce() -> String) {
         let matches = match text.find(self.fragment) {
             Some(0) => &mut self.prefix_matches,
             Some(_) => &mut self.substring_matches,
             None => return,
         };
         if matches.len() < MAX_CANDIDATES {
-            matches.push(Candidate { word: replacement(), what: kind });
+            matches.push(Candidate { word: replacement(), kind });
         }
     }
 
     /// Adds a lower-case word of the language if it starts with the fragment, ignoring the case of the fragment.
-    fn add_if_prefix(&mut self, word: &str, kind: Offer) {
+    fn add_if_prefix(&mut self, word: &str, kind: CandidateKind) {
         if word.starts_with(&self.fragment.to_ascii_lowercase()) {
-            self.prefix_matches.push(Candidate { word: word.to_owned(), what: kind });
+            self.prefix_matches.push(Candidate { word: word.to_owned(), kind });
         }
     }
 
@@ -238,15 +238,15 @@ impl<'a> CandidateCollector<'a> {
     }
 }
 
-impl Offer {
+impl CandidateKind {
     /// Returns the description that is shown next to the candidate.
-    pub fn about(self) -> &'static str {
+    pub fn description(self) -> &'static str {
         match self {
             Self::Command(spec) => spec.about,
             Self::Key => "a key from this session",
             Self::Peer => "a peer",
             Self::Node => "a demo node",
-            Self::Word(word) => match word {
+            Self::Keyword(word) => match word {
                 "server" => "respond to other peers",
                 "client" => "only send requests",
                 "auto" => "client until other peers can reach this node, then server",
@@ -307,7 +307,7 @@ mod tests {
         let cursor = line.find('▏').expect("a cursor");
         let keys = ["greeting", "great day", "meeting", "0x", "hash:a"].map(Key::new);
         let mut peers = ["n0", "n1", "n10", "kQ7vab"].into_iter().map(str::to_owned);
-        let sources = Known { keys: &mut keys.iter(), peers: &mut peers };
+        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut peers };
         complete(&line.replace('▏', ""), cursor, sources)
     }
 
@@ -345,7 +345,7 @@ mod tests {
             let completion = complete_at_marker(line);
             let words: Vec<_> = completion.candidates.iter().map(|candidate| candidate.word.as_str()).collect();
             assert_eq!(words, expected_words, "{line}");
-            assert_eq!(completion.at, expected_span, "{line}");
+            assert_eq!(completion.span, expected_span, "{line}");
         }
     }
 
@@ -357,7 +357,7 @@ mod tests {
     #[test]
     fn number_of_candidates_is_limited() {
         let keys: Vec<_> = (0..200).map(|index| Key::new(format!("x{index}"))).collect();
-        let sources = Known { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
+        let sources = CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty() };
         assert_eq!(complete("get ", 4, sources).candidates.len(), MAX_CANDIDATES);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::{fmt, time::Duration};
 
-use super::write::{format_duration, format_key_avoiding_off, quote_if_needed, typed};
+use super::format::{format_duration, format_key, format_key_avoiding_off, quote_if_needed};
 use crate::dht::{
     Key, PeerId, is_plain,
     name::{self, Name},
@@ -14,9 +14,9 @@ pub enum DemoCommand {
     /// Select the node on which subsequent commands run.
     Be {
         /// A selector that matches exactly one node.
-        node: Nodes,
+        node: NodeSelector,
         /// Whether to restart the node with lookups over disjoint paths.
-        has_paths: bool,
+        disjoint_paths: bool,
     },
     /// Start new nodes, which join by bootstrapping.
     Spawn {
@@ -27,10 +27,10 @@ pub enum DemoCommand {
     Kill {
         /// Whether the nodes keep their connections open and only stop responding.
         silent: bool,
-        nodes: Vec<Nodes>,
+        nodes: Vec<NodeSelector>,
     },
     /// Restart nodes with the same identity and an empty store. They rejoin by bootstrapping.
-    Restart { nodes: Vec<Nodes> },
+    Restart { nodes: Vec<NodeSelector> },
     /// Make nodes leave and join at random.
     Churn {
         /// The average rate, or `None` to turn churn off.
@@ -44,7 +44,7 @@ pub enum DemoCommand {
         percent: u8,
     },
     /// Disconnect nodes from all others, but not from each other.
-    Partition { nodes: Vec<Nodes> },
+    Partition { nodes: Vec<NodeSelector> },
     /// End the partition.
     Heal,
     /// Start sybils, which are nodes so close to a key that they hide it from lookups.
@@ -54,7 +54,7 @@ pub enum DemoCommand {
         count: Option<usize>,
     },
     /// Stop all sybils.
-    EndSybils,
+    StopSybils,
     /// Make a share of the nodes lie about all keys.
     Liars {
         /// A percentage from 0 to 100.
@@ -76,8 +76,8 @@ pub struct PlainKey(Key);
 
 impl PlainKey {
     /// Creates a key from plain text. Returns `None` if `text` has or resembles a special meaning, even in quotes.
-    pub fn of(text: &str) -> Option<Self> {
-        let is_name = Name::of(text).is_some() || name::is_nearly_one(text) || name::is_damaged(text);
+    pub fn new(text: &str) -> Option<Self> {
+        let is_name = Name::parse(text).is_some() || name::resembles_name(text) || name::is_malformed_id(text);
         if is_name || !is_plain(text) || text.starts_with("hash:") {
             return None;
         }
@@ -91,7 +91,7 @@ impl PlainKey {
 
 /// Selects one or more demo nodes.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Nodes {
+pub enum NodeSelector {
     /// `n7` or `n3-n9`: an inclusive range of node indices.
     Range {
         first: usize,
@@ -103,14 +103,14 @@ pub enum Nodes {
     /// `random:half`: a random half of the running nodes, rounded up.
     RandomHalf,
     /// `holders:10` or `holders:10:greeting`: nodes chosen by a key, which defaults to that of the last query.
-    ByKey { which: ByKey, key: Option<Key> },
+    ByKey { selector: KeySelector, key: Option<Key> },
     /// The node with this peer ID.
     Peer(PeerId),
 }
 
 /// Selects running nodes by their relation to a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, strum::Display)]
-pub enum ByKey {
+pub enum KeySelector {
     /// A random sample of the nodes that hold the key.
     #[strum(to_string = "holders:{0}")]
     Holders(usize),
@@ -128,31 +128,34 @@ pub enum ByKey {
     Far(usize),
 }
 
-impl Nodes {
+impl NodeSelector {
     /// Returns `true` if the selector matches exactly one node.
-    pub fn is_one(&self) -> bool {
+    pub fn is_single(&self) -> bool {
         match self {
             Self::Range { first, last } => first == last,
             Self::Random(count)
-            | Self::ByKey { which: ByKey::Holders(count) | ByKey::Closest(count) | ByKey::Far(count), .. } => {
-                *count == 1
+            | Self::ByKey {
+                selector: KeySelector::Holders(count) | KeySelector::Closest(count) | KeySelector::Far(count),
+                ..
+            } => *count == 1,
+            Self::RandomHalf | Self::ByKey { selector: KeySelector::HalfOfHolders | KeySelector::AllHolders, .. } => {
+                false
             }
-            Self::RandomHalf | Self::ByKey { which: ByKey::HalfOfHolders | ByKey::AllHolders, .. } => false,
             Self::Peer(_) => true,
         }
     }
 }
 
-impl fmt::Display for Nodes {
+impl fmt::Display for NodeSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Range { first, last } if first == last => write!(f, "n{first}"),
             Self::Range { first, last } => write!(f, "n{first}-n{last}"),
             Self::Random(count) => write!(f, "random:{count}"),
             Self::RandomHalf => f.write_str("random:half"),
-            Self::ByKey { which, key: None } => which.fmt(f),
-            Self::ByKey { which, key: Some(key) } => {
-                let selector = format!("{which}:{}", typed(key));
+            Self::ByKey { selector: which, key: None } => which.fmt(f),
+            Self::ByKey { selector: which, key: Some(key) } => {
+                let selector = format!("{which}:{}", format_key(key));
                 f.write_str(&quote_if_needed(&selector))
             }
             Self::Peer(peer) => peer.fmt(f),
@@ -163,8 +166,8 @@ impl fmt::Display for Nodes {
 impl fmt::Display for DemoCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Be { node, has_paths: true } => write!(f, "be {node} --disjoint-paths"),
-            Self::Be { node, has_paths: false } => write!(f, "be {node}"),
+            Self::Be { node, disjoint_paths: true } => write!(f, "be {node} --disjoint-paths"),
+            Self::Be { node, disjoint_paths: false } => write!(f, "be {node}"),
             Self::Spawn { count: 1 } => f.write_str("spawn"),
             Self::Spawn { count } => write!(f, "spawn {count}"),
             Self::Kill { silent: true, nodes } => write!(f, "kill --silent {}", format_selectors(nodes)),
@@ -183,7 +186,7 @@ impl fmt::Display for DemoCommand {
                 }
                 Ok(())
             }
-            Self::EndSybils => f.write_str("sybils off"),
+            Self::StopSybils => f.write_str("sybils off"),
             Self::Liars { percent: 0 } => f.write_str("liars off"),
             Self::Liars { percent } => write!(f, "liars {percent}"),
             Self::Unreachable { percent: 0 } => f.write_str("unreachable off"),
@@ -193,6 +196,6 @@ impl fmt::Display for DemoCommand {
 }
 
 /// Formats selectors as a space-separated list.
-fn format_selectors(selectors: &[Nodes]) -> String {
-    selectors.iter().map(Nodes::to_string).collect::<Vec<_>>().join(" ")
+fn format_selectors(selectors: &[NodeSelector]) -> String {
+    selectors.iter().map(NodeSelector::to_string).collect::<Vec<_>>().join(" ")
 }

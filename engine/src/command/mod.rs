@@ -5,28 +5,28 @@
 
 mod arguments;
 mod complete;
-mod copied;
 mod demo;
-mod figure;
+mod format;
 mod parse;
+mod pasted;
 mod spec;
 mod table;
+mod variable;
 mod words;
-mod write;
 
-pub use arguments::{MAX_CHURN_RATE, MIN_TAIL, SPEEDS, node_number};
-pub use complete::{Candidate, Completion, Known, Offer, complete};
-pub use copied::{bare_line, doubt, has_command};
-pub use demo::{ByKey, DemoCommand, Nodes, PlainKey};
-pub use figure::Figure;
-pub use parse::{Meaning, NameMatch, ParseError, meaning, parse};
-pub use spec::{Spec, explaining, hint};
+pub use arguments::{MAX_CHURN_RATE, MIN_PEER_SUFFIX_LEN, SPEED_EXPONENTS, parse_node_index};
+pub use complete::{Candidate, CandidateKind, Completion, CompletionSources, complete};
+pub use demo::{DemoCommand, KeySelector, NodeSelector, PlainKey};
+pub use format::format_key;
+pub use parse::{Interpretation, NameMatch, ParseError, interpret, parse};
+pub use pasted::{free_text_warning, has_command, strip_decorations};
+pub use spec::{CommandSpec, command_for_line, commands_mentioning};
 pub use table::COMMANDS;
-pub use write::typed;
+pub use variable::ScriptVariable;
 
 use std::{path::PathBuf, time::Duration};
 
-use crate::dht::{CopyKind, CrawlPlan, Key, Multiaddr, PeerId, Quorum, peer_of, verdict::Code};
+use crate::dht::{CopyKind, CrawlPlan, Key, Multiaddr, PeerId, Quorum, peer_id_from_address, verdict::OutcomeCode};
 
 /// A parsed command line, classified by the component that runs it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -82,16 +82,16 @@ pub enum NodeCommand {
     /// Ask the peers closest to a key whether they hold it, once or repeatedly.
     Copies {
         key: Key,
-        what: CopyKind,
+        kind: CopyKind,
         /// The interval between checks, or `None` to check only once.
-        every: Option<Duration>,
+        interval: Option<Duration>,
     },
     /// Stop the repeated checks of all keys.
-    EndCopies,
+    StopCopies,
     /// Crawl the whole network.
     Crawl(CrawlPlan),
     /// Stop the crawl.
-    EndCrawl,
+    StopCrawl,
 }
 
 /// A request that is sent to a single peer, without a lookup.
@@ -127,9 +127,9 @@ impl NodeCommand {
             | Self::Step { .. }
             | Self::Resume
             | Self::Ask { .. }
-            | Self::EndCopies
+            | Self::StopCopies
             | Self::Crawl(_)
-            | Self::EndCrawl => false,
+            | Self::StopCrawl => false,
         }
     }
 }
@@ -147,7 +147,7 @@ impl DialTarget {
     /// Returns the ID of the peer, if it is known before dialing.
     pub fn peer(&self) -> Option<PeerId> {
         match self {
-            Self::Address(address) => peer_of(address),
+            Self::Address(address) => peer_id_from_address(address),
             Self::Peer(peer) => Some(*peer),
         }
     }
@@ -155,17 +155,17 @@ impl DialTarget {
 
 /// The format in which the screen is saved, as selected by the file extension.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Drawing {
+pub enum ScreenFormat {
     Text {
         /// Whether to save only the diagram of the lookup or of the routing table.
-        is_alone: bool,
+        diagram_only: bool,
     },
     /// A color image.
     Svg {
         /// Whether the text is dark on a light background.
         is_light: bool,
         /// Whether to save only the diagram of the lookup or of the routing table.
-        is_alone: bool,
+        diagram_only: bool,
     },
 }
 
@@ -183,13 +183,13 @@ pub enum ModeChoice {
 
 /// What `expect` requires of the last command.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Expected {
+pub enum Expectation {
     /// The English verdict of the command, or a value that it found, contains this text.
     Text(String),
     /// The command has this outcome.
-    Outcome(Code),
+    Outcome(OutcomeCode),
     /// The command has any outcome except this one.
-    NotOutcome(Code),
+    NotOutcome(OutcomeCode),
 }
 
 /// A command that is run by the session (the user interface or the script runner) rather than by a node.
@@ -198,7 +198,7 @@ pub enum SessionCommand {
     /// Delay the next command.
     Wait { duration: Duration },
     /// Check the result of the last command.
-    Expect(Expected),
+    Expect(Expectation),
     /// Start or stop a recording.
     Record {
         /// How far back to include events from before the recording starts.
@@ -209,19 +209,19 @@ pub enum SessionCommand {
     /// Save the current state, along with the events of the period `last`.
     Export { file: PathBuf, last: Option<Duration> },
     /// Save the screen.
-    Screen { file: PathBuf, drawing: Drawing },
+    Screen { file: PathBuf, format: ScreenFormat },
     /// Predict which peers the next step queries, then run the step. Without `peers`, the user picks them on screen.
     Guess { peers: Vec<PeerId> },
     /// Ask the viewer of a script to guess a number, then reveal it.
-    Quiz { figure: Figure, text: String },
+    Quiz { variable: ScriptVariable, text: String },
     /// Play a script on the screen.
     Script(ScriptCommand),
     /// Seek to a position in the recording that is being played.
-    Jump { to: Moment },
+    Jump { target: JumpTarget },
     /// Set the playback speed.
     Speed {
         /// The speed factor, as an exponent of two.
-        power: i32,
+        exponent: i32,
     },
     /// Show the received mDNS messages.
     Mdns,
@@ -263,18 +263,18 @@ pub enum ScriptCommand {
     /// Play the guided tour.
     Tour,
     /// Restart the current script.
-    Again,
+    Restart,
     /// Stop the current script.
-    Off,
+    Stop,
 }
 
 /// A position in a recording to seek to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Moment {
+pub enum JumpTarget {
     /// An offset from the start of the recording.
     At(Duration),
     /// A percentage of the length of the recording.
-    Part(u8),
+    Percent(u8),
     /// An offset backwards from the current position.
     Back(Duration),
     /// A local time of day, as the time since midnight. If it occurs more than once, the latest occurrence is used.

@@ -2,11 +2,11 @@
 
 use std::{fmt, ops::Range};
 
-use super::{Command, arguments::ArgumentReader, copied, spec};
+use super::{Command, arguments::ArgumentReader, pasted, spec};
 use crate::dht::{
     Key, PeerId,
-    name::{Hash, Name, Namespace, spoken},
-    printable,
+    name::{ContentHash, Name, Namespace, display_key},
+    sanitize_input,
 };
 
 /// The characters that macOS produces for Option with a digit or `P` in terminals that do not send Option as Alt, each
@@ -25,22 +25,22 @@ const MAC_OPTION_KEYS: [(char, &str); 9] = [
 
 /// An error in a command line, with the position of the offending word.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{text}")]
+#[error("{message}")]
 pub struct ParseError {
     /// The byte range of the offending word. If a word is missing, this is the empty range at the end of the line.
-    pub at: Range<usize>,
-    /// The complete message. Any user input in it has been passed through [`printable`].
-    pub text: String,
+    pub span: Range<usize>,
+    /// The complete message. Any user input in it has been passed through [`sanitize_input`].
+    pub message: String,
 }
 
 impl ParseError {
     pub(super) fn new(span: Range<usize>, message: impl Into<String>) -> Self {
-        Self { at: span, text: message.into() }
+        Self { span, message: message.into() }
     }
 
     /// Builds the error for an unknown command, with a suggestion if the intent can be guessed.
     pub(super) fn unknown_command(name: &str, span: Range<usize>) -> Self {
-        let input = printable(name);
+        let input = sanitize_input(name);
         let message = if name == "kadscope" {
             "this line is for your shell, not for this prompt: `quit` first, then type it there".to_owned()
         } else if let Some(commands) = commands_for_option_keys(name) {
@@ -88,14 +88,14 @@ pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Comman
     };
 
     // An unexpected `#` after a complete command starts a comment.
-    if line.get(error.at.clone()) == Some("#")
-        && let Ok(command) = parse_strict(&line[..error.at.start], find_peer)
+    if line.get(error.span.clone()) == Some("#")
+        && let Ok(command) = parse_strict(&line[..error.span.start], find_peer)
     {
         return Ok(command);
     }
 
-    let starts_with_command = spec::hint(line).is_some();
-    if starts_with_command && let Some(span) = copied::find_second_command(line) {
+    let starts_with_command = spec::command_for_line(line).is_some();
+    if starts_with_command && let Some(span) = pasted::find_second_command(line) {
         return Err(ParseError::new(span, "type one command per line"));
     }
     Err(error)
@@ -103,7 +103,7 @@ pub fn parse(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Comman
 
 /// Parses a line without allowing a trailing comment.
 fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Command, ParseError> {
-    let mut words = copied::command_words(line);
+    let mut words = pasted::command_words(line);
     let Some(name) = words.next() else {
         return Err(ParseError::new(line.len()..line.len(), "type a command; help lists them"));
     };
@@ -119,35 +119,37 @@ fn parse_strict(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Result<Com
 
 /// How a key or peer argument was interpreted, in the cases where the user should be told.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Meaning {
+pub enum Interpretation {
     /// The argument names some content, a peer or a record.
     Name(Name),
     /// The argument is a text that was hashed to produce this key.
     Hashed(Key),
     /// The argument is used as text, although it looks like a mistyped name or the name of an unknown node.
-    NearlyName,
+    ResemblesName,
     /// The argument is a CID, but is used as text because records are not stored under CIDs.
-    TextOfCid,
+    CidAsText,
 }
 
-impl fmt::Display for Meaning {
+impl fmt::Display for Interpretation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Name(Name::Content(cid)) => write!(f, "CID → {}", Hash::of(cid)),
+            Self::Name(Name::Content(cid)) => write!(f, "CID → {}", ContentHash::from_cid(cid)),
             Self::Name(Name::Peer(peer)) => write!(f, "peer {peer}"),
-            Self::Name(Name::ContentOrPeer(peer)) => write!(f, "CID or peer → {}", spoken(&Key::new(peer.to_bytes()))),
+            Self::Name(Name::ContentOrPeer(peer)) => {
+                write!(f, "CID or peer → {}", display_key(&Key::new(peer.to_bytes())))
+            }
             Self::Name(Name::Record(Namespace::Ipns, peer)) => write!(f, "IPNS record of peer {peer}"),
             Self::Name(Name::Record(Namespace::Pk, peer)) => write!(f, "public key of peer {peer}"),
-            Self::Hashed(key) => f.write_str(&spoken(key)),
-            Self::NearlyName => f.write_str("used as text: not a valid CID, nor a known peer or node"),
-            Self::TextOfCid => f.write_str("used as text: values are not stored under CIDs; try provide or providers"),
+            Self::Hashed(key) => f.write_str(&display_key(key)),
+            Self::ResemblesName => f.write_str("used as text: not a valid CID, nor a known peer or node"),
+            Self::CidAsText => f.write_str("used as text: values are not stored under CIDs; try provide or providers"),
         }
     }
 }
 
 /// Returns how the key or peer in a line is interpreted, even if the line is incomplete or invalid.
-pub fn meaning(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Option<Meaning> {
-    let mut words = copied::command_words(line);
+pub fn interpret(line: &str, find_peer: &dyn Fn(&str) -> NameMatch) -> Option<Interpretation> {
+    let mut words = pasted::command_words(line);
     let spec = spec::find(words.next()?.raw)?;
 
     let mut arguments = ArgumentReader::new(line, words, spec, find_peer);
@@ -161,10 +163,10 @@ mod tests {
     use super::*;
     use crate::{
         command::{
-            ByKey, DemoCommand, DialTarget, Expected, ModeChoice, NodeCommand, Nodes, PlainKey, SessionCommand,
-            node_number,
+            DemoCommand, DialTarget, Expectation, KeySelector, ModeChoice, NodeCommand, NodeSelector, PlainKey,
+            SessionCommand, parse_node_index,
         },
-        dht::{Key, Quorum, verdict::Code},
+        dht::{Key, Quorum, verdict::OutcomeCode},
     };
 
     const PEER: &str = "12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN";
@@ -200,8 +202,8 @@ mod tests {
             ("get #a", NodeCommand::Get { key: Key::new("#a") }),
             ("get 0x00fF", NodeCommand::Get { key: Key::new(vec![0, 255]) }),
             ("get \"0x00fF\"", NodeCommand::Get { key: Key::new("0x00fF") }),
-            ("get hash:hello", NodeCommand::Get { key: Key::hash_of("hello") }),
-            ("get hash:'two words'", NodeCommand::Get { key: Key::hash_of("two words") }),
+            ("get hash:hello", NodeCommand::Get { key: Key::sha256_multihash("hello") }),
+            ("get hash:'two words'", NodeCommand::Get { key: Key::sha256_multihash("two words") }),
             ("get 'hash:hello'", NodeCommand::Get { key: Key::new("hash:hello") }),
             ("put a  hello  world ", put("a", b"hello  world")),
             ("put 'a b' \" hello \" ", put("a b", b" hello ")),
@@ -233,16 +235,16 @@ mod tests {
     #[test]
     fn parses_expectations() {
         for (line, expected) in [
-            ("expect ok", Expected::Outcome(Code::Ok)),
-            ("expect  not_found ", Expected::Outcome(Code::NotFound)),
-            ("expect not ok", Expected::NotOutcome(Code::Ok)),
-            ("expect not", Expected::Text("not".to_owned())),
-            ("expect not okay", Expected::Text("not okay".to_owned())),
-            ("expect ok then", Expected::Text("ok then".to_owned())),
-            ("expect not ok then", Expected::Text("not ok then".to_owned())),
-            ("expect 'ok'", Expected::Text("ok".to_owned())),
-            ("expect not 'ok'", Expected::Text("not 'ok'".to_owned())),
-            ("expect OK", Expected::Text("OK".to_owned())),
+            ("expect ok", Expectation::Outcome(OutcomeCode::Ok)),
+            ("expect  not_found ", Expectation::Outcome(OutcomeCode::NotFound)),
+            ("expect not ok", Expectation::NotOutcome(OutcomeCode::Ok)),
+            ("expect not", Expectation::Text("not".to_owned())),
+            ("expect not okay", Expectation::Text("not okay".to_owned())),
+            ("expect ok then", Expectation::Text("ok then".to_owned())),
+            ("expect not ok then", Expectation::Text("not ok then".to_owned())),
+            ("expect 'ok'", Expectation::Text("ok".to_owned())),
+            ("expect not 'ok'", Expectation::Text("not 'ok'".to_owned())),
+            ("expect OK", Expectation::Text("OK".to_owned())),
         ] {
             let command = Command::Session(SessionCommand::Expect(expected));
             assert_eq!(parse(line, &find_peer), Ok(command.clone()), "{line}");
@@ -310,7 +312,11 @@ mod tests {
     fn speed_accepts_displayed_format() {
         for (line, power) in [("speed 2", 1), ("speed 1×", 0), ("speed 1/8×", -3), ("speed 0.5x", -1), ("speed 64", 6)]
         {
-            assert_eq!(parse(line, &find_peer), Ok(Command::Session(SessionCommand::Speed { power })), "{line}");
+            assert_eq!(
+                parse(line, &find_peer),
+                Ok(Command::Session(SessionCommand::Speed { exponent: power })),
+                "{line}"
+            );
         }
 
         for line in ["speed", "speed 3", "speed 0", "speed 1/16", "speed 128", "speed -2", "speed nan", "speed 2/1"] {
@@ -343,20 +349,26 @@ mod tests {
     #[test]
     fn node_selectors_round_trip() {
         for (line, nodes) in [
-            ("kill n7", Nodes::Range { first: 7, last: 7 }),
-            ("kill n03-n9", Nodes::Range { first: 3, last: 9 }),
-            ("kill n3–n4", Nodes::Range { first: 3, last: 4 }),
-            ("kill n3—n4", Nodes::Range { first: 3, last: 4 }),
-            ("kill n3−n4", Nodes::Range { first: 3, last: 4 }),
-            ("kill n3\u{2011}n4", Nodes::Range { first: 3, last: 4 }),
-            ("kill random:10", Nodes::Random(10)),
-            ("kill holders:10", Nodes::ByKey { which: ByKey::Holders(10), key: None }),
-            ("kill holders:half:a:b", Nodes::ByKey { which: ByKey::HalfOfHolders, key: Some(Key::new("a:b")) }),
-            ("kill closest:2:a", Nodes::ByKey { which: ByKey::Closest(2), key: Some(Key::new("a")) }),
-            ("kill \"far:3:a b\"", Nodes::ByKey { which: ByKey::Far(3), key: Some(Key::new("a b")) }),
-            ("kill far:3:0x00ff", Nodes::ByKey { which: ByKey::Far(3), key: Some(Key::new([0, 255])) }),
-            ("kill far:3:hash:a", Nodes::ByKey { which: ByKey::Far(3), key: Some(Key::hash_of("a")) }),
-            ("kill nXTN", Nodes::Peer(peer())),
+            ("kill n7", NodeSelector::Range { first: 7, last: 7 }),
+            ("kill n03-n9", NodeSelector::Range { first: 3, last: 9 }),
+            ("kill n3–n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill n3—n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill n3−n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill n3\u{2011}n4", NodeSelector::Range { first: 3, last: 4 }),
+            ("kill random:10", NodeSelector::Random(10)),
+            ("kill holders:10", NodeSelector::ByKey { selector: KeySelector::Holders(10), key: None }),
+            (
+                "kill holders:half:a:b",
+                NodeSelector::ByKey { selector: KeySelector::HalfOfHolders, key: Some(Key::new("a:b")) },
+            ),
+            ("kill closest:2:a", NodeSelector::ByKey { selector: KeySelector::Closest(2), key: Some(Key::new("a")) }),
+            ("kill \"far:3:a b\"", NodeSelector::ByKey { selector: KeySelector::Far(3), key: Some(Key::new("a b")) }),
+            ("kill far:3:0x00ff", NodeSelector::ByKey { selector: KeySelector::Far(3), key: Some(Key::new([0, 255])) }),
+            (
+                "kill far:3:hash:a",
+                NodeSelector::ByKey { selector: KeySelector::Far(3), key: Some(Key::sha256_multihash("a")) },
+            ),
+            ("kill nXTN", NodeSelector::Peer(peer())),
         ] {
             let command = DemoCommand::Kill { silent: false, nodes: vec![nodes] };
             assert_eq!(parse(line, &find_peer), Ok(Command::Demo(command.clone())), "{line}");
@@ -368,23 +380,23 @@ mod tests {
     #[test]
     fn sybils_take_only_plain_text_as_key() {
         for (line, key, count) in [("sybils coffee", "coffee", None), ("sybils 'a b' 25", "a b", Some(25))] {
-            let command = DemoCommand::Sybils { key: PlainKey::of(key).expect("plain text"), count };
+            let command = DemoCommand::Sybils { key: PlainKey::new(key).expect("plain text"), count };
             assert_eq!(parse(line, &find_peer), Ok(Command::Demo(command)), "{line}");
         }
 
         let cid = "bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq";
         let ipns = "k51qzi5uqu5dlvj2baxnqndepeb86cbk3ng7n3i46uzyxzyqj2xjonzllnv0v8";
         for key in ["0x00ff", "hash:a", "\u{12} a", "", PEER, cid, &cid[..40], &format!("/ipfs/{cid}")] {
-            assert_eq!(PlainKey::of(key), None, "{key}");
+            assert_eq!(PlainKey::new(key), None, "{key}");
         }
 
         for key in
             [&format!("/pk/{PEER}"), &format!("/ipns/{ipns}"), &format!("/ipns/{PEER}"), "/ipns/a", ipns, "/PK/a"]
         {
             for argument in [key.to_owned(), format!("\"{key}\""), format!("hash:{key}")] {
-                let message = parse(&format!("sybils {argument}"), &find_peer).expect_err("is refused").text;
+                let message = parse(&format!("sybils {argument}"), &find_peer).expect_err("is refused").message;
                 assert!(
-                    message.starts_with(&format!("sybils: {} is not plain text", printable(&argument))),
+                    message.starts_with(&format!("sybils: {} is not plain text", sanitize_input(&argument))),
                     "{message}"
                 );
             }
@@ -492,7 +504,7 @@ mod tests {
             ("get a \u{202e}", "\u{202e}"),
         ] {
             let error = parse(line, &find_peer).expect_err(line);
-            assert_eq!(&line[error.at], word, "{line}");
+            assert_eq!(&line[error.span], word, "{line}");
         }
     }
 
@@ -503,7 +515,7 @@ mod tests {
         assert!(parse(&format!("{}/p2p-circuit", line(OTHER_PEER)), &find_peer).is_ok());
         let error = parse(&line(OTHER_PEER), &find_peer).expect_err("the address belongs to another peer");
         let other: PeerId = OTHER_PEER.parse().expect("a peer id");
-        assert_eq!(error.text, format!("add: this address belongs to another peer: {other}, not {}", peer()));
+        assert_eq!(error.message, format!("add: this address belongs to another peer: {other}, not {}", peer()));
     }
 
     #[test]
@@ -516,11 +528,11 @@ mod tests {
     #[test]
     fn parses_index_from_node_name() {
         for (name, number) in [("n0", 0), ("n7", 7), ("n007", 7), ("n12", 12)] {
-            assert_eq!(node_number(name), Some(number), "{name}");
+            assert_eq!(parse_node_index(name), Some(number), "{name}");
         }
 
         for name in ["", "n", "7", "N7", "n+7", "n-7", "n7a", "nXTN", "n99999999999999999999999"] {
-            assert_eq!(node_number(name), None, "{name}");
+            assert_eq!(parse_node_index(name), None, "{name}");
         }
     }
 }

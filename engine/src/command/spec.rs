@@ -2,7 +2,7 @@
 
 use std::{fmt, iter};
 
-use super::{Command, NameMatch, ParseError, arguments::ArgumentReader, copied::command_words, parse, table::COMMANDS};
+use super::{Command, NameMatch, ParseError, arguments::ArgumentReader, parse, pasted::command_words, table::COMMANDS};
 use crate::glossary;
 
 /// Length in bytes of the longest command name or alias.
@@ -13,7 +13,7 @@ const MIN_CHARS_FOR_TWO_TYPOS: usize = 6;
 type ArgumentParser = fn(&mut ArgumentReader<'_>) -> Result<Command, ParseError>;
 
 /// The name, syntax and help text of a command.
-pub struct Spec {
+pub struct CommandSpec {
     pub name: &'static str,
     /// Alternative names, including the classic Kademlia ones. Names and aliases are case-insensitive.
     pub aliases: &'static [&'static str],
@@ -27,14 +27,14 @@ pub struct Spec {
     pub(super) parse: ArgumentParser,
 }
 
-impl Spec {
+impl CommandSpec {
     /// Describes a command that has no arguments and no aliases.
     pub(super) const fn simple(name: &'static str, about: &'static str, parse: ArgumentParser) -> Self {
         Self { name, aliases: &[], arguments: "", example: name, about, parse }
     }
 
     /// Returns `true` if the command is run by the session rather than by a node or the demo network.
-    pub fn is_of_session(&self) -> bool {
+    pub fn is_session_command(&self) -> bool {
         matches!(parse(self.example, &|_| NameMatch::None), Ok(Command::Session(_)))
     }
 
@@ -62,37 +62,37 @@ impl Spec {
     }
 }
 
-impl PartialEq for Spec {
+impl PartialEq for CommandSpec {
     fn eq(&self, other: &Self) -> bool {
         self.name == other.name
     }
 }
 
-impl Eq for Spec {}
+impl Eq for CommandSpec {}
 
-impl fmt::Debug for Spec {
+impl fmt::Debug for CommandSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name)
     }
 }
 
 /// Returns the command that a possibly incomplete line starts with, so that its syntax can be shown as a hint.
-pub fn hint(line: &str) -> Option<&'static Spec> {
+pub fn command_for_line(line: &str) -> Option<&'static CommandSpec> {
     find(command_words(line).next()?.raw)
 }
 
 /// Finds a command by its name or one of its aliases, ignoring case.
-pub(super) fn find(word: &str) -> Option<&'static Spec> {
+pub(super) fn find(word: &str) -> Option<&'static CommandSpec> {
     COMMANDS.iter().find(|spec| spec.names().any(|name| name.eq_ignore_ascii_case(word)))
 }
 
 /// Returns the commands whose summary contains `word`.
-pub fn explaining(word: &str) -> impl Iterator<Item = &'static Spec> + '_ {
+pub fn commands_mentioning(word: &str) -> impl Iterator<Item = &'static CommandSpec> + '_ {
     COMMANDS.iter().filter(move |spec| glossary::contains_word(spec.about, word))
 }
 
 /// Returns the command that `word` is most likely a misspelling of.
-pub(super) fn suggest(word: &str) -> Option<&'static Spec> {
+pub(super) fn suggest(word: &str) -> Option<&'static CommandSpec> {
     // A word this long cannot be a typo, so the edit distances need not be computed.
     if word.len() > 2 * MAX_NAME_LEN {
         return None;

@@ -4,13 +4,13 @@
 
 use super::{
     Command::{self, Demo, Node, Session},
-    DemoCommand, DirectQuery, Drawing, NodeCommand, ParseError, ScriptCommand, SessionCommand, Spec,
+    CommandSpec, DemoCommand, DirectQuery, NodeCommand, ParseError, ScreenFormat, ScriptCommand, SessionCommand,
     arguments::ArgumentReader,
 };
 
 /// All commands, in the order in which the help lists them.
-pub const COMMANDS: &[Spec] = &[
-    Spec {
+pub const COMMANDS: &[CommandSpec] = &[
+    CommandSpec {
         name: "get",
         aliases: &["get_value"],
         arguments: "KEY",
@@ -18,7 +18,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "fetch the value of a key",
         parse: |args| Ok(Node(NodeCommand::Get { key: args.record_key()? })),
     },
-    Spec {
+    CommandSpec {
         name: "put",
         aliases: &["put_value", "store"],
         arguments: "KEY VALUE",
@@ -29,7 +29,7 @@ pub const COMMANDS: &[Spec] = &[
             Ok(Node(NodeCommand::Put { key: args.record_key()?, value: args.value()?, in_region }))
         },
     },
-    Spec {
+    CommandSpec {
         name: "provide",
         aliases: &["put_provider", "start_providing"],
         arguments: "KEY",
@@ -37,7 +37,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "announce this node as provider; peers keep the first k per key",
         parse: |args| Ok(Node(NodeCommand::Provide { key: args.content_key()? })),
     },
-    Spec {
+    CommandSpec {
         name: "providers",
         aliases: &["get_providers", "find_providers"],
         arguments: "KEY",
@@ -45,7 +45,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "find the providers of a key",
         parse: |args| Ok(Node(NodeCommand::Providers { key: args.content_key()? })),
     },
-    Spec {
+    CommandSpec {
         name: "closest",
         aliases: &["get_closest_peers", "find_node", "lookup"],
         arguments: "KEY|PEER",
@@ -53,10 +53,10 @@ pub const COMMANDS: &[Spec] = &[
         about: "find the peers closest to a key or a peer",
         parse: |args| Ok(Node(NodeCommand::Closest { key: args.key_or_peer()? })),
     },
-    Spec::simple("bootstrap", "look up this node's own ID, and refresh its routing table", |_| {
+    CommandSpec::simple("bootstrap", "look up this node's own ID, and refresh its routing table", |_| {
         Ok(Node(NodeCommand::Bootstrap))
     }),
-    Spec {
+    CommandSpec {
         name: "dial",
         aliases: &["connect"],
         arguments: "MULTIADDR|PEER",
@@ -64,7 +64,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "connect to an address or a known peer",
         parse: |args| Ok(Node(NodeCommand::Dial(args.dial_target()?))),
     },
-    Spec {
+    CommandSpec {
         name: "add",
         aliases: &["add_address"],
         arguments: "PEER MULTIADDR",
@@ -75,7 +75,7 @@ pub const COMMANDS: &[Spec] = &[
             Ok(Node(NodeCommand::Add { peer, address: args.address_for(&peer)? }))
         },
     },
-    Spec {
+    CommandSpec {
         name: "forget",
         aliases: &["remove_peer"],
         arguments: "PEER",
@@ -83,7 +83,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "remove a peer from the routing table",
         parse: |args| Ok(Node(NodeCommand::Forget { peer: args.peer()? })),
     },
-    Spec {
+    CommandSpec {
         name: "remove",
         aliases: &["rm", "delete", "remove_record"],
         arguments: "KEY",
@@ -91,7 +91,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "remove a record from this node's store",
         parse: |args| Ok(Node(NodeCommand::Remove { key: args.record_key()? })),
     },
-    Spec {
+    CommandSpec {
         name: "unprovide",
         aliases: &["stop_providing"],
         arguments: "KEY",
@@ -99,7 +99,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "stop providing a key",
         parse: |args| Ok(Node(NodeCommand::Unprovide { key: args.content_key()? })),
     },
-    Spec {
+    CommandSpec {
         name: "mode",
         aliases: &[],
         arguments: "server|client|auto",
@@ -107,7 +107,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "choose whether this node responds to other peers",
         parse: |args| Ok(Node(NodeCommand::Mode(args.mode()?))),
     },
-    Spec {
+    CommandSpec {
         name: "quorum",
         aliases: &[],
         arguments: "one|majority|all|N",
@@ -115,10 +115,10 @@ pub const COMMANDS: &[Spec] = &[
         about: "set how many peers must return or store a value, at most k",
         parse: |args| Ok(Node(NodeCommand::Quorum(args.quorum()?))),
     },
-    Spec::simple("pause", "pause this node's queries; it still responds to other peers", |_| {
+    CommandSpec::simple("pause", "pause this node's queries; it still responds to other peers", |_| {
         Ok(Node(NodeCommand::Pause))
     }),
-    Spec {
+    CommandSpec {
         name: "step",
         aliases: &[],
         arguments: "[N]",
@@ -126,11 +126,11 @@ pub const COMMANDS: &[Spec] = &[
         about: "advance paused queries by one step, or by N",
         parse: |args| Ok(Node(NodeCommand::Step { steps: args.optional_count("steps")?.unwrap_or(1) as u64 })),
     },
-    Spec {
+    CommandSpec {
         aliases: &["continue"],
-        ..Spec::simple("resume", "resume paused queries", |_| Ok(Node(NodeCommand::Resume)))
+        ..CommandSpec::simple("resume", "resume paused queries", |_| Ok(Node(NodeCommand::Resume)))
     },
-    Spec {
+    CommandSpec {
         name: "guess",
         aliases: &[],
         arguments: "[PEER]…",
@@ -138,7 +138,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "predict which peers the next step asks, then make the step",
         parse: |args| Ok(Session(SessionCommand::Guess { peers: args.peers()? })),
     },
-    Spec {
+    CommandSpec {
         name: "ping",
         aliases: &[],
         arguments: "MULTIADDR|PEER",
@@ -146,7 +146,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "open a separate connection to a peer, and measure 5 round trips",
         parse: |args| Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Ping })),
     },
-    Spec {
+    CommandSpec {
         name: "ask",
         aliases: &[],
         arguments: "MULTIADDR|PEER KEY",
@@ -156,7 +156,7 @@ pub const COMMANDS: &[Spec] = &[
             Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Key(args.content_key()?) }))
         },
     },
-    Spec {
+    CommandSpec {
         name: "table",
         aliases: &["routing_table"],
         arguments: "[MULTIADDR|PEER]",
@@ -169,7 +169,7 @@ pub const COMMANDS: &[Spec] = &[
             Ok(Node(NodeCommand::Ask { target: args.dial_target()?, query: DirectQuery::Table }))
         },
     },
-    Spec {
+    CommandSpec {
         name: "copies",
         aliases: &["holders"],
         arguments: "[--providers] KEY|off [--every DUR]",
@@ -177,7 +177,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "check which of the closest peers hold a key",
         parse: |args| Ok(Node(args.copies()?)),
     },
-    Spec {
+    CommandSpec {
         name: "crawl",
         aliases: &[],
         arguments: "[off] [--tables] [--parallel N] [--limit N]",
@@ -185,15 +185,17 @@ pub const COMMANDS: &[Spec] = &[
         about: "visit every reachable peer, and show the whole network (F6)",
         parse: |args| Ok(Node(args.crawl()?)),
     },
-    Spec {
+    CommandSpec {
         name: "be",
         aliases: &["as", "attach"],
         arguments: "NODE [--disjoint-paths]",
         example: "be n7",
         about: "switch to another demo node; commands then run on that node",
-        parse: |args| Ok(Demo(DemoCommand::Be { node: args.node()?, has_paths: args.eat_flag("--disjoint-paths") })),
+        parse: |args| {
+            Ok(Demo(DemoCommand::Be { node: args.node()?, disjoint_paths: args.eat_flag("--disjoint-paths") }))
+        },
     },
-    Spec {
+    CommandSpec {
         name: "spawn",
         aliases: &[],
         arguments: "[N]",
@@ -201,7 +203,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "start a new demo node, or N; they join by bootstrapping",
         parse: |args| Ok(Demo(DemoCommand::Spawn { count: args.optional_count("nodes")?.unwrap_or(1) })),
     },
-    Spec {
+    CommandSpec {
         name: "kill",
         aliases: &[],
         arguments: "[--silent] NODE…",
@@ -209,7 +211,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "stop demo nodes",
         parse: |args| Ok(Demo(DemoCommand::Kill { silent: args.eat_flag("--silent"), nodes: args.nodes()? })),
     },
-    Spec {
+    CommandSpec {
         name: "restart",
         aliases: &[],
         arguments: "NODE…",
@@ -217,7 +219,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "restart demo nodes with the same peer ID and an empty store",
         parse: |args| Ok(Demo(DemoCommand::Restart { nodes: args.nodes()? })),
     },
-    Spec {
+    CommandSpec {
         name: "churn",
         aliases: &[],
         arguments: "RATE|off",
@@ -225,7 +227,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "let RATE random nodes leave and RATE new ones join per minute",
         parse: |args| Ok(Demo(DemoCommand::Churn { per_minute: args.churn_rate()? })),
     },
-    Spec {
+    CommandSpec {
         name: "latency",
         aliases: &[],
         arguments: "DUR",
@@ -233,7 +235,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "set the one-way latency between demo nodes",
         parse: |args| Ok(Demo(DemoCommand::Latency { one_way: args.duration()? })),
     },
-    Spec {
+    CommandSpec {
         name: "loss",
         aliases: &[],
         arguments: "PERCENT",
@@ -241,7 +243,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "lose PERCENT of writes between demo nodes; they are sent again",
         parse: |args| Ok(Demo(DemoCommand::Loss { percent: args.percent()? })),
     },
-    Spec {
+    CommandSpec {
         name: "partition",
         aliases: &["cut"],
         arguments: "NODE…",
@@ -249,8 +251,8 @@ pub const COMMANDS: &[Spec] = &[
         about: "cut demo nodes off from all others, but not from each other",
         parse: |args| Ok(Demo(DemoCommand::Partition { nodes: args.nodes()? })),
     },
-    Spec::simple("heal", "end the partition, and deliver the delayed messages", |_| Ok(Demo(DemoCommand::Heal))),
-    Spec {
+    CommandSpec::simple("heal", "end the partition, and deliver the delayed messages", |_| Ok(Demo(DemoCommand::Heal))),
+    CommandSpec {
         name: "sybils",
         aliases: &[],
         arguments: "KEY [N]|off",
@@ -258,7 +260,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "start k (or N) demo nodes that lie, close enough to a key to hide it",
         parse: |args| Ok(Demo(args.sybils()?)),
     },
-    Spec {
+    CommandSpec {
         name: "liars",
         aliases: &[],
         arguments: "PERCENT|off",
@@ -266,7 +268,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "let PERCENT of the demo nodes lie about all keys",
         parse: |args| Ok(Demo(DemoCommand::Liars { percent: args.percent_or_off()? })),
     },
-    Spec {
+    CommandSpec {
         name: "unreachable",
         aliases: &[],
         arguments: "PERCENT|off",
@@ -274,7 +276,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "let PERCENT of the demo nodes be clients that cannot be dialed",
         parse: |args| Ok(Demo(DemoCommand::Unreachable { percent: args.percent_or_off()? })),
     },
-    Spec {
+    CommandSpec {
         name: "wait",
         aliases: &["sleep"],
         arguments: "DUR",
@@ -282,7 +284,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "in scripts: wait for some time",
         parse: |args| Ok(Session(SessionCommand::Wait { duration: args.duration()? })),
     },
-    Spec {
+    CommandSpec {
         name: "expect",
         aliases: &[],
         arguments: "TEXT|[not] OUTCOME",
@@ -290,15 +292,15 @@ pub const COMMANDS: &[Spec] = &[
         about: "in scripts: fail unless the last result has this text or outcome",
         parse: |args| Ok(Session(SessionCommand::Expect(args.expectation()?))),
     },
-    Spec {
+    CommandSpec {
         name: "quiz",
         aliases: &[],
         arguments: "nodes|k|holders|peers|far|far-peers|asked TEXT",
         example: "quiz holders How many nodes hold the value now?",
         about: "in scripts: ask the viewer for a number, then show it",
-        parse: |args| Ok(Session(SessionCommand::Quiz { figure: args.variable()?, text: args.text()? })),
+        parse: |args| Ok(Session(SessionCommand::Quiz { variable: args.variable()?, text: args.text()? })),
     },
-    Spec {
+    CommandSpec {
         name: "record",
         aliases: &[],
         arguments: "FILE|off [--last DUR]",
@@ -310,7 +312,7 @@ pub const COMMANDS: &[Spec] = &[
             Ok(Session(SessionCommand::Record { file, last }))
         },
     },
-    Spec {
+    CommandSpec {
         name: "export",
         aliases: &[],
         arguments: "FILE [--last DUR]",
@@ -318,7 +320,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "save the current state as .json, or the last crawl as .csv or .dot",
         parse: |args| Ok(Session(SessionCommand::Export { file: args.file()?, last: args.last_option()? })),
     },
-    Spec {
+    CommandSpec {
         name: "screen",
         aliases: &["screenshot"],
         arguments: "FILE [--light] [--picture]",
@@ -326,7 +328,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "save the screen: as a picture to FILE.svg, as text to other files",
         parse: parse_screen,
     },
-    Spec {
+    CommandSpec {
         name: "script",
         aliases: &[],
         arguments: "FILE|again|off",
@@ -334,26 +336,26 @@ pub const COMMANDS: &[Spec] = &[
         about: "play a script on the screen: each Enter continues it",
         parse: |args| Ok(Session(SessionCommand::Script(args.script()?))),
     },
-    Spec::simple("tour", "start the guided tour of the demo network", |_| {
+    CommandSpec::simple("tour", "start the guided tour of the demo network", |_| {
         Ok(Session(SessionCommand::Script(ScriptCommand::Tour)))
     }),
-    Spec {
+    CommandSpec {
         name: "jump",
         aliases: &["goto"],
         arguments: "DUR|-DUR|PERCENT|now|at TIME",
         example: "jump 1m30s",
         about: "in a recording: go to a time, or to a percentage of its length",
-        parse: |args| Ok(Session(SessionCommand::Jump { to: args.jump_target()? })),
+        parse: |args| Ok(Session(SessionCommand::Jump { target: args.jump_target()? })),
     },
-    Spec {
+    CommandSpec {
         name: "speed",
         aliases: &[],
         arguments: "FACTOR",
         example: "speed 2",
         about: "in a recording: set how fast it is played, from 1/8 to 64",
-        parse: |args| Ok(Session(SessionCommand::Speed { power: args.speed()? })),
+        parse: |args| Ok(Session(SessionCommand::Speed { exponent: args.speed()? })),
     },
-    Spec {
+    CommandSpec {
         name: "records",
         aliases: &[],
         arguments: "[NODE]",
@@ -361,21 +363,21 @@ pub const COMMANDS: &[Spec] = &[
         about: "show the records in the store of this node or another (F7)",
         parse: |args| Ok(Session(SessionCommand::Records { node: args.optional_peer()? })),
     },
-    Spec::simple("peers", "show the peers that this node knows (F2)", |_| Ok(Session(SessionCommand::Peers))),
-    Spec::simple("buckets", "show the routing table of this node, bucket by bucket (F3)", |_| {
+    CommandSpec::simple("peers", "show the peers that this node knows (F2)", |_| Ok(Session(SessionCommand::Peers))),
+    CommandSpec::simple("buckets", "show the routing table of this node, bucket by bucket (F3)", |_| {
         Ok(Session(SessionCommand::Buckets))
     }),
-    Spec::simple("queries", "show the queries, and the lookup of the selected one (F4)", |_| {
+    CommandSpec::simple("queries", "show the queries, and the lookup of the selected one (F4)", |_| {
         Ok(Session(SessionCommand::Queries))
     }),
-    Spec::simple("log", "show all notices, newest first (F5)", |_| Ok(Session(SessionCommand::Log))),
-    Spec::simple("network", "show the nodes of the demo network, or the last crawl (F6)", |_| {
+    CommandSpec::simple("log", "show all notices, newest first (F5)", |_| Ok(Session(SessionCommand::Log))),
+    CommandSpec::simple("network", "show the nodes of the demo network, or the last crawl (F6)", |_| {
         Ok(Session(SessionCommand::Network))
     }),
-    Spec::simple("requests", "show the requests that this node sends and receives (F8)", |_| {
+    CommandSpec::simple("requests", "show the requests that this node sends and receives (F8)", |_| {
         Ok(Session(SessionCommand::Requests))
     }),
-    Spec {
+    CommandSpec {
         name: "changes",
         aliases: &[],
         arguments: "[DUR]",
@@ -383,7 +385,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "show the changes to the routing table, and their causes",
         parse: |args| Ok(Session(SessionCommand::Changes { last: args.optional_duration()? })),
     },
-    Spec {
+    CommandSpec {
         name: "census",
         aliases: &[],
         arguments: "[KEY]",
@@ -391,10 +393,10 @@ pub const COMMANDS: &[Spec] = &[
         about: "summarize the last crawl, or how crowded the region of a key is",
         parse: |args| Ok(Session(SessionCommand::Census { key: args.optional_key()? })),
     },
-    Spec::simple("mdns", "show received mDNS messages, their senders, and which were ignored", |_| {
+    CommandSpec::simple("mdns", "show received mDNS messages, their senders, and which were ignored", |_| {
         Ok(Session(SessionCommand::Mdns))
     }),
-    Spec {
+    CommandSpec {
         name: "theme",
         aliases: &["colors"],
         arguments: "[terminal|dark|light|high-contrast|high-contrast-light|color-blind|NAME]",
@@ -402,7 +404,7 @@ pub const COMMANDS: &[Spec] = &[
         about: "change the colors to these, or to a theme of the configuration file",
         parse: |args| Ok(Session(SessionCommand::Theme { name: args.optional_name() })),
     },
-    Spec {
+    CommandSpec {
         name: "mouse",
         aliases: &[],
         arguments: "on|off",
@@ -410,11 +412,11 @@ pub const COMMANDS: &[Spec] = &[
         about: "use the mouse in kadscope, or leave it to the terminal",
         parse: |args| Ok(Session(SessionCommand::Mouse { on: args.on_or_off()? })),
     },
-    Spec {
+    CommandSpec {
         aliases: &["cls"],
-        ..Spec::simple("clear", "clear the notices on the screen", |_| Ok(Session(SessionCommand::Clear)))
+        ..CommandSpec::simple("clear", "clear the notices on the screen", |_| Ok(Session(SessionCommand::Clear)))
     },
-    Spec {
+    CommandSpec {
         name: "help",
         aliases: &["?", "h", "man"],
         arguments: "[COMMAND|TERM]",
@@ -422,9 +424,9 @@ pub const COMMANDS: &[Spec] = &[
         about: "show all keys and commands, or explain a command or a term, e.g. bucket",
         parse: |args| Ok(Session(SessionCommand::Help { topic: args.help_topic()? })),
     },
-    Spec {
+    CommandSpec {
         aliases: &["q", "exit", "bye"],
-        ..Spec::simple("quit", "quit immediately", |_| Ok(Session(SessionCommand::Quit)))
+        ..CommandSpec::simple("quit", "quit immediately", |_| Ok(Session(SessionCommand::Quit)))
     },
 ];
 
@@ -438,9 +440,9 @@ fn parse_screen(args: &mut ArgumentReader<'_>) -> Result<Command, ParseError> {
 
     let is_svg = file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("svg"));
     let format = if is_svg {
-        Drawing::Svg { is_light, is_alone: picture_only }
+        ScreenFormat::Svg { is_light, diagram_only: picture_only }
     } else {
-        Drawing::Text { is_alone: picture_only }
+        ScreenFormat::Text { diagram_only: picture_only }
     };
-    Ok(Session(SessionCommand::Screen { file, drawing: format }))
+    Ok(Session(SessionCommand::Screen { file, format }))
 }

@@ -11,9 +11,9 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
-use crate::dht::visible;
+use crate::dht::escape_unsafe_chars;
 #[cfg(unix)]
-use crate::files::{self, PRIVATE, WRITE_TIMEOUT};
+use crate::files::{self, PRIVATE_FILE_MODE, WRITE_TIMEOUT};
 
 /// How long to wait for a process that is shutting down to release the lock.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(1);
@@ -26,7 +26,7 @@ pub(super) type LockFn = fn(&File) -> io::Result<bool>;
 
 /// Describes the process that holds the lock. It is stored in the lock file as JSON.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct User {
+pub struct LockOwner {
     #[serde(rename = "process")]
     pid: u32,
     /// The command that started the process, such as `kadscope serve`.
@@ -36,25 +36,28 @@ pub struct User {
     socket: Option<String>,
 }
 
-impl User {
+impl LockOwner {
     /// Describes the current process.
-    pub fn this(command: &str, socket: Option<&Path>) -> Self {
+    pub fn current_process(command: &str, socket: Option<&Path>) -> Self {
         let socket = socket.map(|path| absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string());
         Self { pid: process::id(), command: command.to_owned(), socket }
     }
 }
 
-impl fmt::Display for User {
+impl fmt::Display for LockOwner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "process {} (`{}`)", self.pid, visible(&self.command))
+        write!(f, "process {} (`{}`)", self.pid, escape_unsafe_chars(&self.command))
     }
 }
 
 /// Returns the error message for a directory that is in use, with advice on what to do.
-pub(super) fn in_use_message(dir: &Path, owner: Option<&User>) -> String {
+pub(super) fn in_use_message(dir: &Path, owner: Option<&LockOwner>) -> String {
     let advice = match owner.and_then(|owner| owner.socket.as_ref()) {
         Some(socket) => {
-            format!("Look into it with `kadscope attach {}`, or give this node another folder", visible(socket))
+            format!(
+                "Look into it with `kadscope attach {}`, or give this node another folder",
+                escape_unsafe_chars(socket)
+            )
         }
         None => "Give each node a folder of its own".to_owned(),
     };
@@ -66,7 +69,7 @@ pub(super) fn in_use_message(dir: &Path, owner: Option<&User>) -> String {
 #[derive(Debug)]
 pub(super) enum LockError {
     /// Another process holds the lock. It is `None` if the lock file does not identify it.
-    Held(Option<User>),
+    Held(Option<LockOwner>),
     Io(io::Error),
 }
 
@@ -86,7 +89,7 @@ pub(super) struct DirLock {
 
 impl DirLock {
     /// Locks the file at `path` and writes `owner` to it, waiting up to [`LOCK_TIMEOUT`] for another process to exit.
-    pub(super) fn acquire(path: &Path, owner: &User, lock_file: LockFn) -> Result<Self, LockError> {
+    pub(super) fn acquire(path: &Path, owner: &LockOwner, lock_file: LockFn) -> Result<Self, LockError> {
         let start = Instant::now();
         loop {
             if let Some(mut lock) = Self::try_acquire(path, lock_file)? {
@@ -105,7 +108,7 @@ impl DirLock {
     /// Returns `None` if another process holds the lock.
     #[cfg(unix)]
     fn try_acquire(path: &Path, lock_file: LockFn) -> io::Result<Option<Self>> {
-        let file = files::append(path, PRIVATE, WRITE_TIMEOUT)?;
+        let file = files::open_append(path, PRIVATE_FILE_MODE, WRITE_TIMEOUT)?;
         let Ok(is_exclusive) = lock_file(&file) else { return Ok(None) };
         Ok(Some(Self { file, is_exclusive }))
     }
@@ -125,7 +128,7 @@ impl DirLock {
         }
     }
 
-    fn write_owner(&mut self, owner: &User) -> io::Result<()> {
+    fn write_owner(&mut self, owner: &LockOwner) -> io::Result<()> {
         let json = serde_json::to_vec(owner)?;
         self.file.set_len(0)?;
         self.file.rewind()?;
@@ -133,7 +136,7 @@ impl DirLock {
     }
 }
 
-fn read_owner(path: &Path) -> Option<User> {
+fn read_owner(path: &Path) -> Option<LockOwner> {
     let json = fs::read(path).ok()?;
     serde_json::from_slice(&json).ok()
 }

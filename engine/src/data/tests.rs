@@ -6,21 +6,21 @@ fn local_peer() -> PeerId {
     PeerId::from_bytes(&[0, 1, 2]).expect("an identity multihash")
 }
 
-fn owner() -> User {
-    User::this("kadscope serve", Some(Path::new("/run/kadscope/socket")))
+fn owner() -> LockOwner {
+    LockOwner::current_process("kadscope serve", Some(Path::new("/run/kadscope/socket")))
 }
 
-fn open(dir: &Path) -> Data {
-    Data::open(dir, &owner()).expect("the directory can be opened")
+fn open(dir: &Path) -> DataDir {
+    DataDir::open(dir, &owner()).expect("the directory can be opened")
 }
 
 /// Opens a directory as if its file system did not support locks.
-fn open_without_locks(dir: &Path) -> Data {
-    Data::open_with_lock(dir, &owner(), |_| Ok(false)).expect("the directory can be opened")
+fn open_without_locks(dir: &Path) -> DataDir {
+    DataDir::open_with_lock(dir, &owner(), |_| Ok(false)).expect("the directory can be opened")
 }
 
 /// Returns the kind, key and value of every record.
-fn all_records(data: &Data) -> Vec<(CopyKind, String, Vec<u8>)> {
+fn all_records(data: &DataDir) -> Vec<(CopyKind, String, Vec<u8>)> {
     data.records().map(|(kind, key, value)| (kind, key.to_string(), value.to_owned())).collect()
 }
 
@@ -37,12 +37,12 @@ fn changes_survive_kill_at_any_point() {
     data.provide(&binary_key).expect("the journal is writable");
     data.remove(CopyKind::Value, &binary_key).expect("the journal is writable");
     data.remove(CopyKind::Provider, &text_key).expect("the journal is writable");
-    data.sent(CopyKind::Value, &text_key, local_peer()).expect("the journal is writable");
+    data.mark_sent(CopyKind::Value, &text_key, local_peer()).expect("the journal is writable");
 
     let expected =
         [(CopyKind::Value, "a".to_owned(), vec![0xff, 1]), (CopyKind::Provider, binary_key.to_string(), vec![])];
     assert_eq!(all_records(&data), expected);
-    let text = fs::read(data.file()).expect("the file exists");
+    let text = fs::read(data.journal_path()).expect("the file exists");
 
     drop(data);
 
@@ -65,9 +65,9 @@ fn journal_is_compacted() {
     let mut data = open(dir.path());
     data.provide(&Key::new("a")).expect("the journal is writable");
     for _ in 0..20_000 {
-        data.sent(CopyKind::Provider, &Key::new("a"), local_peer()).expect("the journal is writable");
+        data.mark_sent(CopyKind::Provider, &Key::new("a"), local_peer()).expect("the journal is writable");
     }
-    let length = fs::metadata(data.file()).expect("the file exists").len();
+    let length = fs::metadata(data.journal_path()).expect("the file exists").len();
     assert!(length < 2 * COMPACTION_SLACK_BYTES, "{length}");
 
     drop(data);
@@ -124,7 +124,7 @@ fn newer_version_is_rejected_and_left_unchanged() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let text = "{\"event\":\"data\",\"version\":2,\"more\":{}}\n{\"event\":\"unknown\"}\n";
     fs::write(dir.path().join(JOURNAL_FILE), text).expect("the file is writable");
-    let message = Data::open(dir.path(), &owner()).expect_err("is refused").to_string();
+    let message = DataDir::open(dir.path(), &owner()).expect_err("is refused").to_string();
     assert!(message.contains("later version"), "{message}");
     assert_eq!(fs::read_to_string(dir.path().join(JOURNAL_FILE)).expect("the file exists"), text);
 }
@@ -133,7 +133,7 @@ fn newer_version_is_rejected_and_left_unchanged() {
 fn directory_is_locked_while_open() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let first = open(dir.path());
-    let message = Data::open(dir.path(), &owner()).expect_err("is in use").to_string();
+    let message = DataDir::open(dir.path(), &owner()).expect_err("is in use").to_string();
 
     let pid = std::process::id();
     let dir_name = dir.path().display();
@@ -179,17 +179,17 @@ fn moved_or_modified_journal_is_rewritten() {
             let dir = tempfile::tempdir().expect("a temporary directory");
             let mut data = open(dir.path());
             data.put(&Key::new("a"), b"value").expect("the journal is writable");
-            change(&data.file()).expect("changes it");
+            change(&data.journal_path()).expect("changes it");
             if is_idle {
-                data.check();
+                data.check_journal();
             } else {
                 data.provide(&Key::new("b")).expect("the journal is writable");
             }
             let aside = expects_backup.then(|| dir.path().join("records.replaced-1.jsonl").display().to_string());
             assert!(aside.as_ref().is_none_or(|aside| Path::new(aside).exists()), "{name}");
-            let file = data.file().display().to_string();
+            let file = data.journal_path().display().to_string();
             assert_eq!(data.take_warnings(), [Warning::Data(DataWarning::Replaced { file, aside })], "{name}");
-            data.check();
+            data.check_journal();
             assert_eq!(data.take_warnings(), [], "{name}: the journal has been repaired");
 
             drop(data);
@@ -206,7 +206,7 @@ fn failure_to_rewrite_is_reported_once() {
     data.provide(&Key::new("a")).expect("the journal is writable");
     fs::rename(&path, dir.path().join("unplugged")).expect("can be renamed");
     for _ in 0..3 {
-        data.check();
+        data.check_journal();
     }
     let warnings = data.take_warnings();
     assert!(matches!(&*warnings, [Warning::Data(DataWarning::NotWritten { .. })]), "{warnings:?}");
@@ -239,7 +239,7 @@ fn nodes_sharing_directory_without_locks_lose_nothing() {
     assert_eq!(first.take_warnings(), [Warning::NoLocks { file: dir.path().display().to_string() }]);
     first.put(&a, b"first").expect("the journal is writable");
 
-    let journal_id = || files::identity(&fs::metadata(dir.path().join(JOURNAL_FILE)).expect("the file exists"));
+    let journal_id = || files::file_id(&fs::metadata(dir.path().join(JOURNAL_FILE)).expect("the file exists"));
     let before = journal_id();
     let mut second = open_without_locks(dir.path());
     assert!(before == journal_id(), "opening must not replace the journal");
@@ -249,13 +249,13 @@ fn nodes_sharing_directory_without_locks_lose_nothing() {
     second.remove(CopyKind::Value, &a).expect("the journal is writable");
     first.put(&d, b"first").expect("the journal is writable");
     for _ in 0..3 {
-        first.check();
-        second.check();
+        first.check_journal();
+        second.check_journal();
     }
 
     let settled = journal_id();
-    first.check();
-    second.check();
+    first.check_journal();
+    second.check_journal();
     assert!(settled == journal_id(), "the nodes must stop replacing each other's journal");
 
     drop(first);
@@ -271,14 +271,14 @@ fn damaged_file_is_repaired_without_locks() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let mut data = open_without_locks(dir.path());
     data.put(&Key::new("a"), b"b").expect("the journal is writable");
-    let mut text = fs::read(data.file()).expect("the file exists");
+    let mut text = fs::read(data.journal_path()).expect("the file exists");
 
     drop(data);
     text.extend(b"half a li\n");
     fs::write(dir.path().join(JOURNAL_FILE), text).expect("the file is writable");
 
     let has_data_warning =
-        |data: &mut Data| data.take_warnings().iter().any(|warning| matches!(warning, Warning::Data(_)));
+        |data: &mut DataDir| data.take_warnings().iter().any(|warning| matches!(warning, Warning::Data(_)));
     assert!(has_data_warning(&mut open_without_locks(dir.path())));
     let mut data = open_without_locks(dir.path());
     assert!(!has_data_warning(&mut data), "the journal has been repaired");
@@ -310,6 +310,6 @@ fn version_1_is_read() {
     }
 
     let golden = fs::read_to_string(golden).expect("the file exists");
-    let written = fs::read_to_string(data.file()).expect("the file exists");
+    let written = fs::read_to_string(data.journal_path()).expect("the file exists");
     assert!(written.lines().all(|line| golden.lines().any(|old| old == line)), "{written}");
 }

@@ -11,19 +11,19 @@ use libp2p::identity::Keypair;
 use tokio::task::yield_now;
 
 use super::{
-    MAX_RUNNING, Network,
-    choose::format_node_names,
+    MAX_RUNNING_NODES, Network,
+    commands::CommandResult,
     memory::{self, Footprint},
-    perform::CommandResult,
+    selectors::format_node_names,
     sleeping::map_in_parallel,
 };
 use crate::{
-    command::{PlainKey, typed},
-    dht::{Distance, Event, NodeRoles, Position, times},
+    command::{PlainKey, format_key},
+    dht::{Distance, Event, NodeRoles, Position, pluralize},
     node,
     state::{
         DemoNetwork,
-        demo::{Life, Role},
+        demo::{LifecycleState, NodeRole},
     },
 };
 
@@ -41,7 +41,7 @@ const EXTRA_PREFIX_BITS: u32 = 3;
 impl Network {
     /// Checks that no node can reach another process or be reached from one. Nodes may only lie in such a network.
     fn check_isolation(&self) -> Result<(), String> {
-        if self.plan.node_config(0).stays_inside() {
+        if self.plan.node_config(0).is_isolated() {
             return Ok(());
         }
         Err("refused: nodes may lie only in a network that nobody outside can reach. Start one without --tcp, --listen, \
@@ -63,7 +63,7 @@ impl Network {
         let sybils = self.launch_sybils(identities).await;
 
         let names = format_node_names(&sybils);
-        let key = typed(key.key());
+        let key = format_key(key.key());
         let farthest_sybil_distance = sybils.iter().map(|sybil| self.distance_to(*sybil, &target)).max();
         if let Some(closer) = closest_node
             && closest_distance < farthest_sybil_distance
@@ -116,7 +116,7 @@ impl Network {
     pub(super) async fn stop_sybils(&mut self) -> CommandResult {
         let running_sybils: Vec<usize> = self.demo.borrow().sybils().collect();
         for &sybil in &running_sybils {
-            self.stop_node(sybil, Life::Dead).await;
+            self.stop_node(sybil, LifecycleState::Stopped).await;
         }
 
         // The roles also list the sybils that were killed earlier, which may still be in routing tables.
@@ -135,7 +135,7 @@ impl Network {
     /// Turns a random percentage of the nodes into liars, and makes all other liars honest.
     pub(super) fn set_liars(&mut self, percent: u8) -> CommandResult {
         self.check_isolation()?;
-        let sample = self.sample_nodes(percent, |role| role != Role::Unreachable);
+        let sample = self.sample_nodes(percent, |role| role != NodeRole::Unreachable);
         let count = sample.chosen.len();
         let total = sample.population;
 
@@ -155,7 +155,7 @@ impl Network {
         if node_index == self.observed.node_index {
             return Err(format!("{restart_note}: `be` another node first"));
         }
-        if self.demo.borrow().nodes[node_index].holds > 0 {
+        if self.demo.borrow().nodes[node_index].record_count > 0 {
             return Err(format!("{restart_note}, so it would lose its records: choose a node that holds nothing"));
         }
 
@@ -166,13 +166,13 @@ impl Network {
         };
         let table = peers
             .iter()
-            .filter_map(|peer| self.demo.borrow().number(peer))
+            .filter_map(|peer| self.demo.borrow().index_of(peer))
             .map(|other| self.plan.table_entry(other))
             .collect();
 
         self.supervisor.kill(node_index).await;
         self.plan.disjoint_path_nodes.insert(node_index);
-        self.start_node(node_index, node::Config { table: Some(table), ..self.plan.node_config(node_index) });
+        self.start_node(node_index, node::Config { initial_table: Some(table), ..self.plan.node_config(node_index) });
         Ok(())
     }
 
@@ -204,11 +204,11 @@ fn check_sybil_limits(count: usize, node_count: usize) -> Result<(), String> {
     if count * node_count > MAX_SEARCH_EFFORT {
         return Err(format!(
             "it would take too long to find {} this close to a key among {node_count} nodes: use a network of at most {}",
-            times(count, "position"),
+            pluralize(count, "position"),
             MAX_SEARCH_EFFORT / count
         ));
     }
-    memory::check_available(count, Footprint::Settled, MAX_RUNNING)
+    memory::check_available(count, Footprint::Settled, MAX_RUNNING_NODES)
 }
 
 /// Generates `count` identities that are closer to `target` than `closest_distance`, or close enough for a network of
@@ -221,7 +221,7 @@ async fn find_close_identities(
 ) -> Vec<Keypair> {
     let sufficient_prefix_bits = node_count.next_power_of_two().ilog2() + EXTRA_PREFIX_BITS;
     let is_close = |identity: &Keypair| {
-        let distance = Position::of_peer(&identity.public().to_peer_id()).distance(target);
+        let distance = Position::from_peer(&identity.public().to_peer_id()).distance(target);
         u32::from(distance.leading_zeros()) >= sufficient_prefix_bits
             || closest_distance.is_none_or(|closest| distance < closest)
     };
@@ -245,7 +245,7 @@ pub(super) fn apply_roles_to_table(demo: &DemoNetwork, node_index: usize, k: usi
     if **demo.roles() == NodeRoles::default() {
         return;
     }
-    table.retain(|other| !matches!(demo.nodes[*other].role, Role::Sybil | Role::Unreachable));
+    table.retain(|other| !matches!(demo.nodes[*other].role, NodeRole::Sybil | NodeRole::Unreachable));
 
     let bucket_of = |other: usize| demo.nodes[other].position.common_prefix(&demo.nodes[node_index].position);
     for sybil in demo.sybils() {

@@ -23,7 +23,7 @@ static BASE_POINT_MULTIPLES: LazyLock<[Vec<EdwardsPoint>; 32]> = LazyLock::new(|
 });
 
 fn secret_key(seed: u64, node_index: usize) -> [u8; 32] {
-    *Position::of(format!("kadscope practice node {seed} {node_index}").as_bytes()).bytes()
+    *Position::from_preimage(format!("kadscope practice node {seed} {node_index}").as_bytes()).bytes()
 }
 
 pub(super) fn identity(seed: u64, node_index: usize) -> Keypair {

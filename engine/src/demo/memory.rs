@@ -3,7 +3,7 @@
 
 use std::{fs, path::Path};
 
-use crate::dht::times;
+use crate::dht::pluralize;
 
 /// `libp2p-kad` reserves 256 buckets of 8 KB per node, and writes to few of them. With jemalloc, the untouched buckets
 /// take no physical memory.
@@ -92,7 +92,7 @@ pub(super) fn check_available(count: usize, footprint: Footprint, max_count: usi
 }
 
 /// Returns how many networks of this size fit into memory, if each runs in its own process and makes a few lookups.
-pub fn room_for_networks(node_count: usize, all_nodes_run: bool) -> usize {
+pub fn max_parallel_networks(node_count: usize, all_nodes_run: bool) -> usize {
     let node_count = node_count as u64;
     let node_bytes = if all_nodes_run {
         node_count * Footprint::Joining.bytes()
@@ -120,7 +120,7 @@ fn check_against_limits(
     if count > max_count {
         return Err(match max_count {
             0 => "this demo network has no room for more nodes".to_owned(),
-            _ => format!("this demo network has room for only {}", times(max_count, "more node")),
+            _ => format!("this demo network has room for only {}", pluralize(max_count, "more node")),
         });
     }
     Ok(())
@@ -132,7 +132,7 @@ fn format_memory_error(
     allowed_count: usize,
     available_bytes: Option<u64>,
 ) -> String {
-    let nodes = times(count, "more node");
+    let nodes = pluralize(count, "more node");
     let needed = format_bytes(footprint.bytes().saturating_mul(count as u64));
     let when = if footprint == Footprint::Joining { " while their connections are open" } else { "" };
     let free = available_bytes.map(|bytes| format!(", and {} is free", format_bytes(bytes))).unwrap_or_default();

@@ -9,24 +9,24 @@
 //! events. The others report only the statistics that `DemoNetwork` holds.
 
 mod attack;
-mod choose;
 mod churn;
+mod commands;
 mod expiry;
-mod inside;
+mod inspect;
 mod keys;
 mod memory;
 mod open_files;
 mod oracle;
-mod perform;
 mod plan;
+mod selectors;
 mod sleeping;
 mod statistics;
 mod supervisor;
 mod tables;
 mod unreachable;
 
-pub use memory::room_for_networks;
-pub use tables::Tables;
+pub use memory::max_parallel_networks;
+pub use tables::SettledTables;
 
 use std::{collections::VecDeque, io, net::IpAddr, time::Duration};
 
@@ -37,15 +37,15 @@ use tokio::{
 
 use crate::{
     command::{DemoCommand, ModeChoice},
-    dht::{Event, PeerId, Position, SessionInfo, Timestamp, Warning, system},
-    node::{self, GivenCommand, Observer, Plot, Policy},
+    dht::{Event, PeerId, Position, SessionInfo, Timestamp, Warning, describe_io_error},
+    node::{self, LiarSet, Observer, Policy, SubmittedCommand},
     state::{
         DemoNetwork,
-        demo::{Life, Role},
+        demo::{LifecycleState, NodeRole},
     },
 };
 use churn::Churn;
-use inside::InspectedNode;
+use inspect::InspectedNode;
 use memory::Footprint;
 use oracle::{LastTarget, ObservedNode};
 use plan::Plan;
@@ -56,10 +56,10 @@ use supervisor::{NodeFailure, Supervisor};
 /// Limit on the size of a demo network. More nodes would take gigabytes even while they sleep.
 pub const MAX_NODES: usize = 1_000_000;
 /// Limit on the size of a network in which no node sleeps. More nodes would take many gigabytes, and minutes to start.
-pub const MAX_RUNNING: usize = 10_000;
+pub const MAX_RUNNING_NODES: usize = 10_000;
 /// Limit on the size of a network with libp2p's default settings. For a while, nearly every node is connected to every
 /// other, at 35 kB for each end of a connection.
-pub const MAX_PLAIN: usize = 300;
+pub const MAX_PLAIN_NODES: usize = 300;
 /// The number of settled nodes that start at a time. Batching bounds the routing tables in memory, and shows progress.
 const START_BATCH_SIZE: usize = 64;
 /// The time between two nodes that join by bootstrapping. Many simultaneous joins cause storms of dials, because a full
@@ -74,18 +74,18 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Clone, Debug)]
 pub struct Config {
     /// The number of nodes, including n0. Must be at least 1.
-    pub nodes: usize,
+    pub node_count: usize,
     /// The seed that determines all keys, routing tables and random choices.
     pub seed: u64,
     /// Whether the user chose the seed, in which case others may know it.
-    pub seeded: bool,
+    pub has_user_seed: bool,
     /// Whether nodes join one by one through bootstrapping, even if they could start with full routing tables.
     pub join: bool,
     /// The one-way latency between two nodes.
     pub latency: Duration,
     /// The IP address on which the nodes listen for TCP, so that other machines can join. With `None`, they use the
     /// memory transport.
-    pub tcp: Option<IpAddr>,
+    pub tcp_ip: Option<IpAddr>,
     /// The configuration of n0, apart from its identity. The other nodes share its Kademlia settings.
     pub node: node::Config,
 }
@@ -93,8 +93,8 @@ pub struct Config {
 impl Config {
     /// Creates the configuration of a network without latency whose nodes start with full routing tables.
     pub fn new(nodes: usize, seed: u64, node: node::Config) -> Self {
-        let node = node::Config { policy: Policy::DEMO, records: node::RecordRules::Any, ..node };
-        Self { nodes, seed, seeded: false, join: false, latency: Duration::ZERO, tcp: None, node }
+        let node = node::Config { policy: Policy::DEMO, record_rules: node::RecordRules::Any, ..node };
+        Self { node_count: nodes, seed, has_user_seed: false, join: false, latency: Duration::ZERO, tcp_ip: None, node }
     }
 
     /// Returns whether nodes join one after another, instead of starting with full routing tables.
@@ -105,26 +105,26 @@ impl Config {
     /// Returns how many nodes may run at a time.
     fn max_nodes(&self) -> usize {
         match self.node.policy {
-            Policy::PLAIN => MAX_PLAIN,
+            Policy::REGULAR => MAX_PLAIN_NODES,
             _ if self.may_sleep() => MAX_NODES,
-            _ => MAX_RUNNING,
+            _ => MAX_RUNNING_NODES,
         }
     }
 
     /// Returns whether nodes start only when they are needed. That is impossible if they join by bootstrapping, or if
     /// other processes can dial them over TCP.
     fn may_sleep(&self) -> bool {
-        !self.forms_by_bootstrap() && self.tcp.is_none()
+        !self.forms_by_bootstrap() && self.tcp_ip.is_none()
     }
 
     /// Returns the session that n0 will report at its start.
-    pub fn session(&self) -> SessionInfo {
+    pub fn session_info(&self) -> SessionInfo {
         let identity = keys::identity(self.seed, 0);
-        node::Config { identity, nodes: self.nodes, ..self.node.clone() }.session()
+        node::Config { identity, demo_node_count: self.node_count, ..self.node.clone() }.session_info()
     }
 
     /// Returns the peer ID of a node, which need not exist yet.
-    pub fn peer(&self, node_index: usize) -> PeerId {
+    pub fn peer_id(&self, node_index: usize) -> PeerId {
         keys::identity(self.seed, node_index).public().to_peer_id()
     }
 }
@@ -133,17 +133,17 @@ impl Config {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DemoOrder {
     /// A command for the observed node.
-    Node(GivenCommand),
+    Node(SubmittedCommand),
     /// A command for the network as a whole.
     Network {
         /// The ID of the command.
-        n: u64,
+        command_id: u64,
         /// The line as typed.
         line: String,
         command: DemoCommand,
     },
     /// Inspects a node while its page is open. `None` stops the inspection.
-    LookInto(Option<PeerId>),
+    Inspect(Option<PeerId>),
 }
 
 /// The reason why a demo network could not start.
@@ -152,17 +152,17 @@ pub enum Error {
     #[error(transparent)]
     Node(#[from] node::Error),
     /// No port is free for a node.
-    #[error("no TCP port for a demo node: {}. --tcp needs an address of this machine", system(.0))]
+    #[error("no TCP port for a demo node: {}. --tcp needs an address of this machine", describe_io_error(.0))]
     Port(io::Error),
     /// The machine has too little memory or allows too few open files.
     #[error("{0}")]
     TooLarge(String),
     #[error("a demo node stopped before it was ready")]
-    Lost,
+    NodeExited,
 }
 
 /// Provides an observer for each node that is selected.
-pub trait Observers: Send {
+pub trait ObserverFactory: Send {
     /// Returns the observer that receives this node's events from now on.
     fn observer_of(&mut self, session: &SessionInfo) -> Box<dyn Observer>;
 
@@ -178,7 +178,7 @@ pub async fn run(
     config: Config,
     demo: watch::Sender<DemoNetwork>,
     mut orders: mpsc::Receiver<DemoOrder>,
-    observers: Box<dyn Observers>,
+    observers: Box<dyn ObserverFactory>,
 ) -> Result<(), Error> {
     let mut network = Network::new(&config, demo, observers);
     network.build().await?;
@@ -219,7 +219,7 @@ impl PendingSwitch {
     /// Waits until the node is no longer joining, or the deadline has passed. Never completes for `None`.
     async fn wait(switch: Option<&mut Self>) {
         let Some(Self { node_index, deadline, demo, .. }) = switch else { return std::future::pending().await };
-        let is_done_joining = |demo: &DemoNetwork| demo.nodes[*node_index].life != Life::Waiting;
+        let is_done_joining = |demo: &DemoNetwork| demo.nodes[*node_index].state != LifecycleState::Waiting;
         let _ = timeout_at(*deadline, demo.wait_for(is_done_joining)).await;
     }
 }
@@ -233,14 +233,14 @@ struct Network {
     pending_events: mpsc::UnboundedReceiver<Event>,
     refresh: RefreshTimer,
     supervisor: Supervisor,
-    observers: Box<dyn Observers>,
+    observers: Box<dyn ObserverFactory>,
     observed: ObservedNode,
     pending_switch: Option<PendingSwitch>,
     inspected: InspectedNode,
     last_target: LastTarget,
     churn: Churn,
     /// The nodes that lie.
-    plot: Plot,
+    plot: LiarSet,
     rng: fastrand::Rng,
     /// The indices of the nodes that are waiting to join.
     join_queue: VecDeque<usize>,
@@ -249,12 +249,12 @@ struct Network {
 }
 
 impl Network {
-    fn new(config: &Config, demo: watch::Sender<DemoNetwork>, mut observers: Box<dyn Observers>) -> Self {
+    fn new(config: &Config, demo: watch::Sender<DemoNetwork>, mut observers: Box<dyn ObserverFactory>) -> Self {
         let plan = Plan::new(config);
-        let observed = ObservedNode::new(0, observers.observer_of(&config.session()));
+        let observed = ObservedNode::new(0, observers.observer_of(&config.session_info()));
         let (events_tx, pending_events) = mpsc::unbounded_channel();
         let statistics = StatisticsCollector::new(demo.clone(), events_tx, plan.paths.clone());
-        let plot = Plot::default();
+        let plot = LiarSet::default();
 
         Self {
             supervisor: Supervisor::new(statistics.clone(), plot.clone()),
@@ -279,7 +279,7 @@ impl Network {
 
     /// Forms the network, and starts to observe n0.
     async fn build(&mut self) -> Result<(), Error> {
-        let node_count = self.plan.config.nodes;
+        let node_count = self.plan.config.node_count;
         if self.plan.config.may_sleep() {
             self.build_asleep(node_count).await?;
         } else if self.plan.config.forms_by_bootstrap() {
@@ -298,7 +298,7 @@ impl Network {
 
         self.start_node(0, self.plan.node_config(0));
         self.supervisor.wait_until_ready(1).await?;
-        self.demo.send_modify(|demo| demo.started = 1);
+        self.demo.send_modify(|demo| demo.started_count = 1);
         self.join_queue.extend(1..node_count);
         Ok(())
     }
@@ -307,25 +307,28 @@ impl Network {
     async fn build_settled(&mut self, node_count: usize) -> Result<(), Error> {
         self.add_initial_nodes(node_count, Footprint::Settled)?;
 
-        let positions = (0..node_count).map(|node_index| Position::of_peer(&self.plan.peer(node_index))).collect();
-        let tables = Tables::new(positions, self.plan.config.seed);
+        let positions = (0..node_count).map(|node_index| Position::from_peer(&self.plan.peer(node_index))).collect();
+        let tables = SettledTables::new(positions, self.plan.config.seed);
         let k = self.plan.config.node.k;
 
         for batch_start in (0..node_count).step_by(START_BATCH_SIZE) {
             let batch_end = (batch_start + START_BATCH_SIZE).min(node_count);
             for node_index in batch_start..batch_end {
-                let table = tables.of(node_index, k).map(|other| self.plan.table_entry(other)).collect();
-                self.start_node(node_index, node::Config { table: Some(table), ..self.plan.node_config(node_index) });
+                let table = tables.entries(node_index, k).map(|other| self.plan.table_entry(other)).collect();
+                self.start_node(
+                    node_index,
+                    node::Config { initial_table: Some(table), ..self.plan.node_config(node_index) },
+                );
             }
             self.supervisor.wait_until_ready(batch_end - batch_start).await?;
-            self.demo.send_modify(|demo| demo.started = batch_end);
+            self.demo.send_modify(|demo| demo.started_count = batch_end);
         }
         Ok(())
     }
 
     /// Adds the nodes of a network in which none sleeps, without starting them, and applies the configured latency.
     fn add_initial_nodes(&mut self, node_count: usize, footprint: Footprint) -> Result<(), Error> {
-        self.check_resources(node_count, footprint, MAX_RUNNING).map_err(Error::TooLarge)?;
+        self.check_resources(node_count, footprint, MAX_RUNNING_NODES).map_err(Error::TooLarge)?;
         for _ in 0..node_count {
             self.add_node().map_err(Error::Port)?;
         }
@@ -336,7 +339,7 @@ impl Network {
     /// Checks that `count` more nodes fit within `max_count`, the free memory, and the limit on open files.
     fn check_resources(&self, count: usize, footprint: Footprint, max_count: usize) -> Result<(), String> {
         memory::check_available(count, footprint, max_count)?;
-        if self.plan.config.tcp.is_some() {
+        if self.plan.config.tcp_ip.is_some() {
             open_files::check_available(count, self.plan.len(), footprint)?;
         }
         Ok(())
@@ -354,8 +357,8 @@ impl Network {
     }
 
     fn start_node(&mut self, node_index: usize, config: node::Config) {
-        let link = Some(self.plan.paths.end(&self.plan.address(node_index)));
-        let is_unreachable = self.demo.borrow().nodes[node_index].role == Role::Unreachable;
+        let link = Some(self.plan.paths.register_node(&self.plan.address(node_index)));
+        let is_unreachable = self.demo.borrow().nodes[node_index].role == NodeRole::Unreachable;
         let mode = if is_unreachable { ModeChoice::Client } else { config.mode };
         self.supervisor.start(node_index, node::Config { mode, link, ..config });
     }
@@ -370,8 +373,8 @@ impl Network {
         self.start_node(node_index, node::Config { peers, ..self.plan.node_config(node_index) });
 
         self.demo.send_modify(|demo| {
-            let started = (node_index + 1).min(demo.wanted);
-            demo.started = demo.started.max(started);
+            let started = (node_index + 1).min(demo.initial_size);
+            demo.started_count = demo.started_count.max(started);
         });
     }
 
@@ -390,6 +393,6 @@ impl Network {
     async fn on_node_failure(&mut self, failure: NodeFailure) {
         let NodeFailure { node_index, reason } = failure;
         self.emit(Event::Notice { warning: Warning::NodeFailed { number: node_index, reason } });
-        self.stop_node(node_index, Life::Dead).await;
+        self.stop_node(node_index, LifecycleState::Stopped).await;
     }
 }

@@ -3,7 +3,7 @@
 //! Each node has a listening socket, and each connection takes two more, because both of its ends are in this process.
 
 use super::memory::Footprint;
-use crate::{dht::times, node::open_files};
+use crate::{dht::pluralize, node::open_files};
 
 /// The files that a node opens while it joins by bootstrapping, as measured with 120 joining nodes.
 const FILES_PER_JOINING_NODE: u64 = 30;
@@ -28,7 +28,7 @@ fn check_against_limit(count: usize, existing_count: usize, footprint: Footprint
 
     let max_count = (0..count).take_while(|count| needed_for(*count) <= limit).last().unwrap_or(0);
     let advice = if max_count == 0 { "Start without --tcp".to_owned() } else { format!("Start at most {max_count}") };
-    let nodes = times(count, "more node");
+    let nodes = pluralize(count, "more node");
     Err(format!(
         "not enough open files: {nodes} over TCP would need about {needed}, and this system allows {limit}. {advice}, or \
          raise the limit (`ulimit -n`)"

@@ -17,11 +17,11 @@ use tokio::{sync::watch, task::JoinSet, time::sleep};
 
 use super::Network;
 use crate::{
-    dht::{Cause, Event, Key, Kind, LyingPeers, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind, Truth},
+    dht::{Cause, Event, GroundTruth, Key, Kind, LyingPeers, NodeEvent, PeerId, Phase, QueryId, Rpc, RpcKind},
     node::Observer,
     state::{
         DemoNetwork,
-        demo::{Holding, Life, Role},
+        demo::{LifecycleState, NodeRole, RecordKind},
     },
 };
 
@@ -34,7 +34,7 @@ const ARRIVAL_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// The key of a query, and the kind of record that the query is about.
 #[derive(Clone)]
 pub(super) struct Target {
-    pub(super) holding: Holding,
+    pub(super) holding: RecordKind,
     pub(super) key: Key,
 }
 
@@ -148,7 +148,7 @@ impl Observer for GroundTruthObserver {
         match &event {
             Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, .. }) if *kind != Kind::Bootstrap => {
                 if matches!(cause, Cause::Command(_)) {
-                    *self.last_target.lock() = Some(Target { holding: Holding::of(*kind), key: key.clone() });
+                    *self.last_target.lock() = Some(Target { holding: RecordKind::for_query(*kind), key: key.clone() });
                 }
                 self.queries.insert(*query, TrackedQuery::new(*kind, key.clone()));
             }
@@ -198,45 +198,49 @@ impl TrackedQuery {
             return true;
         }
 
-        let holders: HashSet<usize> = demo.knowing(&self.key, provider).collect();
+        let holders: HashSet<usize> = demo.provider_holders(&self.key, provider).collect();
         self.announced_to
             .iter()
-            .filter_map(|peer| demo.number(peer))
-            .filter(|node_index| demo.nodes[*node_index].life == Life::Alive)
+            .filter_map(|peer| demo.index_of(peer))
+            .filter(|node_index| demo.nodes[*node_index].state == LifecycleState::Running)
             .all(|node_index| holders.contains(&node_index))
     }
 
     /// Returns the actual state of the query's key, as `local_peer` could find it, and which responders lied.
-    fn ground_truth(&self, demo: &DemoNetwork, local_peer: PeerId, k: usize) -> Truth {
+    fn ground_truth(&self, demo: &DemoNetwork, local_peer: PeerId, k: usize) -> GroundTruth {
         let key = &self.key;
-        let holding = Holding::of(self.kind);
+        let holding = RecordKind::for_query(self.kind);
         let peer_of = |node_index: usize| demo.nodes[node_index].peer;
 
-        let mut truth = Truth {
+        let mut truth = GroundTruth {
             closest: demo.closest(&key.position(), k, Some(&local_peer)).into_iter().map(peer_of).collect(),
             holders: holders_by_distance(demo, holding, key),
             guests: demo.guests.servers().copied().collect(),
             is_lost: demo.is_lost(holding, key),
             unreachable: u32::try_from(demo.roles().unreachable.len()).unwrap_or(u32::MAX),
-            ..Truth::default()
+            ..GroundTruth::default()
         };
 
         if self.kind.asks_each() {
-            let joined_later =
-                |peer: &PeerId| demo.number(peer).is_some_and(|node_index| demo.began_later(node_index, holding, key));
-            truth.later = truth.closest.iter().copied().filter(joined_later).collect();
+            let joined_later = |peer: &PeerId| {
+                demo.index_of(peer).is_some_and(|node_index| demo.started_after_record(node_index, holding, key))
+            };
+            truth.late_joiners = truth.closest.iter().copied().filter(joined_later).collect();
         }
 
         match holding {
-            Holding::Provider => truth.knowing = Some(demo.knowing(key, &local_peer).map(peer_of).collect()),
-            Holding::Value => {
+            RecordKind::Provider => {
+                truth.provider_holders = Some(demo.provider_holders(key, &local_peer).map(peer_of).collect())
+            }
+            RecordKind::Value => {
                 // Publishers are only worth listing if they compete for the key.
                 let publishers = demo.publishers(key);
                 if publishers.len() > 1 {
                     truth.publishers = publishers.iter().map(|publisher| format!("n{publisher}")).collect();
                 }
-                truth.replaced =
-                    demo.replaced(key).map(|(current, previous)| (format!("n{current}"), format!("n{previous}")));
+                truth.replaced = demo
+                    .displaced_publisher(key)
+                    .map(|(current, previous)| (format!("n{current}"), format!("n{previous}")));
             }
         }
 
@@ -246,8 +250,8 @@ impl TrackedQuery {
         }
 
         let lying = LyingPeers {
-            sybils: self.responders_with_role(demo, Role::Sybil),
-            liars: self.responders_with_role(demo, Role::Liar),
+            sybils: self.responders_with_role(demo, NodeRole::Sybil),
+            liars: self.responders_with_role(demo, NodeRole::Liar),
         };
         if lying != LyingPeers::default() {
             truth.lying = Some(lying.into());
@@ -256,15 +260,16 @@ impl TrackedQuery {
     }
 
     /// Returns the responders that have this role, sorted and without duplicates.
-    fn responders_with_role(&self, demo: &DemoNetwork, role: Role) -> Vec<PeerId> {
-        let has_role = |peer: &PeerId| demo.number(peer).is_some_and(|node_index| demo.nodes[node_index].role == role);
+    fn responders_with_role(&self, demo: &DemoNetwork, role: NodeRole) -> Vec<PeerId> {
+        let has_role =
+            |peer: &PeerId| demo.index_of(peer).is_some_and(|node_index| demo.nodes[node_index].role == role);
         let peers: BTreeSet<PeerId> = self.responders.iter().copied().filter(has_role).collect();
         peers.into_iter().collect()
     }
 }
 
 /// Returns the nodes that hold a record for `key`, closest first.
-fn holders_by_distance(demo: &DemoNetwork, holding: Holding, key: &Key) -> Vec<PeerId> {
+fn holders_by_distance(demo: &DemoNetwork, holding: RecordKind, key: &Key) -> Vec<PeerId> {
     let target = key.position();
     let mut holders: Vec<_> = demo.holders(holding, key).map(|node_index| &demo.nodes[node_index]).collect();
     holders.sort_by_cached_key(|node| node.position.distance(&target));

@@ -65,11 +65,11 @@ impl Plan {
     /// Adds a node and returns its index. Fails if the node needs a TCP port and none is available.
     pub(super) fn add_node(&mut self) -> io::Result<usize> {
         let node_index = self.peers.len();
-        if let Some(ip) = self.config.tcp {
+        if let Some(ip) = self.config.tcp_ip {
             let port = self.allocate_tcp_port(ip)?;
             self.tcp_ports.push(port);
         }
-        self.peers.push(self.config.peer(node_index));
+        self.peers.push(self.config.peer_id(node_index));
         Ok(node_index)
     }
 
@@ -117,7 +117,7 @@ impl Plan {
     }
 
     pub(super) fn address(&self, node_index: usize) -> Multiaddr {
-        match self.config.tcp {
+        match self.config.tcp_ip {
             Some(ip) => Multiaddr::from(ip).with(Protocol::Tcp(self.tcp_ports[node_index])),
             None => Multiaddr::empty().with(Protocol::Memory(self.first_memory_port + node_index as u64)),
         }
@@ -137,11 +137,11 @@ impl Plan {
     pub(super) fn node_config(&self, node_index: usize) -> node::Config {
         let template = &self.config.node;
         let is_first = node_index == 0;
-        let is_exposed = self.config.tcp.is_some() || (is_first && !template.listen.is_empty());
+        let is_exposed = self.config.tcp_ip.is_some() || (is_first && !template.listen.is_empty());
 
         let mut config = node::Config {
             identity: identity(self.config.seed, node_index),
-            nodes: self.config.nodes,
+            demo_node_count: self.config.node_count,
             policy: if is_exposed { template.policy.exposed() } else { template.policy },
             disjoint_paths: template.disjoint_paths || self.disjoint_path_nodes.contains(&node_index),
             ..template.clone()
@@ -169,7 +169,7 @@ mod tests {
     #[test]
     fn concurrent_networks_assign_distinct_ports() {
         let node = node::Config::new(identity(0, 0));
-        let config = Config { tcp: Some([127, 0, 0, 1].into()), ..Config::new(500, 7, node) };
+        let config = Config { tcp_ip: Some([127, 0, 0, 1].into()), ..Config::new(500, 7, node) };
         let new_plan = || Plan { next_tcp_port: TCP_PORTS.start, ..Plan::new(&config) };
         let mut plans = [new_plan(), new_plan()];
 

@@ -20,15 +20,15 @@ use tokio::{
 };
 
 use super::{
-    Error, Network, Tables,
+    Error, Network, SettledTables,
     attack::apply_roles_to_table,
     keys,
     memory::{self, Footprint},
 };
 use crate::{
     dht::{Event, Multiaddr, PeerId, StartedNodes, Warning},
-    node::{self, NodeOrder, Slept},
-    state::demo::{DemoNode, Life, Role},
+    node::{self, NodeMessage, SavedState},
+    state::demo::{DemoNode, LifecycleState, NodeRole},
 };
 
 /// The number of peer IDs that are derived at a time. Between batches, the screen can be redrawn to show progress.
@@ -41,7 +41,7 @@ const IDLE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The state that is needed to wake nodes and to put them back to sleep.
 pub(super) struct SleepState {
     /// The routing tables of nodes that have learned nothing since the network started.
-    initial_tables: Tables,
+    initial_tables: SettledTables,
     network_start: Instant,
     /// The saved state of each node that has run before.
     saved: HashMap<usize, SavedNode>,
@@ -61,7 +61,7 @@ pub(super) struct SleepState {
 /// What a node retains while it sleeps.
 #[derive(Default)]
 struct SavedNode {
-    slept: Slept,
+    slept: SavedState,
     /// The routing table, or `None` if it is still the initial one.
     table: Option<SavedTable>,
 }
@@ -84,10 +84,10 @@ impl SleepState {
     /// Creates the state of a network in which no node sleeps.
     pub(super) fn disabled() -> Self {
         let (_, dialed_rx) = mpsc::unbounded_channel();
-        Self::new(Tables::new(Vec::new(), 0), dialed_rx)
+        Self::new(SettledTables::new(Vec::new(), 0), dialed_rx)
     }
 
-    fn new(initial_tables: Tables, dialed_rx: mpsc::UnboundedReceiver<usize>) -> Self {
+    fn new(initial_tables: SettledTables, dialed_rx: mpsc::UnboundedReceiver<usize>) -> Self {
         let now = Instant::now();
         Self {
             initial_tables,
@@ -112,7 +112,7 @@ impl SleepState {
     }
 
     /// Replaces the routing tables that nodes wake up with, including the saved ones.
-    pub(super) fn replace_tables(&mut self, tables: Tables) {
+    pub(super) fn replace_tables(&mut self, tables: SettledTables) {
         if !self.is_enabled() {
             return;
         }
@@ -155,28 +155,28 @@ impl Network {
         for batch_start in (0..node_count).step_by(KEY_BATCH_SIZE) {
             let batch_end = (batch_start + KEY_BATCH_SIZE).min(node_count);
             let nodes = map_in_parallel(batch_start..batch_end, |chunk| {
-                keys::peer_ids(seed, chunk).map(DemoNode::of).collect()
+                keys::peer_ids(seed, chunk).map(DemoNode::new).collect()
             });
             self.plan.add_peers(nodes.iter().map(|node| node.peer));
             self.demo.send_modify(|demo| {
                 demo.extend(nodes);
                 // The count is only complete once n0 is ready.
-                demo.started = batch_end.min(node_count - 1);
+                demo.started_count = batch_end.min(node_count - 1);
             });
             yield_now().await;
         }
 
         let positions = self.demo.borrow().nodes.iter().map(|node| node.position).collect();
         let (dialed_tx, dialed_rx) = mpsc::unbounded_channel();
-        self.plan.paths.let_sleep(self.plan.memory_ports(), dialed_tx);
-        self.sleep = SleepState::new(Tables::new(positions, seed), dialed_rx);
+        self.plan.paths.enable_sleep(self.plan.memory_ports(), dialed_tx);
+        self.sleep = SleepState::new(SettledTables::new(positions, seed), dialed_rx);
 
         let table_sizes = self.sleep.initial_tables.sizes(self.plan.config.node.k);
         self.set_latency(self.plan.config.latency);
         self.demo.send_modify(|demo| {
             for (node_index, size) in table_sizes.into_iter().enumerate() {
-                demo.nodes[node_index].table = size;
-                demo.set_life(node_index, Life::Alive);
+                demo.nodes[node_index].table_size = size;
+                demo.set_state(node_index, LifecycleState::Running);
             }
         });
         let peers = (0..node_count).map(|node_index| self.plan.peer(node_index)).collect();
@@ -184,7 +184,7 @@ impl Network {
 
         self.wake(0);
         self.supervisor.wait_until_ready(1).await?;
-        self.demo.send_modify(|demo| demo.started = node_count);
+        self.demo.send_modify(|demo| demo.started_count = node_count);
         Ok(())
     }
 
@@ -214,7 +214,8 @@ impl Network {
             return;
         }
 
-        let is_alive = self.demo.borrow().nodes.get(node_index).is_some_and(|node| node.life == Life::Alive);
+        let is_alive =
+            self.demo.borrow().nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Running);
         let has_table =
             self.sleep.saved.contains_key(&node_index) || node_index < self.sleep.initial_tables.node_count();
         if !is_alive || !has_table {
@@ -225,10 +226,11 @@ impl Network {
 
         let slept = match self.sleep.saved.get_mut(&node_index) {
             Some(saved) => std::mem::take(&mut saved.slept),
-            None => Slept { since: self.sleep.network_start, ..Slept::default() },
+            None => SavedState { started_at: self.sleep.network_start, ..SavedState::default() },
         };
         let table = self.restore_table(node_index);
-        let config = node::Config { table: Some(table), slept: Some(slept), ..self.plan.node_config(node_index) };
+        let config =
+            node::Config { initial_table: Some(table), saved_state: Some(slept), ..self.plan.node_config(node_index) };
         self.start_node(node_index, config);
     }
 
@@ -239,7 +241,7 @@ impl Network {
 
         let mut nodes: Vec<usize> = match saved_table {
             Some(table) => table.nodes.iter().map(|other| *other as usize).collect(),
-            None => self.sleep.initial_tables.of(node_index, k).collect(),
+            None => self.sleep.initial_tables.entries(node_index, k).collect(),
         };
         apply_roles_to_table(&self.demo.borrow(), node_index, k, &mut nodes);
 
@@ -257,8 +259,8 @@ impl Network {
 
         let mut requests = Vec::new();
         for &node_index in &idle {
-            if self.sleep.idle.contains(&node_index) && self.plan.paths.hold_dials(node_index) {
-                requests.push((node_index, self.supervisor.request(node_index, NodeOrder::Sleep)));
+            if self.sleep.idle.contains(&node_index) && self.plan.paths.try_hold_dials(node_index) {
+                requests.push((node_index, self.supervisor.request(node_index, NodeMessage::Sleep)));
             }
         }
         self.sleep.idle = idle;
@@ -279,7 +281,7 @@ impl Network {
         self.supervisor.kill_all(asleep.iter().map(|(node_index, _)| *node_index)).await;
         for (node_index, slept) in asleep {
             self.save_state(node_index, slept);
-            self.plan.paths.fell_asleep(node_index);
+            self.plan.paths.mark_asleep(node_index);
         }
     }
 
@@ -291,8 +293,11 @@ impl Network {
             let must_stay_awake = *node_index == 0
                 || self.inspected.node_index == Some(*node_index)
                 || self.sleep.pinned.contains(node_index)
-                || node.role == Role::Sybil;
-            node.life == Life::Alive && node.connections == 0 && node.holds == 0 && !must_stay_awake
+                || node.role == NodeRole::Sybil;
+            node.state == LifecycleState::Running
+                && node.connection_count == 0
+                && node.record_count == 0
+                && !must_stay_awake
         };
         self.supervisor.running_nodes().filter(is_idle).collect()
     }
@@ -304,7 +309,7 @@ impl Network {
     }
 
     /// Saves what a node needs when it wakes up.
-    fn save_state(&mut self, node_index: usize, mut slept: Slept) {
+    fn save_state(&mut self, node_index: usize, mut slept: SavedState) {
         let changed_table = slept.table.take();
         let saved = self.sleep.saved.entry(node_index).or_default();
         saved.slept = slept;
@@ -314,7 +319,7 @@ impl Network {
         let mut nodes = Vec::new();
         let mut guests = Vec::new();
         for (peer, address) in entries {
-            match demo.number(&peer).map(u32::try_from) {
+            match demo.index_of(&peer).map(u32::try_from) {
                 Some(Ok(other)) => nodes.push(other),
                 _ => guests.push((peer, address)),
             }

@@ -19,11 +19,11 @@ use tokio::{
 
 use super::expiry::{ExpiryQueue, HeldRecord};
 use crate::{
-    dht::{Event, Key, Mode, NodeEvent, RemovalReason, without_peer},
+    dht::{Event, Key, Mode, NodeEvent, RemovalReason, strip_peer_id},
     node::{Statistic, StatisticsSink, link::Paths},
     state::{
         DemoNetwork,
-        demo::{Holding, Life},
+        demo::{LifecycleState, RecordKind},
     },
 };
 
@@ -128,8 +128,8 @@ impl RefreshTimer {
         self.statistics.demo.send_modify(|demo| {
             for HeldRecord { node_index, provider, key } in expired {
                 match provider {
-                    Some(provider) => demo.knows_provider(node_index, &key, provider, false),
-                    None => demo.holds(node_index, Holding::Value, &key, false),
+                    Some(provider) => demo.set_provider_holder(node_index, &key, provider, false),
+                    None => demo.set_holder(node_index, RecordKind::Value, &key, false),
                 }
             }
         });
@@ -145,30 +145,30 @@ fn apply_statistic(
 ) -> Option<Event> {
     match statistic {
         // A node that wakes up already counted as running.
-        Statistic::Ready if demo.nodes[node_index].life == Life::Alive => {}
+        Statistic::Ready if demo.nodes[node_index].state == LifecycleState::Running => {}
         Statistic::Ready => {
-            demo.set_life(node_index, Life::Alive);
+            demo.set_state(node_index, LifecycleState::Running);
             return Some(Event::NodeStarted { name: format!("n{node_index}"), peer: demo.nodes[node_index].peer });
         }
         Statistic::Mode(mode) => demo.nodes[node_index].is_client = mode == Mode::Client,
-        Statistic::Connections(count) => demo.nodes[node_index].connections = count,
-        Statistic::Table(entries) => demo.nodes[node_index].table = entries,
-        Statistic::Served => demo.nodes[node_index].served += 1,
+        Statistic::Connections(count) => demo.nodes[node_index].connection_count = count,
+        Statistic::Table(entries) => demo.nodes[node_index].table_size = entries,
+        Statistic::RequestReceived => demo.nodes[node_index].requests_served += 1,
         Statistic::Store(event) => apply_store_event(demo, &mut expiry.lock(), node_index, &event),
-        Statistic::Met { peer, address } => {
-            let address = without_peer(address);
-            let is_guest = demo.number(&peer).is_none();
-            if is_guest && demo.guests.met(node_index, peer, address.clone()) {
+        Statistic::PeerConnected { peer, address } => {
+            let address = strip_peer_id(address);
+            let is_guest = demo.index_of(&peer).is_none();
+            if is_guest && demo.guests.on_connected(node_index, peer, address.clone()) {
                 return Some(Event::GuestJoined { peer, address });
             }
         }
         Statistic::Identified { peer, agent, address, is_server } => {
-            demo.guests.identified(&peer, agent, address.map(without_peer), is_server);
+            demo.guests.on_identified(&peer, agent, address.map(strip_peer_id), is_server);
         }
-        Statistic::Asks(asker) => demo.guests.leave_out(asker),
-        Statistic::Parted(peer) => demo.guests.parted(node_index, &peer),
-        Statistic::Unreached { peer, failure } => {
-            if demo.guests.unreached(&peer) {
+        Statistic::DirectClientId(asker) => demo.guests.add_probe_client(asker),
+        Statistic::PeerDisconnected(peer) => demo.guests.on_disconnected(node_index, &peer),
+        Statistic::DialFailed { peer, failure } => {
+            if demo.guests.on_dial_failed(&peer) {
                 return Some(Event::GuestLeft { peer, failure });
             }
         }
@@ -189,24 +189,24 @@ fn apply_store_event(demo: &mut DemoNetwork, expiry: &mut ExpiryQueue, node_inde
     match event {
         NodeEvent::RecordStored(record) => {
             let is_publisher = record.publisher == Some(demo.nodes[node_index].peer);
-            demo.holds(node_index, Holding::Value, &record.key, true);
+            demo.set_holder(node_index, RecordKind::Value, &record.key, true);
             if !is_publisher && demo.publishers(&record.key).contains(&node_index) {
-                demo.gives_way(node_index, &record.key);
+                demo.on_value_overwritten(node_index, &record.key);
             }
-            demo.publishes(node_index, &record.key, is_publisher);
+            demo.set_publisher(node_index, &record.key, is_publisher);
             update_expiry(&record.key, None, record.expires_in);
         }
         NodeEvent::RecordExpired { key, why } if *why != Some(RemovalReason::Replaced) => {
-            demo.holds(node_index, Holding::Value, key, false);
-            demo.publishes(node_index, key, false);
+            demo.set_holder(node_index, RecordKind::Value, key, false);
+            demo.set_publisher(node_index, key, false);
             update_expiry(key, None, None);
         }
         NodeEvent::ProviderAdded(record) => {
-            demo.knows_provider(node_index, &record.key, record.peer, true);
+            demo.set_provider_holder(node_index, &record.key, record.peer, true);
             update_expiry(&record.key, Some(record.peer), record.expires_in);
         }
         NodeEvent::ProviderExpired { key, peer, .. } => {
-            demo.knows_provider(node_index, key, *peer, false);
+            demo.set_provider_holder(node_index, key, *peer, false);
             update_expiry(key, Some(*peer), None);
         }
         // The node refused a record, or is about to store a replacement.

@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     dht::{Multiaddr, PeerId},
-    node::{self, NodeOrder, Observer, Plot},
+    node::{self, LiarSet, NodeMessage, Observer},
 };
 
 /// Limit on the orders queued for a node. It equals the limit for the whole network, because one node runs all typed
@@ -33,14 +33,14 @@ pub(super) struct Supervisor {
     /// The failures that have not been reported yet.
     failures: VecDeque<NodeFailure>,
     statistics: StatisticsCollector,
-    plot: Plot,
+    plot: LiarSet,
     /// Each node sends one message on this channel when it is ready.
     ready_tx: mpsc::UnboundedSender<()>,
     ready_rx: mpsc::UnboundedReceiver<()>,
 }
 
 struct RunningNode {
-    orders: mpsc::Sender<NodeOrder>,
+    orders: mpsc::Sender<NodeMessage>,
     task: AbortHandle,
     token: RunToken,
 }
@@ -53,7 +53,7 @@ pub(super) struct NodeFailure {
 }
 
 impl Supervisor {
-    pub(super) fn new(statistics: StatisticsCollector, plot: Plot) -> Self {
+    pub(super) fn new(statistics: StatisticsCollector, plot: LiarSet) -> Self {
         let (ready_tx, ready_rx) = mpsc::unbounded_channel();
         Self {
             tasks: JoinSet::new(),
@@ -73,7 +73,7 @@ impl Supervisor {
         let sink = self.statistics.new_sink(node_index, token.clone(), self.ready_tx.clone());
         let config = node::Config { statistics: Some(sink), ..config };
 
-        let task = self.tasks.spawn(node::run_with_plot(config, inbox, self.plot.clone()));
+        let task = self.tasks.spawn(node::run_with_liars(config, inbox, self.plot.clone()));
         self.node_by_task.insert(task.id(), node_index);
         self.running.insert(node_index, RunningNode { orders, task, token });
     }
@@ -95,7 +95,7 @@ impl Supervisor {
                 Some(result) = self.tasks.join_next() => {
                     return match result {
                         Ok(Err(error)) => Err(error.into()),
-                        Ok(Ok(())) | Err(_) => Err(Error::Lost),
+                        Ok(Ok(())) | Err(_) => Err(Error::NodeExited),
                     };
                 }
             }
@@ -104,7 +104,7 @@ impl Supervisor {
     }
 
     /// Sends an order to a node. Returns `false` if the node is not running or its inbox is full.
-    pub(super) fn try_send(&self, node_index: usize, order: NodeOrder) -> bool {
+    pub(super) fn try_send(&self, node_index: usize, order: NodeMessage) -> bool {
         self.running.get(&node_index).is_some_and(|node| node.orders.try_send(order).is_ok())
     }
 
@@ -112,7 +112,7 @@ impl Supervisor {
     pub(super) fn request<T>(
         &self,
         node_index: usize,
-        make_order: impl FnOnce(oneshot::Sender<T>) -> NodeOrder,
+        make_order: impl FnOnce(oneshot::Sender<T>) -> NodeMessage,
     ) -> Option<oneshot::Receiver<T>> {
         let (response_tx, response_rx) = oneshot::channel();
         let is_sent = self.try_send(node_index, make_order(response_tx));
@@ -123,7 +123,7 @@ impl Supervisor {
     pub(super) async fn set_observer(&self, node_index: usize, observer: Box<dyn Observer>) {
         if let Some(node) = self.running.get(&node_index) {
             // If the node has just exited, `next_failure` reports that.
-            let _ = node.orders.send(NodeOrder::Observe(observer)).await;
+            let _ = node.orders.send(NodeMessage::AttachObserver(observer)).await;
         }
     }
 
@@ -131,7 +131,7 @@ impl Supervisor {
     pub(super) async fn remove_observer(&self, node_index: usize) {
         let Some(node) = self.running.get(&node_index) else { return };
         let (done_tx, done_rx) = oneshot::channel();
-        if node.orders.send(NodeOrder::Unobserve(done_tx)).await.is_ok() {
+        if node.orders.send(NodeMessage::DetachObserver(done_tx)).await.is_ok() {
             // An error means that the node has exited, which removes the observer too.
             let _ = done_rx.await;
         }
@@ -139,7 +139,7 @@ impl Supervisor {
 
     /// Returns the peers in a node's routing table, or `None` if the node is not running or is too busy.
     pub(super) async fn routing_table(&self, node_index: usize) -> Option<Vec<PeerId>> {
-        self.request(node_index, NodeOrder::ReadTable)?.await.ok()
+        self.request(node_index, NodeMessage::ReadTable)?.await.ok()
     }
 
     /// Removes peers from the routing tables of all running nodes, and adds others where buckets have room.
@@ -153,7 +153,7 @@ impl Supervisor {
         let mut responses = Vec::new();
         for node_index in self.running_nodes() {
             let added = added_for(node_index);
-            let make_order = |table| NodeOrder::Reroute { without: Arc::clone(removed), with: added, table };
+            let make_order = |table| NodeMessage::EditTable { to_remove: Arc::clone(removed), to_add: added, table };
             if let Some(response) = self.request(node_index, make_order) {
                 responses.push(response);
             }
@@ -229,10 +229,10 @@ mod tests {
 
     #[tokio::test]
     async fn set_observer_waits_for_inbox_capacity() {
-        let (demo, _) = watch::channel(DemoNetwork::of(1));
+        let (demo, _) = watch::channel(DemoNetwork::new(1));
         let (events_tx, _) = mpsc::unbounded_channel();
         let statistics = StatisticsCollector::new(demo, events_tx, Paths::new(0));
-        let mut supervisor = Supervisor::new(statistics, Plot::default());
+        let mut supervisor = Supervisor::new(statistics, LiarSet::default());
         let (orders, mut inbox) = mpsc::channel(1);
         let task = tokio::spawn(std::future::pending::<()>()).abort_handle();
         supervisor.running.insert(0, RunningNode { orders, task, token: RunToken::default() });
@@ -241,7 +241,7 @@ mod tests {
         supervisor.set_observer(0, Box::new(|_| {})).await;
         let (first, ()) = tokio::join!(inbox.recv(), supervisor.set_observer(0, Box::new(|_| {})));
 
-        assert!(matches!(first, Some(NodeOrder::Observe(_))), "the first order was lost");
-        assert!(matches!(inbox.try_recv(), Ok(NodeOrder::Observe(_))), "the second order was lost");
+        assert!(matches!(first, Some(NodeMessage::AttachObserver(_))), "the first order was lost");
+        assert!(matches!(inbox.try_recv(), Ok(NodeMessage::AttachObserver(_))), "the second order was lost");
     }
 }

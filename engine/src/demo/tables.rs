@@ -12,37 +12,37 @@ use std::{collections::HashSet, ops::Range};
 
 use crate::{
     dht::{KEY_BITS, Position},
-    state::demo::ByPosition,
+    state::demo::PositionIndex,
 };
 
 /// Spreads consecutive node indices over all 64 bits of a seed. This is 2^64 divided by the golden ratio.
 const SEED_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// The routing tables of all nodes, which are computed on demand.
-pub struct Tables {
+pub struct SettledTables {
     /// The position of each node, by index.
     positions: Vec<Position>,
-    all_nodes: ByPosition,
+    all_nodes: PositionIndex,
     /// The nodes that may appear in routing tables.
-    routable: ByPosition,
+    routable: PositionIndex,
     seed: u64,
 }
 
 /// The nodes whose positions share a prefix.
 struct Subtree {
-    /// The range of the nodes in [`Tables::all_nodes`].
+    /// The range of the nodes in [`SettledTables::all_nodes`].
     nodes: Range<usize>,
-    /// The range of the nodes in [`Tables::routable`].
+    /// The range of the nodes in [`SettledTables::routable`].
     routable: Range<usize>,
     prefix_len: u16,
     /// The number of entries that each of the nodes has for peers outside the subtree.
     outside_entries: usize,
 }
 
-impl Tables {
+impl SettledTables {
     /// Creates the tables from the positions of all nodes, in the order of their indices.
     pub fn new(positions: Vec<Position>, seed: u64) -> Self {
-        let mut all_nodes = ByPosition::default();
+        let mut all_nodes = PositionIndex::default();
         all_nodes.extend(positions.iter().copied().zip(0..));
         Self { positions, routable: all_nodes.clone(), all_nodes, seed }
     }
@@ -50,7 +50,7 @@ impl Tables {
     /// Sets the nodes that appear in no routing table. They still have tables of their own.
     pub(super) fn set_excluded(&mut self, excluded: &HashSet<usize>) {
         let included = self.positions.iter().copied().zip(0..).filter(|(_, node_index)| !excluded.contains(node_index));
-        self.routable = ByPosition::default();
+        self.routable = PositionIndex::default();
         self.routable.extend(included);
     }
 
@@ -61,21 +61,25 @@ impl Tables {
     /// Returns the size of each node's routing table.
     pub(super) fn sizes(&self, k: usize) -> Vec<usize> {
         let mut sizes = vec![0; self.node_count()];
-        let root =
-            Subtree { nodes: self.all_nodes.all(), routable: self.routable.all(), prefix_len: 0, outside_entries: 0 };
+        let root = Subtree {
+            nodes: self.all_nodes.all_slots(),
+            routable: self.routable.all_slots(),
+            prefix_len: 0,
+            outside_entries: 0,
+        };
         let mut stack = vec![root];
 
         while let Some(Subtree { nodes, routable, prefix_len, outside_entries }) = stack.pop() {
             if nodes.len() <= 1 || routable.is_empty() || prefix_len == KEY_BITS {
                 for rank in nodes {
-                    sizes[self.all_nodes.number(rank)] = outside_entries;
+                    sizes[self.all_nodes.node_index(rank)] = outside_entries;
                 }
                 continue;
             }
 
             // Each half of the subtree is one bucket for the nodes in the other half.
-            let [left_nodes, right_nodes] = self.all_nodes.halves(nodes, prefix_len);
-            let [left_routable, right_routable] = self.routable.halves(routable, prefix_len);
+            let [left_nodes, right_nodes] = self.all_nodes.split(nodes, prefix_len);
+            let [left_routable, right_routable] = self.routable.split(routable, prefix_len);
             let left_entries = outside_entries + right_routable.len().min(k);
             let right_entries = outside_entries + left_routable.len().min(k);
             let prefix_len = prefix_len + 1;
@@ -98,20 +102,20 @@ impl Tables {
     /// Returns the indices of the nodes in a node's routing table, farthest bucket first.
     ///
     /// If more than `k` nodes belong in a bucket, the seed determines which of them are chosen.
-    pub fn of(&self, node_index: usize, k: usize) -> impl Iterator<Item = usize> {
+    pub fn entries(&self, node_index: usize, k: usize) -> impl Iterator<Item = usize> {
         let position = self.positions[node_index];
         let mut rng = fastrand::Rng::with_seed(self.seed ^ (node_index as u64).wrapping_mul(SEED_MULTIPLIER));
         let mut entries = Vec::new();
 
         // These are the nodes that share all bits before `bit` with this node.
-        let mut same_prefix = self.routable.all();
+        let mut same_prefix = self.routable.all_slots();
         for bit in 0..KEY_BITS {
-            let has_other_nodes = same_prefix.clone().any(|rank| self.routable.number(rank) != node_index);
+            let has_other_nodes = same_prefix.clone().any(|rank| self.routable.node_index(rank) != node_index);
             if !has_other_nodes {
                 break;
             }
-            let [own_half, bucket] = self.routable.nearer_half(same_prefix, bit, &position);
-            entries.extend(sample_range(bucket, k, &mut rng).into_iter().map(|rank| self.routable.number(rank)));
+            let [own_half, bucket] = self.routable.split_toward(same_prefix, bit, &position);
+            entries.extend(sample_range(bucket, k, &mut rng).into_iter().map(|rank| self.routable.node_index(rank)));
             same_prefix = own_half;
         }
         entries.into_iter()
@@ -142,22 +146,22 @@ mod tests {
     use super::*;
 
     fn test_positions(count: usize) -> Vec<Position> {
-        (0..count).map(|node_index| Position::of(&node_index.to_be_bytes())).collect()
+        (0..count).map(|node_index| Position::from_preimage(&node_index.to_be_bytes())).collect()
     }
 
     /// Returns the size of each routing table by computing its entries.
-    fn count_entries(tables: &Tables, k: usize) -> Vec<usize> {
-        (0..tables.node_count()).map(|node_index| tables.of(node_index, k).count()).collect()
+    fn count_entries(tables: &SettledTables, k: usize) -> Vec<usize> {
+        (0..tables.node_count()).map(|node_index| tables.entries(node_index, k).count()).collect()
     }
 
     #[test]
     fn buckets_hold_matching_peers_up_to_k() {
         let positions = test_positions(500);
-        let tables = Tables::new(positions.clone(), 7);
+        let tables = SettledTables::new(positions.clone(), 7);
         assert_eq!(tables.sizes(20), count_entries(&tables, 20));
 
         for node_index in [0, 1, 250, 499] {
-            let table: Vec<usize> = tables.of(node_index, 20).collect();
+            let table: Vec<usize> = tables.entries(node_index, 20).collect();
             assert!(!table.contains(&node_index), "n{node_index} is in its own table");
 
             for cpl in 0..KEY_BITS {
@@ -173,20 +177,20 @@ mod tests {
 
     #[test]
     fn sizes_omit_excluded_nodes() {
-        let mut tables = Tables::new(test_positions(300), 7);
+        let mut tables = SettledTables::new(test_positions(300), 7);
         tables.set_excluded(&(0..270).collect());
         assert_eq!(tables.sizes(4), count_entries(&tables, 4));
     }
 
     #[test]
     fn same_seed_gives_same_tables() {
-        let table_for_seed = |seed| Tables::new(test_positions(300), seed).of(17, 4).collect::<Vec<_>>();
+        let table_for_seed = |seed| SettledTables::new(test_positions(300), seed).entries(17, 4).collect::<Vec<_>>();
         assert_eq!(table_for_seed(1), table_for_seed(1));
         assert_ne!(table_for_seed(1), table_for_seed(2));
     }
 
     #[test]
     fn single_node_has_empty_table() {
-        assert_eq!(Tables::new(test_positions(1), 1).of(0, 20).count(), 0);
+        assert_eq!(SettledTables::new(test_positions(1), 1).entries(0, 20).count(), 0);
     }
 }

@@ -4,12 +4,12 @@
 
 use std::{collections::HashSet, sync::Arc};
 
-use super::{Network, Tables, perform::CommandResult};
+use super::{Network, SettledTables, commands::CommandResult};
 use crate::{
     command::ModeChoice,
     dht::{NodeRoles, PeerId},
-    node::NodeOrder,
-    state::demo::{Life, Role},
+    node::NodeMessage,
+    state::demo::{LifecycleState, NodeRole},
 };
 
 /// A random selection of nodes.
@@ -23,7 +23,7 @@ pub(super) struct NodeSample {
 impl Network {
     /// Makes a random percentage of the nodes unreachable, and all others reachable.
     pub(super) async fn set_unreachable(&mut self, percent: u8) -> CommandResult {
-        if self.plan.config.tcp.is_some() {
+        if self.plan.config.tcp_ip.is_some() {
             return Err(
                 "these nodes listen on TCP, so others can dial them. Start the network without --tcp".to_owned()
             );
@@ -32,7 +32,7 @@ impl Network {
         let NodeSample { chosen, population } = self.sample_nodes(percent, |_| true);
         let unreachable: HashSet<usize> = chosen.iter().copied().collect();
         let count = chosen.len();
-        self.plan.paths.hide(chosen.iter().map(|node_index| self.plan.address(*node_index)).collect());
+        self.plan.paths.set_hidden_addresses(chosen.iter().map(|node_index| self.plan.address(*node_index)).collect());
 
         // An unreachable node receives no requests, so it stops being a liar.
         let previous = Arc::clone(self.demo.borrow().roles());
@@ -43,11 +43,11 @@ impl Network {
         // A sleeping node misses these orders, but wakes up in the mode that its role implies.
         for &node_index in &previous.unreachable {
             if !unreachable.contains(&node_index) {
-                self.supervisor.try_send(node_index, NodeOrder::BecomeMode(ModeChoice::Server));
+                self.supervisor.try_send(node_index, NodeMessage::SetMode(ModeChoice::Server));
             }
         }
         for &node_index in &unreachable {
-            self.supervisor.try_send(node_index, NodeOrder::BecomeMode(ModeChoice::Client));
+            self.supervisor.try_send(node_index, NodeMessage::SetMode(ModeChoice::Client));
         }
 
         self.rebuild_routing_tables(unreachable).await;
@@ -75,15 +75,16 @@ impl Network {
             Arc::new(unreachable.iter().map(|node_index| plan.peer(*node_index)).collect());
         let tables = self.compute_tables_without(unreachable);
 
-        let entries_for = |node_index| tables.of(node_index, k).map(|other| plan.table_entry(other)).collect();
+        let entries_for = |node_index| tables.entries(node_index, k).map(|other| plan.table_entry(other)).collect();
         self.supervisor.update_routing_tables(&removed, entries_for).await;
 
         // Running nodes report the sizes of their tables themselves.
         self.demo.send_modify(|demo| {
             for (node_index, size) in tables.sizes(k).into_iter().enumerate() {
-                let is_asleep = demo.nodes[node_index].life == Life::Alive && !self.supervisor.is_running(node_index);
+                let is_asleep =
+                    demo.nodes[node_index].state == LifecycleState::Running && !self.supervisor.is_running(node_index);
                 if is_asleep {
-                    demo.nodes[node_index].table = size;
+                    demo.nodes[node_index].table_size = size;
                 }
             }
         });
@@ -93,24 +94,24 @@ impl Network {
     /// Computes routing tables without the `excluded` nodes and without sybils.
     ///
     /// Stopped nodes remain in the tables only if they belong to the initial network.
-    fn compute_tables_without(&self, mut excluded: HashSet<usize>) -> Tables {
+    fn compute_tables_without(&self, mut excluded: HashSet<usize>) -> SettledTables {
         let demo = self.demo.borrow();
-        let initial_count = self.plan.config.nodes;
+        let initial_count = self.plan.config.node_count;
         for (node_index, node) in demo.nodes.iter().enumerate().skip(initial_count) {
-            if node.life != Life::Alive || node.role == Role::Sybil {
+            if node.state != LifecycleState::Running || node.role == NodeRole::Sybil {
                 excluded.insert(node_index);
             }
         }
 
         let positions = demo.nodes.iter().map(|node| node.position).collect();
-        let mut tables = Tables::new(positions, self.plan.config.seed);
+        let mut tables = SettledTables::new(positions, self.plan.config.seed);
         tables.set_excluded(&excluded);
         tables
     }
 
     /// Chooses a random percentage of the running nodes whose role is eligible. Never chooses sybils or the observed
     /// node.
-    pub(super) fn sample_nodes(&mut self, percent: u8, is_eligible: impl Fn(Role) -> bool) -> NodeSample {
+    pub(super) fn sample_nodes(&mut self, percent: u8, is_eligible: impl Fn(NodeRole) -> bool) -> NodeSample {
         let mut candidates = self.other_alive_nodes();
         let demo = self.demo.borrow();
         candidates.retain(|node_index| is_eligible(demo.nodes[*node_index].role));
@@ -128,7 +129,7 @@ impl Network {
         demo.nodes
             .iter()
             .enumerate()
-            .filter(|(_, node)| node.life == Life::Alive && node.is_honest_server())
+            .filter(|(_, node)| node.state == LifecycleState::Running && node.is_honest_server())
             .map(|(node_index, _)| node_index)
             .collect()
     }

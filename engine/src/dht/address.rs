@@ -19,7 +19,7 @@ pub enum AddressScope {
 impl AddressScope {
     /// Returns the scope of the IP address or memory port at the start of `address`. Returns `None` for DNS names,
     /// which may resolve to anything, and for multicast and unspecified addresses.
-    pub fn of(address: &Multiaddr) -> Option<Self> {
+    pub fn from_address(address: &Multiaddr) -> Option<Self> {
         match address.iter().next()? {
             Protocol::Memory(_) => Some(Self::Process),
             Protocol::Ip4(ip) => Self::from_ip(ip.into()),
@@ -93,13 +93,13 @@ fn ipv4_from_segments(high: u16, low: u16) -> Ipv4Addr {
 /// This check prevents a remote peer from making this node probe private networks. DNS names are rejected because the
 /// remote peer may control what they resolve to. Addresses with a second host or port are rejected because transports
 /// dial the last one.
-pub fn may_dial(address: &Multiaddr, source_scope: AddressScope) -> bool {
-    is_single_destination(address) && AddressScope::of(address).is_some_and(|scope| scope >= source_scope)
+pub fn is_safe_to_dial(address: &Multiaddr, source_scope: AddressScope) -> bool {
+    is_single_destination(address) && AddressScope::from_address(address).is_some_and(|scope| scope >= source_scope)
 }
 
 /// Returns whether an address is a plain TCP, QUIC, WebSocket or memory address, with or without a peer ID.
 fn is_single_destination(address: &Multiaddr) -> bool {
-    let address = without_peer(address.clone());
+    let address = strip_peer_id(address.clone());
     let protocols: Vec<_> = address.iter().filter(|protocol| !is_websocket_layer(protocol)).collect();
     matches!(
         protocols.as_slice(),
@@ -118,7 +118,7 @@ fn is_websocket_layer(protocol: &Protocol<'_>) -> bool {
 }
 
 /// Returns the peer ID at the end of an address.
-pub fn peer_of(address: &Multiaddr) -> Option<PeerId> {
+pub fn peer_id_from_address(address: &Multiaddr) -> Option<PeerId> {
     match address.iter().last() {
         Some(Protocol::P2p(peer)) => Some(peer),
         _ => None,
@@ -126,8 +126,8 @@ pub fn peer_of(address: &Multiaddr) -> Option<PeerId> {
 }
 
 /// Removes the peer ID from the end of an address, if there is one.
-pub fn without_peer(mut address: Multiaddr) -> Multiaddr {
-    if peer_of(&address).is_some() {
+pub fn strip_peer_id(mut address: Multiaddr) -> Multiaddr {
+    if peer_id_from_address(&address).is_some() {
         address.pop();
     }
     address
@@ -177,7 +177,7 @@ mod tests {
             ("/dns4/example.com/tcp/1", None),
             ("/dnsaddr/example.com", None),
         ] {
-            assert_eq!(AddressScope::of(&address.parse().expect(address)), scope, "{address}");
+            assert_eq!(AddressScope::from_address(&address.parse().expect(address)), scope, "{address}");
         }
     }
 
@@ -195,7 +195,11 @@ mod tests {
             ("/memory/1/ip4/8.8.8.8/tcp/1", false),
             ("/ip4/8.8.8.8", false),
         ] {
-            assert_eq!(may_dial(&address.parse().expect(address), AddressScope::Process), is_dialed, "{address}");
+            assert_eq!(
+                is_safe_to_dial(&address.parse().expect(address), AddressScope::Process),
+                is_dialed,
+                "{address}"
+            );
         }
     }
 
@@ -206,16 +210,16 @@ mod tests {
                 IpAddr::V4(ip) => ip.is_private() || ip.is_loopback() || ip.is_link_local() || ip.is_unspecified(),
                 IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
             };
-            prop_assert!(!(is_local && may_dial(&tcp_address(ip), AddressScope::Public)));
+            prop_assert!(!(is_local && is_safe_to_dial(&tcp_address(ip), AddressScope::Public)));
 
             let [a, b, c, d] = bits.to_be_bytes();
             for octets in [[10, b, c, d], [127, b, c, d], [192, 168, c, d], [172, 16 | a & 15, c, d], [169, 254, c, d]] {
                 let ipv4 = Ipv4Addr::from(octets);
                 for form in [IpAddr::from(ipv4), ipv4.to_ipv6_mapped().into(), ipv4.to_ipv6_compatible().into()] {
-                    prop_assert!(!may_dial(&tcp_address(form), AddressScope::Public), "{form}");
+                    prop_assert!(!is_safe_to_dial(&tcp_address(form), AddressScope::Public), "{form}");
                 }
             }
-            prop_assert!(!may_dial(&Multiaddr::empty().with(Protocol::Memory(bits.into())), AddressScope::Machine));
+            prop_assert!(!is_safe_to_dial(&Multiaddr::empty().with(Protocol::Memory(bits.into())), AddressScope::Machine));
         }
     }
 }

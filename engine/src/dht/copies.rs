@@ -22,7 +22,7 @@ kadscope_tap::enum_with_words! {
 
 impl CopyKind {
     /// Returns the kind of query that checks for this kind of record.
-    pub fn kind(self) -> Kind {
+    pub fn query_kind(self) -> Kind {
         match self {
             Self::Value => Kind::Copies,
             Self::Provider => Kind::ProviderCopies,
@@ -32,25 +32,25 @@ impl CopyKind {
 
 /// The records that the closest peers hold for a key.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Copies {
-    pub what: CopyKind,
+pub struct CopyReport {
+    pub kind: CopyKind,
     /// The k closest peers that responded to the lookup, plus any closer peers that did not. The list is sorted by
     /// distance and excludes the local node.
-    pub closest: Vec<HeldCopy>,
+    pub closest: Vec<PeerCopy>,
     /// Whether the local store also holds the record.
-    pub here: bool,
+    pub is_stored_locally: bool,
     /// The few providers that were dialed, each with the failure if it was unreachable.
     pub providers: Vec<(PeerId, Option<Failure>)>,
 }
 
 /// The record that one of the closest peers holds for a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct HeldCopy {
+pub struct PeerCopy {
     #[serde(with = "field")]
     pub peer: PeerId,
     /// Whether the peer holds the value or knows a provider.
     #[serde(rename = "has")]
-    pub has: bool,
+    pub has_record: bool,
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub value: Option<Vec<u8>>,
     /// The time until the value expires at the peer, if the peer reported it.
@@ -67,12 +67,12 @@ pub struct HeldCopy {
     pub failure: Option<Failure>,
 }
 
-impl HeldCopy {
+impl PeerCopy {
     /// Creates the entry for a peer that holds no record.
-    pub fn none(peer: PeerId) -> Self {
+    pub fn empty(peer: PeerId) -> Self {
         Self {
             peer,
-            has: false,
+            has_record: false,
             value: None,
             expires_in: None,
             providers: Vec::new(),
@@ -82,8 +82,8 @@ impl HeldCopy {
     }
 
     /// Creates the entry for a peer that did not respond.
-    pub fn unknown(peer: PeerId, failure: Failure) -> Self {
-        Self { failure: Some(failure), ..Self::none(peer) }
+    pub fn failed(peer: PeerId, failure: Failure) -> Self {
+        Self { failure: Some(failure), ..Self::empty(peer) }
     }
 
     /// Returns the number of providers that the peer returned, including those that were not stored.
@@ -95,7 +95,7 @@ impl HeldCopy {
 /// A summary of what one of the closest peers holds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub enum CopyMark {
+pub enum CopyStatus {
     Has,
     /// The peer holds a value other than the best one.
     HasOther,
@@ -105,20 +105,20 @@ pub enum CopyMark {
     GivenUp,
 }
 
-impl CopyMark {
+impl CopyStatus {
     /// Classifies a peer's response by comparing it with the best value.
-    pub fn of(copy: &HeldCopy, best_value: Option<&[u8]>) -> Self {
+    pub fn classify(copy: &PeerCopy, best_value: Option<&[u8]>) -> Self {
         match copy {
-            HeldCopy { value: Some(value), .. } if Some(value.as_slice()) != best_value => Self::HasOther,
-            HeldCopy { has: true, .. } => Self::Has,
-            HeldCopy { failure: Some(Failure::GivenUp), .. } => Self::GivenUp,
-            HeldCopy { failure: Some(_), .. } => Self::NoAnswer,
+            PeerCopy { value: Some(value), .. } if Some(value.as_slice()) != best_value => Self::HasOther,
+            PeerCopy { has_record: true, .. } => Self::Has,
+            PeerCopy { failure: Some(Failure::GivenUp), .. } => Self::GivenUp,
+            PeerCopy { failure: Some(_), .. } => Self::NoAnswer,
             _ => Self::HasNot,
         }
     }
 
     /// Returns a symbol followed by a short label.
-    pub fn word(self, kind: CopyKind) -> &'static str {
+    pub fn label(self, kind: CopyKind) -> &'static str {
         match (self, kind) {
             (Self::HasOther, _) => "≠ another",
             (Self::Has, CopyKind::Provider) => "■ known",
@@ -130,28 +130,28 @@ impl CopyMark {
     }
 }
 
-impl Copies {
+impl CopyReport {
     /// Returns how many of the closest peers hold the record.
-    pub fn held(&self) -> usize {
-        self.closest.iter().filter(|copy| copy.has).count()
+    pub fn holder_count(&self) -> usize {
+        self.closest.iter().filter(|copy| copy.has_record).count()
     }
 
     /// Returns the number of distinct providers that the peers returned. This is a lower bound if any list was
     /// truncated.
-    pub fn named_providers(&self) -> usize {
+    pub fn distinct_provider_count(&self) -> usize {
         let distinct: BTreeSet<&PeerId> = self.closest.iter().flat_map(|copy| &copy.providers).collect();
-        let longest_list = self.closest.iter().map(HeldCopy::provider_count).max().unwrap_or(0);
+        let longest_list = self.closest.iter().map(PeerCopy::provider_count).max().unwrap_or(0);
         distinct.len().max(longest_list)
     }
 
     /// Returns how many of the closest peers returned every known provider.
-    pub fn knowing_all(&self) -> usize {
-        let total = self.named_providers();
+    pub fn peers_with_all_providers(&self) -> usize {
+        let total = self.distinct_provider_count();
         self.closest.iter().filter(|copy| copy.provider_count() >= total).count()
     }
 
     /// Returns how many of the closest peers responded.
-    pub fn answering(&self) -> usize {
+    pub fn response_count(&self) -> usize {
         self.closest.iter().filter(|copy| copy.failure.is_none()).count()
     }
 
@@ -164,7 +164,7 @@ impl Copies {
 
         // `max_by_key` returns the last of several equal elements, so the closest peer has to come last.
         values.iter().copied().rev().max_by_key(|&value| {
-            let rank = SignedValue::of(key, value).map(|signed| signed.rank(now));
+            let rank = SignedValue::decode(key, value).map(|signed| signed.rank(now));
             let occurrences = values.iter().filter(|&&other| other == value).count();
             (rank, occurrences)
         })
@@ -191,7 +191,7 @@ struct RankedCopy {
     #[serde(default)]
     rank: usize,
     #[serde(flatten)]
-    copy: HeldCopy,
+    copy: PeerCopy,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -202,7 +202,7 @@ struct UnreachableProvider {
     failure: Failure,
 }
 
-impl Serialize for Copies {
+impl Serialize for CopyReport {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let closest = self.closest.iter().cloned().zip(1..).map(|(copy, rank)| RankedCopy { rank, copy }).collect();
 
@@ -216,11 +216,12 @@ impl Serialize for Copies {
         }
         let unreached = if providers.is_empty() { None } else { Some(unreached) };
 
-        SerializedCopies { what: Some(self.what), here: self.here, closest, providers, unreached }.serialize(serializer)
+        SerializedCopies { what: Some(self.kind), here: self.is_stored_locally, closest, providers, unreached }
+            .serialize(serializer)
     }
 }
 
-impl<'de> Deserialize<'de> for Copies {
+impl<'de> Deserialize<'de> for CopyReport {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let serialized = SerializedCopies::deserialize(deserializer)?;
         let unreached = serialized.unreached.unwrap_or_default();
@@ -228,9 +229,9 @@ impl<'de> Deserialize<'de> for Copies {
             |peer| unreached.iter().find(|provider| provider.peer == peer).map(|provider| provider.failure.clone());
 
         Ok(Self {
-            what: serialized.what.unwrap_or(CopyKind::Value),
+            kind: serialized.what.unwrap_or(CopyKind::Value),
             closest: serialized.closest.into_iter().map(|ranked| ranked.copy).collect(),
-            here: serialized.here,
+            is_stored_locally: serialized.here,
             providers: serialized.providers.into_iter().map(|peer| (peer, find_failure(peer))).collect(),
         })
     }

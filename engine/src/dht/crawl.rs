@@ -5,13 +5,13 @@ use std::{fmt, time::Duration};
 use serde::{Deserialize, Serialize, Serializer};
 
 use super::{
-    Failure, Multiaddr, PeerId, duration,
+    Failure, Multiaddr, PeerId,
     field::{self, deserialize_optional_failure, millis},
-    peers, times,
+    format_peer_count, format_short_duration, pluralize,
 };
 
 /// The default number of peers that a crawl queries in parallel.
-pub const PARALLEL: usize = 128;
+pub const DEFAULT_CRAWL_PARALLELISM: usize = 128;
 /// The default limit on the number of peers that a crawl tracks.
 pub const DEFAULT_PEER_LIMIT: usize = 50_000;
 
@@ -21,7 +21,7 @@ pub const DEFAULT_PEER_LIMIT: usize = 50_000;
 pub struct CrawlPlan {
     /// Whether to read complete routing tables, rather than just enough to discover more peers.
     #[serde(rename = "tables")]
-    pub has_tables: bool,
+    pub read_tables: bool,
     /// The number of peers to query in parallel, at least one. This also limits the number of open connections.
     pub parallel: usize,
     /// The maximum number of peers to track. Further peers are ignored.
@@ -30,13 +30,13 @@ pub struct CrawlPlan {
 
 impl Default for CrawlPlan {
     fn default() -> Self {
-        Self { has_tables: false, parallel: PARALLEL, limit: DEFAULT_PEER_LIMIT }
+        Self { read_tables: false, parallel: DEFAULT_CRAWL_PARALLELISM, limit: DEFAULT_PEER_LIMIT }
     }
 }
 
 /// A peer that the crawl queried, or could not reach.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
-pub struct Crawled {
+pub struct VisitedPeer {
     #[serde(with = "field")]
     pub peer: PeerId,
     /// Whether a connection could be opened, even if no response followed.
@@ -59,7 +59,7 @@ pub struct Crawled {
     pub failure: Option<Failure>,
 }
 
-impl Serialize for Crawled {
+impl Serialize for VisitedPeer {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         #[derive(Serialize)]
         struct SerializedPeer<'a> {
@@ -93,9 +93,9 @@ impl Serialize for Crawled {
     }
 }
 
-impl Crawled {
+impl VisitedPeer {
     /// Returns whether the peer responded to every request.
-    pub fn has_answered(&self) -> bool {
+    pub fn has_responded(&self) -> bool {
         self.is_reachable && self.failure.is_none()
     }
 }
@@ -106,20 +106,20 @@ impl Crawled {
 pub struct CrawlCounts {
     /// The number of peers discovered, excluding the local node.
     #[serde(rename = "peers")]
-    pub known: usize,
+    pub discovered: usize,
     /// The number of peers that were reached and queried.
     pub reachable: usize,
     pub unreachable: usize,
     /// The number of peers that are being queried.
     #[serde(rename = "under_way")]
-    pub under_way: usize,
+    pub in_flight: usize,
     /// The number of requests that received a response.
     pub requests: u64,
 }
 
 impl CrawlCounts {
     /// Counts a completed visit.
-    pub fn note(&mut self, peer: &Crawled) {
+    pub fn record(&mut self, peer: &VisitedPeer) {
         if peer.is_reachable {
             self.reachable += 1;
         } else {
@@ -128,13 +128,13 @@ impl CrawlCounts {
     }
 
     /// Returns the number of completed visits.
-    pub fn done(&self) -> usize {
+    pub fn completed(&self) -> usize {
         self.reachable + self.unreachable
     }
 
     /// Returns the number of peers that are still waiting to be queried.
     pub fn waiting(&self) -> usize {
-        self.known.saturating_sub(self.done() + self.under_way)
+        self.discovered.saturating_sub(self.completed() + self.in_flight)
     }
 }
 
@@ -160,7 +160,7 @@ pub struct CrawlSummary {
     #[serde(default)]
     pub answered: usize,
     #[serde(rename = "ms", with = "millis")]
-    pub took: Duration,
+    pub elapsed: Duration,
     #[serde(rename = "outcome")]
     pub end: CrawlEnd,
 }
@@ -168,7 +168,7 @@ pub struct CrawlSummary {
 impl CrawlSummary {
     /// Creates the summary of a crawl that was stopped.
     pub fn stopped(counts: CrawlCounts, answered: usize, elapsed: Duration) -> Self {
-        Self { counts: CrawlCounts { under_way: 0, ..counts }, answered, took: elapsed, end: CrawlEnd::Stopped }
+        Self { counts: CrawlCounts { in_flight: 0, ..counts }, answered, elapsed, end: CrawlEnd::Stopped }
     }
 
     /// Returns whether the crawl ran to its end and at least one peer responded.
@@ -179,8 +179,8 @@ impl CrawlSummary {
 
 impl fmt::Display for CrawlSummary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let CrawlCounts { known, reachable, unreachable, requests, .. } = self.counts;
-        write!(f, "{} found, {reachable} reached", peers(known))?;
+        let CrawlCounts { discovered: known, reachable, unreachable, requests, .. } = self.counts;
+        write!(f, "{} found, {reachable} reached", format_peer_count(known))?;
         if unreachable > 0 {
             write!(f, ", {unreachable} unreachable")?;
         }
@@ -188,14 +188,14 @@ impl fmt::Display for CrawlSummary {
             write!(f, "; {} of those reached did not respond", reachable - self.answered)?;
         }
 
-        let requests = times(usize::try_from(requests).unwrap_or(usize::MAX), "request");
-        write!(f, ". {requests} in {}", duration(self.took))?;
+        let requests = pluralize(usize::try_from(requests).unwrap_or(usize::MAX), "request");
+        write!(f, ". {requests} in {}", format_short_duration(self.elapsed))?;
 
         match self.end {
             CrawlEnd::Done => Ok(()),
             CrawlEnd::Limit => f.write_str(". Limit reached, more peers exist: `crawl --limit N` raises it"),
             CrawlEnd::Stopped => write!(f, ". Stopped: {} not queried", self.counts.waiting()),
-            CrawlEnd::OpenFiles => write!(f, ". Cut short, {} not queried", peers(self.counts.waiting())),
+            CrawlEnd::OpenFiles => write!(f, ". Cut short, {} not queried", format_peer_count(self.counts.waiting())),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Warnings about the data directory, which stores the records that a node publishes.
 
-use super::{Key, name::spoken, shown};
+use super::{Key, name::display_key, preview_value};
 
 /// A problem with the directory given by `--data`.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error, strum::IntoStaticStr)]
@@ -48,7 +48,7 @@ pub enum DataWarning {
         "{name} is not republished: the data folder has {}, but {peers} {} a newer value of this node: {}. Perhaps a \
          backup was restored. `put {name}` with the right value publishes it; `remove {name}` drops the one in the \
          data folder",
-        shown(.ours), if *.peers == 1 { "peer has" } else { "peers have" }, shown(.theirs), name = spoken(.key)
+        preview_value(.ours), if *.peers == 1 { "peer has" } else { "peers have" }, preview_value(.theirs), name = display_key(.key)
     )]
     #[strum(serialize = "outdated_value")]
     Outdated {

@@ -9,9 +9,9 @@ use libp2p::{Multiaddr, PeerId};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Answer, Caption, Copies, CopyKind, CrawlCounts, CrawlPlan, CrawlSummary, Crawled, Failure, Key, KeyReport,
-    MdnsReport, NodeEvent, Pinged, QueryId, Quorum, RegionStored, RemoteTable, StoreCheck, Truth, Warning, field,
-    query::store_checks,
+    Caption, CommandReply, CopyKind, CopyReport, CrawlCounts, CrawlPlan, CrawlSummary, Failure, GroundTruth, Key,
+    KeyReport, MdnsReport, NodeEvent, PingReport, QueryId, Quorum, RegionPutSummary, RemoteTable, StoreCheck,
+    VisitedPeer, Warning, field, query::store_checks,
 };
 
 /// Something that happened at a node or in the explorer.
@@ -57,22 +57,22 @@ pub enum Event {
     Command {
         /// The number of the command within the session.
         #[serde(rename = "n")]
-        n: u64,
+        command_id: u64,
         /// The command line as it was typed.
         line: String,
     },
     /// A command finished without starting a query.
     CommandFinished {
         #[serde(rename = "n")]
-        n: u64,
+        command_id: u64,
         #[serde(flatten)]
-        answer: Answer,
+        answer: CommandReply,
     },
     /// The value of a `put` was also sent to the other peers in its key's region.
     RegionStored {
         query: QueryId,
         #[serde(flatten)]
-        region: RegionStored,
+        region: RegionPutSummary,
     },
     /// A large value was fetched again after it was stored.
     ReadBack {
@@ -89,13 +89,13 @@ pub enum Event {
         /// The result for each peer, in the order of [`StoreCheck::ALL`]. Empty if the peers could no longer be
         /// queried.
         #[serde(flatten, with = "store_checks")]
-        held: Vec<(PeerId, StoreCheck)>,
+        checks: Vec<(PeerId, StoreCheck)>,
     },
     /// A record published by this node reached no peer. It will be sent as soon as a server is reachable.
     RecordUnsent {
         key: Key,
         #[serde(rename = "what")]
-        what: CopyKind,
+        kind: CopyKind,
         /// The query that could not send the record. Its end is reported next.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         query: Option<QueryId>,
@@ -104,7 +104,7 @@ pub enum Event {
     RecordSent {
         key: Key,
         #[serde(rename = "what")]
-        what: CopyKind,
+        kind: CopyKind,
         /// The query that sent the record. Its end is reported next.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         query: Option<QueryId>,
@@ -113,9 +113,9 @@ pub enum Event {
     SendCanceled {
         key: Key,
         #[serde(rename = "what")]
-        what: CopyKind,
+        kind: CopyKind,
     },
-    Pinged(Box<Pinged>),
+    Pinged(Box<PingReport>),
     /// A peer responded to a direct request for a key.
     #[serde(rename = "told")]
     KeyReport(Box<KeyReport>),
@@ -134,13 +134,13 @@ pub enum Event {
         query: QueryId,
         key: Key,
         #[serde(flatten)]
-        copies: Box<Copies>,
+        copies: Box<CopyReport>,
     },
     CrawlStarted(CrawlPlan),
     /// The progress of a crawl.
     Crawling(CrawlCounts),
     /// The crawl queried a peer, or could not reach it.
-    Crawled(Box<Crawled>),
+    Crawled(Box<VisitedPeer>),
     CrawlFinished(CrawlSummary),
     /// This node's queries are paused. It still responds to other peers.
     Paused,
@@ -150,7 +150,7 @@ pub enum Event {
         step: u64,
         /// The peers that are queried in this step.
         #[serde(rename = "asks", default, with = "field")]
-        asks: Vec<PeerId>,
+        queried_peers: Vec<PeerId>,
     },
     /// This node's queries were resumed.
     Resumed,
@@ -197,7 +197,7 @@ pub enum Event {
     Truth {
         query: QueryId,
         #[serde(flatten)]
-        truth: Truth,
+        truth: GroundTruth,
     },
     /// A problem that no other event describes.
     #[serde(serialize_with = "Warning::serialize", deserialize_with = "Warning::deserialize")]

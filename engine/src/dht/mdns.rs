@@ -11,41 +11,41 @@ use super::{
 };
 
 /// How long a peer is still reported after its announcement expired.
-pub const LAPSED_FOR: Duration = Duration::from_secs(60);
+pub const MDNS_GRACE_PERIOD: Duration = Duration::from_secs(60);
 
 /// The mDNS activity since the previous report.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize, Default)]
 pub struct MdnsReport {
     /// The interfaces that the node listens on, with the totals of each.
     #[serde(default)]
-    pub interfaces: Vec<Interface>,
+    pub interfaces: Vec<MdnsInterface>,
     /// The peers that announced themselves since the last report, each once.
     #[serde(default)]
     pub announcements: Vec<Announcement>,
     /// The responses and announced peers that cannot be used.
     #[serde(default, deserialize_with = "deserialize_ignored")]
-    pub ignored: Vec<Ignored>,
+    pub ignored: Vec<IgnoredResponse>,
 }
 
 /// A network interface, with counts of the libp2p mDNS messages that arrived on it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Interface {
+pub struct MdnsInterface {
     #[serde(with = "field")]
     pub address: IpAddr,
     /// The length of the network prefix, in bits.
     pub prefix: u8,
     /// Queries from this machine, including those of other programs.
     #[serde(rename = "asked")]
-    pub asked: u64,
+    pub local_queries: u64,
     /// Queries from other machines.
     #[serde(rename = "heard")]
-    pub heard: u64,
+    pub remote_queries: u64,
     /// Responses that contain this node.
     #[serde(rename = "answered")]
-    pub answered: u64,
+    pub own_responses: u64,
     /// Responses that contain other peers.
     #[serde(rename = "answers")]
-    pub answers: u64,
+    pub peer_responses: u64,
 }
 
 /// A peer that announced itself.
@@ -61,28 +61,28 @@ pub struct Announcement {
     pub ago: Duration,
     /// The time until the announcement expires.
     #[serde(rename = "lapses_in", with = "seconds")]
-    pub lapses_in: Duration,
+    pub expires_in: Duration,
     /// The reason why none of the announced addresses can be used, or `None` if one can.
     #[serde(default, deserialize_with = "deserialize_if_known", skip_serializing_if = "Option::is_none")]
-    pub unusable: Option<Unusable>,
+    pub unusable: Option<UnusableReason>,
 }
 
 /// A response, or a peer within a response, that cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct Ignored {
+pub struct IgnoredResponse {
     /// The sender of the message.
     #[serde(with = "field")]
     pub from: IpAddr,
     #[serde(with = "field", skip_serializing_if = "Option::is_none")]
     pub peer: Option<PeerId>,
-    pub reason: Unusable,
+    pub reason: UnusableReason,
 }
 
 kadscope_tap::enum_with_words! {
     /// Why a response, or a peer in it, cannot be used.
-    pub enum Unusable(code, text) as "a reason to ignore a message" {
+    pub enum UnusableReason(code, text) as "a reason to ignore a message" {
         /// The packet is not a DNS message.
-        Garbled = "garbled" => "not a DNS message",
+        Malformed = "garbled" => "not a DNS message",
         /// The response has no TXT record with an address.
         NoTxt = "no_txt" => "response without an address (no TXT record)",
         /// The announced addresses contain no peer ID.
@@ -90,9 +90,9 @@ kadscope_tap::enum_with_words! {
         /// The response comes from another machine, but announces only loopback addresses.
         Loopback = "loopback" => "loopback addresses only",
         /// None of the announced addresses uses a transport that kadscope supports.
-        NotSpoken = "not_spoken" => "no transport that kadscope supports",
+        UnsupportedTransport = "not_spoken" => "no transport that kadscope supports",
         /// Another program has this node's identity.
-        Twin = "twin" => "another program uses this node's identity",
+        DuplicateIdentity = "twin" => "another program uses this node's identity",
         /// The peer is already announced at another port of the same host: it restarted, or two programs share its
         /// identity.
         OtherPort = "other_port" => "also announced on another port: restarted, or two programs share its identity",
@@ -100,21 +100,21 @@ kadscope_tap::enum_with_words! {
 }
 
 /// Formats the message counts of an interface.
-pub fn mdns_interface(interface: &Interface) -> String {
+pub fn format_mdns_counts(interface: &MdnsInterface) -> String {
     format!(
         "queries: {} from this machine, {} from others; responses: {} for this node, {} for others",
-        interface.asked, interface.heard, interface.answered, interface.answers
+        interface.local_queries, interface.remote_queries, interface.own_responses, interface.peer_responses
     )
 }
 
-impl fmt::Display for Unusable {
+impl fmt::Display for UnusableReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.text())
     }
 }
 
 /// Deserializes a list of ignored responses, skipping those whose reason was added in a later version.
-fn deserialize_ignored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Ignored>, D::Error> {
+fn deserialize_ignored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<IgnoredResponse>, D::Error> {
     #[derive(Deserialize)]
     struct RawEntry {
         #[serde(with = "field")]
@@ -122,13 +122,13 @@ fn deserialize_ignored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec
         #[serde(default, with = "field")]
         peer: Option<PeerId>,
         #[serde(deserialize_with = "deserialize_if_known")]
-        reason: Option<Unusable>,
+        reason: Option<UnusableReason>,
     }
 
     let mut ignored = Vec::new();
     for entry in Vec::<RawEntry>::deserialize(deserializer)? {
         if let Some(reason) = entry.reason {
-            ignored.push(Ignored { from: entry.from, peer: entry.peer, reason });
+            ignored.push(IgnoredResponse { from: entry.from, peer: entry.peer, reason });
         }
     }
     Ok(ignored)

@@ -76,7 +76,7 @@ impl Namespace {
 
 impl Name {
     /// Parses a word. Returns `None` if it is plain text.
-    pub fn of(word: &str) -> Option<Self> {
+    pub fn parse(word: &str) -> Option<Self> {
         if word.len() > MAX_WORD_LEN {
             return None;
         }
@@ -148,7 +148,7 @@ fn gateway_path(word: &str) -> Option<String> {
 }
 
 /// Returns whether a word that failed to parse is certainly a truncated or mistyped CID or peer ID.
-pub fn is_damaged(word: &str) -> bool {
+pub fn is_malformed_id(word: &str) -> bool {
     let word = resolve_gateway_link(word);
     let path = strip_ipfs_prefix(&word).or_else(|| strip_ipns_prefix(&word)).unwrap_or(&word);
     let id = first_segment(path);
@@ -162,8 +162,8 @@ pub fn is_damaged(word: &str) -> bool {
 }
 
 /// Returns whether a word is an IPNS path with a truncated or mistyped name.
-pub fn is_damaged_ipns(word: &str) -> bool {
-    strip_ipns_prefix(&resolve_gateway_link(word)).is_some() && is_damaged(word)
+pub fn is_malformed_ipns_path(word: &str) -> bool {
+    strip_ipns_prefix(&resolve_gateway_link(word)).is_some() && is_malformed_id(word)
 }
 
 /// Returns whether a word is an IPNS path with a DNS name, such as `/ipns/docs.ipfs.tech`. Such names are resolved
@@ -177,12 +177,12 @@ pub fn is_dns_name(word: &str) -> bool {
 
 /// Returns whether a word that failed to parse resembles a name: a mistyped CID or peer ID, a link, or an address.
 /// Such words are treated as text.
-pub fn is_nearly_one(word: &str) -> bool {
+pub fn resembles_name(word: &str) -> bool {
     let is_link = LINK_PREFIXES.iter().any(|prefix| strip_prefix_ignore_case(word, prefix).is_some());
     let resembles_id = word.len() >= MIN_ID_CHARS
         && is_alphanumeric(word)
         && LIKELY_ID_PREFIXES.iter().any(|prefix| word.starts_with(prefix));
-    is_link || resembles_id || address(word).is_some()
+    is_link || resembles_id || parse_typed_address(word).is_some()
 }
 
 /// Returns whether `bytes` is exactly one binary CID. Every sha2-256 multihash is a valid version 0 CID.
@@ -257,7 +257,7 @@ fn is_sha2_256(multihash: &[u8]) -> bool {
 }
 
 /// Parses a multiaddr. Returns `None` if it is invalid or empty.
-pub fn address(word: &str) -> Option<Multiaddr> {
+pub fn parse_typed_address(word: &str) -> Option<Multiaddr> {
     // go-multiaddr also ignores trailing slashes.
     let word = word.trim_end_matches('/');
     if word.len() > MAX_WORD_LEN {
@@ -268,30 +268,30 @@ pub fn address(word: &str) -> Option<Multiaddr> {
 }
 
 /// Returns the corrected form of an address that has a DNS name after `/ip4/` or `/ip6/`.
-pub fn with_dns(word: &str) -> Option<Multiaddr> {
+pub fn suggest_dns_address(word: &str) -> Option<Multiaddr> {
     let (dns_prefix, rest) = match word.strip_prefix("/ip4/") {
         Some(rest) => ("/dns4/", rest),
         None => ("/dns6/", word.strip_prefix("/ip6/")?),
     };
     let host = rest.split('/').next()?;
     let is_host_name = host.contains(char::is_alphabetic) && !host.contains(':');
-    if is_host_name { address(&format!("{dns_prefix}{rest}")) } else { None }
+    if is_host_name { parse_typed_address(&format!("{dns_prefix}{rest}")) } else { None }
 }
 
 /// Parses an address whose peer ID is written as a CID.
 fn parse_address_with_cid_peer(word: &str) -> Option<Multiaddr> {
     let (transport, id) = word.rsplit_once("/p2p/")?;
-    let peer = Name::of(id)?.peer()?;
+    let peer = Name::parse(id)?.peer()?;
     let transport: Multiaddr = transport.parse().ok()?;
     Some(transport.with(Protocol::P2p(peer)))
 }
 
 /// A multihash, which consists of a hash function code and a digest.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Hash(Multihash<128>);
+pub struct ContentHash(Multihash<128>);
 
-impl Hash {
-    pub fn of(cid: &Cid) -> Self {
+impl ContentHash {
+    pub fn from_cid(cid: &Cid) -> Self {
         Self(*cid.hash())
     }
 
@@ -303,7 +303,7 @@ impl Hash {
 }
 
 /// Formats the name of the hash function and the digest, e.g. `sha2-256 2cf24d…`.
-impl fmt::Display for Hash {
+impl fmt::Display for ContentHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match hash_function_name(self.0.code()) {
             Some(name) => f.write_str(name)?,
@@ -341,11 +341,11 @@ fn hash_function_name(code: u64) -> Option<&'static str> {
 
 /// Formats a key the way users write it: as text, as a multihash with its function, or as a record's namespace and
 /// peer. Any other key is formatted as hex.
-pub fn spoken(key: &Key) -> String {
+pub fn display_key(key: &Key) -> String {
     match split_record_key(key) {
         Some((Namespace::Ipns, peer)) => format!("/ipns/{}", format_ipns_name(&peer)),
         Some((Namespace::Pk, peer)) => format!("/pk/{peer}"),
-        None => Hash::from_bytes(key.bytes()).map_or_else(|| key.to_string(), |hash| hash.to_string()),
+        None => ContentHash::from_bytes(key.bytes()).map_or_else(|| key.to_string(), |hash| hash.to_string()),
     }
 }
 
@@ -365,12 +365,12 @@ fn format_ipns_name(peer: &PeerId) -> String {
 }
 
 /// Returns the peer ID if the key cannot be anything else. A sha2-256 multihash could also identify content.
-pub fn certain_peer(key: &Key) -> Option<PeerId> {
-    possible_peer(key).filter(|peer| !is_sha2_256(&peer.to_bytes()))
+pub fn unambiguous_peer_id(key: &Key) -> Option<PeerId> {
+    possible_peer_id(key).filter(|peer| !is_sha2_256(&peer.to_bytes()))
 }
 
 /// Returns the peer ID if the key can be read as one.
-pub fn possible_peer(key: &Key) -> Option<PeerId> {
+pub fn possible_peer_id(key: &Key) -> Option<PeerId> {
     if key.bytes().len() < MIN_PEER_ID_BYTES {
         return None;
     }
@@ -378,7 +378,7 @@ pub fn possible_peer(key: &Key) -> Option<PeerId> {
 }
 
 /// Returns whether a key is a CID in text form. Content with a CID has providers, but no value record.
-pub fn is_text_of_cid(key: &Key) -> bool {
-    let name = std::str::from_utf8(key.bytes()).ok().and_then(Name::of);
+pub fn is_cid_text(key: &Key) -> bool {
+    let name = std::str::from_utf8(key.bytes()).ok().and_then(Name::parse);
     matches!(name, Some(Name::Content(_) | Name::ContentOrPeer(_)))
 }

@@ -13,20 +13,20 @@ pub enum StoreCheck {
     /// The peer holds the value.
     Same,
     /// The peer holds a different value for the key.
-    Other,
+    Different,
     /// The peer holds no value for the key.
-    Nothing,
+    Missing,
     /// The peer did not respond.
     Unknown,
 }
 
 impl StoreCheck {
-    pub const ALL: [Self; 4] = [Self::Same, Self::Other, Self::Nothing, Self::Unknown];
+    pub const ALL: [Self; 4] = [Self::Same, Self::Different, Self::Missing, Self::Unknown];
 }
 
 /// The actual state of a key at the end of a query. Only a demo network knows it, because it runs all the nodes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize, Default)]
-pub struct Truth {
+pub struct GroundTruth {
     /// Up to k running nodes closest to the key, sorted by distance. The querying node is excluded, because libp2p-kad
     /// never returns it.
     #[serde(default, with = "field")]
@@ -40,11 +40,11 @@ pub struct Truth {
     pub guests: Vec<PeerId>,
     /// The closest nodes that started after the record was first stored. Only `copies` queries fill this in.
     #[serde(rename = "later", default, with = "field", skip_serializing_if = "Vec::is_empty")]
-    pub later: Vec<PeerId>,
+    pub late_joiners: Vec<PeerId>,
     /// The running nodes that list the querying node as a provider. This is `None` for queries about values, and in
     /// older recordings.
     #[serde(rename = "knowing", default, with = "field", skip_serializing_if = "Option::is_none")]
-    pub knowing: Option<Vec<PeerId>>,
+    pub provider_holders: Option<Vec<PeerId>>,
     /// The names of the nodes that publish a value for the key, earliest first, if there are several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub publishers: Vec<String>,
@@ -93,7 +93,7 @@ pub enum Quorum {
 
 impl Quorum {
     /// Returns the required number of peers for the replication factor `k`.
-    pub fn of(self, k: NonZeroUsize) -> NonZeroUsize {
+    pub fn required_count(self, k: NonZeroUsize) -> NonZeroUsize {
         match self {
             Self::One => NonZeroUsize::MIN,
             Self::Majority => NonZeroUsize::MIN.saturating_add(k.get() / 2),
@@ -145,8 +145,8 @@ pub(super) mod store_checks {
         for &(peer, result) in checks {
             match result {
                 StoreCheck::Same => lists.same.push(peer),
-                StoreCheck::Other => lists.other.push(peer),
-                StoreCheck::Nothing => lists.nothing.push(peer),
+                StoreCheck::Different => lists.other.push(peer),
+                StoreCheck::Missing => lists.nothing.push(peer),
                 StoreCheck::Unknown => lists.unknown.push(peer),
             }
         }

@@ -5,10 +5,11 @@ use std::{collections::BTreeMap, fmt, time::Duration};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    CONNECTION_LIMIT, Failure, Key, Multiaddr, PeerId, Position, RpcKind, duration, entries,
+    CONNECTION_LIMIT_HINT, Failure, Key, Multiaddr, PeerId, Position, RpcKind, describe_record_value,
     field::{self, deserialize_optional_failure, is_default, millis, seconds},
-    name::spoken,
-    peers, tail, tails, times, value_in_words,
+    format_entry_count, format_peer_count, format_short_duration, list_short_ids,
+    name::display_key,
+    pluralize, short_id,
 };
 
 /// The maximum number of peers that a message lists.
@@ -18,14 +19,14 @@ const MAX_LISTED_PEERS: usize = 5;
 pub const IDENTIFY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The number of round trips that `ping` measures.
-pub const ROUND_TRIPS: usize = 5;
+pub const PING_ROUND_TRIPS: usize = 5;
 
 /// The requests that are sent to build a [`KeyReport`].
-pub const ASKED_OF_A_KEY: [RpcKind; 2] = [RpcKind::GetValue, RpcKind::GetProviders];
+pub const KEY_REPORT_REQUESTS: [RpcKind; 2] = [RpcKind::GetValue, RpcKind::GetProviders];
 
 /// The timings measured by `ping`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct Pinged {
+pub struct PingReport {
     /// The peer, or `None` if the address contains no peer ID and no peer was reached there.
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub peer: Option<PeerId>,
@@ -50,7 +51,7 @@ pub struct KeyReport {
     pub key: Key,
     /// The total response time.
     #[serde(rename = "ms", with = "millis")]
-    pub took: Duration,
+    pub elapsed: Duration,
     #[serde(default, with = "field", skip_serializing_if = "Option::is_none")]
     pub value: Option<Vec<u8>>,
     /// The time until the value expires at the peer, if the peer reported it.
@@ -71,11 +72,11 @@ pub struct KeyReport {
 
 impl KeyReport {
     /// Creates an empty report.
-    pub fn of(peer: PeerId, key: Key) -> Self {
+    pub fn new(peer: PeerId, key: Key) -> Self {
         Self {
             peer,
             key,
-            took: Duration::ZERO,
+            elapsed: Duration::ZERO,
             value: None,
             expires_in: None,
             providers: Vec::new(),
@@ -86,15 +87,18 @@ impl KeyReport {
     }
 
     /// Returns whether the peer responded to any request.
-    pub fn has_answer(&self) -> bool {
-        self.unanswered.len() < ASKED_OF_A_KEY.len()
+    pub fn has_response(&self) -> bool {
+        self.unanswered.len() < KEY_REPORT_REQUESTS.len()
     }
 
     fn describe_value(&self) -> String {
         match &self.value {
             Some(value) => {
-                let expiry = self.expires_in.map(|ttl| format!(" (expires in {})", duration(ttl))).unwrap_or_default();
-                format!("value {}{expiry}", value_in_words(&self.key, value, None))
+                let expiry = self
+                    .expires_in
+                    .map(|ttl| format!(" (expires in {})", format_short_duration(ttl)))
+                    .unwrap_or_default();
+                format!("value {}{expiry}", describe_record_value(&self.key, value, None))
             }
             None if self.unanswered.contains(&RpcKind::GetValue) => "no response to GET_VALUE".to_owned(),
             None => "no value".to_owned(),
@@ -118,7 +122,7 @@ pub struct RemoteTable {
     /// The number of requests that received a response.
     pub requests: u32,
     #[serde(rename = "ms", with = "millis")]
-    pub took: Duration,
+    pub elapsed: Duration,
     /// Whether every bucket was read completely.
     #[serde(rename = "exact")]
     pub is_exact: bool,
@@ -153,11 +157,11 @@ pub struct RemoteEntry {
 
 impl RemoteTable {
     /// Creates the empty table of a peer that did not respond.
-    pub fn unread(peer: PeerId, elapsed: Duration, failure: Failure) -> Self {
+    pub fn failed(peer: PeerId, elapsed: Duration, failure: Failure) -> Self {
         Self {
             peer,
             requests: 0,
-            took: elapsed,
+            elapsed,
             is_exact: false,
             contradictions: 0,
             buckets: Vec::new(),
@@ -179,15 +183,16 @@ impl RemoteTable {
     }
 
     /// Describes how many entries the peer returned, and whether the table is complete.
-    pub fn completeness(&self) -> String {
+    pub fn describe_completeness(&self) -> String {
         if self.requests == 0
             && let Some(failure) = &self.failure
         {
             return format!("no response: {}", explain_no_response(failure));
         }
 
-        let requests = times(self.requests as usize, "request");
-        let summary = format!("{} returned, {requests}, {}", entries(self.len()), duration(self.took));
+        let requests = pluralize(self.requests as usize, "request");
+        let summary =
+            format!("{} returned, {requests}, {}", format_entry_count(self.len()), format_short_duration(self.elapsed));
         if let Some(failure) = &self.failure {
             format!("{summary}, incomplete: a request failed: {failure}")
         } else if !self.is_exact {
@@ -198,24 +203,24 @@ impl RemoteTable {
             format!(
                 "{summary}, complete, but the responses disagree on {}: the table changed meanwhile, or the peer \
                  returns false entries",
-                peers(self.contradictions as usize)
+                format_peer_count(self.contradictions as usize)
             )
         }
     }
 }
 
-impl fmt::Display for Pinged {
+impl fmt::Display for PingReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { peer, connect, identify, round_trips, failure } = self;
         if let Some(peer) = peer {
-            write!(f, "{}: ", tail(peer))?;
+            write!(f, "{}: ", short_id(peer))?;
         }
 
-        match (connect.map(duration), identify.map(duration)) {
+        match (connect.map(format_short_duration), identify.map(format_short_duration)) {
             (Some(connect), Some(identify)) => write!(f, "connected in {connect}, identified after {identify}")?,
             (Some(connect), None) => write!(f, "connected in {connect}, not identified")?,
             (None, _) if !round_trips.is_empty() => {
-                write!(f, "refused a second connection{CONNECTION_LIMIT}. On the existing one")?;
+                write!(f, "refused a second connection{CONNECTION_LIMIT_HINT}. On the existing one")?;
             }
             (None, _) => {
                 f.write_str("could not connect")?;
@@ -227,21 +232,21 @@ impl fmt::Display for Pinged {
         }
 
         if !round_trips.is_empty() {
-            let formatted: Vec<String> = round_trips.iter().copied().map(duration).collect();
+            let formatted: Vec<String> = round_trips.iter().copied().map(format_short_duration).collect();
             write!(f, ", round trips {}", formatted.join(", "))?;
         }
         match (failure, round_trips.len()) {
             (None, _) => Ok(()),
             (Some(failure), 0) => write!(f, "; the first round trip failed: {failure}"),
-            (Some(failure), count) => write!(f, "; {count} of {ROUND_TRIPS} answered, the next failed: {failure}"),
+            (Some(failure), count) => write!(f, "; {count} of {PING_ROUND_TRIPS} answered, the next failed: {failure}"),
         }
     }
 }
 
 impl fmt::Display for KeyReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} on {}: ", tail(&self.peer), spoken(&self.key))?;
-        if !self.has_answer()
+        write!(f, "{} on {}: ", short_id(&self.peer), display_key(&self.key))?;
+        if !self.has_response()
             && let Some(failure) = &self.failure
         {
             return write!(f, "no response: {}", explain_no_response(failure));
@@ -251,13 +256,13 @@ impl fmt::Display for KeyReport {
         if let Some(failure) = &self.failure {
             write!(f, " ({failure})")?;
         }
-        write!(f, "; {}; took {}", describe_peer_list(&self.closer, "closer peer"), duration(self.took))
+        write!(f, "; {}; took {}", describe_peer_list(&self.closer, "closer peer"), format_short_duration(self.elapsed))
     }
 }
 
 impl fmt::Display for RemoteTable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", tail(&self.peer), self.completeness())
+        write!(f, "{}: {}", short_id(&self.peer), self.describe_completeness())
     }
 }
 
@@ -274,15 +279,15 @@ fn describe_peer_list(peer_ids: &[PeerId], noun: &str) -> String {
     if peer_ids.is_empty() {
         return format!("no {noun}");
     }
-    format!("{}: {}", times(peer_ids.len(), noun), tails(peer_ids, MAX_LISTED_PEERS, 0))
+    format!("{}: {}", pluralize(peer_ids.len(), noun), list_short_ids(peer_ids, MAX_LISTED_PEERS, 0))
 }
 
 /// Groups the entries of a peer's routing table into buckets, farthest first.
-pub fn buckets_of(peer: &PeerId, entries: impl IntoIterator<Item = RemoteEntry>) -> Vec<RemoteBucket> {
+pub fn group_into_buckets(peer: &PeerId, entries: impl IntoIterator<Item = RemoteEntry>) -> Vec<RemoteBucket> {
     let mut buckets = BTreeMap::<u16, Vec<RemoteEntry>>::new();
-    let owner = Position::of_peer(peer);
+    let owner = Position::from_peer(peer);
     for entry in entries {
-        let cpl = owner.common_prefix(&Position::of_peer(&entry.peer));
+        let cpl = owner.common_prefix(&Position::from_peer(&entry.peer));
         buckets.entry(cpl).or_default().push(entry);
     }
     buckets.into_iter().map(|(cpl, entries)| RemoteBucket { cpl, entries }).collect()

@@ -5,7 +5,7 @@ use super::{Change, ChangeCause, RoutingChange};
 /// Describes a routing table change in one line.
 ///
 /// `peer` is the display name of the affected peer. `incumbent` names the bucket entry that was probed or evicted.
-pub fn table_change(routing_change: &RoutingChange, peer: &str, incumbent: Option<&str>) -> String {
+pub fn describe_routing_change(routing_change: &RoutingChange, peer: &str, incumbent: Option<&str>) -> String {
     let RoutingChange { cpl, change, cause, .. } = *routing_change;
     let incumbent = incumbent.unwrap_or("the least recently connected peer");
     let insertion_reason = match cause {

@@ -16,7 +16,7 @@ use prost::Message as _;
 use super::{
     Key,
     name::{Namespace, split_record_key},
-    shown, shown_in,
+    preview_value, preview_value_with_limit,
 };
 
 /// The bytes that are prepended to a record's data before it is signed.
@@ -64,7 +64,7 @@ pub(crate) struct ValueRank {
 
 impl SignedValue {
     /// Decodes and verifies a value. Returns `None` if the key is not under `/ipns/` or `/pk/`.
-    pub fn of(key: &Key, value: &[u8]) -> Option<Self> {
+    pub fn decode(key: &Key, value: &[u8]) -> Option<Self> {
         let (namespace, signer) = split_record_key(key)?;
         let decoded = match namespace {
             Namespace::Ipns => decode_ipns_record(&signer, value),
@@ -105,7 +105,7 @@ impl SignedValue {
     }
 
     /// Describes the value briefly, for display next to a better value.
-    pub fn in_short(&self, now: Option<SystemTime>) -> String {
+    pub fn describe_briefly(&self, now: Option<SystemTime>) -> String {
         match (self.flaw(now), self.namespace) {
             (Some(Flaw::Unreadable), _) => "an unreadable one".to_owned(),
             (Some(Flaw::Forged), _) => "a forged one".to_owned(),
@@ -117,7 +117,7 @@ impl SignedValue {
     }
 
     /// Describes the value in full, starting with its flaw if it has one.
-    pub fn in_words(&self, now: Option<SystemTime>) -> String {
+    pub fn describe(&self, now: Option<SystemTime>) -> String {
         let prefix = match self.flaw(now) {
             Some(Flaw::Expired) => "expired: ",
             Some(Flaw::Forged) => "forged: ",
@@ -155,11 +155,11 @@ impl fmt::Display for SignedValue {
 }
 
 /// Describes the contents of an IPNS or public key record. Any other value is formatted as text or hex.
-pub fn value_in_words(key: &Key, value: &[u8], now: Option<SystemTime>) -> String {
-    match SignedValue::of(key, value) {
-        Some(signed) if signed.content.is_none() => format!("{signed}: {}", shown(value)),
-        Some(signed) => signed.in_words(now),
-        None => shown(value),
+pub fn describe_record_value(key: &Key, value: &[u8], now: Option<SystemTime>) -> String {
+    match SignedValue::decode(key, value) {
+        Some(signed) if signed.content.is_none() => format!("{signed}: {}", preview_value(value)),
+        Some(signed) => signed.describe(now),
+        None => preview_value(value),
     }
 }
 
@@ -213,7 +213,7 @@ fn decode_ipns_record(signer: &PeerId, value: &[u8]) -> Option<SignedValue> {
     let legacy_fields_match = entry.legacy_fields().is_none_or(|legacy| legacy == fields);
 
     Some(SignedValue {
-        content: Some(shown_in(fields.value, MAX_TARGET_CHARS)),
+        content: Some(preview_value_with_limit(fields.value, MAX_TARGET_CHARS)),
         sequence: fields.sequence,
         valid_until: Some(valid_until),
         is_genuine: entry.is_signed_by(signer) && legacy_fields_match,
@@ -334,7 +334,7 @@ mod tests {
 
     #[test]
     fn ipns_record_is_described() {
-        let describe = |name, value| value_in_words(&record_key(Namespace::Ipns, name), value, Some(now()));
+        let describe = |name, value| describe_record_value(&record_key(Namespace::Ipns, name), value, Some(now()));
         let target = "/ipfs/bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq";
         let valid = "valid until 2126-12-23 17:15 UTC";
         assert_eq!(describe(ED25519_NAME, SEQUENCE_7), format!("{target}, sequence 7, {valid}, signed by this name"));
@@ -352,7 +352,9 @@ mod tests {
     #[test]
     fn latest_valid_record_ranks_first() {
         let rank = |value| {
-            SignedValue::of(&record_key(Namespace::Ipns, ED25519_NAME), value).expect("an IPNS key").rank(Some(now()))
+            SignedValue::decode(&record_key(Namespace::Ipns, ED25519_NAME), value)
+                .expect("an IPNS key")
+                .rank(Some(now()))
         };
         let sorted = [&b"hello"[..], FORGED_RECORD, EXPIRED_RECORD, SEQUENCE_7, SEQUENCE_8].map(rank);
         assert!(sorted.is_sorted(), "{sorted:?}");
@@ -361,14 +363,14 @@ mod tests {
     #[test]
     fn modified_or_truncated_record_is_not_genuine() {
         let key = record_key(Namespace::Ipns, ED25519_NAME);
-        let original = SignedValue::of(&key, SEQUENCE_8).expect("an IPNS key");
+        let original = SignedValue::decode(&key, SEQUENCE_8).expect("an IPNS key");
         for offset in 0..SEQUENCE_8.len() {
             let mut changed = SEQUENCE_8.to_vec();
             changed[offset] ^= 1;
-            let signed = SignedValue::of(&key, &changed).expect("an IPNS key");
+            let signed = SignedValue::decode(&key, &changed).expect("an IPNS key");
             // The version 1 signature is ignored, so changing it has no effect.
             assert!(!signed.is_genuine || signed == original, "{offset}: {signed}");
-            SignedValue::of(&key, &SEQUENCE_8[..offset]).expect("a truncated record decodes without a panic");
+            SignedValue::decode(&key, &SEQUENCE_8[..offset]).expect("a truncated record decodes without a panic");
         }
     }
 
@@ -388,14 +390,14 @@ mod tests {
     fn unknown_fields_are_ignored_unless_record_is_too_large() {
         for extra_field in [&b"\xa1\x61a\x82\x01\xa1\x61b\xf6"[..], b"\xd8\x2a\x42\x00\x01", b"\x80"] {
             let (key, record) = sign_record(extra_field);
-            let signed = SignedValue::of(&key, &record).expect("an IPNS key");
+            let signed = SignedValue::decode(&key, &record).expect("an IPNS key");
             assert_eq!(signed.flaw(Some(now())), None, "{extra_field:x?}: {signed}");
             assert_eq!(signed.sequence, 1, "{extra_field:x?}: {signed}");
         }
         let (key, record) = sign_record(&[&b"\x59\x28\x00"[..], &[0; MAX_IPNS_RECORD_BYTES]].concat());
-        let signed = SignedValue::of(&key, &record).expect("an IPNS key");
+        let signed = SignedValue::decode(&key, &record).expect("an IPNS key");
         assert_eq!(signed.flaw(Some(now())), Some(Flaw::TooLarge), "{signed}");
-        let oversized_map = SignedValue::of(&key, &sign_record(b"\xbb\xff\xff\xff\xff\xff\xff\xff\xff").1);
+        let oversized_map = SignedValue::decode(&key, &sign_record(b"\xbb\xff\xff\xff\xff\xff\xff\xff\xff").1);
         assert_eq!(oversized_map.expect("an IPNS key").flaw(None), Some(Flaw::Unreadable));
     }
 
@@ -415,7 +417,7 @@ mod tests {
             ("text that is not UTF-8", b"\x61\xff"),
         ] {
             let (key, record) = sign_record(extra_field);
-            let signed = SignedValue::of(&key, &record).expect("an IPNS key");
+            let signed = SignedValue::decode(&key, &record).expect("an IPNS key");
             assert_eq!(signed.flaw(None), Some(Flaw::Unreadable), "{case}");
         }
 
@@ -435,9 +437,9 @@ mod tests {
         let keypair = libp2p::identity::Keypair::generate_ed25519();
         let value = keypair.public().encode_protobuf();
         let matching_key = record_key(Namespace::Pk, &keypair.public().to_peer_id().to_base58());
-        assert_eq!(value_in_words(&matching_key, &value, Some(now())), "public key (Ed25519), fits the peer ID");
-        let other = value_in_words(&record_key(Namespace::Pk, ED25519_NAME), &value, Some(now()));
+        assert_eq!(describe_record_value(&matching_key, &value, Some(now())), "public key (Ed25519), fits the peer ID");
+        let other = describe_record_value(&record_key(Namespace::Pk, ED25519_NAME), &value, Some(now()));
         assert_eq!(other, "forged: public key (Ed25519), of another peer");
-        assert_eq!(value_in_words(&Key::new("greeting"), b"hello", Some(now())), "hello");
+        assert_eq!(describe_record_value(&Key::new("greeting"), b"hello", Some(now())), "hello");
     }
 }

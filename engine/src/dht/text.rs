@@ -2,7 +2,7 @@
 
 use std::{fmt::Write as _, io};
 
-use super::{Failure, PeerId, cut, hex, in_words, is_hostile, quoted, tail};
+use super::{Failure, PeerId, hex, is_unsafe_char, plain_error_message, sanitize_message, short_id, truncate_chars};
 
 /// The number of characters of a value that a message shows.
 const MAX_VALUE_CHARS: usize = 60;
@@ -11,10 +11,10 @@ const MAX_INPUT_CHARS: usize = 40;
 
 /// Escapes characters that could move, hide or reorder other text. Line breaks and tabs become `\n` and `\t`, and all
 /// others become `\u{…}`.
-pub fn visible(text: &str) -> String {
+pub fn escape_unsafe_chars(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {
-        if is_hostile(c) {
+        if is_unsafe_char(c) {
             escaped.extend(c.escape_default());
         } else {
             escaped.push(c);
@@ -25,52 +25,52 @@ pub fn visible(text: &str) -> String {
 
 /// Returns a value as escaped text. Returns `None` if the value is empty, is not UTF-8, or contains control characters
 /// that suggest binary data.
-pub fn as_text(value: &[u8]) -> Option<String> {
+pub fn value_as_text(value: &[u8]) -> Option<String> {
     let text = std::str::from_utf8(value).ok()?;
     let suggests_binary = |c: char| c.is_control() && !matches!(c, '\n' | '\r' | '\t' | '\u{1b}');
     if text.is_empty() || text.contains(suggests_binary) {
         return None;
     }
-    Some(visible(text))
+    Some(escape_unsafe_chars(text))
 }
 
 /// Formats a count followed by a noun with a regular plural, e.g. `1 request` or `2 requests`.
-pub fn times(count: usize, noun: &str) -> String {
+pub fn pluralize(count: usize, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }
 
-pub fn peers(count: usize) -> String {
-    times(count, "peer")
+pub fn format_peer_count(count: usize) -> String {
+    pluralize(count, "peer")
 }
 
-pub(crate) fn entries(count: usize) -> String {
+pub(crate) fn format_entry_count(count: usize) -> String {
     if count == 1 { "1 entry".to_owned() } else { format!("{count} entries") }
 }
 
 /// Formats a value as text if possible, and as hex otherwise. A long value is truncated and followed by its size.
-pub fn shown(value: &[u8]) -> String {
-    shown_in(value, MAX_VALUE_CHARS)
+pub fn preview_value(value: &[u8]) -> String {
+    preview_value_with_limit(value, MAX_VALUE_CHARS)
 }
 
 /// Formats a value as text or hex. A value longer than `max_chars` is truncated and followed by its size.
-pub fn shown_in(value: &[u8], max_chars: usize) -> String {
-    let formatted = match as_text(value) {
+pub fn preview_value_with_limit(value: &[u8], max_chars: usize) -> String {
+    let formatted = match value_as_text(value) {
         // Without quotes, this text would be mistaken for hex.
         Some(text) if text.starts_with("0x") => format!("\"{text}\""),
         Some(text) => text,
         None => hex(value.get(..max_chars).unwrap_or(value)),
     };
-    let truncated = cut(&formatted, max_chars);
+    let truncated = truncate_chars(&formatted, max_chars);
     if truncated.ends_with('…') { format!("{truncated} ({} bytes)", value.len()) } else { truncated }
 }
 
 /// Lists the short IDs of up to `limit` peers, followed by the number of remaining peers plus `already_omitted`.
-pub(crate) fn tails(peer_ids: &[PeerId], limit: usize, already_omitted: usize) -> String {
-    some_names(peer_ids.iter().map(tail), limit, already_omitted)
+pub(crate) fn list_short_ids(peer_ids: &[PeerId], limit: usize, already_omitted: usize) -> String {
+    list_names(peer_ids.iter().map(short_id), limit, already_omitted)
 }
 
 /// Lists up to `limit` names, followed by the number of remaining names plus `already_omitted`.
-pub fn some_names(mut names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
+pub fn list_names(mut names: impl Iterator<Item = String>, limit: usize, already_omitted: usize) -> String {
     let listed: Vec<String> = names.by_ref().take(limit).collect();
     let omitted = names.count() + already_omitted;
 
@@ -82,13 +82,13 @@ pub fn some_names(mut names: impl Iterator<Item = String>, limit: usize, already
 }
 
 /// Turns a message from another program into a clause, without an initial capital or a final period.
-pub(crate) fn clause(message: &str) -> String {
-    uncapitalized(quoted(message).trim_end_matches('.'))
+pub(crate) fn to_clause(message: &str) -> String {
+    lowercase_first(sanitize_message(message).trim_end_matches('.'))
 }
 
 /// Lowercases the first letter of a sentence, so that it can follow a colon. Acronyms are preserved: the sentence is
 /// changed only if its second character is a lowercase letter.
-pub(crate) fn uncapitalized(sentence: &str) -> String {
+pub(crate) fn lowercase_first(sentence: &str) -> String {
     let mut chars = sentence.chars();
     match chars.next() {
         Some(first) if chars.as_str().starts_with(char::is_lowercase) => first.to_lowercase().chain(chars).collect(),
@@ -97,13 +97,13 @@ pub(crate) fn uncapitalized(sentence: &str) -> String {
 }
 
 /// Prepares user input for use in a message by truncating it and escaping unsafe characters.
-pub fn printable(input: &str) -> String {
-    if input.is_empty() { "\"\"".to_owned() } else { visible(&cut(input, MAX_INPUT_CHARS)) }
+pub fn sanitize_input(input: &str) -> String {
+    if input.is_empty() { "\"\"".to_owned() } else { escape_unsafe_chars(&truncate_chars(input, MAX_INPUT_CHARS)) }
 }
 
 /// Describes an I/O error in a form that can be embedded in a message.
-pub fn system(error: &io::Error) -> String {
-    Failure::Other(in_words(error)).to_string()
+pub fn describe_io_error(error: &io::Error) -> String {
+    Failure::Other(plain_error_message(error)).to_string()
 }
 
 #[cfg(test)]
@@ -119,16 +119,16 @@ mod tests {
             ("abc\u{202e}cba", "abc\\u{202e}cba"),
             ("a\u{feff}b\u{200b}c", "a\\u{feff}b\\u{200b}c"),
         ] {
-            assert_eq!(as_text(value.as_bytes()).as_deref(), Some(expected));
+            assert_eq!(value_as_text(value.as_bytes()).as_deref(), Some(expected));
         }
         for value in [&b"\xff\xfe"[..], b"", b"\x08\x01\x12\x02ab", b"a\0b"] {
-            assert_eq!(as_text(value), None, "{value:?}");
+            assert_eq!(value_as_text(value), None, "{value:?}");
         }
     }
 
     #[test]
     fn harmful_characters_in_messages_are_escaped() {
-        assert_eq!(printable("a\u{202e}b\x1b[2J"), "a\\u{202e}b\\u{1b}[2J");
-        assert_eq!(printable(&"x".repeat(100)).chars().count(), MAX_INPUT_CHARS + 1);
+        assert_eq!(sanitize_input("a\u{202e}b\x1b[2J"), "a\\u{202e}b\\u{1b}[2J");
+        assert_eq!(sanitize_input(&"x".repeat(100)).chars().count(), MAX_INPUT_CHARS + 1);
     }
 }

@@ -5,18 +5,18 @@ use super::Kind;
 /// The result of a query.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Verdict {
-    pub code: Code,
+    pub code: OutcomeCode,
     /// The message, without the leading command and target.
     pub text: String,
 }
 
 impl Verdict {
     pub fn is_ok(&self) -> bool {
-        self.code == Code::Ok
+        self.code == OutcomeCode::Ok
     }
 
     /// Returns the complete message, starting with the command and its target.
-    pub fn sentence(&self, kind: Kind, target: &str) -> String {
+    pub fn full_message(&self, kind: Kind, target: &str) -> String {
         match kind {
             Kind::Bootstrap => format!("{}: {}", kind.word(), self.text),
             Kind::ProviderCopies => format!("copies --providers {target}: {}", self.text),
@@ -27,13 +27,13 @@ impl Verdict {
 
 kadscope_tap::enum_with_words! {
     /// The machine-readable outcome of a query or another command. [`Self::about`] describes each code.
-    pub enum Code(word, about) as "an outcome" {
+    pub enum OutcomeCode(word, about) as "an outcome" {
         Ok = "ok" => "the command succeeded",
         NotFound = "not_found" => "no value, provider or copy was found",
         NoneQueried = "nobody_asked" => "there was no peer to query",
-        NoAnswer = "no_answer" => "no peer responded",
+        NoResponse = "no_answer" => "no peer responded",
         TimedOut = "timed_out" => "it timed out before any peer responded, or before anything was sent",
-        KeptHere = "kept_here" => "only this node keeps it, although peers responded",
+        StoredLocallyOnly = "kept_here" => "only this node keeps it, although peers responded",
         Refused = "refused" => "every peer refused to store it, or would refuse it",
         QuorumMissed = "quorum_missed" => "too few peers stored or returned it to reach the quorum",
         Invalid = "invalid" => "the found IPNS record or public key has expired, or is not signed by its name",
@@ -43,8 +43,8 @@ kadscope_tap::enum_with_words! {
     }
 }
 
-impl Code {
-    pub fn of_word(word: &str) -> Option<Self> {
+impl OutcomeCode {
+    pub fn from_word(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|code| code.word() == word)
     }
 }

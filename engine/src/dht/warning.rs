@@ -3,7 +3,7 @@
 use libp2p::{Multiaddr, PeerId, multiaddr::Protocol};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{DataWarning, Failure, Key, name::spoken, tail};
+use super::{DataWarning, Failure, Key, name::display_key, short_id};
 
 /// A problem that is not the result of a command. A warning's code is its variant name in snake case, unless a `strum`
 /// attribute overrides it.
@@ -18,7 +18,7 @@ pub enum Warning {
     )]
     NoAddress,
     /// A bootstrap peer cannot be reached.
-    #[error("cannot connect to bootstrap peer {address}: {}", not_dialed(.address, .failure))]
+    #[error("cannot connect to bootstrap peer {address}: {}", describe_dial_failure(.address, .failure))]
     PeerNotReached { address: Multiaddr, failure: Failure },
     /// The node is not listening on any address, because no network interface is up.
     #[error(
@@ -31,7 +31,7 @@ pub enum Warning {
     #[error(
         "{peer} checked this node's routing table and found no other peer in it. Kubo does not add such nodes to its \
          own table, nor return them to other peers. `dial` another node; Kubo checks again after a few minutes",
-        peer = tail(.0)
+        peer = short_id(.0)
     )]
     #[strum(serialize = "names_nobody")]
     ReturnsNoPeers(PeerId),
@@ -41,14 +41,14 @@ pub enum Warning {
         "this node seems to be behind a router: {} sees it at {at}, where it does not listen. Peers add servers to \
          their routing tables, and lose time on those that they cannot reach. Start with --mode client, or with \
          --external ADDR if the router forwards a port",
-        tail(.by)
+        short_id(.by)
     )]
     SeenElsewhere { by: PeerId, at: String },
     /// A peer sees a demo node at an address of this machine where the demo network does not listen.
     #[error(
         "{} sees this machine at {at}, but the demo network listens on another address. If other machines cannot \
          join, restart with --tcp={at}",
-        tail(.by)
+        short_id(.by)
     )]
     SeenAtOtherInterface { by: PeerId, at: String },
     /// This node has an ECDSA key, which JavaScript and Python peers do not accept.
@@ -97,10 +97,10 @@ pub enum Warning {
     #[error("a demo network takes any record, while a real one refuses a forged, expired or older one. This is {0}")]
     UncheckedRecord(String),
     /// One of this node's records is not being republished.
-    #[error("{} is not republished: {why}", spoken(.key))]
+    #[error("{} is not republished: {why}", display_key(.key))]
     NotRepublished { key: Key, why: String },
     /// The history of a demo node was discarded.
-    #[error("discarded the history of …{}: history is kept only for the last {kept} selected nodes", tail(.peer))]
+    #[error("discarded the history of …{}: history is kept only for the last {kept} selected nodes", short_id(.peer))]
     NodeForgotten {
         peer: PeerId,
         /// The number of nodes whose history is kept.
@@ -169,16 +169,16 @@ pub enum Warning {
 }
 
 /// A hint that is appended when a peer closed the connection before the handshake completed.
-pub const CONNECTION_LIMIT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8";
+pub const CONNECTION_LIMIT_HINT: &str = ". It may accept no more connections from this IP address: Kubo accepts 8";
 
 /// Explains why dialing an address failed.
-pub fn not_dialed(address: &Multiaddr, failure: &Failure) -> String {
+pub fn describe_dial_failure(address: &Multiaddr, failure: &Failure) -> String {
     match (address.iter().next(), failure) {
         (Some(Protocol::Dnsaddr(name)), Failure::NoSuchName) => format!(
             "the name server returned no TXT record with addresses for _dnsaddr.{name}. Some routers never return any: \
              then use the IP address of a peer, with --network as --bootstrap"
         ),
-        (_, Failure::ClosedThere) => format!("{failure}{CONNECTION_LIMIT}"),
+        (_, Failure::ClosedThere) => format!("{failure}{CONNECTION_LIMIT_HINT}"),
         _ => failure.to_string(),
     }
 }

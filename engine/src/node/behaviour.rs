@@ -13,8 +13,8 @@ use libp2p::{
 };
 
 use super::{
-    Config, boxed::BoxedIdentify, direct::wire, kademlia::Kademlia, keep_alive::KeepAlive,
-    kept_peers::keep_alive_behaviour, message_size::MAX_READ, store::Store,
+    Config, boxed_identify::BoxedIdentify, direct::wire, kademlia::Kademlia, keep_alive::KeepAlive,
+    kept_peers::keep_alive_behaviour, message_size::MAX_RESPONSE_SIZE, store::Store,
 };
 use crate::command::ModeChoice;
 
@@ -56,7 +56,12 @@ impl Behaviour {
             identify: BoxedIdentify::new(&config.identity),
             ping: ping::Behaviour::new(ping::Config::new()),
             keep_alive: keep_alive_behaviour(config).into(),
-            lent: config.policy.limits_connections.then(|| wire::behaviour(&config.protocol)).transpose()?.into(),
+            lent: config
+                .policy
+                .limits_connections
+                .then(|| wire::outbound_behaviour(&config.protocol))
+                .transpose()?
+                .into(),
             mdns: mdns.into(),
         })
     }
@@ -70,7 +75,7 @@ impl Behaviour {
 }
 
 /// Returns the identify configuration for a node with the given identity.
-pub(super) fn introduction(identity: &Keypair) -> identify::Config {
+pub(super) fn identify_config(identity: &Keypair) -> identify::Config {
     identify::Config::new("/kadscope/1.0.0".to_owned(), identity.public())
         .with_agent_version(concat!("kadscope/", env!("CARGO_PKG_VERSION")).to_owned())
 }
@@ -97,21 +102,21 @@ fn build_kad(config: &Config) -> io::Result<kad::Behaviour<Store>> {
         .set_parallelism(alpha)
         .disjoint_query_paths(config.disjoint_paths)
         .set_query_timeout(KAD_QUERY_TIMEOUT)
-        .set_max_packet_size(MAX_READ)
+        .set_max_packet_size(MAX_RESPONSE_SIZE)
         .set_record_ttl(Some(config.record_ttl))
         .set_provider_record_ttl(Some(config.record_ttl))
-        .set_publication_interval(Some(config.republish))
+        .set_publication_interval(Some(config.republish_interval))
         .set_replication_interval(Some(config.replication_interval()))
         .set_provider_publication_interval(Some(config.reprovide_interval()))
         .set_kbucket_pending_timeout(config.policy.pending_timeout)
-        .set_periodic_bootstrap_interval(config.policy.bootstraps_every);
+        .set_periodic_bootstrap_interval(config.policy.bootstrap_interval);
 
     let store_config = MemoryStoreConfig {
         max_records: config.max_records,
         max_provided_keys: config.max_records,
         ..MemoryStoreConfig::default()
     };
-    let mut store = Store::new(me, config.k, config.records, store_config);
+    let mut store = Store::new(me, config.k, config.record_rules, store_config);
     if let Some(data) = &config.data {
         store.attach_data_dir(data).map_err(io::Error::other)?;
     }

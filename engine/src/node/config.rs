@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use libp2p::{Multiaddr, identity::Keypair, websocket::tls};
 
-use super::{Counter, Policy, Slept, StatisticsSink, link::PathEnd, transport};
+use super::{Counter, Policy, SavedState, StatisticsSink, link::PathEnd, transport};
 use crate::{
     command::ModeChoice,
-    data::SharedData,
+    data::SharedDataDir,
     dht::{
         ALPHA, MAX_K, Mode, PROTOCOL, PeerId, RECORD_TTL, REPLICATION_INTERVAL, REPROVIDE_INTERVAL, REPUBLISH,
         SessionInfo, Warning,
@@ -55,9 +55,9 @@ pub struct Config {
     /// How long other peers store a record. kad's default is 48 hours.
     pub record_ttl: Duration,
     /// How often this node republishes its own records. kad's default is 22 hours.
-    pub republish: Duration,
+    pub republish_interval: Duration,
     /// The data directory in which this node's own records persist across restarts.
-    pub data: Option<SharedData>,
+    pub data: Option<SharedDataDir>,
     /// Warnings to emit at startup.
     pub warnings: Vec<Warning>,
     /// The limit on stored values and, separately, on keys with providers. Both include this node's own records.
@@ -65,20 +65,20 @@ pub struct Config {
     /// Whether to announce the listen addresses as external addresses.
     pub is_reachable: bool,
     /// The records that other peers accept. This node refuses to publish any others.
-    pub records: RecordRules,
+    pub record_rules: RecordRules,
     /// The number of nodes in the demo network, or 0 if this is not a demo node.
-    pub nodes: usize,
+    pub demo_node_count: usize,
     /// The seed of the demo network, if the user specified one.
     pub seed: Option<u64>,
     pub policy: Policy,
     /// The counter from which query IDs are allocated.
-    pub numbers: Counter,
+    pub query_counter: Counter,
     /// Receives statistics, whether or not an observer is attached.
     pub statistics: Option<StatisticsSink>,
     /// The initial routing table, or `None` if the node joins by bootstrapping.
-    pub table: Option<Vec<(PeerId, Multiaddr)>>,
+    pub initial_table: Option<Vec<(PeerId, Multiaddr)>>,
     /// The state that the node saved when it went to sleep, or `None` on its first start.
-    pub slept: Option<Slept>,
+    pub saved_state: Option<SavedState>,
     /// This node's end of the simulated links in a demo network. If it is `None`, no latency is added.
     pub link: Option<PathEnd>,
 }
@@ -88,7 +88,7 @@ const DEFAULT_MAX_RECORDS: usize = 1_024;
 
 impl Config {
     pub(super) fn is_demo(&self) -> bool {
-        self.nodes > 0
+        self.demo_node_count > 0
     }
 
     /// Creates the configuration for a server without listen addresses or peers. The Kademlia parameters are kad's
@@ -108,27 +108,27 @@ impl Config {
             alpha: ALPHA,
             disjoint_paths: false,
             record_ttl: RECORD_TTL,
-            republish: REPUBLISH,
+            republish_interval: REPUBLISH,
             data: None,
             warnings: Vec::new(),
             max_records: DEFAULT_MAX_RECORDS,
             is_reachable: true,
-            records: RecordRules::Signed,
-            nodes: 0,
+            record_rules: RecordRules::Signed,
+            demo_node_count: 0,
             seed: None,
-            policy: Policy::PLAIN,
-            numbers: Counter::default(),
+            policy: Policy::REGULAR,
+            query_counter: Counter::default(),
             statistics: None,
-            table: None,
-            slept: None,
+            initial_table: None,
+            saved_state: None,
             link: None,
         }
     }
 
     /// Returns whether the node is cut off from all other processes. Such a node is configured with memory addresses
     /// only, and therefore has no other transport.
-    pub(crate) fn stays_inside(&self) -> bool {
-        transport::is_memory_alone(&self.listen)
+    pub(crate) fn is_isolated(&self) -> bool {
+        transport::is_memory_only(&self.listen)
             && self.peers.iter().all(transport::is_memory)
             && self.external.iter().all(transport::is_memory)
             && !self.mdns
@@ -136,27 +136,27 @@ impl Config {
 
     /// Returns how often records held for other peers are replicated.
     pub(super) fn replication_interval(&self) -> Duration {
-        self.republish.min(REPLICATION_INTERVAL)
+        self.republish_interval.min(REPLICATION_INTERVAL)
     }
 
     /// Returns how often this node's provider records are sent again.
     pub(super) fn reprovide_interval(&self) -> Duration {
-        self.republish.min(REPROVIDE_INTERVAL)
+        self.republish_interval.min(REPROVIDE_INTERVAL)
     }
 
     /// Returns the session information that the node emits at startup.
-    pub fn session(&self) -> SessionInfo {
+    pub fn session_info(&self) -> SessionInfo {
         SessionInfo {
             peer: self.identity.public().to_peer_id(),
             protocol: self.protocol.clone(),
             k: self.k,
             alpha: self.alpha,
             mode: if self.mode == ModeChoice::Server { Mode::Server } else { Mode::Client },
-            nodes: self.nodes,
+            nodes: self.demo_node_count,
             mdns: self.mdns,
             disjoint_paths: self.disjoint_paths,
             record_ttl: self.record_ttl,
-            republish: self.republish,
+            republish: self.republish_interval,
             program: None,
             seed: self.seed,
             up: None,

@@ -45,11 +45,11 @@ impl Connections {
         let listener_ip = match endpoint {
             // QUIC reports the listen address, which may be unspecified.
             ConnectedPoint::Listener { local_addr, .. } => {
-                transport::ip_of(local_addr).filter(|ip| !ip.is_unspecified())
+                transport::ip_address(local_addr).filter(|ip| !ip.is_unspecified())
             }
             ConnectedPoint::Dialer { .. } => None,
         };
-        let local_ip = listener_ip.or_else(|| transport::ip_of(remote).and_then(source_address_for));
+        let local_ip = listener_ip.or_else(|| transport::ip_address(remote).and_then(source_address_for));
         let is_tcp = remote.iter().any(|part| matches!(part, Protocol::Tcp(_)));
 
         let replaces =
@@ -89,10 +89,10 @@ impl Node {
         for InterfaceChange { address, interface: name, is_up } in changes {
             if is_up {
                 self.redials.make_all_due();
-                self.say(Event::InterfaceUp { name, address });
+                self.emit(Event::InterfaceUp { name, address });
             } else {
                 removed.insert(address);
-                self.say(Event::InterfaceDown { name, address });
+                self.emit(Event::InterfaceDown { name, address });
             }
         }
         if !removed.is_empty() {
@@ -107,8 +107,10 @@ impl Node {
     /// QUIC connections stay open, because rust-libp2p responds late to some pings over QUIC, and QUIC has its own
     /// timeout for connections that receive nothing.
     pub(super) fn on_ping_timeout(&mut self, peer: PeerId, id: ConnectionId) {
-        self.say(NodeEvent::PingFailed { peer });
-        if self.config.policy.recovers && self.connections.0.get(&id).is_some_and(|connection| connection.is_tcp) {
+        self.emit(NodeEvent::PingFailed { peer });
+        if self.config.policy.recovers_connections
+            && self.connections.0.get(&id).is_some_and(|connection| connection.is_tcp)
+        {
             self.force_close(id, Failure::TimedOut);
         }
     }
@@ -119,7 +121,7 @@ impl Node {
             return;
         }
         let established = self.swarm.network_info().connection_counters().num_established() as usize;
-        let excess = established.saturating_sub(open_files::share(2, usize::MAX));
+        let excess = established.saturating_sub(open_files::connection_budget(2, usize::MAX));
         if excess == 0 {
             return;
         }

@@ -13,19 +13,19 @@ use tokio::time::{Instant, sleep_until};
 
 use super::{
     Node,
+    commands::record_key,
     dial_candidates::DialCandidates,
     direct::{
         Requester,
-        client::{Client, Setup, Target},
+        client::{Client, ClientConfig, QueryTarget},
         wire,
     },
-    perform::record_key,
     queries::FollowUp,
-    timing::within,
+    timing::lenient_timeout,
 };
 use crate::dht::{
-    AddressScope, Answer, Copies, CopyKind, Event, Failure, HeldCopy, Key, Kind, Multiaddr, PeerId, Phase, Position,
-    QueryId, Rpc, RpcKind, times,
+    AddressScope, CommandReply, CopyKind, CopyReport, Event, Failure, Key, Kind, Multiaddr, PeerCopy, PeerId, Phase,
+    Position, QueryId, Rpc, RpcKind, pluralize,
 };
 
 /// The maximum number of keys that can be checked repeatedly.
@@ -43,7 +43,7 @@ const MAX_DIALED_PROVIDERS: usize = 20;
 #[derive(Default)]
 pub(super) struct CopyChecks {
     /// The rounds that have finished their lookup and are waiting for responses from the closest peers.
-    pub(super) asked: HashMap<QueryId, CopyRound>,
+    pub(super) pending_rounds: HashMap<QueryId, CopyRound>,
     repeated: Vec<RepeatedCheck>,
 }
 
@@ -71,7 +71,7 @@ impl CopyRound {
     }
 
     pub(super) fn query_kind(&self) -> Kind {
-        self.target.kind.kind()
+        self.target.kind.query_kind()
     }
 
     /// Tracks which peers have responded during the lookup.
@@ -94,7 +94,7 @@ impl CopyRound {
     /// farthest peer in the result.
     fn set_closest(&mut self, closest: Vec<kad::PeerInfo>) {
         let key_position = self.target.key.position();
-        let distance = |peer: &PeerId| Position::of_peer(peer).distance(&key_position);
+        let distance = |peer: &PeerId| Position::from_peer(peer).distance(&key_position);
         let farthest = closest.iter().map(|info| distance(&info.peer_id)).max();
 
         self.unresponsive
@@ -103,10 +103,10 @@ impl CopyRound {
     }
 
     /// Adds the unresponsive peers to `copies`, and sorts the result by distance to the key.
-    fn merge_unresponsive(self, mut copies: Vec<HeldCopy>) -> Vec<HeldCopy> {
+    fn merge_unresponsive(self, mut copies: Vec<PeerCopy>) -> Vec<PeerCopy> {
         let key_position = self.target.key.position();
-        copies.extend(self.unresponsive.into_iter().map(|(peer, failure)| HeldCopy::unknown(peer, failure)));
-        copies.sort_by_cached_key(|copy| Position::of_peer(&copy.peer).distance(&key_position));
+        copies.extend(self.unresponsive.into_iter().map(|(peer, failure)| PeerCopy::failed(peer, failure)));
+        copies.sort_by_cached_key(|copy| Position::from_peer(&copy.peer).distance(&key_position));
         copies
     }
 }
@@ -133,10 +133,10 @@ impl Node {
     pub(super) fn start_copy_check(&mut self, command_id: u64, key: Key, kind: CopyKind, interval: Option<Duration>) {
         let target = CopyTarget { key, kind };
         if interval.is_some() {
-            self.copies.repeated.retain(|check| check.target != target);
-            if self.copies.repeated.len() >= MAX_REPEATED_CHECKS {
+            self.copy_checks.repeated.retain(|check| check.target != target);
+            if self.copy_checks.repeated.len() >= MAX_REPEATED_CHECKS {
                 let text = format!("{MAX_REPEATED_CHECKS} keys are already checked repeatedly: run `copies off` first");
-                self.done(command_id, Answer::failed(text));
+                self.finish_command(command_id, CommandReply::failed(text));
                 return;
             }
         }
@@ -145,7 +145,7 @@ impl Node {
         let k = self.k();
         let Some(id) = self.start_command_query(command_id, |kad| Ok(kad.get_n_closest_peers(key, k))) else { return };
         if let Some(interval) = interval {
-            self.copies.repeated.push(RepeatedCheck {
+            self.copy_checks.repeated.push(RepeatedCheck {
                 target: target.clone(),
                 interval,
                 due: Instant::now() + interval,
@@ -157,7 +157,7 @@ impl Node {
     /// Starts the next round, unless no observer is set, queries are paused, or the last round is still running.
     pub(super) fn repeat_copy_check(&mut self, target: CopyTarget) {
         let now = Instant::now();
-        for check in self.copies.repeated.iter_mut().filter(|check| check.target == target) {
+        for check in self.copy_checks.repeated.iter_mut().filter(|check| check.target == target) {
             check.due = now + check.interval;
         }
 
@@ -166,7 +166,7 @@ impl Node {
             .follow_ups
             .values()
             .any(|follow_up| matches!(follow_up, FollowUp::Copies(round) if round.target == target));
-        let has_pending_requests = self.copies.asked.values().any(|round| round.target == target);
+        let has_pending_requests = self.copy_checks.pending_rounds.values().any(|round| round.target == target);
         if is_suspended || is_lookup_running || has_pending_requests {
             return;
         }
@@ -177,12 +177,12 @@ impl Node {
     }
 
     pub(super) fn stop_copy_checks(&mut self, command_id: u64) {
-        let stopped = std::mem::take(&mut self.copies.repeated);
+        let stopped = std::mem::take(&mut self.copy_checks.repeated);
         let answer = match stopped.len() {
-            0 => Answer::failed("no key is checked repeatedly: `copies KEY --every 30s` does that"),
-            count => Answer::ok(format!("stopped the repeated checks of {}", times(count, "key"))),
+            0 => CommandReply::failed("no key is checked repeatedly: `copies KEY --every 30s` does that"),
+            count => CommandReply::ok(format!("stopped the repeated checks of {}", pluralize(count, "key"))),
         };
-        self.done(command_id, answer);
+        self.finish_command(command_id, answer);
     }
 
     /// Sends a request to each peer that the lookup found. Returns those peers.
@@ -192,7 +192,7 @@ impl Node {
         mut round: CopyRound,
         found: &[kad::PeerInfo],
     ) -> Vec<PeerId> {
-        let me = self.me;
+        let me = self.local_peer_id;
         round.set_closest(found.iter().filter(|info| info.peer_id != me).cloned().collect());
         let peers: Vec<PeerId> = round.closest.iter().map(|info| info.peer_id).collect();
         if peers.is_empty() {
@@ -201,13 +201,13 @@ impl Node {
 
         let mut requesters = Vec::new();
         for info in &round.closest {
-            requesters.push((info.peer_id, self.requester_of(info.peer_id, &info.addrs)));
+            requesters.push((info.peer_id, self.requester_for(info.peer_id, &info.addrs)));
         }
-        self.copies.asked.insert(query, round.clone());
+        self.copy_checks.pending_rounds.insert(query, round.clone());
 
         let CopyTarget { key, kind } = round.target.clone();
         let is_held_locally = self.holds_locally(&key, kind);
-        let setup = self.setup();
+        let setup = self.new_client_config();
         let fallback_addresses = match kind {
             CopyKind::Provider => self.provider_fallback_addresses(&round),
             CopyKind::Value => HashMap::new(),
@@ -222,13 +222,13 @@ impl Node {
                     Ok(Vec::new())
                 } else {
                     // Many provider records contain no address.
-                    candidates.dialed().or_else(|failure| fallback_addresses.get(&peer).cloned().ok_or(failure))
+                    candidates.into_addresses().or_else(|failure| fallback_addresses.get(&peer).cloned().ok_or(failure))
                 };
                 check_reachable(&setup, peer, addresses)
             });
             let providers = futures::future::join_all(dials).await;
 
-            let copies = Copies { what: kind, closest, here: is_held_locally, providers };
+            let copies = CopyReport { kind, closest, is_stored_locally: is_held_locally, providers };
             Event::Copies { query, key, copies: Box::new(copies) }
         });
         peers
@@ -245,22 +245,23 @@ impl Node {
             .collect();
 
         let mut peers = self.routing_table_peers();
-        peers.extend(self.reached.keys());
+        peers.extend(self.connected_peers.keys());
         for peer in peers {
-            let addresses = self.addresses_of(peer);
+            let addresses = self.peer_addresses(peer);
             known.entry(peer).or_insert(addresses);
         }
         known
     }
 
     /// Reports all running rounds as canceled. Called when the observer detaches.
-    pub(super) fn leave_copies(&mut self) {
-        for (query, round) in std::mem::take(&mut self.copies.asked) {
+    pub(super) fn cancel_copy_rounds(&mut self) {
+        for (query, round) in std::mem::take(&mut self.copy_checks.pending_rounds) {
             let CopyTarget { key, kind } = round.target.clone();
-            let canceled = round.closest.iter().map(|info| HeldCopy::unknown(info.peer_id, Failure::GivenUp)).collect();
+            let canceled = round.closest.iter().map(|info| PeerCopy::failed(info.peer_id, Failure::GivenUp)).collect();
             let closest = round.merge_unresponsive(canceled);
-            let copies = Copies { what: kind, closest, here: self.holds_locally(&key, kind), providers: Vec::new() };
-            self.say(Event::Copies { query, key, copies: Box::new(copies) });
+            let copies =
+                CopyReport { kind, closest, is_stored_locally: self.holds_locally(&key, kind), providers: Vec::new() };
+            self.emit(Event::Copies { query, key, copies: Box::new(copies) });
         }
     }
 
@@ -284,14 +285,14 @@ struct Provider {
 ///
 /// An empty address list stands for this node or a connected peer, which counts as reachable without a dial.
 async fn check_reachable(
-    setup: &Setup,
+    setup: &ClientConfig,
     peer: PeerId,
     addresses: Result<Vec<Multiaddr>, Failure>,
 ) -> (PeerId, Option<Failure>) {
     let failure = match addresses {
         Ok(addresses) if addresses.is_empty() => None,
         Ok(addresses) => {
-            Client::connect(setup, &Target { peer: Some(peer), addresses }, false, DIAL_TIMEOUT).await.err()
+            Client::connect(setup, &QueryTarget { peer: Some(peer), addresses }, false, DIAL_TIMEOUT).await.err()
         }
         Err(failure) => Some(failure),
     };
@@ -303,13 +304,14 @@ async fn request_from_all(
     requesters: Vec<(PeerId, Requester)>,
     key: &Key,
     kind: CopyKind,
-) -> (Vec<HeldCopy>, Vec<Provider>) {
+) -> (Vec<PeerCopy>, Vec<Provider>) {
     let rpc_kind = match kind {
         CopyKind::Value => RpcKind::GetValue,
         CopyKind::Provider => RpcKind::GetProviders,
     };
-    let requests =
-        requesters.iter().map(|(_, requester)| within(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)));
+    let requests = requesters
+        .iter()
+        .map(|(_, requester)| lenient_timeout(REQUEST_TIMEOUT, requester.connect_and_request(rpc_kind, key)));
     let responses = futures::future::join_all(requests).await;
 
     let mut copies = Vec::new();
@@ -317,30 +319,30 @@ async fn request_from_all(
     for ((peer, requester), response) in requesters.iter().zip(responses) {
         match response.unwrap_or(Err(Failure::TimedOut)) {
             Ok(response) => {
-                merge_providers(&mut providers, &response, requester.reach());
+                merge_providers(&mut providers, &response, requester.address_scope());
                 copies.push(parse_response(*peer, key, kind, response));
             }
-            Err(failure) => copies.push(HeldCopy::unknown(*peer, failure)),
+            Err(failure) => copies.push(PeerCopy::failed(*peer, failure)),
         }
     }
     (copies, providers)
 }
 
 /// Extracts what a peer holds from its response. A value for a different key is ignored.
-fn parse_response(peer: PeerId, key: &Key, kind: CopyKind, response: wire::Response) -> HeldCopy {
-    let no_copy = HeldCopy::none(peer);
+fn parse_response(peer: PeerId, key: &Key, kind: CopyKind, response: wire::Response) -> PeerCopy {
+    let no_copy = PeerCopy::empty(peer);
     match kind {
         CopyKind::Value => match response.value {
             Some((value, expires_in)) if response.key == key.bytes() => {
-                HeldCopy { has: true, value: Some(value), expires_in, ..no_copy }
+                PeerCopy { has_record: true, value: Some(value), expires_in, ..no_copy }
             }
-            _ => HeldCopy { has: false, value: None, expires_in: None, ..no_copy },
+            _ => PeerCopy { has_record: false, value: None, expires_in: None, ..no_copy },
         },
         CopyKind::Provider => {
             let mut providers: Vec<_> = response.providers.into_iter().map(|(provider, _)| provider).collect();
             let more_providers = providers.len().saturating_sub(MAX_PROVIDERS_PER_RESPONSE);
             providers.truncate(MAX_PROVIDERS_PER_RESPONSE);
-            HeldCopy { has: !providers.is_empty(), providers, more_providers, ..no_copy }
+            PeerCopy { has_record: !providers.is_empty(), providers, more_providers, ..no_copy }
         }
     }
 }
@@ -354,7 +356,7 @@ fn merge_providers(providers: &mut Vec<Provider>, response: &wire::Response, sou
         }
         if let Some(provider) = providers.iter_mut().find(|provider| provider.peer == *peer) {
             for address in addresses {
-                provider.candidates.take(address, source_scope);
+                provider.candidates.add_reported(address, source_scope);
             }
         }
     }

@@ -2,8 +2,8 @@
 //!
 //! `walk` tracks the discovered peers and decides which one to visit next. `visits` performs the I/O.
 
-mod visits;
-mod walk;
+mod crawler;
+mod frontier;
 
 use std::collections::HashMap;
 
@@ -11,11 +11,11 @@ use tokio::{sync::oneshot, time::Instant};
 
 use super::{Node, open_files};
 use crate::dht::{
-    AddressScope, Answer, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Detail, Event, Failure, Multiaddr, PeerId,
-    peer_of, verdict::Code,
+    AddressScope, CommandReply, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Event, Failure, Multiaddr, PeerId,
+    ReplyDetail, peer_id_from_address, verdict::OutcomeCode,
 };
-use visits::Crawler;
-use walk::Frontier;
+use crawler::Crawler;
+use frontier::Frontier;
 
 /// The running crawl, if any, and the peer addresses from the most recent one.
 #[derive(Default)]
@@ -37,19 +37,19 @@ struct RunningCrawl {
 
 impl Node {
     /// Starts a crawl from the peers in the routing table.
-    pub(super) fn crawl(&mut self, command_id: u64, plan: CrawlPlan) {
+    pub(super) fn start_crawl(&mut self, command_id: u64, plan: CrawlPlan) {
         if self.crawls.running.is_some() {
-            self.done(command_id, Answer::failed("a crawl is already running: `crawl off` stops it"));
+            self.finish_command(command_id, CommandReply::failed("a crawl is already running: `crawl off` stops it"));
             return;
         }
 
         let frontier = self.initial_frontier(plan.limit);
-        if frontier.counts.known == 0 {
-            self.done(command_id, Answer::no_peers("crawl", None));
+        if frontier.counts.discovered == 0 {
+            self.finish_command(command_id, CommandReply::no_peers("crawl", None));
             return;
         }
 
-        let crawler = Crawler::new(self.setup(), plan, frontier);
+        let crawler = Crawler::new(self.new_client_config(), plan, frontier);
         let (stop_tx, stop_rx) = oneshot::channel();
         let event_tx = self.direct_queries.event_tx.clone();
         let emit = move |event| {
@@ -66,39 +66,44 @@ impl Node {
             stop_tx: Some(stop_tx),
         });
         self.direct_queries.tasks.spawn(crawler.run(stop_rx, emit));
-        self.say(Event::CrawlStarted(plan));
+        self.emit(Event::CrawlStarted(plan));
     }
 
     /// Stops the running crawl, which then finishes immediately with the results that it has so far.
-    pub(super) fn end_crawl(&mut self, command_id: u64) {
+    pub(super) fn stop_crawl(&mut self, command_id: u64) {
         let stop_tx = self.crawls.running.as_mut().and_then(|crawl| crawl.stop_tx.take());
         let Some(stop_tx) = stop_tx else {
-            self.done(command_id, Answer::failed("no crawl is running: `crawl` starts one"));
+            self.finish_command(command_id, CommandReply::failed("no crawl is running: `crawl` starts one"));
             return;
         };
 
         // The crawl may have finished in the meantime.
         let _ = stop_tx.send(());
-        self.done(command_id, Answer::ok("stopping the crawl"));
+        self.finish_command(command_id, CommandReply::ok("stopping the crawl"));
     }
 
     /// Aborts the running crawl after the last observer has left, and returns the ID of its command.
     pub(super) fn abort_crawl(&mut self) -> Option<u64> {
         let crawl = self.crawls.running.take()?;
         let summary = CrawlSummary::stopped(crawl.counts, crawl.answered, crawl.started_at.elapsed());
-        self.say(Event::CrawlFinished(summary));
+        self.emit(Event::CrawlFinished(summary));
         Some(crawl.command_id)
     }
 
     /// Builds a frontier from the peers in the routing table.
     fn initial_frontier(&mut self, max_peers: usize) -> Frontier {
-        let mut frontier = Frontier::new(self.me, max_peers);
+        let mut frontier = Frontier::new(self.local_peer_id, max_peers);
         let entries = kadscope_tap::table::entries(self.kad());
         let fallback_scope = self.fallback_scope(&entries);
 
         for (peer, addresses) in entries {
-            let configured: Vec<_> =
-                self.config.peers.iter().filter(|address| peer_of(address) == Some(peer)).cloned().collect();
+            let configured: Vec<_> = self
+                .config
+                .peers
+                .iter()
+                .filter(|address| peer_id_from_address(address) == Some(peer))
+                .cloned()
+                .collect();
             let scope = self.source_scope(&peer).unwrap_or(fallback_scope);
             frontier.add_trusted(peer, &configured);
             frontier.add_peers(scope, &[(peer, addresses)]);
@@ -111,11 +116,11 @@ impl Node {
     /// This is the widest scope of any known peer or, in a demo network, the narrowest one that this node listens in.
     fn fallback_scope(&self, entries: &[(PeerId, Vec<Multiaddr>)]) -> AddressScope {
         let scope = if self.config.is_demo() {
-            self.swarm.listeners().filter_map(AddressScope::of).min()
+            self.swarm.listeners().filter_map(AddressScope::from_address).min()
         } else {
             let in_table = entries.iter().flat_map(|(_, addresses)| addresses);
-            let connected = self.reached.values().map(|reached| &reached.address);
-            in_table.chain(connected).filter_map(AddressScope::of).max()
+            let connected = self.connected_peers.values().map(|reached| &reached.address);
+            in_table.chain(connected).filter_map(AddressScope::from_address).max()
         };
         scope.unwrap_or(AddressScope::Public)
     }
@@ -124,10 +129,10 @@ impl Node {
     ///
     /// This is the local network for a peer that was announced by mDNS, and otherwise the peer's own scope, if known.
     fn source_scope(&self, peer: &PeerId) -> Option<AddressScope> {
-        if !self.announced_at(peer).is_empty() {
+        if !self.announced_addresses(peer).is_empty() {
             return Some(AddressScope::Link);
         }
-        self.reached.get(peer).and_then(|reached| AddressScope::of(&reached.address))
+        self.connected_peers.get(peer).and_then(|reached| AddressScope::from_address(&reached.address))
     }
 
     /// Returns the address that the most recent crawl found for `peer`.
@@ -136,7 +141,7 @@ impl Node {
     }
 
     /// Updates the running crawl. If `event` finishes it, returns the ID and the result of its command.
-    pub(super) fn on_crawl_event(&mut self, event: &Event) -> Option<(u64, Answer)> {
+    pub(super) fn on_crawl_event(&mut self, event: &Event) -> Option<(u64, CommandReply)> {
         let crawl = self.crawls.running.as_mut()?;
         match event {
             Event::Crawling(counts) => crawl.counts = *counts,
@@ -144,10 +149,10 @@ impl Node {
                 if let Some(address) = &crawled.address {
                     self.crawls.addresses.insert(crawled.peer, address.clone());
                 }
-                if crawled.has_answered() {
+                if crawled.has_responded() {
                     crawl.answered += 1;
                 }
-                crawl.counts.note(crawled);
+                crawl.counts.record(crawled);
             }
             Event::CrawlFinished(summary) => {
                 let command_id = crawl.command_id;
@@ -161,16 +166,17 @@ impl Node {
 }
 
 /// Converts the summary of a crawl into the result of the `crawl` command.
-fn crawl_answer(summary: &CrawlSummary) -> Answer {
+fn crawl_answer(summary: &CrawlSummary) -> CommandReply {
     let code = match summary {
-        CrawlSummary { end: CrawlEnd::OpenFiles, .. } => Code::OpenFiles,
-        CrawlSummary { answered: 0, .. } => Code::NoAnswer,
-        summary if summary.is_ok() => Code::Ok,
-        _ => Code::Failed,
+        CrawlSummary { end: CrawlEnd::OpenFiles, .. } => OutcomeCode::OpenFiles,
+        CrawlSummary { answered: 0, .. } => OutcomeCode::NoResponse,
+        summary if summary.is_ok() => OutcomeCode::Ok,
+        _ => OutcomeCode::Failed,
     };
 
-    let mut answer = Answer { detail: Some(Detail::Crawled), ..Answer::new(code, summary.to_string()) };
-    if code == Code::OpenFiles {
+    let mut answer =
+        CommandReply { detail: Some(ReplyDetail::CrawlFinished), ..CommandReply::new(code, summary.to_string()) };
+    if code == OutcomeCode::OpenFiles {
         let failure = Failure::OpenFiles(open_files::limit());
         answer.text = format!("{}: {failure}", answer.text);
         answer.failure = Some(failure);

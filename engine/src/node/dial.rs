@@ -9,7 +9,10 @@ use libp2p::{
 use super::{Node, pending_dials::AwaitedDial, statistics::Statistic, transport};
 use crate::{
     command::DialTarget,
-    dht::{Answer, Failure, Multiaddr, NodeEvent, PeerId, Via, Way, not_dialed, peer_of, tail, without_peer},
+    dht::{
+        CommandReply, Failure, Multiaddr, NodeEvent, PeerId, Via, Way, describe_dial_failure, peer_id_from_address,
+        short_id, strip_peer_id,
+    },
 };
 
 impl Node {
@@ -17,10 +20,10 @@ impl Node {
     pub(super) fn dial(&mut self, command_id: u64, target: DialTarget) {
         let refusal = match &target {
             DialTarget::Address(address) => self.self_dial_failure(address),
-            DialTarget::Peer(peer) => (*peer == self.me).then_some(Failure::Ourselves),
+            DialTarget::Peer(peer) => (*peer == self.local_peer_id).then_some(Failure::Ourselves),
         };
         if let Some(failure) = refusal {
-            self.done(command_id, dial_failure_answer(&failure));
+            self.finish_command(command_id, dial_failure_answer(&failure));
             return;
         }
 
@@ -28,18 +31,18 @@ impl Node {
             && self.swarm.is_connected(&peer)
         {
             self.keep_dialed_peer(peer);
-            self.done(command_id, Answer::ok(format!("already connected to {}", tail(&peer))));
+            self.finish_command(command_id, CommandReply::ok(format!("already connected to {}", short_id(&peer))));
             return;
         }
 
         let opts = match target {
             DialTarget::Address(address) => {
-                if let Some(peer) = peer_of(&address) {
-                    self.say(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+                if let Some(peer) = peer_id_from_address(&address) {
+                    self.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
                 }
                 dial_options(address)
             }
-            DialTarget::Peer(peer) => DialOpts::peer_id(peer).addresses(self.addresses_of(peer)).build(),
+            DialTarget::Peer(peer) => DialOpts::peer_id(peer).addresses(self.peer_addresses(peer)).build(),
         };
         let id = opts.connection_id();
         let peer = opts.get_peer_id();
@@ -48,7 +51,7 @@ impl Node {
             (Err(DialError::DialPeerConditionFalse(_)), Some(peer)) => {
                 self.dials.insert(command_id, AwaitedDial::InProgress(peer));
             }
-            (Err(error), _) => self.done(command_id, dial_failure_answer(&self.classify_dial_error(&error))),
+            (Err(error), _) => self.finish_command(command_id, dial_failure_answer(&self.classify_dial_error(&error))),
         }
     }
 
@@ -64,9 +67,9 @@ impl Node {
             if let DialError::Transport(attempts) = error
                 && let [(address, _)] = &**attempts
             {
-                answer.text = format!("could not connect: {}", not_dialed(address, &failure));
+                answer.text = format!("could not connect: {}", describe_dial_failure(address, &failure));
             }
-            self.done(command_id, answer);
+            self.finish_command(command_id, answer);
         }
 
         self.schedule_redial_after_failure(id, peer, &failure);
@@ -76,9 +79,9 @@ impl Node {
             && !self.swarm.is_connected(&peer)
         {
             if failure.was_tried() {
-                self.statistic(|| Statistic::Unreached { peer, failure: failure.clone() });
+                self.report_statistic(|| Statistic::DialFailed { peer, failure: failure.clone() });
             }
-            self.say(NodeEvent::DialFailed { peer, failure: failure.clone() });
+            self.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });
             self.evict_if_dead(peer, error, &failure);
         }
     }
@@ -90,7 +93,7 @@ impl Node {
     pub(super) fn classify_dial_error(&self, error: &DialError) -> Failure {
         match error {
             DialError::LocalPeerId { address } if !self.is_own_address(address) => Failure::Twin,
-            error => reason::of_dial(error),
+            error => reason::from_dial_error(error),
         }
     }
 
@@ -99,13 +102,13 @@ impl Node {
         if self.is_own_address(address) {
             return Some(Failure::Ourselves);
         }
-        (peer_of(address) == Some(self.me)).then_some(Failure::Twin)
+        (peer_id_from_address(address) == Some(self.local_peer_id)).then_some(Failure::Twin)
     }
 
     /// Returns whether `address` is known to lead to one of this node's listeners.
     pub(super) fn is_own_address(&self, address: &Multiaddr) -> bool {
-        let address = without_peer(address.clone());
-        if Way::of(&address) != Way::Spoken {
+        let address = strip_peer_id(address.clone());
+        if Way::from_address(&address) != Way::Spoken {
             return false;
         }
 
@@ -113,17 +116,17 @@ impl Node {
             .listeners()
             .chain(self.swarm.external_addresses())
             .chain(&self.config.listen)
-            .any(|own| reaches_listener(&address, &without_peer(own.clone())))
+            .any(|own| reaches_listener(&address, &strip_peer_id(own.clone())))
     }
 }
 
-fn dial_failure_answer(failure: &Failure) -> Answer {
-    Answer { failure: Some(failure.clone()), ..Answer::failed(format!("could not connect: {failure}")) }
+fn dial_failure_answer(failure: &Failure) -> CommandReply {
+    CommandReply { failure: Some(failure.clone()), ..CommandReply::failed(format!("could not connect: {failure}")) }
 }
 
 /// Returns whether `address` equals `listener`, or is a loopback address with the port of a wildcard listener.
 fn reaches_listener(address: &Multiaddr, listener: &Multiaddr) -> bool {
-    let is_wildcard = transport::ip_of(listener).is_some_and(|ip| ip.is_unspecified());
+    let is_wildcard = transport::ip_address(listener).is_some_and(|ip| ip.is_unspecified());
     let has_same_port = address.iter().skip(1).eq(listener.iter().skip(1));
     address == listener || (is_wildcard && transport::is_loopback(address) && has_same_port)
 }
@@ -137,7 +140,7 @@ pub(super) fn dial_options(address: Multiaddr) -> DialOpts {
         address.iter().next(),
         Some(Protocol::Dns(_) | Protocol::Dns4(_) | Protocol::Dns6(_) | Protocol::Dnsaddr(_))
     );
-    match peer_of(&address) {
+    match peer_id_from_address(&address) {
         None if is_dns_name => DialOpts::unknown_peer_id().address(address).allocate_new_port().build(),
         _ => DialOpts::from(address),
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::dht::{AddressScope, Failure, Multiaddr, Way, may_dial, without_peer};
+use crate::dht::{AddressScope, Failure, Multiaddr, Way, is_safe_to_dial, strip_peer_id};
 
 /// The limit on addresses per attempt, which matches the number that libp2p dials concurrently.
 const MAX_ADDRESSES: usize = 8;
@@ -26,10 +26,10 @@ pub(super) struct DialCandidates {
 
 impl DialCandidates {
     /// Adds an address that was reported by a peer in `source_scope`.
-    pub(super) fn take(&mut self, address: &Multiaddr, source_scope: AddressScope) {
-        let address = without_peer(address.clone());
-        match Way::of(&address) {
-            Way::Spoken if !may_dial(&address, source_scope) => self.has_narrower_scope = true,
+    pub(super) fn add_reported(&mut self, address: &Multiaddr, source_scope: AddressScope) {
+        let address = strip_peer_id(address.clone());
+        match Way::from_address(&address) {
+            Way::Spoken if !is_safe_to_dial(&address, source_scope) => self.has_narrower_scope = true,
             Way::Spoken if self.has_room() && !self.contains(&address) => self.addresses.push(address),
             Way::Spoken | Way::NoPlace => {}
             unsupported => {
@@ -51,22 +51,22 @@ impl DialCandidates {
     }
 
     /// Returns the addresses for the next attempt and marks them as tried. Fails if there are none.
-    pub(super) fn attempt(&mut self) -> Result<Vec<Multiaddr>, Failure> {
-        let addresses = self.clone().dialed();
+    pub(super) fn next_attempt(&mut self) -> Result<Vec<Multiaddr>, Failure> {
+        let addresses = self.clone().into_addresses();
         self.tried.append(&mut self.addresses);
         addresses
     }
 
     /// Adds an address from a trusted source. DNS names are accepted, and the scope is not checked.
-    pub(super) fn believe(&mut self, address: &Multiaddr) {
-        let address = without_peer(address.clone());
-        if Way::of(&address) == Way::Spoken {
+    pub(super) fn add_trusted(&mut self, address: &Multiaddr) {
+        let address = strip_peer_id(address.clone());
+        if Way::from_address(&address) == Way::Spoken {
             self.addresses.push(address);
         }
     }
 
     /// Returns the addresses to dial, or a failure that explains why there are none.
-    pub(super) fn dialed(self) -> Result<Vec<Multiaddr>, Failure> {
+    pub(super) fn into_addresses(self) -> Result<Vec<Multiaddr>, Failure> {
         if !self.addresses.is_empty() {
             Ok(self.addresses)
         } else if self.has_narrower_scope {

@@ -2,14 +2,14 @@
 
 use libp2p::{identify, kad::RoutingUpdate, swarm::StreamUpgradeError};
 
-use super::{Node, direct::client::Identified, lies::Lies, statistics::Statistic, transport};
+use super::{Node, direct::client::IdentifyInfo, lies::ResponseForger, statistics::Statistic, transport};
 use crate::{
     command::ModeChoice,
-    dht::{Change, ChangeCause, Direction, Multiaddr, NodeEvent, PeerId, ProgramTraits},
+    dht::{AgentQuirks, Change, ChangeCause, Direction, Multiaddr, NodeEvent, PeerId},
 };
 
 /// The limit on addresses accepted for a single peer. An honest node has fewer addresses that are worth dialing.
-pub(super) const MAX_ADDRESSES: usize = 16;
+pub(super) const MAX_REPORTED_ADDRESSES: usize = 16;
 
 impl Node {
     /// Handles an identify event. A peer is added to the routing table if it serves this node's protocol, and removed
@@ -18,14 +18,14 @@ impl Node {
         let (peer, info) = match event {
             identify::Event::Received { peer_id, info, .. } => (peer_id, info),
             identify::Event::Error { peer_id, error: StreamUpgradeError::NegotiationFailed, .. } => {
-                self.lacks_identify(peer_id);
+                self.on_identify_unsupported(peer_id);
                 return;
             }
             _ => return,
         };
 
-        if let Some(reached) = self.reached.get_mut(&peer) {
-            reached.program = ProgramTraits::of(&info.agent_version);
+        if let Some(reached) = self.connected_peers.get_mut(&peer) {
+            reached.program = AgentQuirks::from_agent(&info.agent_version);
         }
         self.warn_if_rejected();
         self.on_observed_address(peer, &info.observed_addr);
@@ -36,22 +36,22 @@ impl Node {
         self.cache_listen_addresses(peer, &addresses);
 
         if is_server {
-            let is_inbound = self.reached.get(&peer).is_some_and(|reached| reached.direction == Direction::In);
-            let cause = if !self.announced_at(&peer).is_empty() {
+            let is_inbound = self.connected_peers.get(&peer).is_some_and(|reached| reached.direction == Direction::In);
+            let cause = if !self.announced_addresses(&peer).is_empty() {
                 ChangeCause::Announced
             } else if is_inbound {
                 ChangeCause::ItConnected
             } else {
                 ChangeCause::WasDialed
             };
-            if self.config.policy.recovers
-                && let Some(reached) = self.reached.get_mut(&peer)
+            if self.config.policy.recovers_connections
+                && let Some(reached) = self.connected_peers.get_mut(&peer)
             {
                 reached.identified =
-                    Some(Identified { agent: info.agent_version.clone(), protocols: protocols.clone() });
-                reached.server_addresses = addresses.iter().take(MAX_ADDRESSES).cloned().collect();
+                    Some(IdentifyInfo { agent: info.agent_version.clone(), protocols: protocols.clone() });
+                reached.server_addresses = addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().collect();
             }
-            self.route(&peer, &addresses, cause);
+            self.add_to_routing_table(&peer, &addresses, cause);
         } else if self.kad().remove_peer(&peer).is_some() {
             self.clear_pending(peer);
             self.redials.forget(peer);
@@ -59,29 +59,29 @@ impl Node {
             self.fill_free_slot(self.cpl(&peer));
         }
 
-        if self.reached.get(&peer).is_some_and(|reached| !transport::is_memory(&reached.address)) {
+        if self.connected_peers.get(&peer).is_some_and(|reached| !transport::is_memory(&reached.address)) {
             let agent = info.agent_version.clone();
             let address = addresses.first().cloned();
-            self.statistic(|| Statistic::Identified { peer, agent, address, is_server });
+            self.report_statistic(|| Statistic::Identified { peer, agent, address, is_server });
         }
-        self.say(NodeEvent::Identified { peer, agent: info.agent_version, protocols, addresses });
+        self.emit(NodeEvent::Identified { peer, agent: info.agent_version, protocols, addresses });
     }
 
-    /// Adds a peer to the routing table with at most [`MAX_ADDRESSES`] addresses.
+    /// Adds a peer to the routing table with at most [`MAX_REPORTED_ADDRESSES`] addresses.
     ///
     /// kad stores every address that it is given and includes them all in responses, which could become too large.
-    pub(super) fn route(&mut self, peer: &PeerId, addresses: &[Multiaddr], cause: ChangeCause) {
+    pub(super) fn add_to_routing_table(&mut self, peer: &PeerId, addresses: &[Multiaddr], cause: ChangeCause) {
         let known_count = self.table_addresses(peer).map_or(0, |known| known.len());
         if self.is_bucket_full(*peer) && known_count == 0 && !self.config.policy.offers_to_full_buckets {
             return;
         }
         // A liar only returns other liars, so it needs no routing table. Also, a sybil that knew only a few peers would
         // bootstrap whenever it learned of a new one.
-        if self.swarm.behaviour().kad.lies.as_ref().is_some_and(Lies::is_lying) {
+        if self.swarm.behaviour().kad.lies.as_ref().is_some_and(ResponseForger::is_lying) {
             return;
         }
 
-        for address in addresses.iter().take(MAX_ADDRESSES.saturating_sub(known_count)) {
+        for address in addresses.iter().take(MAX_REPORTED_ADDRESSES.saturating_sub(known_count)) {
             let update = self.add_address(peer, address.clone(), cause);
             if matches!(update, RoutingUpdate::Failed) {
                 // The bucket is full, so the remaining addresses would fail too.
@@ -93,11 +93,12 @@ impl Node {
 
     /// Caches a peer's listen addresses, so that it can later be dialed by its peer ID alone.
     fn cache_listen_addresses(&mut self, peer: PeerId, addresses: &[Multiaddr]) {
-        if self.listening_at.len() >= self.config.policy.remembered && !self.listening_at.contains_key(&peer) {
-            self.listening_at.clear();
+        if self.address_cache.len() >= self.config.policy.address_cache_size && !self.address_cache.contains_key(&peer)
+        {
+            self.address_cache.clear();
         }
-        if self.config.policy.remembered > 0 {
-            self.listening_at.insert(peer, addresses.iter().take(MAX_ADDRESSES).cloned().collect());
+        if self.config.policy.address_cache_size > 0 {
+            self.address_cache.insert(peer, addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().collect());
         }
     }
 
@@ -107,12 +108,12 @@ impl Node {
     /// - Loopback addresses of a remote peer are dropped, because they would lead to this machine.
     /// - Link-local addresses are dropped if there are others. They cannot be dialed, and kad would pass them on.
     fn filter_addresses(&self, peer: &PeerId, mut addresses: Vec<Multiaddr>) -> Vec<Multiaddr> {
-        if let Some(reached) = self.reached.get(peer)
-            && let Some(ip) = transport::ip_of(&reached.address)
+        if let Some(reached) = self.connected_peers.get(peer)
+            && let Some(ip) = transport::ip_address(&reached.address)
         {
-            addresses = transport::placed(&addresses, ip);
+            addresses = transport::resolve_unspecified(&addresses, ip);
         }
-        if self.swarm.behaviour().kad.is_elsewhere(peer) {
+        if self.swarm.behaviour().kad.is_remote_peer(peer) {
             addresses.retain(|address| !transport::is_loopback(address));
         }
         if !addresses.iter().all(transport::is_link_local) {
@@ -123,14 +124,14 @@ impl Node {
 
     pub(super) fn on_new_listen_address(&mut self, address: Multiaddr) {
         if !transport::is_link_local(&address) {
-            self.say(NodeEvent::Listening { address });
+            self.emit(NodeEvent::Listening { address });
         }
         self.update_external_addresses();
     }
 
     pub(super) fn on_listen_addresses_expired(&mut self, addresses: Vec<Multiaddr>) {
         for address in addresses.into_iter().filter(|address| !transport::is_link_local(address)) {
-            self.say(NodeEvent::NotListening { address });
+            self.emit(NodeEvent::NotListening { address });
         }
         self.update_external_addresses();
     }
@@ -143,7 +144,7 @@ impl Node {
     pub(super) fn update_external_addresses(&mut self) {
         let mut wanted: Vec<Multiaddr> = self.swarm.listeners().cloned().collect();
         if let Some(mdns) = &mut self.mdns {
-            mdns.listens(wanted.clone());
+            mdns.set_listen_addresses(wanted.clone());
         }
 
         wanted.retain(|address| !transport::is_link_local(address));

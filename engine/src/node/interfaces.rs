@@ -12,7 +12,7 @@ use std::{
 use parking_lot::Mutex;
 use tokio::time::{Instant, Interval};
 
-use super::timing::every;
+use super::timing::delaying_interval;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a removed address is remembered. litep2p keeps reporting the first address that it observed, even after
@@ -40,7 +40,7 @@ pub(super) struct InterfaceChange {
 impl Interfaces {
     /// Returns `None` if the operating system does not list its interfaces. That does not imply that they are down.
     pub(super) fn new() -> Option<Self> {
-        Some(Self { up: read_usable_addresses()?, former: BTreeMap::new(), timer: every(CHECK_INTERVAL) })
+        Some(Self { up: read_usable_addresses()?, former: BTreeMap::new(), timer: delaying_interval(CHECK_INTERVAL) })
     }
 
     /// Waits until at least one address has been added or removed.
@@ -139,7 +139,7 @@ mod tests {
         let mut interfaces = Interfaces {
             up: lan(&[[10, 0, 0, 1], [10, 0, 0, 2]]),
             former: BTreeMap::new(),
-            timer: every(CHECK_INTERVAL),
+            timer: delaying_interval(CHECK_INTERVAL),
         };
 
         let moved = lan(&[[10, 0, 0, 2], [10, 0, 0, 3]]);

@@ -4,16 +4,16 @@
 //! and to resend requests that were lost with their connection (`again`). The tap only sees what kad itself does, so
 //! its reports are corrected here.
 
-mod again;
+mod address_filter;
 mod announce;
+mod behaviour;
 mod connections;
-mod delegate;
-mod elsewhere;
 mod handler;
 mod in_flight;
-mod limit;
 mod moved;
 mod pause;
+mod retry;
+mod timeout;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -25,16 +25,16 @@ use libp2p::{
 };
 use tokio::time::{Instant, Interval};
 
-use super::{lies::Lies, message_size, store::Store};
+use super::{lies::ResponseForger, message_size, store::Store};
 use crate::dht::{Direction, Key, Kind, Phase, Rpc, RpcKind};
-use again::DeferredClose;
+use address_filter::AddressFilter;
 use announce::{LearnedAddresses, PendingAnnouncement};
 use connections::Connections;
-use elsewhere::AddressFilter;
 use handler::Handler;
 use in_flight::{Delivery, InFlightRequest, RequestId};
 use moved::MovedPeers;
 use pause::PauseState;
+use retry::DeferredClose;
 
 /// An event for the node's event loop.
 #[derive(Debug)]
@@ -42,17 +42,17 @@ pub(super) enum Event {
     /// A kad event that is unrelated to queries.
     Kad(kad::Event),
     /// A query produced an intermediate result.
-    Found { id: QueryId, result: QueryResult },
+    QueryProgressed { id: QueryId, result: QueryResult },
     /// A query started from the `known` peers.
-    Started { id: QueryId, kind: Kind, key: Key, known: Vec<PeerId> },
+    QueryStarted { id: QueryId, kind: Kind, key: Key, known: Vec<PeerId> },
     /// A peer returned a value. `answer` is the size of its response in bytes.
-    Given { id: QueryId, answer: usize },
+    ValueReturned { id: QueryId, response_size: usize },
     /// A message was sent or received, or a request failed. `id` identifies the query; `rpc.query` is not set yet.
     Rpc { id: Option<QueryId>, rpc: Rpc },
     /// The paused queries advanced by one step, which contacted the peers in `asks`.
-    Stepped { step: u64, asks: Vec<PeerId> },
+    Stepped { step: u64, contacted: Vec<PeerId> },
     /// A query ended.
-    Finished { end: QueryEnd, timed_out: bool },
+    QueryFinished { end: QueryEnd, timed_out: bool },
 }
 
 /// A query in flight. Its start times are moved forward after a pause, so that the pause does not count.
@@ -92,7 +92,7 @@ pub(super) struct Kademlia {
     suppressed_bootstraps: HashSet<QueryId>,
     pause: PauseState,
     /// This is `None` for a node that can never lie.
-    pub(super) lies: Option<Lies>,
+    pub(super) lies: Option<ResponseForger>,
 }
 
 impl Kademlia {
@@ -118,23 +118,23 @@ impl Kademlia {
         }
     }
 
-    /// Returns the inner behaviour. To start a query, use [`start`](Self::start) instead.
-    pub(super) fn kad(&mut self) -> &mut kad::Behaviour<Store> {
+    /// Returns the inner behaviour. To start a query, use [`start`](Self::start_query) instead.
+    pub(super) fn kad_mut(&mut self) -> &mut kad::Behaviour<Store> {
         &mut self.tap
     }
 
     /// Returns whether `peer` is connected from another machine.
-    pub(super) fn is_elsewhere(&self, peer: &PeerId) -> bool {
+    pub(super) fn is_remote_peer(&self, peer: &PeerId) -> bool {
         self.address_filter.is_remote(peer)
     }
 
     /// Starts a query for a command. The query is reported even if it ends without contacting any peer.
-    pub(super) fn start<E>(
+    pub(super) fn start_query<E>(
         &mut self,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Result<QueryId, E>,
     ) -> Result<QueryId, E> {
         let id = start(&mut self.tap)?;
-        self.tap.note_started();
+        self.tap.detect_new_queries();
         self.process_reports();
         if let Some(query) = self.queries.get_mut(&id) {
             query.is_commanded = true;
@@ -148,7 +148,7 @@ impl Kademlia {
     }
 
     /// Returns the number of running queries.
-    pub(super) fn in_flight(&self) -> usize {
+    pub(super) fn running_query_count(&self) -> usize {
         self.queries.len()
     }
 
@@ -157,12 +157,12 @@ impl Kademlia {
     pub(super) fn suppress_bootstrap(&mut self) {
         if let Ok(id) = self.tap.bootstrap() {
             self.suppressed_bootstraps.insert(id);
-            self.finish(id);
+            self.finish_lookup(id);
         }
     }
 
     /// Finishes the current lookup of a query with the results that it has so far.
-    pub(super) fn finish(&mut self, id: QueryId) {
+    pub(super) fn finish_lookup(&mut self, id: QueryId) {
         self.tap.finish(id);
     }
 
@@ -183,7 +183,7 @@ impl Kademlia {
             ToSwarm::NotifyHandler { peer_id, handler, event } => {
                 self.pause.on_outbound_message(&event);
                 let awaits_redial =
-                    self.deferred_closes.contains_key(&peer_id) && kadscope_tap::outbound(&event).is_some();
+                    self.deferred_closes.contains_key(&peer_id) && kadscope_tap::outbound_request(&event).is_some();
                 if !awaits_redial {
                     self.pending_events.push_back(ToSwarm::NotifyHandler { peer_id, handler, event });
                 }
@@ -199,21 +199,21 @@ impl Kademlia {
     fn on_query_progressed(&mut self, id: QueryId, result: QueryResult) {
         self.pause.on_result_reported(id);
         if self.suppressed_bootstraps.contains(&id) {
-            self.finish(id);
+            self.finish_lookup(id);
             return;
         }
 
         // A bootstrap consists of several lookups. After a timeout, each of the remaining ones has to be finished too.
         let timed_out = self.queries.get(&id).is_some_and(|query| query.timed_out);
         if timed_out && matches!(result, QueryResult::Bootstrap(_)) {
-            self.finish(id);
+            self.finish_lookup(id);
         }
-        self.emit(Event::Found { id, result });
+        self.emit(Event::QueryProgressed { id, result });
     }
 
     /// Handles the reports that the tap has collected since the last call.
     fn process_reports(&mut self) {
-        for report in self.tap.reports() {
+        for report in self.tap.take_reports() {
             match report {
                 Report::Started { id, .. } | Report::NextPhase(id) | Report::Rpc { id: Some(id), .. }
                     if self.suppressed_bootstraps.contains(&id) => {}
@@ -227,7 +227,7 @@ impl Kademlia {
                         learned_addresses: kind.stores().then(LearnedAddresses::new),
                     };
                     self.queries.insert(id, query);
-                    self.emit(Event::Started { id, kind, key, known });
+                    self.emit(Event::QueryStarted { id, kind, key, known });
                 }
                 Report::NextPhase(id) => {
                     self.cancel_redials(|request| request.query == id, &Phase::NotSent);
@@ -300,14 +300,14 @@ impl Kademlia {
         self.emit(Event::Rpc { id: Some(query), rpc });
     }
 
-    /// Emits [`Event::Finished`] for each finished query whose announcements have all been sent or have failed.
+    /// Emits [`Event::QueryFinished`] for each finished query whose announcements have all been sent or have failed.
     fn emit_finished_queries(&mut self) {
         for end in std::mem::take(&mut self.finishing_queries) {
             if self.pending_announcements.iter().any(|announcement| announcement.query == end.id) {
                 self.finishing_queries.push(end);
             } else {
                 let timed_out = self.queries.remove(&end.id).is_some_and(|query| query.timed_out);
-                self.emit(Event::Finished { end, timed_out });
+                self.emit(Event::QueryFinished { end, timed_out });
             }
         }
     }
@@ -321,7 +321,10 @@ impl Kademlia {
         match event {
             FromHandler::FindNodeRes { closer_peers, query_id } => self.learn_addresses(*query_id, closer_peers),
             FromHandler::GetRecordRes { closer_peers, query_id, record: Some(record) } => {
-                self.emit(Event::Given { id: *query_id, answer: message_size::of_answer(record, closer_peers) });
+                self.emit(Event::ValueReturned {
+                    id: *query_id,
+                    response_size: message_size::get_value_response_size(record, closer_peers),
+                });
             }
             _ => {}
         }

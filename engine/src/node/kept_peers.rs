@@ -26,7 +26,7 @@ pub(super) fn keep_alive_behaviour(config: &Config) -> Option<KeepAlive> {
     if max_peers == 0 || config.is_demo() {
         return None;
     }
-    Some(KeepAlive::new(open_files::share(OPEN_FILES_DIVISOR, max_peers)))
+    Some(KeepAlive::new(open_files::connection_budget(OPEN_FILES_DIVISOR, max_peers)))
 }
 
 impl Node {
@@ -72,7 +72,7 @@ impl Node {
 
         if is_configured || self.dialed_peers.0.contains(&peer) {
             Some(KeepReason::Named)
-        } else if self.announced_at(&peer).is_empty() {
+        } else if self.announced_addresses(&peer).is_empty() {
             None
         } else {
             Some(KeepReason::Announced)

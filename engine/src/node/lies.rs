@@ -2,7 +2,7 @@
 //! returns a record, and only refers requesters to other liars.
 //!
 //! **A node can only lie if it cannot communicate with other processes.** A node that listens only on memory addresses
-//! has no other transport, so its responses never leave the process. [`Lies::new`] checks this for every node,
+//! has no other transport, so its responses never leave the process. [`ResponseForger::new`] checks this for every node,
 //! regardless of how it was started. Nothing in this module is public, so only the demo network can create liars.
 
 use std::{collections::HashMap, sync::Arc};
@@ -19,7 +19,7 @@ use crate::dht::{Direction, Key, MAX_K, Phase, Position, Reply, Rpc, RpcKind};
 
 /// The set of nodes in a demo network that are currently lying. Clones share the same set.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Plot(Arc<RwLock<HashMap<PeerId, LiarContact>>>);
+pub(crate) struct LiarSet(Arc<RwLock<HashMap<PeerId, LiarContact>>>);
 
 #[derive(Debug)]
 struct LiarContact {
@@ -27,31 +27,32 @@ struct LiarContact {
     address: Multiaddr,
 }
 
-impl Plot {
+impl LiarSet {
     /// Replaces the set of liars.
     pub(crate) fn set(&self, liars: impl Iterator<Item = (PeerId, Multiaddr)>) {
-        let contacts = liars.map(|(peer, address)| (peer, LiarContact { position: Position::of_peer(&peer), address }));
+        let contacts =
+            liars.map(|(peer, address)| (peer, LiarContact { position: Position::from_peer(&peer), address }));
         *self.0.write() = contacts.collect();
     }
 }
 
-/// Forges a node's responses while the node is a member of a [`Plot`].
-pub(super) struct Lies {
+/// Forges a node's responses while the node is a member of a [`LiarSet`].
+pub(super) struct ResponseForger {
     me: PeerId,
-    plot: Plot,
+    plot: LiarSet,
 }
 
 /// A forged response, with the kind and key of the request that it belongs to.
-pub(super) struct FalseResponse {
+pub(super) struct ForgedResponse {
     /// The message to send, or `None` if this kind of request has no response.
     pub(super) message: Option<ToHandler>,
     pub(super) kind: RpcKind,
     pub(super) key: Key,
 }
 
-impl FalseResponse {
+impl ForgedResponse {
     /// Describes the request for this node's events. Nothing was stored, and at most closer peers were returned.
-    pub(super) fn rpc(&self, peer: PeerId) -> Rpc {
+    pub(super) fn to_rpc(&self, peer: PeerId) -> Rpc {
         let reply = match &self.message {
             Some(
                 ToHandler::FindNodeRes { closer_peers, .. }
@@ -73,10 +74,10 @@ impl FalseResponse {
     }
 }
 
-impl Lies {
+impl ResponseForger {
     /// Returns `None` if the node can communicate with another process, because such a node must never lie.
-    pub(super) fn new(config: &Config, plot: Plot) -> Option<Self> {
-        config.stays_inside().then(|| Self { me: config.identity.public().to_peer_id(), plot })
+    pub(super) fn new(config: &Config, plot: LiarSet) -> Option<Self> {
+        config.is_isolated().then(|| Self { me: config.identity.public().to_peer_id(), plot })
     }
 
     pub(super) fn is_lying(&self) -> bool {
@@ -84,12 +85,12 @@ impl Lies {
     }
 
     /// Forges the response to a request. Returns `None` if this node is currently honest or the event is no request.
-    pub(super) fn response(&self, requester: &PeerId, request: &FromHandler) -> Option<FalseResponse> {
+    pub(super) fn forge_response(&self, requester: &PeerId, request: &FromHandler) -> Option<ForgedResponse> {
         if !self.is_lying() {
             return None;
         }
 
-        let closer_peers = |key: &[u8]| self.closest_liars(requester, &Position::of(key));
+        let closer_peers = |key: &[u8]| self.closest_liars(requester, &Position::from_preimage(key));
         let to_key = |key: &RecordKey| Key::new(key.to_vec());
         let (kind, key, message) = match request {
             FromHandler::FindNodeReq { key, request_id } => {
@@ -121,11 +122,11 @@ impl Lies {
                 (RpcKind::PutValue, to_key(&record.key), message)
             }
             FromHandler::AddProvider { key, .. } => {
-                return Some(FalseResponse { message: None, kind: RpcKind::AddProvider, key: to_key(key) });
+                return Some(ForgedResponse { message: None, kind: RpcKind::AddProvider, key: to_key(key) });
             }
             _ => return None,
         };
-        Some(FalseResponse { message: Some(message), kind, key })
+        Some(ForgedResponse { message: Some(message), kind, key })
     }
 
     /// Returns the other liars that are closest to `target`, as many as an honest node would return.
@@ -164,9 +165,9 @@ mod tests {
         let addresses = |text: &str| vec![text.parse().expect("a multiaddr")];
         let isolated = Config { listen: addresses("/memory/1"), ..Config::new(Keypair::generate_ed25519()) };
         let me = isolated.identity.public().to_peer_id();
-        let plot = Plot::default();
+        let plot = LiarSet::default();
         plot.set([(me, isolated.listen[0].clone())].into_iter());
-        let is_lying = |config: &Config| Lies::new(config, plot.clone()).is_some_and(|lies| lies.is_lying());
+        let is_lying = |config: &Config| ResponseForger::new(config, plot.clone()).is_some_and(|lies| lies.is_lying());
         assert!(is_lying(&isolated));
 
         let tcp = addresses("/ip4/127.0.0.1/tcp/0");

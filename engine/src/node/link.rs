@@ -21,14 +21,14 @@
 //! | `linked` | a transport whose streams are links |
 //! | `sleepers` | nodes that are started when they are dialed |
 
-mod linked;
 mod path;
 mod pipe;
 mod sleepers;
 #[cfg(test)]
 mod tests;
+mod transport;
 
-pub(super) use linked::LinkTransport;
+pub(super) use transport::LinkTransport;
 
 use std::{
     any::Any,
@@ -45,7 +45,7 @@ use std::{
 use libp2p::Multiaddr;
 use parking_lot::Mutex;
 
-use crate::dht::without_peer;
+use crate::dht::strip_peer_id;
 use sleepers::Sleepers;
 
 /// The simulated conditions of one demo network. Clones share their state; separate networks in a process do not.
@@ -134,8 +134,8 @@ impl Paths {
     ///
     /// Calling this again for the same address registers a restarted node. The new instance is not muted, but the
     /// connections of a muted predecessor stay silent. The predecessor must have stopped, so that its ports are free.
-    pub fn end(&self, address: &Multiaddr) -> PathEnd {
-        let address = without_peer(address.clone());
+    pub fn register_node(&self, address: &Multiaddr) -> PathEnd {
+        let address = strip_peer_id(address.clone());
 
         let mut topology = self.shared.topology.lock();
         let previous = topology.instances.remove(&address);
@@ -177,7 +177,7 @@ impl Paths {
     }
 
     /// Replaces the set of addresses that cannot be dialed.
-    pub fn hide(&self, addresses: HashSet<Multiaddr>) {
+    pub fn set_hidden_addresses(&self, addresses: HashSet<Multiaddr>) {
         *self.shared.hidden_addresses.lock() = addresses;
     }
 
@@ -192,7 +192,7 @@ impl Paths {
 
     fn is_hidden(&self, address: &Multiaddr) -> bool {
         let hidden = self.shared.hidden_addresses.lock();
-        !hidden.is_empty() && hidden.contains(&without_peer(address.clone()))
+        !hidden.is_empty() && hidden.contains(&strip_peer_id(address.clone()))
     }
 
     /// Applies a change under the lock, and then wakes the tasks that it may affect.
@@ -233,7 +233,7 @@ impl Paths {
         if self.may_sleep(address) {
             return Some(Arc::clone(topology.get_or_insert(address)));
         }
-        topology.instances.get(&without_peer(address.clone())).cloned()
+        topology.instances.get(&strip_peer_id(address.clone())).cloned()
     }
 
     fn fork_rng(&self) -> fastrand::Rng {
@@ -261,7 +261,7 @@ impl PathEnd {
         let is_restarted = self.instance.retained.lock().is_restarted;
         if !is_restarted {
             let mut topology = self.paths.shared.topology.lock();
-            topology.instances.insert(without_peer(address.clone()), Arc::clone(&self.instance));
+            topology.instances.insert(strip_peer_id(address.clone()), Arc::clone(&self.instance));
         }
     }
 
@@ -276,7 +276,7 @@ impl PathEnd {
 
 impl Topology {
     fn get_or_insert(&mut self, address: &Multiaddr) -> &Arc<NodeInstance> {
-        self.instances.entry(without_peer(address.clone())).or_default()
+        self.instances.entry(strip_peer_id(address.clone())).or_default()
     }
 }
 

@@ -8,7 +8,7 @@ use std::{
 use libp2p::multiaddr::Protocol;
 use tokio::time::Instant;
 
-use super::{CannotListen, Error, Node, translate, transport};
+use super::{Error, ListenFailure, Node, swarm_events, transport};
 use crate::dht::{Multiaddr, Warning};
 
 /// How often the node retries listening on a missing address.
@@ -57,16 +57,17 @@ impl Node {
 
     /// Starts listening on `addresses`. If the policy allows waiting, missing addresses are skipped and returned.
     fn listen_on(&mut self, addresses: Vec<Multiaddr>) -> Result<Vec<Multiaddr>, Error> {
-        if let Some(address) = addresses.iter().find(|address| transport::is_taken(address)) {
-            return Err(Error::Listen { address: address.clone(), reason: CannotListen::Taken });
+        if let Some(address) = addresses.iter().find(|address| transport::is_port_in_use(address)) {
+            return Err(Error::Listen { address: address.clone(), reason: ListenFailure::PortInUse });
         }
 
-        let is_missing = |address: &Multiaddr| self.config.policy.awaits_addresses && transport::is_absent(address);
+        let is_missing =
+            |address: &Multiaddr| self.config.policy.awaits_addresses && transport::is_ip_unavailable(address);
         let (missing, present): (Vec<_>, Vec<_>) = addresses.into_iter().partition(is_missing);
         for address in present {
             self.swarm
                 .listen_on(address.clone())
-                .map_err(|error| Error::Listen { reason: translate::listen_error(&error), address })?;
+                .map_err(|error| Error::Listen { reason: swarm_events::listen_error(&error), address })?;
         }
         Ok(missing)
     }

@@ -11,8 +11,8 @@
 //!      └───────────────── old_form ◄───────────────────┘
 //! ```
 
-mod newcomers;
-mod old_form;
+mod events;
+mod legacy;
 mod packet;
 mod socket;
 #[cfg(test)]
@@ -29,8 +29,10 @@ use std::{
 use if_watch::Ipv4Net;
 use tokio::{sync::mpsc, time::Instant};
 
-use super::{discovery::MAX_ADDRESSES, timing::until, transport};
-use crate::dht::{Announcement, Ignored, Interface, LAPSED_FOR, MdnsReport, Multiaddr, PeerId, Unusable};
+use super::{discovery::MAX_REPORTED_ADDRESSES, timing::sleep_until_some, transport};
+use crate::dht::{
+    Announcement, IgnoredResponse, MDNS_GRACE_PERIOD, MdnsInterface, MdnsReport, Multiaddr, PeerId, UnusableReason,
+};
 use packet::{Packet, PeerRecord};
 use socket::{Datagram, SocketEvent, SocketHandle};
 use usable::{differs_only_in_port, usable_addresses};
@@ -60,7 +62,7 @@ pub(super) struct Mdns {
     /// The peers that have announced themselves since the last report.
     unreported_peers: Vec<PeerId>,
     /// The messages that have been ignored since the last report.
-    ignored: Vec<Ignored>,
+    ignored: Vec<IgnoredResponse>,
     /// Whether [`MdnsEvent::DuplicateIdentity`] has already been emitted.
     has_reported_duplicate: bool,
     next_report_at: Option<Instant>,
@@ -70,7 +72,7 @@ pub(super) struct Mdns {
 /// A network interface on which messages are being received.
 struct ActiveInterface {
     network: Ipv4Net,
-    stats: Interface,
+    stats: MdnsInterface,
 }
 
 struct AnnouncedPeer {
@@ -79,7 +81,7 @@ struct AnnouncedPeer {
     /// The addresses that can be dialed, newest first.
     addresses: Vec<ExpiringAddress>,
     /// The reason why there are no such addresses.
-    unusable: Option<Unusable>,
+    unusable: Option<UnusableReason>,
     heard_at: Instant,
     expires_at: Instant,
     is_expired: bool,
@@ -96,7 +98,7 @@ pub(super) enum MdnsEvent {
     Discovered(PeerId, Vec<Multiaddr>),
     /// A peer's announcement expired.
     Expired(PeerId),
-    /// A peer's announcement expired [`LAPSED_FOR`] ago, and the peer is no longer tracked.
+    /// A peer's announcement expired [`MDNS_GRACE_PERIOD`] ago, and the peer is no longer tracked.
     Forgotten(PeerId),
     /// A summary of the messages received since the last report.
     Report(MdnsReport),
@@ -132,12 +134,12 @@ impl Mdns {
 
     /// Sets the node's listen addresses. They are sent in legacy responses, and distinguish the node's own responses
     /// from those of another process with the same identity.
-    pub(super) fn listens(&mut self, addresses: Vec<Multiaddr>) {
+    pub(super) fn set_listen_addresses(&mut self, addresses: Vec<Multiaddr>) {
         self.listen_addresses = addresses;
     }
 
     /// Waits for the next event.
-    pub(super) async fn next(&mut self) -> MdnsEvent {
+    pub(super) async fn next_event(&mut self) -> MdnsEvent {
         loop {
             if let Some(event) = self.pending_events.pop_front() {
                 return event;
@@ -146,7 +148,7 @@ impl Mdns {
             let deadline = self.next_deadline();
             tokio::select! {
                 Some(event) = self.socket_rx.recv() => self.on_socket_event(event),
-                () = until(deadline) => self.process_deadlines(Instant::now()),
+                () = sleep_until_some(deadline) => self.process_deadlines(Instant::now()),
             }
         }
     }
@@ -163,7 +165,7 @@ impl Mdns {
         MdnsReport { interfaces: self.interface_stats(), announcements, ignored: Vec::new() }
     }
 
-    fn interface_stats(&self) -> Vec<Interface> {
+    fn interface_stats(&self) -> Vec<MdnsInterface> {
         self.interfaces.iter().map(|interface| interface.stats).collect()
     }
 
@@ -193,13 +195,13 @@ impl Mdns {
 
     fn add_interface(&mut self, network: Ipv4Net) {
         self.remove_interface(network.addr());
-        let stats = Interface {
+        let stats = MdnsInterface {
             address: network.addr().into(),
             prefix: network.prefix_len(),
-            asked: 0,
-            heard: 0,
-            answered: 0,
-            answers: 0,
+            local_queries: 0,
+            remote_queries: 0,
+            own_responses: 0,
+            peer_responses: 0,
         };
         self.interfaces.push(ActiveInterface { network, stats });
     }
@@ -212,9 +214,9 @@ impl Mdns {
         let is_local = self.is_local_address(sender);
         let Some(interface) = self.interface_for(sender) else { return };
         if is_local {
-            interface.stats.asked += 1;
+            interface.stats.local_queries += 1;
         } else {
-            interface.stats.heard += 1;
+            interface.stats.remote_queries += 1;
         }
 
         let interface_address = interface.network.addr();
@@ -229,8 +231,8 @@ impl Mdns {
         }
 
         let addresses =
-            self.listen_addresses.iter().filter(|address| transport::ip_of(address) == Some(interface.into()));
-        if let Some(payload) = old_form::encode_response(&self.local_peer_id, addresses) {
+            self.listen_addresses.iter().filter(|address| transport::ip_address(address) == Some(interface.into()));
+        if let Some(payload) = legacy::encode_response(&self.local_peer_id, addresses) {
             // Dropping the response is harmless, because the peer will query again.
             let _ = response_tx.try_send(Datagram { interface, payload });
             self.last_response_at.insert(interface, now);
@@ -244,7 +246,7 @@ impl Mdns {
         }
 
         if let Some(interface) = self.interface_for(sender) {
-            interface.stats.answers += 1;
+            interface.stats.peer_responses += 1;
         }
         if record.ttl.is_zero() {
             self.on_goodbye(&record.peer, now);
@@ -266,15 +268,15 @@ impl Mdns {
                 self.has_reported_duplicate = true;
                 self.pending_events.push_back(MdnsEvent::DuplicateIdentity(sender));
             }
-            self.record_ignored(sender, Some(self.local_peer_id), Unusable::Twin);
+            self.record_ignored(sender, Some(self.local_peer_id), UnusableReason::DuplicateIdentity);
             return;
         }
 
         let Some(interface) = self.interface_for(sender) else { return };
         if is_local {
-            interface.stats.answered += 1;
+            interface.stats.own_responses += 1;
         } else {
-            interface.stats.answers += 1;
+            interface.stats.peer_responses += 1;
         }
     }
 
@@ -304,7 +306,7 @@ impl Mdns {
 
         let added: Vec<_> = usable
             .iter()
-            .take(MAX_ADDRESSES)
+            .take(MAX_REPORTED_ADDRESSES)
             .filter(|address| old_addresses.iter().all(|old| old.address != **address))
             .collect();
         let has_changed_port =
@@ -312,13 +314,13 @@ impl Mdns {
         if let Some(reason) = unusable {
             self.record_ignored(sender, Some(peer), reason);
         } else if has_changed_port {
-            self.record_ignored(sender, Some(peer), Unusable::OtherPort);
+            self.record_ignored(sender, Some(peer), UnusableReason::OtherPort);
         }
 
         let mut addresses: Vec<_> =
             usable.iter().map(|address| ExpiringAddress { address: address.clone(), expires_at }).collect();
         addresses.extend(old_addresses.into_iter().filter(|old| !usable.contains(&old.address)));
-        addresses.truncate(MAX_ADDRESSES);
+        addresses.truncate(MAX_REPORTED_ADDRESSES);
         let announced = AnnouncedPeer { sender, addresses, unusable, heard_at: now, expires_at, is_expired: false };
 
         if was_absent || !added.is_empty() {
@@ -374,8 +376,8 @@ impl Mdns {
     }
 
     /// Adds an ignored message to the next report.
-    fn record_ignored(&mut self, sender: Ipv4Addr, peer: Option<PeerId>, reason: Unusable) {
-        let ignored = Ignored { from: sender.into(), peer, reason };
+    fn record_ignored(&mut self, sender: Ipv4Addr, peer: Option<PeerId>, reason: UnusableReason) {
+        let ignored = IgnoredResponse { from: sender.into(), peer, reason };
         if self.ignored.len() < MAX_IGNORED && !self.ignored.contains(&ignored) {
             self.ignored.push(ignored);
         }
@@ -398,7 +400,7 @@ impl Mdns {
 impl AnnouncedPeer {
     /// Returns when the peer expires or, if it already has, when it will be forgotten.
     fn deadline(&self) -> Instant {
-        if self.is_expired { self.expires_at + LAPSED_FOR } else { self.expires_at }
+        if self.is_expired { self.expires_at + MDNS_GRACE_PERIOD } else { self.expires_at }
     }
 
     fn multiaddrs(&self) -> Vec<Multiaddr> {
@@ -410,7 +412,7 @@ impl AnnouncedPeer {
             peer,
             from: self.sender.into(),
             ago: now.saturating_duration_since(self.heard_at),
-            lapses_in: self.expires_at.saturating_duration_since(now),
+            expires_in: self.expires_at.saturating_duration_since(now),
             unusable: self.unusable,
         }
     }

@@ -8,12 +8,12 @@ use libp2p::kad::{KadPeer, Record};
 use crate::dht::Key;
 
 /// The size limit for outgoing messages, which is libp2p-kad's default limit for reading.
-pub const MAX_MESSAGE: usize = 16 * 1024;
+pub const MAX_MESSAGE_SIZE: usize = 16 * 1024;
 /// The size limit for incoming responses. The Go, JavaScript and Python implementations send up to 4 MiB.
-pub(super) const MAX_READ: usize = 4 * 1024 * 1024;
+pub(super) const MAX_RESPONSE_SIZE: usize = 4 * 1024 * 1024;
 /// The size limit for incoming requests. It is lower because a peer can leave 32 requests unfinished on each
 /// connection, and the store does not accept values above 65 KiB anyway.
-pub(super) const MAX_REQUEST: usize = 1024 * 1024;
+pub(super) const MAX_REQUEST_SIZE: usize = 1024 * 1024;
 
 /// The tags of fields 666 and 777 take two bytes.
 const LONG_TAG_SIZE: usize = 2;
@@ -40,7 +40,7 @@ pub(super) fn max_request_size(key: &Key) -> usize {
 
 /// Returns the size of a `GET_VALUE` response. The actual response is smaller if the sender omits the peer IDs from
 /// the addresses of the closer peers.
-pub(super) fn of_answer(record: &Record, closer_peers: &[KadPeer]) -> usize {
+pub(super) fn get_value_response_size(record: &Record, closer_peers: &[KadPeer]) -> usize {
     let publisher_size = if record.publisher.is_some() { PUBLISHER_FIELD_SIZE } else { 0 };
     let ttl_size = if record.expires.is_some() { LONG_TAG_SIZE + varint_size(u64::from(u32::MAX)) } else { 0 };
     let record_size =

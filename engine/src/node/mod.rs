@@ -5,8 +5,11 @@
 //! ```
 
 mod behaviour;
-mod boxed;
+mod bootstrap;
+mod boxed_identify;
+mod commands;
 pub mod config;
+mod connected_peer;
 mod connections;
 mod copies;
 mod crawl;
@@ -15,6 +18,7 @@ mod dial_candidates;
 mod direct;
 mod discovery;
 mod interfaces;
+mod ipns;
 mod kademlia;
 mod keep_alive;
 mod kept_peers;
@@ -22,27 +26,23 @@ mod lan_address;
 mod lies;
 pub mod link;
 mod listening;
+mod liveness;
 mod mdns;
 mod message_size;
-mod newer;
 mod observe;
 pub mod open_files;
-mod overdue;
 mod pending_dials;
-mod perform;
 mod policy;
 mod queries;
-mod reached;
 mod redial;
 mod region;
-mod settle;
+mod republish;
 mod sleep;
 mod statistics;
-mod stopped;
 mod store;
+mod swarm_events;
 mod table;
 mod timing;
-mod translate;
 mod transport;
 mod unsent;
 mod warnings;
@@ -50,11 +50,11 @@ mod warnings;
 pub use config::{Config, RecordRules};
 pub use kadscope_tap::Counter;
 pub use lan_address::lan_address;
-pub(crate) use lies::Plot;
-pub use message_size::MAX_MESSAGE;
+pub(crate) use lies::LiarSet;
+pub use message_size::MAX_MESSAGE_SIZE;
 pub use policy::Policy;
-pub use queries::LARGE;
-pub use sleep::Slept;
+pub use queries::LARGE_VALUE_THRESHOLD;
+pub use sleep::SavedState;
 pub use statistics::{Statistic, StatisticsSink};
 
 use std::{
@@ -75,26 +75,29 @@ use tokio::{
 
 use crate::{
     command::{ModeChoice, NodeCommand},
-    dht::{Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, QueryId, Requests, SessionInfo, Warning, system},
+    dht::{
+        Event, LISTEN_TIMEOUT, Mode, Multiaddr, NodeEvent, PeerId, QueryId, Requests, SessionInfo, Warning,
+        describe_io_error,
+    },
 };
 use behaviour::Behaviour;
+use connected_peer::ConnectedPeer;
 use connections::Connections;
 use copies::CopyChecks;
 use crawl::Crawls;
 use direct::{DirectQueries, lending::Loans};
 use interfaces::Interfaces;
 use kept_peers::DialedPeers;
-use lies::Lies;
+use lies::ResponseForger;
 use listening::MissingAddresses;
+use liveness::LivenessTracker;
 use mdns::Mdns;
 use observe::UnreportedQuery;
-use overdue::RepublishQueue;
 use pending_dials::PendingDials;
-use reached::Reached;
 use redial::Redials;
-use stopped::LivenessTracker;
+use republish::RepublishQueue;
 use table::TableTracker;
-use timing::{await_if_some, until};
+use timing::{await_if_some, sleep_until_some};
 use unsent::UnsentQueue;
 use warnings::WarningState;
 
@@ -116,37 +119,37 @@ impl<F: FnMut(Event) + Send> Observer for F {
 /// A control message for a running node.
 ///
 /// If the receiver of a reply channel has been dropped, the reply is discarded.
-pub enum NodeOrder {
+pub enum NodeMessage {
     /// Runs a user command.
-    Perform(GivenCommand),
+    RunCommand(SubmittedCommand),
     /// Sends all further events to this observer, starting with a snapshot.
-    Observe(Box<dyn Observer>),
+    AttachObserver(Box<dyn Observer>),
     /// Detaches the observer, and replies when that is done.
-    Unobserve(oneshot::Sender<()>),
+    DetachObserver(oneshot::Sender<()>),
     /// Replies with the peers in the routing table.
     ReadTable(oneshot::Sender<Vec<PeerId>>),
     /// Edits the routing table to simulate the passing of time.
-    Reroute {
+    EditTable {
         /// The peers to remove.
-        without: Arc<HashSet<PeerId>>,
+        to_remove: Arc<HashSet<PeerId>>,
         /// The peers to insert if their buckets have room.
-        with: Arc<[(PeerId, Multiaddr)]>,
+        to_add: Arc<[(PeerId, Multiaddr)]>,
         /// Receives the peers that are in the table afterwards.
         table: oneshot::Sender<Vec<PeerId>>,
     },
     /// Switches between server and client mode.
-    BecomeMode(ModeChoice),
+    SetMode(ModeChoice),
     /// Replies with a sequence of events that reproduces the node's current state.
-    Describe(oneshot::Sender<Vec<Event>>),
+    Snapshot(oneshot::Sender<Vec<Event>>),
     /// Stops the node if it is idle, and replies with the state needed to restart it. A busy node replies with `None`.
-    Sleep(oneshot::Sender<Option<Slept>>),
+    Sleep(oneshot::Sender<Option<SavedState>>),
 }
 
 /// A parsed command that has been submitted to a node.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct GivenCommand {
+pub struct SubmittedCommand {
     /// The ID of the command, which is unique within the session.
-    pub n: u64,
+    pub command_id: u64,
     /// The command line as the user typed it.
     pub line: String,
     pub command: NodeCommand,
@@ -155,20 +158,20 @@ pub struct GivenCommand {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot listen on {address}: {reason}")]
-    Listen { address: Multiaddr, reason: CannotListen },
-    #[error("the node cannot start: {}", system(.0))]
+    Listen { address: Multiaddr, reason: ListenFailure },
+    #[error("the node cannot start: {}", describe_io_error(.0))]
     Start(#[from] io::Error),
 }
 
 #[derive(Debug, thiserror::Error)]
-pub enum CannotListen {
+pub enum ListenFailure {
     #[error("the port is in use by another program. Choose another, or 0 for any free port")]
-    Taken,
+    PortInUse,
     #[error(
         "kadscope listens on IP addresses, over TCP, QUIC or WebSocket (examples: /ip4/0.0.0.0/tcp/4001, \
          /ip4/0.0.0.0/udp/4001/quic-v1, /ip4/0.0.0.0/tcp/4002/ws). /wss needs --certificate, with a private key"
     )]
-    NotSpoken,
+    UnsupportedAddress,
     /// Any other error, with the message from the operating system.
     #[error("{0}")]
     Other(String),
@@ -180,7 +183,7 @@ pub enum CannotListen {
 /// Returns an error if the node cannot be set up or cannot listen on its addresses.
 pub async fn run(
     config: Config,
-    orders: mpsc::Receiver<NodeOrder>,
+    orders: mpsc::Receiver<NodeMessage>,
     observer: Option<Box<dyn Observer>>,
 ) -> Result<(), Error> {
     Box::pin(Node::new(config, observer)?.run(orders)).await
@@ -188,8 +191,12 @@ pub async fn run(
 
 /// Runs a demo node that lies whenever it is a member of `plot`. A node that can communicate with other processes
 /// never lies.
-pub(crate) async fn run_with_plot(config: Config, orders: mpsc::Receiver<NodeOrder>, plot: Plot) -> Result<(), Error> {
-    let lies = Lies::new(&config, plot);
+pub(crate) async fn run_with_liars(
+    config: Config,
+    orders: mpsc::Receiver<NodeMessage>,
+    plot: LiarSet,
+) -> Result<(), Error> {
+    let lies = ResponseForger::new(&config, plot);
     let mut node = Node::new(config, None)?;
     node.swarm.behaviour_mut().kad.lies = lies;
     Box::pin(node.run(orders)).await
@@ -198,7 +205,7 @@ pub(crate) async fn run_with_plot(config: Config, orders: mpsc::Receiver<NodeOrd
 /// A swarm, together with the state needed to run commands and translate the swarm's events.
 struct Node {
     config: Config,
-    me: PeerId,
+    local_peer_id: PeerId,
     swarm: Swarm<Behaviour>,
     observer: Option<Box<dyn Observer>>,
     /// Maps kad's query IDs to the IDs used in events.
@@ -217,9 +224,9 @@ struct Node {
     /// The local network interfaces, or `None` if this node does not monitor them.
     interfaces: Option<Interfaces>,
     /// The connected peers. The way a peer is connected determines which of its addresses are usable.
-    reached: HashMap<PeerId, Reached>,
+    connected_peers: HashMap<PeerId, ConnectedPeer>,
     /// The listen addresses that peers have reported through identify.
-    listening_at: HashMap<PeerId, Vec<Multiaddr>>,
+    address_cache: HashMap<PeerId, Vec<Multiaddr>>,
     /// Counters of sent and received requests, which are updated even without an observer.
     requests: Requests<Instant>,
     /// The mDNS listener, or `None` if mDNS is disabled.
@@ -228,7 +235,7 @@ struct Node {
     direct_queries: DirectQueries,
     loans: Loans,
     crawls: Crawls,
-    copies: CopyChecks,
+    copy_checks: CopyChecks,
     republish_queue: RepublishQueue,
     unsent: UnsentQueue,
     missing_addresses: MissingAddresses,
@@ -245,24 +252,24 @@ struct Node {
 
 impl Node {
     fn new(mut config: Config, observer: Option<Box<dyn Observer>>) -> Result<Self, Error> {
-        let saved = config.slept.take().unwrap_or_default();
+        let saved = config.saved_state.take().unwrap_or_default();
         let me = config.identity.public().to_peer_id();
 
-        let transport = transport::new(&config.identity, &config.listen, config.link.as_ref(), config.tls.as_ref())?;
+        let transport = transport::build(&config.identity, &config.listen, config.link.as_ref(), config.tls.as_ref())?;
         let swarm_config =
-            libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle);
+            libp2p::swarm::Config::with_tokio_executor().with_idle_connection_timeout(config.policy.idle_timeout);
         let mut swarm = Swarm::new(transport, Behaviour::new(&config)?, me, swarm_config);
-        let mode = kadscope_tap::mode(swarm.behaviour_mut().kad.kad().mode());
+        let mode = kadscope_tap::convert_mode(swarm.behaviour_mut().kad.kad_mut().mode());
 
         let listens_on_ip = config.listen.iter().any(|address| !transport::is_memory(address));
         let uses_network = listens_on_ip || config.listen.is_empty();
-        let interfaces = if config.policy.recovers && uses_network { Interfaces::new() } else { None };
+        let interfaces = if config.policy.recovers_connections && uses_network { Interfaces::new() } else { None };
 
         Ok(Self {
-            query_ids: kadscope_tap::QueryIds::new(config.numbers.clone()),
+            query_ids: kadscope_tap::QueryIds::new(config.query_counter.clone()),
             republish_queue: RepublishQueue::new(&config),
             config,
-            me,
+            local_peer_id: me,
             swarm,
             observer,
             follow_ups: HashMap::new(),
@@ -275,32 +282,32 @@ impl Node {
             liveness: LivenessTracker::default(),
             connections: Connections::default(),
             interfaces,
-            reached: HashMap::new(),
-            listening_at: HashMap::new(),
+            connected_peers: HashMap::new(),
+            address_cache: HashMap::new(),
             requests: saved.requests,
             mdns: None,
             warnings: WarningState::default(),
             direct_queries: DirectQueries::default(),
             loans: Loans::new(),
             crawls: Crawls::default(),
-            copies: CopyChecks::default(),
+            copy_checks: CopyChecks::default(),
             unsent: UnsentQueue::default(),
             missing_addresses: MissingAddresses::default(),
             is_listener_check_pending: listens_on_ip,
             table_report_due: None,
             last_table_report: None,
             table_tracker: TableTracker::default(),
-            started_at: saved.since,
+            started_at: saved.started_at,
             initial_table_checksum: None,
             mode,
         })
     }
 
-    async fn run(mut self, mut orders: mpsc::Receiver<NodeOrder>) -> Result<(), Error> {
+    async fn run(mut self, mut orders: mpsc::Receiver<NodeMessage>) -> Result<(), Error> {
         self.start().await?;
-        self.statistic(|| Statistic::Ready);
+        self.report_statistic(|| Statistic::Ready);
         if self.mode == Mode::Client {
-            self.statistic(|| Statistic::Mode(Mode::Client));
+            self.report_statistic(|| Statistic::Mode(Mode::Client));
         }
 
         let mut table_report_timer = pin!(sleep_until(Instant::now()));
@@ -320,12 +327,12 @@ impl Node {
                     }
                 }
                 event = self.swarm.select_next_some() => self.on_swarm_event(event),
-                event = await_if_some(self.mdns.as_deref_mut().map(Mdns::next)) => self.on_news(event),
-                Some(event) = self.direct_queries.events.recv() => self.on_report(event),
-                Some((peer, loan)) = self.loans.wanted.recv() => self.lend(peer, loan),
+                event = await_if_some(self.mdns.as_deref_mut().map(Mdns::next_event)) => self.on_mdns_event(event),
+                Some(event) = self.direct_queries.event_rx.recv() => self.on_direct_query_event(event),
+                Some((peer, loan)) = self.loans.request_rx.recv() => self.on_loan_request(peer, loan),
                 () = &mut table_report_timer, if self.table_report_due.is_some() => self.report_routing_table(),
-                target = self.copies.next_due() => self.repeat_copy_check(target),
-                () = until(self.table_tracker.next_check) => self.check_pending_peers(),
+                target = self.copy_checks.next_due() => self.repeat_copy_check(target),
+                () = sleep_until_some(self.table_tracker.next_check) => self.check_pending_peers(),
                 changes = await_if_some(self.interfaces.as_mut().map(Interfaces::next_changes)) => {
                     self.on_interface_changes(changes);
                 }
@@ -333,8 +340,8 @@ impl Node {
                 _ = await_if_some(self.republish_queue.timer.as_mut().map(Interval::tick)) => {
                     self.republish_due_records();
                 }
-                () = until(self.unsent.backoff_until()) => self.unsent.end_backoff(),
-                () = until(self.missing_addresses.retry_at) => self.retry_missing_addresses(),
+                () = sleep_until_some(self.unsent.backoff_until()) => self.unsent.end_backoff(),
+                () = sleep_until_some(self.missing_addresses.retry_at) => self.retry_missing_addresses(),
                 () = &mut listen_timeout, if self.is_listener_check_pending => self.check_listeners(),
             }
 
@@ -344,30 +351,30 @@ impl Node {
     }
 
     /// Handles a control message. Returns `Break` if the node should stop.
-    fn on_order(&mut self, order: NodeOrder) -> ControlFlow<()> {
+    fn on_order(&mut self, order: NodeMessage) -> ControlFlow<()> {
         match order {
-            NodeOrder::Perform(command) => self.run_command(command),
-            NodeOrder::Observe(observer) => self.attach_observer(observer),
-            NodeOrder::Unobserve(reply) => {
+            NodeMessage::RunCommand(command) => self.run_command(command),
+            NodeMessage::AttachObserver(observer) => self.attach_observer(observer),
+            NodeMessage::DetachObserver(reply) => {
                 self.detach_observer();
                 let _ = reply.send(());
             }
-            NodeOrder::ReadTable(reply) => {
+            NodeMessage::ReadTable(reply) => {
                 let _ = reply.send(self.routing_table_peers());
             }
-            NodeOrder::Reroute { without, with, table } => {
+            NodeMessage::EditTable { to_remove: without, to_add: with, table } => {
                 self.edit_routing_table(&without, &with);
                 let _ = table.send(self.routing_table_peers());
             }
-            NodeOrder::BecomeMode(mode) => {
+            NodeMessage::SetMode(mode) => {
                 self.apply_mode(mode);
             }
-            NodeOrder::Describe(reply) => {
+            NodeMessage::Snapshot(reply) => {
                 let mut events = self.snapshot();
                 events.push(self.routing_table_event().into());
                 let _ = reply.send(events);
             }
-            NodeOrder::Sleep(reply) => {
+            NodeMessage::Sleep(reply) => {
                 let saved = self.try_sleep();
                 let is_asleep = saved.is_some();
                 let _ = reply.send(saved);
@@ -382,7 +389,7 @@ impl Node {
     /// Emits the initial events, starts listening, and joins the network through the initial routing table (if any)
     /// and the bootstrap peers.
     async fn start(&mut self) -> Result<(), Error> {
-        self.say(NodeEvent::Session(self.session()));
+        self.emit(NodeEvent::Session(self.session()));
 
         let mut warnings = std::mem::take(&mut self.config.warnings);
         if let Some(data) = &self.config.data {
@@ -395,7 +402,7 @@ impl Node {
             self.warn(Warning::EcdsaIdentity);
         }
         if self.config.mdns {
-            self.listen_to_mdns();
+            self.start_mdns();
             if interfaces::is_wsl() {
                 self.warn(Warning::InWsl);
             }
@@ -405,7 +412,7 @@ impl Node {
         // Configured external addresses must be announced even if the node has no listener.
         self.update_external_addresses();
 
-        if let Some(table) = self.config.table.take() {
+        if let Some(table) = self.config.initial_table.take() {
             self.load_initial_table(table).await;
         }
         self.restore_unsent();
@@ -414,11 +421,11 @@ impl Node {
     }
 
     fn session(&self) -> SessionInfo {
-        SessionInfo { mode: self.mode, up: Some(self.started_at.elapsed()), ..self.config.session() }
+        SessionInfo { mode: self.mode, up: Some(self.started_at.elapsed()), ..self.config.session_info() }
     }
 
     fn kad(&mut self) -> &mut kad::Behaviour<store::Store> {
-        self.swarm.behaviour_mut().kad.kad()
+        self.swarm.behaviour_mut().kad.kad_mut()
     }
 
     /// Schedules a report of the routing table, unless one is already scheduled.

@@ -11,10 +11,10 @@ pub struct Policy {
     /// Whether the nodes of a demo network start with converged routing tables instead of bootstrapping.
     pub starts_settled: bool,
     /// The interval between periodic bootstraps, or `None` to disable them.
-    pub bootstraps_every: Option<Duration>,
+    pub bootstrap_interval: Option<Duration>,
     /// Whether a node that knows at least 20 peers after joining skips the second bootstrap, which kad scheduled while
     /// the node knew fewer.
-    pub joins_once: bool,
+    pub skips_second_bootstrap: bool,
     /// Whether automatic bootstraps also refresh full buckets. Such a refresh adds no peers, and only makes kad dial
     /// the oldest entry for each new peer.
     pub refreshes_full_buckets: bool,
@@ -27,13 +27,13 @@ pub struct Policy {
     /// How long a peer stays pending for a full bucket while the least recently connected entry is dialed.
     pub pending_timeout: Duration,
     /// How long a connection without traffic stays open.
-    pub idle: Duration,
+    pub idle_timeout: Duration,
     /// Whether broken connections are closed and lost peers are redialed.
-    pub recovers: bool,
+    pub recovers_connections: bool,
     /// Whether the node waits for listen addresses that are not assigned to this machine yet, instead of failing.
     pub awaits_addresses: bool,
     /// The number of peers whose addresses from identify are cached, so that they can be dialed by peer ID alone.
-    pub remembered: usize,
+    pub address_cache_size: usize,
     /// Whether the number of connections is limited, in total and per peer.
     pub limits_connections: bool,
     /// The limit on peers whose idle connections stay open because they were named by the user or found by mDNS.
@@ -46,17 +46,17 @@ pub struct Policy {
 impl Policy {
     /// The policy for a regular node on an untrusted network. It uses the defaults of kad and identify, adds limits
     /// against floods, and keeps idle connections open long enough for the user to type the next command.
-    pub const PLAIN: Self = Self {
+    pub const REGULAR: Self = Self {
         starts_settled: false,
-        bootstraps_every: Some(Duration::from_secs(5 * 60)),
-        joins_once: false,
+        bootstrap_interval: Some(Duration::from_secs(5 * 60)),
+        skips_second_bootstrap: false,
         refreshes_full_buckets: true,
         offers_to_full_buckets: true,
         pending_timeout: Duration::from_secs(60),
-        idle: Duration::from_secs(120),
-        recovers: true,
+        idle_timeout: Duration::from_secs(120),
+        recovers_connections: true,
         awaits_addresses: false,
-        remembered: 100,
+        address_cache_size: 100,
         limits_connections: true,
         max_kept_peers: 64, // enough for a classroom, at about four pings per second
         retries_unsent: true,
@@ -65,15 +65,15 @@ impl Policy {
     /// The policy for a node in a demo network. It uses libp2p's default timeout for idle connections.
     pub const DEMO: Self = Self {
         starts_settled: true,
-        bootstraps_every: None,
-        joins_once: true,
+        bootstrap_interval: None,
+        skips_second_bootstrap: true,
         refreshes_full_buckets: false,
         offers_to_full_buckets: false,
         pending_timeout: Duration::from_secs(10), // long enough for a dial, short enough for a user to wait
-        idle: Duration::from_secs(10),
-        recovers: false,
+        idle_timeout: Duration::from_secs(10),
+        recovers_connections: false,
         awaits_addresses: false,
-        remembered: 0,
+        address_cache_size: 0,
         limits_connections: false,
         max_kept_peers: 0,
         retries_unsent: false,
@@ -82,6 +82,10 @@ impl Policy {
     /// Adapts the policy for a node that is reachable from outside its process.
     #[must_use]
     pub const fn exposed(self) -> Self {
-        Self { remembered: Self::PLAIN.remembered, limits_connections: Self::PLAIN.limits_connections, ..self }
+        Self {
+            address_cache_size: Self::REGULAR.address_cache_size,
+            limits_connections: Self::REGULAR.limits_connections,
+            ..self
+        }
     }
 }

@@ -1,17 +1,17 @@
 //! Tracks kad queries from start to finish, and runs the [`FollowUp`] that a query may have.
 
-use kadscope_tap::{QueryEnd, closest, found};
+use kadscope_tap::{QueryEnd, closest_peers, progress_events};
 use libp2p::kad::{self, GetRecordOk, QueryResult};
 
 use super::{
-    MAX_MESSAGE, Node, copies::CopyRound, newer::IpnsCheck, observe::UnreportedQuery, perform::record_key,
+    MAX_MESSAGE_SIZE, Node, commands::record_key, copies::CopyRound, ipns::IpnsCheck, observe::UnreportedQuery,
     region::RegionPut, store::Store, transport,
 };
 use crate::dht::{Cause, Event, Key, Kind, NodeEvent, Outcome, PeerId, Phase, QueryId, Rpc, RpcKind};
 
 /// Values larger than this many bytes are read back after a `put`. A response that lists 20 closer peers with about
 /// six addresses each has room for a value of roughly 9 KB.
-pub const LARGE: usize = 8 * 1024;
+pub const LARGE_VALUE_THRESHOLD: usize = 8 * 1024;
 
 /// State that is collected while a query runs and acted on when it finishes.
 pub(super) enum FollowUp {
@@ -53,7 +53,7 @@ impl Node {
         &mut self,
         start: impl FnOnce(&mut kad::Behaviour<Store>) -> Option<kad::QueryId>,
     ) -> Option<kad::QueryId> {
-        self.swarm.behaviour_mut().kad.start(|kad| start(kad).ok_or(())).ok()
+        self.swarm.behaviour_mut().kad.start_query(|kad| start(kad).ok_or(())).ok()
     }
 
     /// Starts a query that does not belong to a command, and registers its follow-up.
@@ -78,15 +78,15 @@ impl Node {
             Some(FollowUp::Copies(round)) => round.query_kind(),
             _ => self.republish_queue.query_kind(id).unwrap_or(kind),
         };
-        let query = self.query_ids.give(id);
+        let query = self.query_ids.assign(id);
         let cause = self.command_ids.remove(&id).map_or(Cause::Automatic, Cause::Command);
-        self.say(NodeEvent::QueryStarted { query, kind, key, cause, known });
+        self.emit(NodeEvent::QueryStarted { query, kind, key, cause, known });
     }
 
     /// Updates a query's follow-up when one of its requests is sent, succeeds or fails.
     pub(super) fn on_query_rpc(&mut self, id: kad::QueryId, rpc: &Rpc) {
         self.unsent.on_rpc(id, rpc);
-        let program = self.reached.get(&rpc.peer).map(|reached| reached.program).unwrap_or_default();
+        let program = self.connected_peers.get(&rpc.peer).map(|reached| reached.program).unwrap_or_default();
 
         match (self.follow_ups.get_mut(&id), rpc.kind, &rpc.phase) {
             (Some(FollowUp::Copies(round)), ..) => round.on_rpc(rpc),
@@ -97,7 +97,7 @@ impl Node {
             }
             (Some(FollowUp::Store(stored)), kind, phase) => {
                 let is_unconfirmed = match phase {
-                    Phase::Answered { .. } => program.acknowledges_unread,
+                    Phase::Answered { .. } => program.acknowledges_invalid_values,
                     Phase::Failed { failure } => failure.is_inconclusive(),
                     _ => false,
                 };
@@ -113,8 +113,8 @@ impl Node {
                 RpcKind::AddProvider,
                 Phase::Asked { .. },
             ) => {
-                let accepts_key = rpc.key.as_ref().is_some_and(|key| program.keeps_providers_of(key.bytes()));
-                let is_remote = self.swarm.behaviour().kad.is_elsewhere(&rpc.peer);
+                let accepts_key = rpc.key.as_ref().is_some_and(|key| program.stores_providers_for(key.bytes()));
+                let is_remote = self.swarm.behaviour().kad.is_remote_peer(&rpc.peer);
                 let has_address =
                     self.swarm.external_addresses().any(|address| !is_remote || !transport::is_loopback(address));
                 self.follow_ups.insert(id, FollowUp::Announcement { is_effective: accepts_key && has_address });
@@ -125,7 +125,7 @@ impl Node {
 
     /// Counts a peer as a holder of a value that is being read back, if its response is within the default limit.
     pub(super) fn on_value_returned(&mut self, id: kad::QueryId, response_size: usize) {
-        if response_size <= MAX_MESSAGE
+        if response_size <= MAX_MESSAGE_SIZE
             && let Some(FollowUp::ReadBack { holders, .. }) = self.follow_ups.get_mut(&id)
         {
             *holders += 1;
@@ -142,9 +142,9 @@ impl Node {
             check.on_record_found(found.record.value.clone());
         }
 
-        if let Some(query) = self.query_ids.of(id) {
-            for event in found(query, result) {
-                self.say(event);
+        if let Some(query) = self.query_ids.get(id) {
+            for event in progress_events(query, result) {
+                self.emit(event);
             }
         }
     }
@@ -160,9 +160,9 @@ impl Node {
         self.update_republish_queue(id, result.as_ref(), answered);
         self.finish_publication(id);
 
-        let query = self.query_ids.of(id);
+        let query = self.query_ids.get(id);
         let observed_query = if self.observer.is_some() { query } else { None };
-        let found = result.as_ref().map(closest).unwrap_or_default();
+        let found = result.as_ref().map(closest_peers).unwrap_or_default();
         let closest = found.iter().map(|info| info.peer_id).collect();
         let mut outcome = Outcome { timed_out, closest, ..Outcome::default() };
         let mut follow_up_event = None;
@@ -192,9 +192,9 @@ impl Node {
         if self.observer.is_none() {
             self.unreported_queries.push(UnreportedQuery { query, asked, answered, failed });
         }
-        self.say(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
+        self.emit(NodeEvent::QueryFinished { query, asked, answered, failed, outcome });
         if let Some(event) = follow_up_event {
-            self.say(event);
+            self.emit(event);
         }
         self.schedule_table_report();
     }
@@ -204,11 +204,11 @@ impl Node {
         if let Some(region) = stored.region.take() {
             self.start_region_lookups(query, *region);
         }
-        if stored.value.len() > LARGE {
+        if stored.value.len() > LARGE_VALUE_THRESHOLD {
             let key = record_key(&stored.key);
             self.start_internal_query(FollowUp::ReadBack { query, holders: 0 }, |kad| kad.get_record(key));
         }
-        self.check(query, stored)
+        self.start_store_check(query, stored)
     }
 }
 
@@ -241,7 +241,7 @@ mod tests {
 
         let mut deliver = |event| node.on_swarm_event(SwarmEvent::Behaviour(BehaviourEvent::Kad(event)));
         deliver(kademlia::Event::Rpc { id: Some(id), rpc });
-        deliver(kademlia::Event::Finished { end, timed_out: false });
+        deliver(kademlia::Event::QueryFinished { end, timed_out: false });
 
         assert!(node.follow_ups.is_empty());
     }

@@ -19,13 +19,13 @@ use libp2p::swarm::{ConnectionId, DialError, dial_opts::DialOpts};
 use tokio::time::Instant;
 
 use super::{
-    Node, Reached,
+    ConnectedPeer, Node,
     dial::{dial_options, is_permanent_failure},
     interfaces::Interfaces,
-    timing::until,
+    timing::sleep_until_some,
     transport,
 };
-use crate::dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_of};
+use crate::dht::{ChangeCause, Direction, Failure, Multiaddr, NodeEvent, PeerId, Via, Warning, peer_id_from_address};
 
 const MIN_REDIAL_DELAY: Duration = Duration::from_secs(1);
 const MAX_REDIAL_DELAY: Duration = Duration::from_secs(5 * 60);
@@ -92,7 +92,7 @@ impl Redials {
     pub(super) async fn wait_until_due(&self) {
         let next_due =
             if self.dialing.len() < MAX_CONCURRENT_DIALS { self.waiting().map(|(due, _)| due).min() } else { None };
-        until(next_due).await;
+        sleep_until_some(next_due).await;
     }
 
     /// Makes all scheduled dials due immediately. Called when this machine gains an address.
@@ -145,14 +145,14 @@ impl Redials {
     }
 
     /// Schedules dials to a peer that announced these addresses.
-    pub(super) fn announced(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
+    pub(super) fn on_announced(&mut self, peer: PeerId, addresses: Vec<Multiaddr>) {
         if !addresses.is_empty() {
             self.schedule(Target::Announced(peer), Duration::ZERO, addresses);
         }
     }
 
     /// Stops dialing a peer whose announcement has expired.
-    pub(super) fn lapsed(&mut self, peer: PeerId) {
+    pub(super) fn on_announcement_expired(&mut self, peer: PeerId) {
         self.entries.remove(&Target::Announced(peer));
     }
 
@@ -191,7 +191,9 @@ impl Redials {
         self.entries.remove(&Target::Announced(peer));
         for (target, redial) in &mut self.entries {
             let leads_to_peer = match target {
-                Target::Bootstrap(address) => peer_of(address) == Some(peer) || redial.last_peer == Some(peer),
+                Target::Bootstrap(address) => {
+                    peer_id_from_address(address) == Some(peer) || redial.last_peer == Some(peer)
+                }
                 Target::Peer(other) | Target::Announced(other) => *other == peer,
             };
             if leads_to_peer || dialed.as_ref() == Some(target) {
@@ -246,10 +248,10 @@ impl Node {
     /// Starts dialing the bootstrap peers. Each of them is retried until it is reached.
     pub(super) fn dial_bootstrap_peers(&mut self) {
         for address in self.config.peers.clone() {
-            if let Some(peer) = peer_of(&address)
-                && peer != self.me
+            if let Some(peer) = peer_id_from_address(&address)
+                && peer != self.local_peer_id
             {
-                self.say(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
+                self.emit(NodeEvent::PeerDiscovered { peer, via: Via::Dial, addresses: vec![address.clone()] });
                 self.add_address(&peer, address.clone(), ChangeCause::Added);
                 self.schedule_table_report();
             }
@@ -288,7 +290,7 @@ impl Node {
             Err(DialError::DialPeerConditionFalse(_)) => {
                 if let Some(redial) = self.redials.entries.get_mut(target) {
                     redial.stage = Stage::Connected;
-                    redial.last_peer = peer_of(address);
+                    redial.last_peer = peer_id_from_address(address);
                 }
             }
             Err(error) => self.on_bootstrap_failed(target, address, &self.classify_dial_error(&error)),
@@ -310,8 +312,8 @@ impl Node {
         }
 
         match last_peer {
-            Some(peer) if peer_of(address).is_none() && !self.swarm.is_connected(&peer) => {
-                self.say(NodeEvent::DialFailed { peer, failure: failure.clone() });
+            Some(peer) if peer_id_from_address(address).is_none() && !self.swarm.is_connected(&peer) => {
+                self.emit(NodeEvent::DialFailed { peer, failure: failure.clone() });
             }
             None if reported_failure.as_ref() != Some(failure) => {
                 self.warn(Warning::PeerNotReached { address: address.clone(), failure: failure.clone() });
@@ -368,20 +370,20 @@ impl Node {
             return;
         }
         for target in self.redials.connected_targets(peer) {
-            let addresses = self.addresses_of(peer);
+            let addresses = self.peer_addresses(peer);
             self.redials.schedule(target, MIN_REDIAL_DELAY, addresses);
         }
     }
 
     /// Schedules a redial after the last connection to a kept peer has closed. If the peer closed it as idle, the
     /// dial is due immediately, because the peer may be unable to dial this node.
-    pub(super) fn redial_kept_peer(&mut self, peer: PeerId, reached: &Reached, failure: &Failure) {
-        if *failure != Failure::ClosedThere || reached.since.elapsed() < MIN_IDLE_TIMEOUT {
+    pub(super) fn redial_kept_peer(&mut self, peer: PeerId, reached: &ConnectedPeer, failure: &Failure) {
+        if *failure != Failure::ClosedThere || reached.connected_at.elapsed() < MIN_IDLE_TIMEOUT {
             self.schedule_redial_after_disconnect(peer, reached, failure);
             return;
         }
 
-        let mut addresses = self.addresses_of(peer);
+        let mut addresses = self.peer_addresses(peer);
         if reached.direction == Direction::Out {
             addresses.insert(0, reached.address.clone());
         }
@@ -398,19 +400,24 @@ impl Node {
 
     /// Schedules a dial to see whether a peer is still up after its last connection has closed. Nothing is scheduled
     /// if this node closed the connection as idle.
-    pub(super) fn schedule_redial_after_disconnect(&mut self, peer: PeerId, reached: &Reached, failure: &Failure) {
+    pub(super) fn schedule_redial_after_disconnect(
+        &mut self,
+        peer: PeerId,
+        reached: &ConnectedPeer,
+        failure: &Failure,
+    ) {
         if !matches!(failure, Failure::ClosedThere | Failure::TimedOut | Failure::Unreachable) {
             return;
         }
 
         let mut targets = self.redials.connected_targets(peer);
-        if targets.is_empty() && self.config.policy.recovers && self.is_in_table(&peer) {
+        if targets.is_empty() && self.config.policy.recovers_connections && self.is_in_table(&peer) {
             self.redials.make_room();
             targets.push(Target::Peer(peer));
         }
         for target in targets {
-            let addresses = self.addresses_of(peer);
-            self.redials.on_disconnected(&target, reached.since.elapsed(), addresses);
+            let addresses = self.peer_addresses(peer);
+            self.redials.on_disconnected(&target, reached.connected_at.elapsed(), addresses);
         }
     }
 }
@@ -469,7 +476,7 @@ mod tests {
         let expired = PeerId::random();
         let mut redials = Redials::default();
         for peer in [reached, expired] {
-            redials.announced(peer, vec![Multiaddr::empty()]);
+            redials.on_announced(peer, vec![Multiaddr::empty()]);
         }
         for _ in 0..3 {
             redials.wait_until_due().await;
@@ -481,7 +488,7 @@ mod tests {
         }
         redials.on_connected(ConnectionId::new_unchecked(1), reached);
         assert_eq!(redials.entries.keys().collect::<Vec<_>>(), [&Target::Announced(expired)]);
-        redials.lapsed(expired);
+        redials.on_announcement_expired(expired);
         assert!(redials.entries.is_empty());
     }
 

@@ -8,9 +8,9 @@ use std::collections::HashSet;
 
 use libp2p::kad::{Quorum, Record};
 
-use super::{Node, perform::record_key, queries::FollowUp};
+use super::{Node, commands::record_key, queries::FollowUp};
 use crate::dht::{
-    Event, Key, PeerId, Phase, Position, QueryId, RegionStored, Rpc, RpcKind, estimate_nodes, region_bits,
+    Event, Key, PeerId, Phase, Position, QueryId, RegionPutSummary, Rpc, RpcKind, estimate_network_size, region_bits,
 };
 
 const EXTRA_LOOKUPS: u16 = 3;
@@ -19,7 +19,7 @@ const EXTRA_LOOKUPS: u16 = 3;
 pub(super) struct RegionPut {
     record: Record,
     position: Position,
-    result: RegionStored,
+    result: RegionPutSummary,
     /// The peers in the region that have responded to a lookup.
     found: HashSet<PeerId>,
     /// The peers that the value has been sent to.
@@ -37,7 +37,7 @@ impl RegionPut {
             if has_responded && self.result.found > 0 {
                 self.result.acknowledged += 1;
             }
-        } else if has_responded && Position::of_peer(&rpc.peer).common_prefix(&self.position) >= self.result.bits {
+        } else if has_responded && Position::from_peer(&rpc.peer).common_prefix(&self.position) >= self.result.bits {
             self.found.insert(rpc.peer);
         }
     }
@@ -46,15 +46,15 @@ impl RegionPut {
 impl Node {
     /// Prepares a `put --region`. The size of the region is derived from the estimated size of the network.
     pub(super) fn new_region_put(&mut self, key: &Key, value: Vec<u8>) -> RegionPut {
-        let me = self.me;
+        let me = self.local_peer_id;
         let k = self.config.k;
         let buckets = kadscope_tap::table::routing_table(self.kad(), &me);
-        let bits = region_bits(estimate_nodes(buckets.iter(), k), k);
+        let bits = region_bits(estimate_network_size(buckets.iter(), k), k);
 
         RegionPut {
             record: Record { key: record_key(key), value, publisher: Some(me), expires: None },
             position: key.position(),
-            result: RegionStored { bits, found: 0, acknowledged: 0 },
+            result: RegionPutSummary { bits, found: 0, acknowledged: 0 },
             found: HashSet::new(),
             sent_to: HashSet::new(),
             running_queries: EXTRA_LOOKUPS,
@@ -100,12 +100,15 @@ impl Node {
     /// Reports the partial results of all running `put --region` commands. Called when the observer detaches.
     pub(super) fn abort_region_puts(&mut self) {
         for (query, region) in std::mem::take(&mut self.regions) {
-            self.say(Event::RegionStored { query, region: region.result });
+            self.emit(Event::RegionStored { query, region: region.result });
         }
     }
 }
 
 /// Searches by brute force for a key whose position has a common prefix of exactly `cpl` bits with `target`.
 fn find_key_with_cpl(target: &Position, cpl: u16) -> [u8; 8] {
-    (0..=u64::MAX).map(u64::to_be_bytes).find(|key| Position::of(key).common_prefix(target) == cpl).unwrap_or_default()
+    (0..=u64::MAX)
+        .map(u64::to_be_bytes)
+        .find(|key| Position::from_preimage(key).common_prefix(target) == cpl)
+        .unwrap_or_default()
 }

@@ -8,25 +8,25 @@ use crate::dht::{Multiaddr, PeerId, Requests};
 
 /// The state that is saved while a node sleeps.
 #[derive(Clone, Debug)]
-pub struct Slept {
+pub struct SavedState {
     /// When the node first started. Sleep is invisible to other nodes, so it counts as uptime.
-    pub since: Instant,
+    pub started_at: Instant,
     pub requests: Requests<Instant>,
     /// The entries of the routing table, or `None` if it still holds the peers that the node started with.
     pub table: Option<Vec<(PeerId, Multiaddr)>>,
 }
 
-impl Default for Slept {
+impl Default for SavedState {
     /// Returns the state of a node that is starting for the first time.
     fn default() -> Self {
-        Self { since: Instant::now(), requests: Requests::default(), table: None }
+        Self { started_at: Instant::now(), requests: Requests::default(), table: None }
     }
 }
 
 impl Node {
     /// Returns the state to save if the node can sleep. A node with an observer, connections, queries or records
     /// cannot.
-    pub(super) fn try_sleep(&mut self) -> Option<Slept> {
+    pub(super) fn try_sleep(&mut self) -> Option<SavedState> {
         // Process pending events first, because a connection may have just arrived.
         while let Some(Some(event)) = self.swarm.next().now_or_never() {
             self.on_swarm_event(event);
@@ -50,7 +50,7 @@ impl Node {
                 .flat_map(|(peer, addresses)| addresses.into_iter().map(move |address| (peer, address)))
                 .collect()
         });
-        Some(Slept { since: self.started_at, requests: std::mem::take(&mut self.requests), table })
+        Some(SavedState { started_at: self.started_at, requests: std::mem::take(&mut self.requests), table })
     }
 }
 

@@ -18,9 +18,9 @@ pub enum Statistic {
     /// The number of entries in the routing table.
     Table(usize),
     /// The node has received a request.
-    Served,
+    RequestReceived,
     /// An external peer has connected. Peers on the in-process memory transport are not reported.
-    Met { peer: PeerId, address: Multiaddr },
+    PeerConnected { peer: PeerId, address: Multiaddr },
     /// An external peer has identified itself.
     Identified {
         peer: PeerId,
@@ -31,11 +31,11 @@ pub enum Statistic {
         is_server: bool,
     },
     /// An external peer has disconnected.
-    Parted(PeerId),
+    PeerDisconnected(PeerId),
     /// The node uses this peer ID for a direct request, so the ID must not be mistaken for a guest.
-    Asks(PeerId),
+    DirectClientId(PeerId),
     /// A peer could not be reached.
-    Unreached { peer: PeerId, failure: Failure },
+    DialFailed { peer: PeerId, failure: Failure },
     /// The store has added, removed or rejected a record.
     Store(NodeEvent),
 }

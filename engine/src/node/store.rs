@@ -21,7 +21,7 @@ use libp2p::{
 
 use super::RecordRules;
 use crate::{
-    data::{Data, SharedData},
+    data::{DataDir, SharedDataDir},
     dht::{CopyKind, Failure, Key, NodeEvent, RecordOrigin, RemovalReason, StoredProvider, StoredRecord},
 };
 
@@ -49,7 +49,7 @@ pub(super) struct Store {
     senders: HashMap<RecordKey, PeerId>,
     /// All keys that have provider records. `MemoryStore` can only list the keys that this node provides.
     provider_keys: HashSet<RecordKey>,
-    data: Option<SharedData>,
+    data: Option<SharedDataDir>,
     republish_holds: HashMap<RecordKey, RepublishHold>,
     /// The error from the last write to the data directory, if that write failed.
     write_error: Option<io::Error>,
@@ -82,7 +82,7 @@ impl Store {
     /// Loads this node's records from the data directory, and persists all later changes there.
     ///
     /// Values that were published in an earlier run are not republished until [`Self::allow_republish`] is called.
-    pub(super) fn attach_data_dir(&mut self, shared_data: &SharedData) -> Result<()> {
+    pub(super) fn attach_data_dir(&mut self, shared_data: &SharedDataDir) -> Result<()> {
         let data = shared_data.lock();
         for (kind, key, value) in data.records() {
             let kad_key = RecordKey::new(&key.bytes());
@@ -125,7 +125,7 @@ impl Store {
 
     /// Returns the file path and the error if the last write to the data directory failed.
     pub(super) fn take_write_error(&mut self) -> Option<(String, io::Error)> {
-        let file = self.data.as_ref()?.lock().file().display().to_string();
+        let file = self.data.as_ref()?.lock().journal_path().display().to_string();
         self.write_error.take().map(|error| (file, error))
     }
 
@@ -141,7 +141,7 @@ impl Store {
     }
 
     /// Applies a change to the data directory, if there is one. Returns `false` if the write failed.
-    fn persist(&mut self, change: impl FnOnce(&mut Data) -> io::Result<()>) -> bool {
+    fn persist(&mut self, change: impl FnOnce(&mut DataDir) -> io::Result<()>) -> bool {
         self.write_error = self.data.as_ref().and_then(|data| change(&mut data.lock()).err());
         self.write_error.is_none()
     }
@@ -177,7 +177,7 @@ impl Store {
         records.sort_unstable_by(|a, b| a.key.as_ref().cmp(b.key.as_ref()));
         for record in records {
             let sender = self.senders.get(&record.key).copied();
-            let stored = StoredRecord { how: origin, ..stored::record(&record, sender) };
+            let stored = StoredRecord { how: origin, ..stored::from_record(&record, sender) };
             events.push(NodeEvent::RecordStored(Box::new(stored)));
         }
 
@@ -186,7 +186,7 @@ impl Store {
         for record in keys.into_iter().flat_map(|key| self.memory.providers(key)) {
             // kad only accepts a provider record from the provider itself.
             let sender = (record.provider != self.me).then_some(record.provider);
-            let stored = StoredProvider { how: origin, ..stored::provider(&record, sender) };
+            let stored = StoredProvider { how: origin, ..stored::from_provider_record(&record, sender) };
             events.push(NodeEvent::ProviderAdded(Box::new(stored)));
         }
         events
@@ -272,7 +272,7 @@ impl RecordStore for Store {
         if replaces {
             self.events.push(NodeEvent::RecordExpired { key: to_key(&key), why: Some(RemovalReason::Replaced) });
         }
-        self.events.push(NodeEvent::RecordStored(Box::new(stored::record(&record, self.sender))));
+        self.events.push(NodeEvent::RecordStored(Box::new(stored::from_record(&record, self.sender))));
         Ok(())
     }
 
@@ -320,7 +320,7 @@ impl RecordStore for Store {
         }
 
         self.provider_keys.insert(key);
-        self.events.push(NodeEvent::ProviderAdded(Box::new(stored::provider(&record, self.sender))));
+        self.events.push(NodeEvent::ProviderAdded(Box::new(stored::from_provider_record(&record, self.sender))));
         Ok(())
     }
 

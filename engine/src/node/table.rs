@@ -44,7 +44,7 @@ struct PendingPeer {
 impl Node {
     /// Returns the common prefix length of this node and `peer`, which identifies the peer's bucket.
     pub(super) fn cpl(&self, peer: &PeerId) -> u16 {
-        Position::of_peer(&self.me).common_prefix(&Position::of_peer(peer))
+        Position::from_peer(&self.local_peer_id).common_prefix(&Position::from_peer(peer))
     }
 
     /// Adds a peer to the table, or reports why it was not added.
@@ -99,14 +99,14 @@ impl Node {
         }
 
         let servers: Vec<_> = self
-            .reached
+            .connected_peers
             .iter()
             .filter(|(_, reached)| !reached.server_addresses.is_empty())
             .map(|(peer, reached)| (*peer, reached.server_addresses.clone()))
             .collect();
         for (peer, addresses) in servers {
             if self.cpl(&peer) == cpl && !self.is_in_table(&peer) {
-                self.route(&peer, &addresses, ChangeCause::Room);
+                self.add_to_routing_table(&peer, &addresses, ChangeCause::Room);
             }
         }
     }
@@ -125,7 +125,7 @@ impl Node {
 
         match recorded_cause {
             Some(cause) => cause,
-            None if self.announced_at(&peer).is_empty() => ChangeCause::WasDialed,
+            None if self.announced_addresses(&peer).is_empty() => ChangeCause::WasDialed,
             None => ChangeCause::Announced,
         }
     }

@@ -19,12 +19,12 @@ pub(super) async fn await_if_some<T>(future: Option<impl Future<Output = T>>) ->
 }
 
 /// Sleeps until `deadline`, or forever if it is `None`.
-pub(super) async fn until(deadline: Option<Instant>) {
+pub(super) async fn sleep_until_some(deadline: Option<Instant>) {
     await_if_some(deadline.map(sleep_until)).await;
 }
 
 /// Returns a timer that does not catch up on missed ticks.
-pub(super) fn every(period: Duration) -> Interval {
+pub(super) fn delaying_interval(period: Duration) -> Interval {
     let mut timer = interval(period);
     timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
     timer
@@ -34,7 +34,7 @@ pub(super) fn every(period: Duration) -> Interval {
 ///
 /// Unlike [`tokio::time::timeout`], this does not count time during which the process was not running. On a busy
 /// machine or after a suspend, a response that arrived in time may still be unread when the deadline has passed.
-pub(super) async fn within<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
+pub(super) async fn lenient_timeout<T>(limit: Duration, future: impl Future<Output = T>) -> Option<T> {
     let timeout = async {
         for _ in 0..TIMEOUT_STEPS {
             sleep(limit / TIMEOUT_STEPS).await;
@@ -56,7 +56,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn times_out_exactly_at_the_limit() {
         let start = tokio::time::Instant::now();
-        assert_eq!(within(Duration::from_secs(10), std::future::pending::<()>()).await, None);
+        assert_eq!(lenient_timeout(Duration::from_secs(10), std::future::pending::<()>()).await, None);
         assert_eq!(start.elapsed(), Duration::from_secs(10));
     }
 
@@ -67,6 +67,6 @@ mod tests {
             thread::sleep(2 * limit); // blocks the whole runtime
             sleep(limit / TIMEOUT_STEPS).await;
         };
-        assert_eq!(within(limit, response).await, Some(()));
+        assert_eq!(lenient_timeout(limit, response).await, Some(()));
     }
 }

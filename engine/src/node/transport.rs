@@ -1,7 +1,7 @@
 //! The transports: TCP and WebSocket with Noise and Yamux, QUIC, and the memory transport of demo networks.
 
 mod dialing;
-mod names;
+mod reloading_dns;
 mod shared;
 
 use std::{
@@ -29,8 +29,8 @@ use socket2::{Domain, Socket, Type};
 
 use super::link::{LinkTransport, PathEnd};
 use dialing::DialPolicy;
-use names::ReloadingDns;
-pub(super) use shared::Shared;
+use reloading_dns::ReloadingDns;
+pub(super) use shared::SharedTransport;
 
 /// The timeout for inbound and outbound handshakes. Without it, silent strangers could use up all connections, and a
 /// dial to an address that drops packets would take as long as the OS allows.
@@ -47,7 +47,7 @@ pub(super) type Transport = Boxed<Connection>;
 
 /// Builds the transport for a node with the given listen addresses: only the memory transport if those are all memory
 /// addresses, and every transport otherwise. In a demo network, all but QUIC go through its simulated links.
-pub(super) fn new(
+pub(super) fn build(
     identity: &Keypair,
     listen: &[Multiaddr],
     link: Option<&PathEnd>,
@@ -55,7 +55,7 @@ pub(super) fn new(
 ) -> io::Result<Transport> {
     let end = link.cloned().unwrap_or_else(PathEnd::standalone);
     let memory = secure_and_multiplex(LinkTransport::new(MemoryTransport::new(), end.clone()), identity)?;
-    if is_memory_alone(listen) {
+    if is_memory_only(listen) {
         return Ok(TransportTimeout::new(memory, HANDSHAKE_TIMEOUT).boxed());
     }
 
@@ -73,7 +73,7 @@ fn or_transport(first: Transport, second: Transport) -> Transport {
 }
 
 /// Returns whether a node with these listen addresses only needs the memory transport.
-pub(super) fn is_memory_alone(listen: &[Multiaddr]) -> bool {
+pub(super) fn is_memory_only(listen: &[Multiaddr]) -> bool {
     !listen.is_empty() && listen.iter().all(is_memory)
 }
 
@@ -161,18 +161,18 @@ where
 
 /// Returns whether another program is using the port of `address`. libp2p would silently share a TCP port with other
 /// programs of the same user, and each would receive some of the connections.
-pub(super) fn is_taken(address: &Multiaddr) -> bool {
+pub(super) fn is_port_in_use(address: &Multiaddr) -> bool {
     bind_error(address) == Some(io::ErrorKind::AddrInUse)
 }
 
 /// Returns whether the IP address of `address` is not assigned to this machine, or is not usable yet.
-pub(super) fn is_absent(address: &Multiaddr) -> bool {
+pub(super) fn is_ip_unavailable(address: &Multiaddr) -> bool {
     bind_error(address) == Some(io::ErrorKind::AddrNotAvailable)
 }
 
 /// Returns the error that binding a socket to `address` would produce, if any.
 fn bind_error(address: &Multiaddr) -> Option<io::ErrorKind> {
-    let ip = ip_of(address)?;
+    let ip = ip_address(address)?;
     let result = match address.iter().nth(1)? {
         Protocol::Tcp(port) => try_bind((ip, port).into(), Type::STREAM),
         Protocol::Udp(port) => try_bind((ip, port).into(), Type::DGRAM),
@@ -199,24 +199,24 @@ pub(super) fn is_memory(address: &Multiaddr) -> bool {
 }
 
 pub(super) fn is_loopback(address: &Multiaddr) -> bool {
-    ip_of(address).is_some_and(|ip| ip.is_loopback())
+    ip_address(address).is_some_and(|ip| ip.is_loopback())
 }
 
 /// Returns whether `address` is a link-local IPv6 address. Such an address is only valid on one interface, which libp2p
 /// has no way to specify.
 pub(super) fn is_link_local(address: &Multiaddr) -> bool {
-    matches!(ip_of(address), Some(IpAddr::V6(ip)) if ip.is_unicast_link_local())
+    matches!(ip_address(address), Some(IpAddr::V6(ip)) if ip.is_unicast_link_local())
 }
 
 /// Returns whether `address` is on this machine, judging by the addresses in `listeners`.
-pub(super) fn is_here<'a>(address: &Multiaddr, mut listeners: impl Iterator<Item = &'a Multiaddr>) -> bool {
-    let ip = ip_of(address);
-    is_loopback(address) || (ip.is_some() && listeners.any(|listener| ip_of(listener) == ip))
+pub(super) fn is_on_this_machine<'a>(address: &Multiaddr, mut listeners: impl Iterator<Item = &'a Multiaddr>) -> bool {
+    let ip = ip_address(address);
+    is_loopback(address) || (ip.is_some() && listeners.any(|listener| ip_address(listener) == ip))
 }
 
 /// Replaces unspecified IP addresses, which py-libp2p announces, with `peer_ip`, and removes duplicates. An unspecified
 /// IPv4 address is dropped if `peer_ip` is an IPv6 address.
-pub(super) fn placed(addresses: &[Multiaddr], peer_ip: IpAddr) -> Vec<Multiaddr> {
+pub(super) fn resolve_unspecified(addresses: &[Multiaddr], peer_ip: IpAddr) -> Vec<Multiaddr> {
     let substitute = |protocol| match (protocol, peer_ip) {
         (Protocol::Ip4(ip), IpAddr::V4(peer_ip)) if ip.is_unspecified() => Protocol::Ip4(peer_ip),
         (Protocol::Ip6(ip), _) if ip.is_unspecified() => peer_ip.into(),
@@ -226,7 +226,7 @@ pub(super) fn placed(addresses: &[Multiaddr], peer_ip: IpAddr) -> Vec<Multiaddr>
     let mut resolved = Vec::new();
     for address in addresses {
         let address: Multiaddr = address.iter().map(substitute).collect();
-        let is_unspecified = ip_of(&address).is_some_and(|ip| ip.is_unspecified());
+        let is_unspecified = ip_address(&address).is_some_and(|ip| ip.is_unspecified());
         if !is_unspecified && !resolved.contains(&address) {
             resolved.push(address);
         }
@@ -235,7 +235,7 @@ pub(super) fn placed(addresses: &[Multiaddr], peer_ip: IpAddr) -> Vec<Multiaddr>
 }
 
 /// Returns the IP address that `address` starts with, if any.
-pub(super) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
+pub(super) fn ip_address(address: &Multiaddr) -> Option<IpAddr> {
     match address.iter().next()? {
         Protocol::Ip4(ip) => Some(ip.into()),
         Protocol::Ip6(ip) => Some(ip.into()),
@@ -252,7 +252,10 @@ mod tests {
         let addresses = ["/ip4/0.0.0.0/tcp/1", "/ip4/10.0.0.2/tcp/1", "/ip6/::/tcp/1", "/dns4/host.example/tcp/1"];
         let addresses = addresses.map(|address| address.parse().expect("valid multiaddr"));
         let resolve = |ip: &str| -> Vec<String> {
-            placed(&addresses, ip.parse().expect("valid IP address")).iter().map(ToString::to_string).collect()
+            resolve_unspecified(&addresses, ip.parse().expect("valid IP address"))
+                .iter()
+                .map(ToString::to_string)
+                .collect()
         };
         assert_eq!(resolve("10.0.0.2"), ["/ip4/10.0.0.2/tcp/1", "/dns4/host.example/tcp/1"]);
         assert_eq!(resolve("fd00::2"), ["/ip4/10.0.0.2/tcp/1", "/ip6/fd00::2/tcp/1", "/dns4/host.example/tcp/1"]);

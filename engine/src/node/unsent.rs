@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use super::{
     Node,
-    perform::record_key,
+    commands::record_key,
     queries::{FollowUp, StoredValue},
 };
 use crate::dht::{CopyKind, Event, Failure, Key, Kind, NodeEvent, OwnRecord, Phase, Rpc, RpcKind};
@@ -129,13 +129,13 @@ impl Node {
         let data = data.lock();
         let never_sent: Vec<OwnRecord> = data
             .records()
-            .filter(|(kind, key, _)| !data.was_sent(*kind, key, &self.me))
+            .filter(|(kind, key, _)| !data.was_sent(*kind, key, &self.local_peer_id))
             .map(|(kind, key, _)| OwnRecord { kind, key: key.clone() })
             .collect();
         drop(data);
 
         for record in never_sent {
-            self.say(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query: None });
+            self.emit(Event::RecordUnsent { key: record.key.clone(), kind: record.kind, query: None });
             self.unsent.records.insert(record, Stage::Delegated);
         }
     }
@@ -160,10 +160,10 @@ impl Node {
     /// query's result mentions both, so this must run before the end of the query is reported.
     pub(super) fn finish_publication(&mut self, id: kad::QueryId) {
         let Some(Attempt { record, origin, has_reached_peer }) = self.unsent.attempts.remove(&id) else { return };
-        let query = self.query_ids.of(id);
+        let query = self.query_ids.get(id);
         if has_reached_peer {
             if self.unsent.records.remove(&record).is_some() {
-                self.say(Event::RecordSent { key: record.key, what: record.kind, query });
+                self.emit(Event::RecordSent { key: record.key, kind: record.kind, query });
             }
             return;
         }
@@ -171,7 +171,7 @@ impl Node {
         if origin == Origin::Command {
             // The record may have been removed or replaced while the query was running.
             if self.is_publisher_of(&record) {
-                self.say(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query });
+                self.emit(Event::RecordUnsent { key: record.key.clone(), kind: record.kind, query });
                 let stage = self.unsent.records.entry(record).or_insert(Stage::Waiting);
                 if *stage == Stage::Delegated {
                     *stage = Stage::Waiting;
@@ -187,7 +187,7 @@ impl Node {
     pub(super) fn cancel_unsent_if_removed(&mut self, event: &NodeEvent) {
         match event {
             NodeEvent::RecordExpired { key, .. } => self.cancel_unsent(CopyKind::Value, key),
-            NodeEvent::ProviderExpired { key, peer, .. } if *peer == self.me => {
+            NodeEvent::ProviderExpired { key, peer, .. } if *peer == self.local_peer_id => {
                 self.cancel_unsent(CopyKind::Provider, key);
             }
             _ => {}
@@ -201,11 +201,11 @@ impl Node {
             return;
         }
 
-        self.say(Event::SendCanceled { key: key.clone(), what: kind });
+        self.emit(Event::SendCanceled { key: key.clone(), kind });
         for retry in self.unsent.take_retries(&record) {
             // kad cannot abort a query. Ending the lookup limits the record to the peers that have already responded,
             // and keeps an old value from arriving after the one that replaces it.
-            self.swarm.behaviour_mut().kad.finish(retry);
+            self.swarm.behaviour_mut().kad.finish_lookup(retry);
         }
     }
 
@@ -250,7 +250,7 @@ impl Node {
         let started = match record.kind {
             CopyKind::Value => {
                 let value = self.kad().store_mut().own_value(&key)?;
-                if self.config.records.requires_ipns_check(record.key.bytes()) {
+                if self.config.record_rules.requires_ipns_check(record.key.bytes()) {
                     self.republish_queue.republish_after(Duration::ZERO, record.key.clone());
                     return Some(Stage::Delegated);
                 }

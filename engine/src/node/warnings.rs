@@ -6,7 +6,7 @@ use kadscope_tap::reason;
 use tokio::time::Instant;
 
 use super::{Node, interfaces, transport};
-use crate::dht::{Direction, Event, Failure, Mode, Multiaddr, PeerId, Rpc, Warning, in_words};
+use crate::dht::{Direction, Event, Failure, Mode, Multiaddr, PeerId, Rpc, Warning, plain_error_message};
 
 /// The minimum time between two warnings that the open file limit has been reached.
 const FILE_SHORTAGE_WARNING_INTERVAL: Duration = Duration::from_secs(60 * 60);
@@ -29,15 +29,15 @@ pub(super) struct WarningState {
 
 impl Node {
     pub(super) fn warn(&mut self, warning: Warning) {
-        self.say(Event::Notice { warning });
+        self.emit(Event::Notice { warning });
     }
 
     /// Warns once if a peer observes this server at an address on which it does not listen, as happens behind NAT.
     /// Peers still add such a server to their routing tables, and waste time dialing it once it has disconnected.
     pub(super) fn on_observed_address(&mut self, peer: PeerId, observed: &Multiaddr) {
         // A peer that has dialed this node can evidently reach it.
-        let is_outbound = self.reached.get(&peer).is_some_and(|reached| reached.direction == Direction::Out);
-        let Some(ip) = transport::ip_of(observed) else { return };
+        let is_outbound = self.connected_peers.get(&peer).is_some_and(|reached| reached.direction == Direction::Out);
+        let Some(ip) = transport::ip_address(observed) else { return };
         if !is_outbound || ip.is_loopback() {
             return;
         }
@@ -62,7 +62,7 @@ impl Node {
     }
 
     fn listens_on_ip(&self, ip: IpAddr) -> bool {
-        self.swarm.listeners().any(|listener| transport::ip_of(listener) == Some(ip))
+        self.swarm.listeners().any(|listener| transport::ip_address(listener) == Some(ip))
     }
 
     /// Watches for requests for the peers closest to this node's own ID.
@@ -71,7 +71,7 @@ impl Node {
     /// if its response is empty. rust-libp2p omits the requester from its response, so this node must know a third peer
     /// to pass the test.
     pub(super) fn on_inbound_request(&mut self, rpc: &Rpc) {
-        if !rpc.is_about(&self.me) {
+        if !rpc.is_about(&self.local_peer_id) {
             return;
         }
 
@@ -87,7 +87,7 @@ impl Node {
     /// Warns once if the peer that has probed this node is known to ignore peers that return an empty response.
     pub(super) fn warn_if_rejected(&mut self) {
         let Some(peer) = self.warnings.probed_by else { return };
-        let checks_newcomers = self.reached.get(&peer).is_some_and(|reached| reached.program.checks_newcomers);
+        let checks_newcomers = self.connected_peers.get(&peer).is_some_and(|reached| reached.program.checks_new_peers);
         if checks_newcomers && !self.warnings.has_warned_of_rejection {
             self.warnings.has_warned_of_rejection = true;
             self.warn(Warning::ReturnsNoPeers(peer));
@@ -96,7 +96,7 @@ impl Node {
 
     /// Warns once about an inbound connection with this node's own identity, unless the node may have dialed itself.
     pub(super) fn on_incoming_refused(&mut self, remote: &Multiaddr) {
-        let Some(ip) = transport::ip_of(remote) else { return };
+        let Some(ip) = transport::ip_address(remote) else { return };
         let is_dialing = self.swarm.network_info().connection_counters().num_pending_outgoing() > 0;
         let may_be_own_dial = self.listens_on_ip(ip) && (is_dialing || self.warnings.has_dialed_itself);
         if self.is_own_address(remote) || may_be_own_dial {
@@ -112,7 +112,7 @@ impl Node {
     /// Reports a listener error. At the open file limit, every attempt to accept a connection fails, so that error is
     /// reported at most once per hour.
     pub(super) fn on_listener_error(&mut self, error: &io::Error) {
-        let reason = match reason::of_chain(error) {
+        let reason = match reason::from_error_chain(error) {
             failure @ Failure::OpenFiles(_) => {
                 if self
                     .warnings
@@ -124,7 +124,7 @@ impl Node {
                 self.warnings.last_file_shortage_warning = Some(Instant::now());
                 failure.to_string()
             }
-            _ => in_words(error),
+            _ => plain_error_message(error),
         };
         self.warn(Warning::ListenerFailed(reason));
     }

@@ -13,10 +13,10 @@ use std::{
 use super::{
     gzip::GZIP_MAGIC,
     line,
-    source::{MAX_EVENT_LINE_BYTES, Offset, validate_recording},
+    source::{MAX_EVENT_LINE_BYTES, OffsetReader, validate_recording},
 };
 use crate::{
-    files::{self, Patient, WRITE_TIMEOUT},
+    files::{self, TimeoutWriter, WRITE_TIMEOUT},
     text,
 };
 
@@ -37,10 +37,10 @@ enum FileTail {
 }
 
 /// A file that has been prepared for appending a recording.
-pub struct Appended {
-    pub to: Patient,
+pub struct AppendTarget {
+    pub writer: TimeoutWriter,
     /// The number of damaged bytes that were moved away from the end of the file.
-    pub damaged: u64,
+    pub damaged_bytes: u64,
     /// Whether other recordings are locked out of the file. Some network drives do not support locks.
     pub is_locked: bool,
 }
@@ -49,17 +49,17 @@ pub struct Appended {
 ///
 /// # Errors
 /// Returns an error if the file cannot be written, is in use, or is not a recording. The file is then left unchanged.
-pub fn append(path: &Path) -> io::Result<Appended> {
+pub fn open_for_append(path: &Path) -> io::Result<AppendTarget> {
     let file = files::open_append_exclusive(path, WRITE_TIMEOUT)?;
     // Recordings are written on a separate thread, which can wait for a slow reader indefinitely.
-    let mut writer = Patient { file, time_limit: Duration::MAX };
+    let mut writer = TimeoutWriter { file, timeout: Duration::MAX };
 
     let metadata = writer.file.metadata()?;
     if !metadata.is_file() {
-        return Ok(Appended { to: writer, damaged: 0, is_locked: true });
+        return Ok(AppendTarget { writer, damaged_bytes: 0, is_locked: true });
     }
 
-    let is_locked = files::lock(&writer.file)?;
+    let is_locked = files::try_lock(&writer.file)?;
     let mut damaged_bytes = 0;
     match inspect_tail(path, metadata.len())? {
         FileTail::Complete => {}
@@ -71,11 +71,11 @@ pub fn append(path: &Path) -> io::Result<Appended> {
             damaged_bytes = metadata.len() - valid_length;
         }
     }
-    Ok(Appended { to: writer, damaged: damaged_bytes, is_locked })
+    Ok(AppendTarget { writer, damaged_bytes, is_locked })
 }
 
 /// Returns the path of the file that collects the damaged tails of the recording at `path`.
-pub fn damaged(path: &Path) -> PathBuf {
+pub fn damaged_tail_path(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(".damaged");
     name.into()
@@ -85,7 +85,7 @@ pub fn damaged(path: &Path) -> PathBuf {
 fn back_up_tail(path: &Path, offset: u64) -> io::Result<()> {
     let mut recording = File::open(path)?;
     recording.seek(SeekFrom::Start(offset))?;
-    let mut backup = OpenOptions::new().create(true).append(true).open(damaged(path))?;
+    let mut backup = OpenOptions::new().create(true).append(true).open(damaged_tail_path(path))?;
     io::copy(&mut recording, &mut backup)?;
     Ok(())
 }
@@ -103,7 +103,7 @@ fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
     if prefix.starts_with(&GZIP_MAGIC) {
         return Err(io::Error::other("this file is compressed with gzip. Decompress it first, or use another file"));
     }
-    if !text::is_clean(&prefix) {
+    if !text::is_normalized(&prefix) {
         return Err(io::Error::other("this file is UTF-16 text. Save it as UTF-8, or use another file"));
     }
 
@@ -122,8 +122,8 @@ fn inspect_tail(path: &Path, length: u64) -> io::Result<FileTail> {
 
     let mut last_line = Vec::new();
     let limit = MAX_EVENT_LINE_BYTES.min(length - end_of_lines);
-    Offset::with_offset(file, end_of_lines).take(limit).read_to_end(&mut last_line)?;
-    match line::read(&last_line) {
+    OffsetReader::with_offset(file, end_of_lines).take(limit).read_to_end(&mut last_line)?;
+    match line::decode_line(&last_line) {
         Ok(_) => Ok(FileTail::MissingNewline),
         Err(_) => Ok(FileTail::Damaged { valid_length: end_of_lines }),
     }
@@ -134,7 +134,7 @@ fn offset_after_last(file: &Arc<File>, mut end: u64, predicate: impl Fn(u8) -> b
     while end > 0 {
         let start = end.saturating_sub(SCAN_CHUNK_BYTES);
         let mut chunk = Vec::new();
-        Offset::with_offset(Arc::clone(file), start).take(end - start).read_to_end(&mut chunk)?;
+        OffsetReader::with_offset(Arc::clone(file), start).take(end - start).read_to_end(&mut chunk)?;
 
         if let Some(index) = chunk.iter().rposition(|&byte| predicate(byte)) {
             return Ok(start + index as u64 + 1);
@@ -153,7 +153,7 @@ mod tests {
     const LINE: &str = "{\"t\":0,\"event\":\"notice\",\"text\":\"a\"}\n";
 
     fn open_error(path: &Path) -> String {
-        append(path).map(|_| ()).expect_err("the file is rejected").to_string()
+        open_for_append(path).map(|_| ()).expect_err("the file is rejected").to_string()
     }
 
     #[test]
@@ -166,11 +166,11 @@ mod tests {
             (LINE.trim_end().to_owned(), format!("{LINE}{LINE}")),
         ] {
             fs::write(&path, before).expect("the file is writable");
-            let mut opened = append(&path).expect("the file can be opened");
-            opened.to.write_all(LINE.as_bytes()).expect("the file is writable");
+            let mut opened = open_for_append(&path).expect("the file can be opened");
+            opened.writer.write_all(LINE.as_bytes()).expect("the file is writable");
 
             assert_eq!(fs::read_to_string(&path).expect("valid UTF-8"), after);
-            assert_eq!(opened.damaged, 0);
+            assert_eq!(opened.damaged_bytes, 0);
         }
     }
 
@@ -182,13 +182,14 @@ mod tests {
         for valid in [String::new(), LINE.to_owned(), LINE.repeat(2_000)] {
             for tail in [&LINE[..3], &LINE[..9], &zeros, &format!("{}{zeros}", &LINE[..9])] {
                 fs::write(&path, format!("{valid}{tail}")).expect("the file is writable");
-                let mut opened = append(&path).unwrap_or_else(|error| panic!("{valid:.50} {tail:.50}: {error}"));
-                opened.to.write_all(LINE.as_bytes()).expect("the file is writable");
+                let mut opened =
+                    open_for_append(&path).unwrap_or_else(|error| panic!("{valid:.50} {tail:.50}: {error}"));
+                opened.writer.write_all(LINE.as_bytes()).expect("the file is writable");
 
                 assert_eq!(fs::read_to_string(&path).expect("valid UTF-8"), format!("{valid}{LINE}"));
-                assert_eq!(fs::read_to_string(damaged(&path)).expect("valid UTF-8"), tail);
-                assert_eq!(opened.damaged, tail.len() as u64);
-                fs::remove_file(damaged(&path)).expect("the file exists");
+                assert_eq!(fs::read_to_string(damaged_tail_path(&path)).expect("valid UTF-8"), tail);
+                assert_eq!(opened.damaged_bytes, tail.len() as u64);
+                fs::remove_file(damaged_tail_path(&path)).expect("the file exists");
             }
         }
     }
@@ -217,14 +218,14 @@ mod tests {
     fn file_is_locked_while_recording() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let path = dir.path().join("recording");
-        let first = append(&path).expect("the file can be opened");
+        let first = open_for_append(&path).expect("the file can be opened");
         assert_eq!(open_error(&path), "a recording is being written to this file");
 
         drop(first);
-        append(&path).expect("the lock is released");
+        open_for_append(&path).expect("the lock is released");
 
         // Devices are not locked, so two recordings can be open at once.
         #[cfg(unix)]
-        let _both = [(); 2].map(|()| append(Path::new("/dev/null")).expect("a device can be opened twice"));
+        let _both = [(); 2].map(|()| open_for_append(Path::new("/dev/null")).expect("a device can be opened twice"));
     }
 }

@@ -29,17 +29,17 @@ pub trait Replayable: Clone + Send + Sync + 'static {
 #[expect(clippy::struct_excessive_bools, reason = "an event can reach several milestones at once")]
 pub struct Milestone {
     /// A query starts.
-    pub query: bool,
+    pub query_started: bool,
     /// A lookup reaches its next round or its end, or a caption changes.
-    pub round: bool,
+    pub round_ended: bool,
     /// All events that one key press of a presenter causes have been applied.
-    pub press: bool,
+    pub key_press_ended: bool,
     /// A query fails.
-    pub failure: bool,
+    pub query_failed: bool,
     /// A peer becomes unreachable.
-    pub loss: bool,
+    pub peer_lost: bool,
     /// The wall-clock time, if a run starts or the system clock is adjusted at this event.
-    pub clock: Option<SystemTime>,
+    pub wall_clock: Option<SystemTime>,
 }
 
 /// A saved position in a recording, from which a cursor can resume.
@@ -97,7 +97,8 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Cursor<S, R> {
 
         // The effects of a key press end where those of the next one start, or where the recording ends.
         self.read_next_event();
-        milestone.press |= self.next_event.as_ref().is_none_or(|(next, _)| self.current.state.is_before_press(next));
+        milestone.key_press_ended |=
+            self.next_event.as_ref().is_none_or(|(next, _)| self.current.state.is_before_press(next));
         Some(milestone)
     }
 

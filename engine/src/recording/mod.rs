@@ -6,7 +6,7 @@
 //!                                                            └─► stream: yields each event once
 //! ```
 //!
-//! When the lines come from another process over a connection, [`Seam`] removes the lines that are repeated after a
+//! When the lines come from another process over a connection, [`LineStitcher`] removes the lines that are repeated after a
 //! reconnect, and [`Spool`] stores the rest for the player.
 //!
 //! This module knows nothing about the state or the screen. The caller's [`Replayable`] applies the events.
@@ -18,19 +18,19 @@ pub mod line;
 mod player;
 mod reader;
 mod recorded_file;
-mod seam;
 mod source;
 mod spool;
+mod stitcher;
 mod stream;
-mod tape;
+mod writer;
 
-pub use append::{Appended, append, damaged};
+pub use append::{AppendTarget, damaged_tail_path, open_for_append};
 pub use cursor::{Milestone, Replayable};
 pub use player::{Overview, Player, TimelineMark};
-pub use recorded_file::RecordedFile;
-pub use seam::{Continuation, Seam};
-pub use source::{Offset, Unreadable, is_recorded};
+pub use recorded_file::RecordingFile;
+pub use source::{OffsetReader, OpenError, is_recording_file};
 pub use spool::Spool;
-pub use stream::{Entry, stream};
-pub(crate) use tape::join_writer;
-pub use tape::{Beginning, Out, Tape, TapeEntry, WriteError};
+pub use stitcher::{Continuation, LineStitcher};
+pub use stream::{StreamEntry, stream};
+pub(crate) use writer::join_writer;
+pub use writer::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError};

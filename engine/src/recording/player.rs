@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use super::{
     cursor::{Checkpoint, Cursor, Milestone, Replayable},
     reader::{self, PositionedItem, Reader},
-    source::{self, Offset, Unreadable},
+    source::{self, OffsetReader, OpenError},
 };
 use crate::{dht::Timestamp, files};
 
@@ -55,9 +55,9 @@ pub enum TimelineMark {
 impl TimelineMark {
     fn from_milestone(milestone: Milestone) -> Option<Self> {
         match milestone {
-            Milestone { failure: true, .. } => Some(Self::Failure),
-            Milestone { loss: true, .. } => Some(Self::Loss),
-            Milestone { query: true, .. } => Some(Self::Query),
+            Milestone { query_failed: true, .. } => Some(Self::Failure),
+            Milestone { peer_lost: true, .. } => Some(Self::Loss),
+            Milestone { query_started: true, .. } => Some(Self::Query),
             _ => None,
         }
     }
@@ -67,17 +67,17 @@ impl TimelineMark {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Overview {
     /// The number of events indexed so far.
-    pub events: u64,
+    pub event_count: u64,
     /// The time of the first event. A recording may start long after its session did.
-    pub begin: Timestamp,
+    pub start: Timestamp,
     /// The time of the last event.
     pub end: Timestamp,
     /// Whether the indexer has reached the end of the recording.
-    pub is_whole: bool,
+    pub is_complete: bool,
     /// The timeline, in intervals of equal length that start at the first event.
     pub marks: Vec<TimelineMark>,
     /// The length of one interval of the timeline, in microseconds.
-    pub mark: u64,
+    pub micros_per_mark: u64,
     /// The wall-clock time at each point where a run starts or the system clock is adjusted.
     ///
     /// Timestamps cannot be converted without these, because they omit the gaps between runs.
@@ -87,13 +87,13 @@ pub struct Overview {
 impl Overview {
     /// Adds a mark to the timeline, halving the resolution as often as is needed to fit it in.
     fn add_mark(&mut self, at: Timestamp, mark: TimelineMark) {
-        let offset_micros = at.0.saturating_sub(self.begin.0);
-        while offset_micros / self.mark >= MAX_TIMELINE_MARKS as u64 {
+        let offset_micros = at.0.saturating_sub(self.start.0);
+        while offset_micros / self.micros_per_mark >= MAX_TIMELINE_MARKS as u64 {
             self.marks = self.marks.chunks(2).map(|pair| pair.iter().copied().max().unwrap_or_default()).collect();
-            self.mark = self.mark.saturating_mul(2);
+            self.micros_per_mark = self.micros_per_mark.saturating_mul(2);
         }
 
-        let index = usize::try_from(offset_micros / self.mark).unwrap_or(0);
+        let index = usize::try_from(offset_micros / self.micros_per_mark).unwrap_or(0);
         if self.marks.len() <= index {
             self.marks.resize(index + 1, TimelineMark::Nothing);
         }
@@ -121,7 +121,7 @@ impl<S: Replayable> Player<S> {
     ///
     /// # Errors
     /// Returns an error if the file cannot be read or is not a recording.
-    pub fn open(path: &Path, initial_state: S) -> Result<Self, Unreadable> {
+    pub fn open(path: &Path, initial_state: S) -> Result<Self, OpenError> {
         Self::open_with_progress(path, initial_state, &|_| ())
     }
 
@@ -129,7 +129,7 @@ impl<S: Replayable> Player<S> {
     ///
     /// # Errors
     /// Returns an error if the file cannot be read or is not a recording.
-    pub fn open_with_progress(path: &Path, initial_state: S, on_progress: &dyn Fn(u64)) -> Result<Self, Unreadable> {
+    pub fn open_with_progress(path: &Path, initial_state: S, on_progress: &dyn Fn(u64)) -> Result<Self, OpenError> {
         let file = source::open(path, on_progress)?;
         let index_reader = reader::read_ahead(Reader::from_file(&file))?;
         Ok(Self::spawn(Reader::from_file(&file), index_reader, None, initial_state)?)
@@ -139,7 +139,7 @@ impl<S: Replayable> Player<S> {
     ///
     /// # Errors
     /// Returns an error if the file cannot be read, or is not an uncompressed UTF-8 recording.
-    pub fn follow(path: &Path, initial_state: S) -> Result<Self, Unreadable> {
+    pub fn follow(path: &Path, initial_state: S) -> Result<Self, OpenError> {
         let file = source::open_growing(path)?;
         let modified = file.metadata()?.modified().ok();
         let last_event_age = modified.and_then(|time| time.elapsed().ok()).unwrap_or_default();
@@ -150,7 +150,7 @@ impl<S: Replayable> Player<S> {
     ///
     /// # Errors
     /// Returns an error if the file cannot be read, or if the indexer thread cannot be spawned.
-    pub fn follow_file(file: Arc<File>, last_event_age: Duration, initial_state: S) -> Result<Self, Unreadable> {
+    pub fn follow_file(file: Arc<File>, last_event_age: Duration, initial_state: S) -> Result<Self, OpenError> {
         let cursor_reader = Reader::from_growing_file(&file);
         let index_reader = Reader::from_growing_file(&file);
         let mut player = Self::spawn(cursor_reader, index_reader, Some(last_event_age), initial_state)?;
@@ -178,7 +178,7 @@ impl<S: Replayable> Player<S> {
     }
 
     /// Checks for events that have been appended to a followed file.
-    pub fn look_again(&mut self) {
+    pub fn poll_new_events(&mut self) {
         if self.followed.is_some() {
             self.cursor.poll_new_events();
         }
@@ -206,23 +206,23 @@ impl<S: Replayable> Player<S> {
         let Ok(file_metadata) = file.metadata() else { return false };
 
         // A truncated file may already have grown past its old length, so its first bytes are compared as well.
-        files::identity(&path_metadata) != files::identity(&file_metadata)
+        files::file_id(&path_metadata) != files::file_id(&file_metadata)
             || file_metadata.len() < self.cursor.byte_offset()
             || read_fingerprint(file).is_ok_and(|current| !current.starts_with(fingerprint))
     }
 
     /// Returns the state at the current position.
-    pub fn past(&self) -> &S {
+    pub fn state(&self) -> &S {
         &self.cursor.current.state
     }
 
     /// Returns the number of events before the current position, and the time of the last of them.
-    pub fn place(&self) -> (u64, Timestamp) {
+    pub fn position(&self) -> (u64, Timestamp) {
         (self.events_applied(), self.cursor.current.time)
     }
 
     /// Returns the time of the next event, or `None` at the end of the recording.
-    pub fn next_at(&self) -> Option<Timestamp> {
+    pub fn next_event_time(&self) -> Option<Timestamp> {
         self.cursor.next_event_time()
     }
 
@@ -232,7 +232,7 @@ impl<S: Replayable> Player<S> {
     }
 
     /// Blocks until the whole recording has been indexed, and returns the time of its last event.
-    pub fn end(&self) -> Timestamp {
+    pub fn wait_for_end_time(&self) -> Timestamp {
         self.wait_for_index(|_| false);
         self.index.lock().overview.end
     }
@@ -243,26 +243,26 @@ impl<S: Replayable> Player<S> {
     }
 
     /// Seeks to the end of the recording.
-    pub fn to_end(&mut self) {
-        self.to_event(u64::MAX);
+    pub fn seek_to_end(&mut self) {
+        self.seek_to_event(u64::MAX);
     }
 
     /// Seeks to the position after `count` events, or to the end if the recording is shorter.
-    pub fn to_event(&mut self, count: u64) {
-        self.wait_for_index(|overview| overview.events >= count);
+    pub fn seek_to_event(&mut self, count: u64) {
+        self.wait_for_index(|overview| overview.event_count >= count);
         self.restore_nearest(|checkpoint| checkpoint.events_applied <= count);
         while self.events_applied() < count && self.step() {}
     }
 
     /// Seeks to the position after all events up to and including `time`.
-    pub fn to_time(&mut self, time: Timestamp) {
+    pub fn seek_to_time(&mut self, time: Timestamp) {
         self.wait_for_index(|overview| overview.end > time);
         self.restore_nearest(|checkpoint| checkpoint.time <= time);
-        while self.next_at().is_some_and(|next| next <= time) && self.step() {}
+        while self.next_event_time().is_some_and(|next| next <= time) && self.step() {}
     }
 
     /// Seeks to the next milestone that matches `predicate`. Returns `false`, and stops at the end, if there is none.
-    pub fn forward_to(&mut self, predicate: impl Fn(Milestone) -> bool) -> bool {
+    pub fn seek_next(&mut self, predicate: impl Fn(Milestone) -> bool) -> bool {
         while let Some(milestone) = self.cursor.step() {
             if predicate(milestone) {
                 return true;
@@ -272,22 +272,22 @@ impl<S: Replayable> Player<S> {
     }
 
     /// Seeks to the previous milestone that matches `predicate`. Returns `false`, and stays in place, if there is none.
-    pub fn back_to(&mut self, predicate: impl Fn(Milestone) -> bool) -> bool {
+    pub fn seek_previous(&mut self, predicate: impl Fn(Milestone) -> bool) -> bool {
         let origin = self.events_applied();
         let mut segment_end = origin.saturating_sub(1);
         let segment_starts = self.index.lock().checkpoint_positions_before(segment_end);
 
         // Events can only be played forwards, so the segments between checkpoints are searched from last to first.
         for segment_start in segment_starts.into_iter().rev() {
-            self.to_event(segment_start);
+            self.seek_to_event(segment_start);
             if let Some(position) = self.find_last_match(segment_end, &predicate) {
-                self.to_event(position);
+                self.seek_to_event(position);
                 return true;
             }
             segment_end = segment_start;
         }
 
-        self.to_event(origin);
+        self.seek_to_event(origin);
         false
     }
 
@@ -310,7 +310,7 @@ impl<S: Replayable> Player<S> {
 
     /// Blocks until `is_far_enough` holds or the indexer reaches the end. The indexer is faster than the cursor.
     fn wait_for_index(&self, is_far_enough: impl Fn(&Overview) -> bool) {
-        let is_ready = |overview: &Overview| overview.is_whole || is_far_enough(overview);
+        let is_ready = |overview: &Overview| overview.is_complete || is_far_enough(overview);
         while !is_ready(&self.index.lock().overview) && !self.indexer_thread.is_finished() {
             thread::sleep(INDEX_POLL_INTERVAL);
         }
@@ -331,7 +331,7 @@ impl<S: Replayable> Player<S> {
 /// Reads the first bytes of a recording. They identify it because they include the time of its first line.
 fn read_fingerprint(file: &Arc<File>) -> io::Result<Vec<u8>> {
     let mut fingerprint = Vec::new();
-    Offset::start(Arc::clone(file)).take(FINGERPRINT_BYTES).read_to_end(&mut fingerprint)?;
+    OffsetReader::new(Arc::clone(file)).take(FINGERPRINT_BYTES).read_to_end(&mut fingerprint)?;
     Ok(fingerprint)
 }
 
@@ -351,7 +351,7 @@ impl<S> Index<S> {
         Self {
             checkpoints: vec![first_checkpoint],
             checkpoint_spacing: INITIAL_CHECKPOINT_SPACING,
-            overview: Overview { mark: INITIAL_MICROS_PER_MARK, ..Overview::default() },
+            overview: Overview { micros_per_mark: INITIAL_MICROS_PER_MARK, ..Overview::default() },
             last_event_read_at: Instant::now(),
             last_event_age: Duration::ZERO,
         }
@@ -434,7 +434,7 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Indexer<S, R> {
         if let Some(mark) = TimelineMark::from_milestone(milestone) {
             self.pending_marks.push((time, mark));
         }
-        if let Some(wall_clock) = milestone.clock {
+        if let Some(wall_clock) = milestone.wall_clock {
             self.pending_clocks.push((time, wall_clock));
         }
         true
@@ -457,16 +457,16 @@ impl<S: Replayable, R: Iterator<Item = PositionedItem>> Indexer<S, R> {
         let checkpoint = needs_checkpoint.then(|| current.clone());
 
         let mut index = index.lock();
-        if current.events_applied > index.overview.events {
+        if current.events_applied > index.overview.event_count {
             index.last_event_read_at = Instant::now();
             index.last_event_age = self.last_event_age;
         }
 
         let overview = &mut index.overview;
-        overview.events = current.events_applied;
-        overview.begin = self.first_event_time;
+        overview.event_count = current.events_applied;
+        overview.start = self.first_event_time;
         overview.end = current.time;
-        overview.is_whole = is_at_end;
+        overview.is_complete = is_at_end;
 
         overview.clocks.append(&mut self.pending_clocks);
         let excess = overview.clocks.len().saturating_sub(MAX_CLOCK_READINGS);

@@ -9,9 +9,9 @@ use std::{
 
 use super::{
     line::{self, VERSION},
-    source::{MAX_EVENT_LINE_BYTES, Offset, READ_BUFFER_BYTES, strip_bom, strip_leading_zeros},
+    source::{MAX_EVENT_LINE_BYTES, OffsetReader, READ_BUFFER_BYTES, strip_bom, strip_leading_zeros},
 };
-use crate::dht::{Event, NodeEvent, Timestamp, system, times};
+use crate::dht::{Event, NodeEvent, Timestamp, describe_io_error, pluralize};
 
 /// Limit on the items in one batch of [`read_ahead`].
 const MAX_BATCH_ITEMS: usize = 256;
@@ -80,7 +80,7 @@ pub(super) enum ReadItem {
 }
 
 /// An iterator over the items of a recording. If it reads from a file, it can also seek.
-pub(super) struct Reader<R = Offset> {
+pub(super) struct Reader<R = OffsetReader> {
     input: BufReader<R>,
     /// The position of the next line.
     position: ReaderPosition,
@@ -97,7 +97,7 @@ pub(super) struct Reader<R = Offset> {
 impl Reader {
     /// Creates a reader for a complete file.
     pub(super) fn from_file(file: &Arc<File>) -> Self {
-        Self::new(Offset::start(Arc::clone(file)))
+        Self::new(OffsetReader::new(Arc::clone(file)))
     }
 
     /// Creates a reader for a file that another process is still writing. It may yield more items after `None`.
@@ -107,7 +107,7 @@ impl Reader {
 
     pub(super) fn seek(&mut self, position: ReaderPosition) {
         let file = Arc::clone(&self.input.get_ref().file);
-        let input = Offset::with_offset(file, position.byte_offset);
+        let input = OffsetReader::with_offset(file, position.byte_offset);
         *self = Self { position, is_growing: self.is_growing, ..Self::new(input) };
     }
 
@@ -141,7 +141,7 @@ impl<R: Read> Reader<R> {
                 self.line.clear();
                 self.is_exhausted = true;
                 let line_number = position.line_number();
-                let message = format!("line {line_number} cannot be read: {}", system(&error));
+                let message = format!("line {line_number} cannot be read: {}", describe_io_error(&error));
                 ReadItem::Problem { line_number, message }
             }
         };
@@ -188,29 +188,29 @@ impl<R: Read> Reader<R> {
         let line = strip_bom(&self.line);
         let content = if has_newline { strip_leading_zeros(line) } else { line };
         let is_blank = has_newline && content.trim_ascii().is_empty();
-        let decoded = if is_blank { None } else { Some(line::read(content)) };
+        let decoded = if is_blank { None } else { Some(line::decode_line(content)) };
 
         let zero_count = line.len() - content.len();
         if zero_count > 0 && !matches!(decoded, Some(Err(_))) {
-            let detail = format!("{} skipped before it, as after a power cut", times(zero_count, "zero"));
+            let detail = format!("{} skipped before it, as after a power cut", pluralize(zero_count, "zero"));
             self.pending_problem = Some(problem(&detail));
         }
 
         let (at, event) = match decoded? {
-            Ok(line::Read::Event(at, event)) => (at, event),
-            Ok(line::Read::NewerVersion(at, event, version)) => {
+            Ok(line::DecodedLine::Event(at, event)) => (at, event),
+            Ok(line::DecodedLine::NewerVersion(at, event, version)) => {
                 self.pending_problem = Some(problem(&format!(
                     "written by a newer kadscope (format version {version}, but this one reads {VERSION}): unknown \
                      parts are skipped"
                 )));
                 (at, event)
             }
-            Ok(line::Read::Partial(at, event, error)) => {
+            Ok(line::DecodedLine::Partial(at, event, error)) => {
                 self.pending_problem = Some(problem(&error.to_string()));
                 (at, event)
             }
-            Ok(line::Read::Derived) => return None,
-            Ok(line::Read::Unknown(name)) => return Some(ReadItem::UnknownEvent { line_number, name }),
+            Ok(line::DecodedLine::Derived) => return None,
+            Ok(line::DecodedLine::Unknown(name)) => return Some(ReadItem::UnknownEvent { line_number, name }),
             Err(error) if has_newline => return Some(problem(&error.to_string())),
             Err(_) => {
                 let message = format!("line {line_number} is cut off: the recording ends here");

@@ -8,10 +8,10 @@ use std::{
 };
 
 use super::{
-    append::{Appended, append},
-    tape::WriteError,
+    append::{AppendTarget, open_for_append},
+    writer::WriteError,
 };
-use crate::files::{Patient, identity};
+use crate::files::{TimeoutWriter, file_id};
 
 /// The state of the file on disk, compared with what has been written to it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,9 +27,9 @@ pub(super) enum FileStatus {
 }
 
 /// An open file that a recording is appended to.
-pub struct RecordedFile {
+pub struct RecordingFile {
     path: PathBuf,
-    writer: Patient,
+    writer: TimeoutWriter,
     /// The expected length of the file, or `None` for a device or a pipe.
     length: Option<u64>,
     /// The size limit of this file, which is half of the limit for this file and its predecessor together.
@@ -38,7 +38,7 @@ pub struct RecordedFile {
     warnings: Vec<WriteError>,
 }
 
-impl RecordedFile {
+impl RecordingFile {
     /// Opens a file for appending.
     ///
     /// If `max_bytes` is set, the file is rotated to `FILE.1` early enough that the two files together never exceed it.
@@ -46,7 +46,7 @@ impl RecordedFile {
     /// # Errors
     /// Returns an error if the file cannot be written or is not a recording. The file is then left unchanged.
     pub fn open(path: &Path, max_bytes: Option<u64>) -> io::Result<Self> {
-        let Appended { to: writer, damaged: damaged_bytes, is_locked } = append(path)?;
+        let AppendTarget { writer, damaged_bytes, is_locked } = open_for_append(path)?;
 
         let mut warnings = Vec::new();
         if damaged_bytes > 0 {
@@ -90,9 +90,9 @@ impl RecordedFile {
     }
 
     pub(super) fn status(&self) -> FileStatus {
-        let identity_at_path = fs::metadata(&self.path).ok().map(|metadata| identity(&metadata));
+        let identity_at_path = fs::metadata(&self.path).ok().map(|metadata| file_id(&metadata));
         let Ok(metadata) = self.writer.file.metadata() else { return FileStatus::Deleted };
-        let is_still_at_path = identity_at_path == Some(identity(&metadata));
+        let is_still_at_path = identity_at_path == Some(file_id(&metadata));
 
         if self.is_truncated() {
             FileStatus::Truncated

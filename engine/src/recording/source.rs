@@ -9,10 +9,10 @@ use std::{
 
 use super::{
     gzip::{GZIP_MAGIC, GzipReader},
-    line::{self, LineFault},
+    line::{self, DecodeError},
 };
 use crate::{
-    dht::system,
+    dht::describe_io_error,
     files,
     text::{self, NormalizingReader},
 };
@@ -44,69 +44,69 @@ const UNSUPPORTED_COMPRESSIONS: [UnsupportedCompression; 5] = [
 
 /// An error that prevents a recording or a running node from being opened.
 #[derive(Debug, thiserror::Error)]
-pub enum Unreadable {
-    #[error("cannot read the file: {}", system(.0))]
+pub enum OpenError {
+    #[error("cannot read the file: {}", describe_io_error(.0))]
     Io(#[from] io::Error),
     #[error("this is a folder")]
-    Folder,
+    IsDirectory,
     #[error("the file is empty")]
     Empty,
-    #[error("the gzip file is damaged: {}", system(.0))]
-    Packed(io::Error),
+    #[error("the gzip file is damaged: {}", describe_io_error(.0))]
+    CorruptGzip(io::Error),
     /// The file is compressed in an unsupported format. The fields are its name and the command that decompresses it.
     #[error("it is packed with {}: unpack it first (`{} FILE`)", .0, .1)]
-    PackedBy(&'static str, &'static str),
+    UnsupportedCompression(&'static str, &'static str),
     /// The decompressed recording exceeds this many bytes.
     #[error("it is larger than {} GiB when unpacked: unpack it to a file, and replay that file", (*.0) >> 30)]
-    TooBig(u64),
+    TooLarge(u64),
     /// The decompressed recording cannot be written to this directory.
-    #[error("cannot unpack it to {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), system(.1))]
-    NotUnpacked(PathBuf, io::Error),
+    #[error("cannot unpack it to {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), describe_io_error(.1))]
+    TemporaryCopyFailed(PathBuf, io::Error),
     /// The lines received from an attached node cannot be stored in this directory.
-    #[error("cannot keep its lines in {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), system(.1))]
-    NotKept(PathBuf, io::Error),
+    #[error("cannot keep its lines in {}: {}. Free some space, or set TMPDIR to another folder", (.0).display(), describe_io_error(.1))]
+    SpoolFailed(PathBuf, io::Error),
     /// The connection to the node failed.
-    #[error("cannot connect: {}", system(.0))]
+    #[error("cannot connect: {}", describe_io_error(.0))]
     NotConnected(io::Error),
     #[error("sockets need Linux or macOS. Start the node with --record FILE, and use `kadscope attach FILE`")]
-    NoSockets,
+    SocketsUnsupported,
     /// The socket belongs to a different user, whose name is given.
     #[error(
         "this socket belongs to the user {0}, and only that user can open it. Run the command as that user, or with sudo"
     )]
-    OfOtherUser(String),
+    OwnedByOtherUser(String),
     /// Nothing listens on the socket, but other instances are running. The text lists the commands to attach to them.
     #[error("the program that listened there has ended. Other copies of it run: {0}")]
     OtherInstances(String),
     /// The connection was closed before the first line arrived, for the given reason.
     #[error("it ended without a line: {0}")]
-    Silent(String),
+    ClosedBeforeFirstLine(String),
     #[error("the node has ended, or closed the connection")]
     Closed,
     #[error("there is no such file or socket. Is the node running?")]
-    Missing,
+    NotFound,
     #[error("only a plain file can be followed while it is written: use `kadscope replay` for others")]
-    NotGrowing,
+    CannotFollow,
     /// The file is one of the other kinds that kadscope writes, or is reformatted JSON.
     #[error("this is an export, a picture or other JSON, not a recording (one event per line, as `record` writes it)")]
-    Export,
+    IsExport,
     #[error("this is a script, not a recording: `kadscope run FILE` runs it, `kadscope demo --script FILE` plays it")]
-    Script,
+    IsScript,
     #[error("not a recording: line 1 is too long")]
-    Long,
+    FirstLineTooLong,
     #[error("not a recording: line 1: {0}")]
-    Other(LineFault),
+    InvalidFirstLine(DecodeError),
     #[error("not a recording: line 1 does not name the recorded node")]
-    NoNode,
+    MissingNode,
 }
 
 /// Opens a file, and checks that it is a recording.
 ///
 /// Compressed files, pipes and other encodings are first copied to a temporary file to allow seeking. During the copy,
 /// `on_progress` is called with the number of bytes written so far.
-pub(super) fn open(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Arc<File>, Unreadable> {
+pub(super) fn open(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Arc<File>, OpenError> {
     if fs::metadata(path)?.is_dir() {
-        return Err(Unreadable::Folder);
+        return Err(OpenError::IsDirectory);
     }
 
     let file = File::open(path)?;
@@ -116,34 +116,34 @@ pub(super) fn open(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Arc<File>, 
     check_supported(prefix)?;
 
     let is_gzip = prefix.starts_with(&GZIP_MAGIC);
-    if is_regular_file && !is_gzip && text::is_clean(prefix) {
+    if is_regular_file && !is_gzip && text::is_normalized(prefix) {
         let file = Arc::new(input.into_inner());
         validate_recording(&file)?;
         return Ok(file);
     }
 
     let decoded = BufReader::with_capacity(READ_BUFFER_BYTES, decode_stream(input)?);
-    let copy = files::temporary().map_err(temporary_file_error)?;
+    let copy = files::temporary_file().map_err(temporary_file_error)?;
     match copy_recording(decoded, &copy, MAX_TEMPORARY_COPY_BYTES, on_progress) {
         Ok(()) => Ok(Arc::new(copy)),
         // An I/O error without an OS error code comes from the decompressor.
-        Err(Unreadable::Io(error)) if is_gzip && error.raw_os_error().is_none() => Err(Unreadable::Packed(error)),
+        Err(OpenError::Io(error)) if is_gzip && error.raw_os_error().is_none() => Err(OpenError::CorruptGzip(error)),
         Err(error) => Err(error),
     }
 }
 
 /// Opens a recording that another process is still writing. Such a file cannot be decompressed or converted.
-pub(super) fn open_growing(path: &Path) -> Result<Arc<File>, Unreadable> {
+pub(super) fn open_growing(path: &Path) -> Result<Arc<File>, OpenError> {
     let file = File::open(path).map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => Unreadable::Missing,
+        io::ErrorKind::NotFound => OpenError::NotFound,
         _ => error.into(),
     })?;
 
     let mut buffer = vec![0; READ_BUFFER_BYTES];
     let bytes_read = if file.metadata()?.is_file() { (&file).read(&mut buffer)? } else { 0 };
     let prefix = &buffer[..bytes_read];
-    if prefix.starts_with(&GZIP_MAGIC) || !text::is_clean(prefix) {
-        return Err(Unreadable::NotGrowing);
+    if prefix.starts_with(&GZIP_MAGIC) || !text::is_normalized(prefix) {
+        return Err(OpenError::CannotFollow);
     }
 
     let file = Arc::new(file);
@@ -152,14 +152,14 @@ pub(super) fn open_growing(path: &Path) -> Result<Arc<File>, Unreadable> {
 }
 
 /// Wraps `input` in a reader that decompresses it and converts it to UTF-8, as far as either is necessary.
-pub(super) fn decode_stream<'a>(mut input: impl BufRead + Send + 'a) -> Result<Box<dyn Read + Send + 'a>, Unreadable> {
+pub(super) fn decode_stream<'a>(mut input: impl BufRead + Send + 'a) -> Result<Box<dyn Read + Send + 'a>, OpenError> {
     let prefix = input.fill_buf()?;
     check_supported(prefix)?;
 
     if prefix.starts_with(&GZIP_MAGIC) {
         let decompressed = BufReader::with_capacity(READ_BUFFER_BYTES, GzipReader::new(input));
         Ok(Box::new(NormalizingReader::new(decompressed)))
-    } else if text::is_clean(prefix) {
+    } else if text::is_normalized(prefix) {
         Ok(Box::new(input))
     } else {
         Ok(Box::new(NormalizingReader::new(input)))
@@ -167,18 +167,18 @@ pub(super) fn decode_stream<'a>(mut input: impl BufRead + Send + 'a) -> Result<B
 }
 
 /// Fails if the first bytes of a file show that it is empty, or is compressed with anything other than gzip.
-fn check_supported(prefix: &[u8]) -> Result<(), Unreadable> {
+fn check_supported(prefix: &[u8]) -> Result<(), OpenError> {
     if prefix.is_empty() {
-        return Err(Unreadable::Empty);
+        return Err(OpenError::Empty);
     }
     match UNSUPPORTED_COMPRESSIONS.iter().find(|format| prefix.starts_with(format.magic)) {
-        Some(format) => Err(Unreadable::PackedBy(format.name, format.command)),
+        Some(format) => Err(OpenError::UnsupportedCompression(format.name, format.command)),
         None => Ok(()),
     }
 }
 
-fn temporary_file_error(error: io::Error) -> Unreadable {
-    Unreadable::NotUnpacked(files::temporary_dir(), error)
+fn temporary_file_error(error: io::Error) -> OpenError {
+    OpenError::TemporaryCopyFailed(files::temporary_dir(), error)
 }
 
 /// Copies `input` to `output`, provided that it starts like a recording and has at most `max_bytes` bytes.
@@ -187,7 +187,7 @@ fn copy_recording(
     mut output: &File,
     max_bytes: u64,
     on_progress: &dyn Fn(u64),
-) -> Result<(), Unreadable> {
+) -> Result<(), OpenError> {
     let consumed = read_through_first_event(&mut input)?;
     let mut input = io::Cursor::new(consumed).chain(input);
     let mut bytes_copied = 0;
@@ -205,7 +205,7 @@ fn copy_recording(
         let chunk_len = chunk.len();
         bytes_copied += chunk_len as u64;
         if bytes_copied > max_bytes {
-            return Err(Unreadable::TooBig(max_bytes));
+            return Err(OpenError::TooLarge(max_bytes));
         }
 
         output.write_all(chunk).map_err(temporary_file_error)?;
@@ -215,8 +215,8 @@ fn copy_recording(
 }
 
 /// Checks that an uncompressed file starts like a recording.
-pub(super) fn validate_recording(file: &Arc<File>) -> Result<(), Unreadable> {
-    let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, Offset::start(Arc::clone(file)));
+pub(super) fn validate_recording(file: &Arc<File>) -> Result<(), OpenError> {
+    let mut input = BufReader::with_capacity(READ_BUFFER_BYTES, OffsetReader::new(Arc::clone(file)));
     read_through_first_event(&mut input)?;
     Ok(())
 }
@@ -224,7 +224,7 @@ pub(super) fn validate_recording(file: &Arc<File>) -> Result<(), Unreadable> {
 /// Reads up to and including the first valid line, and returns all bytes that were consumed.
 ///
 /// Blank lines and a few invalid ones are skipped. If no valid line follows, the error describes the first invalid one.
-fn read_through_first_event(input: &mut impl BufRead) -> Result<Vec<u8>, Unreadable> {
+fn read_through_first_event(input: &mut impl BufRead) -> Result<Vec<u8>, OpenError> {
     let mut consumed = Vec::new();
     let mut first_error = None;
     let mut invalid_lines = 0;
@@ -242,22 +242,22 @@ fn read_through_first_event(input: &mut impl BufRead) -> Result<Vec<u8>, Unreada
         }
 
         // A valid line counts even if a read error came right after it.
-        let Err(decode_error) = line::read(line) else { return Ok(consumed) };
+        let Err(decode_error) = line::decode_line(line) else { return Ok(consumed) };
         read_result?;
 
         let error = if is_at_limit {
-            Unreadable::Long
+            OpenError::FirstLineTooLong
         } else if line.is_empty() {
-            Unreadable::Empty
+            OpenError::Empty
         } else if looks_like_export(line.trim_ascii()) {
-            Unreadable::Export
+            OpenError::IsExport
         } else {
-            Unreadable::Other(decode_error)
+            OpenError::InvalidFirstLine(decode_error)
         };
 
         invalid_lines += 1;
         let can_skip =
-            matches!(error, Unreadable::Other(_)) && !is_at_end && invalid_lines <= MAX_LEADING_INVALID_LINES;
+            matches!(error, OpenError::InvalidFirstLine(_)) && !is_at_end && invalid_lines <= MAX_LEADING_INVALID_LINES;
         if !can_skip {
             return Err(first_error.unwrap_or(error));
         }
@@ -266,7 +266,7 @@ fn read_through_first_event(input: &mut impl BufRead) -> Result<Vec<u8>, Unreada
 }
 
 /// Returns `true` if `path` is a regular file that contains a recording, whether or not it is compressed.
-pub fn is_recorded(path: &Path) -> bool {
+pub fn is_recording_file(path: &Path) -> bool {
     // Opening a pipe would block.
     if !path.is_file() {
         return false;
@@ -295,14 +295,14 @@ pub(super) fn strip_leading_zeros(line: &[u8]) -> &[u8] {
 }
 
 /// Reads a shared file at its own offset, independently of other readers and writers.
-pub struct Offset {
+pub struct OffsetReader {
     pub(super) file: Arc<File>,
     offset: u64,
 }
 
-impl Offset {
+impl OffsetReader {
     /// Creates a reader at the start of the file.
-    pub fn start(file: Arc<File>) -> Self {
+    pub fn new(file: Arc<File>) -> Self {
         Self::with_offset(file, 0)
     }
 
@@ -311,7 +311,7 @@ impl Offset {
     }
 }
 
-impl Read for Offset {
+impl Read for OffsetReader {
     fn read(&mut self, buf: &mut [u8]) -> io::Result<usize> {
         #[cfg(unix)]
         let bytes_read = std::os::unix::fs::FileExt::read_at(&*self.file, buf, self.offset)?;
@@ -338,14 +338,14 @@ mod tests {
         };
 
         let result = copy_endless(b"dear diary\n", &|_| ());
-        assert!(matches!(result, Err(Unreadable::Other(_))), "{result:?}");
+        assert!(matches!(result, Err(OpenError::InvalidFirstLine(_))), "{result:?}");
         let result = copy_endless(b"", &|_| ());
-        assert!(matches!(result, Err(Unreadable::Long)), "{result:?}");
+        assert!(matches!(result, Err(OpenError::FirstLineTooLong)), "{result:?}");
         assert_eq!(output_len(), 0);
 
         let progress = std::cell::Cell::new(0);
         let result = copy_endless(LINE, &|bytes| progress.set(bytes));
-        assert!(matches!(result, Err(Unreadable::TooBig(_))), "{result:?}");
+        assert!(matches!(result, Err(OpenError::TooLarge(_))), "{result:?}");
         assert!(output_len() <= MAX_BYTES, "{} bytes were written", output_len());
         assert_eq!(progress.get(), output_len());
     }

@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use super::Unreadable;
+use super::OpenError;
 use crate::files;
 
 /// The writing end of the temporary file. It uses positional writes, so that readers can keep their own offsets.
@@ -22,8 +22,8 @@ impl Spool {
     ///
     /// # Errors
     /// Returns an error if the file cannot be created.
-    pub fn new() -> Result<Self, Unreadable> {
-        let file = files::temporary().map_err(|error| Unreadable::NotKept(files::temporary_dir(), error))?;
+    pub fn new() -> Result<Self, OpenError> {
+        let file = files::temporary_file().map_err(|error| OpenError::SpoolFailed(files::temporary_dir(), error))?;
         Ok(Self { file: Arc::new(file), bytes_written: 0 })
     }
 
@@ -33,7 +33,7 @@ impl Spool {
     }
 
     /// Returns the number of bytes written so far.
-    pub fn written(&self) -> u64 {
+    pub fn bytes_written(&self) -> u64 {
         self.bytes_written
     }
 }

@@ -4,19 +4,19 @@
 
 use std::io::{BufReader, Read};
 
-use kadscope_tap::name::forget_places;
+use kadscope_tap::name::clear_positions;
 
 use super::{
-    Unreadable,
+    OpenError,
     reader::{self, PositionedItem, ReadItem, Reader},
     source,
 };
 use crate::dht::{Event, Timestamp};
 
 /// The event or the problem found in one line.
-pub struct Entry {
+pub struct StreamEntry {
     /// The one-based line number.
-    pub line: u64,
+    pub line_number: u64,
     /// The event, or a message that describes what is wrong with the line.
     pub event: Result<(Event, Timestamp), String>,
 }
@@ -25,20 +25,20 @@ pub struct Entry {
 ///
 /// # Errors
 /// Returns an error if the input is empty, unreadable, or compressed in an unsupported format.
-pub fn stream(input: impl Read + Send + 'static) -> Result<impl Iterator<Item = Entry>, Unreadable> {
+pub fn stream(input: impl Read + Send + 'static) -> Result<impl Iterator<Item = StreamEntry>, OpenError> {
     // The peer positions from a previously read file must not apply to this one.
-    forget_places();
+    clear_positions();
 
     let text = source::decode_stream(BufReader::new(input))?;
     Ok(reader::read_ahead(Reader::new(text))?.map(to_entry))
 }
 
-fn to_entry(PositionedItem { item, position }: PositionedItem) -> Entry {
+fn to_entry(PositionedItem { item, position }: PositionedItem) -> StreamEntry {
     match item {
-        ReadItem::Event(event, at) => Entry { line: position.line_number(), event: Ok((event, at)) },
-        ReadItem::Problem { line_number, message } => Entry { line: line_number, event: Err(message) },
+        ReadItem::Event(event, at) => StreamEntry { line_number: position.line_number(), event: Ok((event, at)) },
+        ReadItem::Problem { line_number, message } => StreamEntry { line_number, event: Err(message) },
         ReadItem::UnknownEvent { line_number, name } => {
-            Entry { line: line_number, event: Err(format!("line {line_number}: unknown event {name:?}")) }
+            StreamEntry { line_number, event: Err(format!("line {line_number}: unknown event {name:?}")) }
         }
     }
 }

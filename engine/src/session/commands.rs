@@ -3,27 +3,27 @@
 use tokio::sync::mpsc::{self, error::TrySendError};
 
 use super::{
-    Given, Hub,
+    CommandReceipt, Hub,
+    file_commands::unavailable_message,
     hub::{Dispatch, InboxFull, Scheduling},
     playback::PlayerCommand,
-    program::unavailable_message,
-    remote::Remote,
+    remote::RemoteNode,
 };
 use crate::{
     command::Command,
     demo,
-    dht::{Answer, Event, PeerId},
-    node::{self, GivenCommand},
+    dht::{CommandReply, Event, PeerId},
+    node::{self, SubmittedCommand},
 };
 
 /// The error message for a demo command in a session without a demo network.
-pub const NEEDS_DEMO: &str = "this command needs a demo network: start one with `kadscope demo`";
+pub const NEEDS_DEMO_MESSAGE: &str = "this command needs a demo network: start one with `kadscope demo`";
 /// The error message for a network command during a replay.
-pub const IS_RECORDING: &str = "not possible in a recording: it has no network to query";
+pub const UNAVAILABLE_IN_REPLAY_MESSAGE: &str = "not possible in a recording: it has no network to query";
 
 /// The handle through which the user interface and scripts submit commands.
-pub struct Commands {
-    inbox: Inbox,
+pub struct CommandSender {
+    inbox: CommandTarget,
     /// The ID of the last accepted command. IDs start at 1.
     last_command_id: u64,
     /// The demo node whose state is being inspected.
@@ -33,78 +33,78 @@ pub struct Commands {
 
 /// The destination of commands.
 #[derive(Clone)]
-pub enum Inbox {
-    Node(mpsc::Sender<node::NodeOrder>),
+pub enum CommandTarget {
+    Node(mpsc::Sender<node::NodeMessage>),
     Demo(mpsc::Sender<demo::DemoOrder>),
     /// The player of a recording, which accepts only player commands. If the events come from a remote node, other
     /// commands go to that node.
-    Replay(mpsc::Sender<PlayerCommand>, Option<Remote>),
+    Replay(mpsc::Sender<PlayerCommand>, Option<RemoteNode>),
 }
 
-impl Commands {
-    pub fn new(inbox: Inbox, hub: Hub) -> Self {
+impl CommandSender {
+    pub fn new(inbox: CommandTarget, hub: Hub) -> Self {
         Self { inbox, last_command_id: 0, inspected: None, hub }
     }
 
     /// Completes when the node, the demo network or the player has stopped.
     pub async fn closed(&self) {
         match &self.inbox {
-            Inbox::Node(inbox) => inbox.closed().await,
-            Inbox::Demo(inbox) => inbox.closed().await,
-            Inbox::Replay(inbox, _) => inbox.closed().await,
+            CommandTarget::Node(inbox) => inbox.closed().await,
+            CommandTarget::Demo(inbox) => inbox.closed().await,
+            CommandTarget::Replay(inbox, _) => inbox.closed().await,
         }
     }
 
     /// Requests periodic snapshots of a demo node while its page is open. `None` stops them.
-    pub fn look_into(&mut self, peer: Option<PeerId>) {
-        let Inbox::Demo(inbox) = &self.inbox else { return };
+    pub fn inspect(&mut self, peer: Option<PeerId>) {
+        let CommandTarget::Demo(inbox) = &self.inbox else { return };
         if self.inspected == peer {
             return;
         }
 
         // If the inbox is full, the call for the next frame tries again.
-        if inbox.try_send(demo::DemoOrder::LookInto(peer)).is_ok() {
+        if inbox.try_send(demo::DemoOrder::Inspect(peer)).is_ok() {
             self.inspected = peer;
         }
     }
 
     /// Sends a command to the player. Does nothing in a live session.
-    pub fn play(&self, command: PlayerCommand) {
-        if let Inbox::Replay(player, _) = &self.inbox {
+    pub fn control_player(&self, command: PlayerCommand) {
+        if let CommandTarget::Replay(player, _) = &self.inbox {
             // A lost key press does no harm.
             let _ = player.try_send(command);
         }
     }
 
     /// Returns the node in another process that this session is attached to, if any.
-    pub fn remote(&self) -> Option<&Remote> {
+    pub fn remote(&self) -> Option<&RemoteNode> {
         match &self.inbox {
-            Inbox::Replay(_, remote) => remote.as_ref(),
-            Inbox::Node(_) | Inbox::Demo(_) => None,
+            CommandTarget::Replay(_, remote) => remote.as_ref(),
+            CommandTarget::Node(_) | CommandTarget::Demo(_) => None,
         }
     }
 
     /// Returns whether events are being recorded.
     pub fn is_recording(&self) -> bool {
-        self.hub.recording().is_some() || self.remote().is_some_and(Remote::is_recording)
+        self.hub.recording_path().is_some() || self.remote().is_some_and(RemoteNode::is_recording)
     }
 
     /// Returns whether the node has reported the start of the last command, which it does shortly after submission.
-    pub fn has_last_command_begun(&self) -> bool {
+    pub fn has_last_command_started(&self) -> bool {
         self.hub.last_started_command_id() >= self.last_command_id
     }
 
     /// Runs a command without involving a node: emits its start, calls `run`, and emits the result.
-    pub fn answer(&mut self, line: String, run: impl FnOnce() -> Answer) -> Given {
+    pub fn run_local(&mut self, line: String, run: impl FnOnce() -> CommandReply) -> CommandReceipt {
         let command_id = self.start_local(line);
         let answer = self.hub.finish_command(command_id, run());
-        Given { n: command_id, answer: Some(answer) }
+        CommandReceipt { command_id, answer: Some(answer) }
     }
 
     /// Emits the start of a command that involves no node, and returns its ID.
     pub(super) fn start_local(&mut self, line: String) -> u64 {
         self.last_command_id += 1;
-        self.hub.say(Event::Command { n: self.last_command_id, line });
+        self.hub.emit(Event::Command { command_id: self.last_command_id, line });
         self.last_command_id
     }
 
@@ -112,7 +112,7 @@ impl Commands {
     ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
-    pub fn give(&mut self, line: String, command: Command) -> Result<u64, String> {
+    pub fn submit(&mut self, line: String, command: Command) -> Result<u64, String> {
         self.send(line, command, Scheduling::Immediate)?;
         Ok(self.last_command_id)
     }
@@ -123,7 +123,7 @@ impl Commands {
     ///
     /// # Errors
     /// Returns a message that explains why the command was refused.
-    pub fn give_in_turn(&mut self, line: String, command: Command) -> Result<Option<String>, String> {
+    pub fn submit_in_key_order(&mut self, line: String, command: Command) -> Result<Option<String>, String> {
         self.send(line, command, Scheduling::InKeyOrder)
     }
 
@@ -133,24 +133,26 @@ impl Commands {
         let typed_command = command.clone();
 
         let dispatch = match (&self.inbox, command) {
-            (Inbox::Node(inbox), Command::Node(command)) => {
-                defer_send(inbox, node::NodeOrder::Perform(GivenCommand { n: command_id, line, command }))
+            (CommandTarget::Node(inbox), Command::Node(command)) => {
+                defer_send(inbox, node::NodeMessage::RunCommand(SubmittedCommand { command_id, line, command }))
             }
-            (Inbox::Demo(inbox), Command::Node(command)) => {
-                defer_send(inbox, demo::DemoOrder::Node(GivenCommand { n: command_id, line, command }))
+            (CommandTarget::Demo(inbox), Command::Node(command)) => {
+                defer_send(inbox, demo::DemoOrder::Node(SubmittedCommand { command_id, line, command }))
             }
-            (Inbox::Demo(inbox), Command::Demo(command)) => {
-                defer_send(inbox, demo::DemoOrder::Network { n: command_id, line, command })
+            (CommandTarget::Demo(inbox), Command::Demo(command)) => {
+                defer_send(inbox, demo::DemoOrder::Network { command_id, line, command })
             }
-            (Inbox::Replay(player, Some(remote)), Command::Node(_) | Command::Demo(_)) => {
+            (CommandTarget::Replay(player, Some(remote)), Command::Node(_) | Command::Demo(_)) => {
                 // Jump to the present, so that the user sees the result.
                 let _ = player.try_send(PlayerCommand::End);
                 remote.send(&typed_command)?;
                 self.last_command_id = command_id;
                 return Ok(None);
             }
-            (Inbox::Replay(..), Command::Node(_) | Command::Demo(_)) => return Err(IS_RECORDING.to_owned()),
-            (Inbox::Node(_), Command::Demo(_)) => return Err(NEEDS_DEMO.to_owned()),
+            (CommandTarget::Replay(..), Command::Node(_) | Command::Demo(_)) => {
+                return Err(UNAVAILABLE_IN_REPLAY_MESSAGE.to_owned());
+            }
+            (CommandTarget::Node(_), Command::Demo(_)) => return Err(NEEDS_DEMO_MESSAGE.to_owned()),
             (_, Command::Session(command)) => return Err(unavailable_message(&command)),
         };
 

@@ -7,12 +7,12 @@ use std::{fmt::Write as _, path::Path, time::Duration};
 use serde_json::{Value, json};
 
 use crate::{
-    dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp, is_hostile},
+    dht::{Direction, Failure, Key, PeerId, Reply, RpcKind, Timestamp, is_unsafe_char},
     recording::line::VERSION,
     state::{
         DemoNetwork, Lookup, Peer, Query, RequestLog, State,
-        lookup::Hop,
-        records::{Again, KeptRecord},
+        lookup::LookupPeer,
+        records::{NextResend, RecordEntry},
         requests::mean,
     },
 };
@@ -24,14 +24,14 @@ use crate::{
 ///
 /// # Errors
 /// Returns an error if there was no crawl, or if a graph needs routing tables that the crawl did not read.
-pub fn document(
+pub fn export_document(
     path: &Path,
     (state, demo, now): (&State, &DemoNetwork, Timestamp),
     recent_events: Option<&str>,
 ) -> Result<String, String> {
     let has_extension = |expected: &str| path.extension().is_some_and(|actual| actual.eq_ignore_ascii_case(expected));
     let last_crawl = || {
-        state.crawls.last.as_deref().ok_or_else(|| {
+        state.crawls.latest.as_deref().ok_or_else(|| {
             format!("export: {} not saved: there are no crawl results to export. Run `crawl` first", path.display())
         })
     };
@@ -41,7 +41,7 @@ pub fn document(
     }
     if has_extension("dot") {
         let crawl = last_crawl()?;
-        if !crawl.plan.has_tables {
+        if !crawl.plan.read_tables {
             return Err(format!(
                 "export: {} not saved: this format shows routing tables, but the last crawl did not read any. Run \
                  `crawl --tables` first",
@@ -60,7 +60,7 @@ fn format_json(state: &State, demo: &DemoNetwork, now: Timestamp, recent_events:
     }
 
     let mut json = format!("{document:#}");
-    if json.contains(is_hostile) {
+    if json.contains(is_unsafe_char) {
         json = escape_for_terminal(&json);
     }
     json.push('\n');
@@ -81,8 +81,8 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "nodes": session.nodes,
         "quorum": state.quorum,
         "paused": state.paused.is_some(),
-        "listening": state.listening,
-        "requests_served": state.requests.served(),
+        "listening": state.listen_addresses,
+        "requests_served": state.requests.received_count(),
         "peers": state.peers.iter().map(|peer| peer_json(peer, state, demo)).collect::<Vec<_>>(),
         "mdns": {
             "interfaces": state.mdns.interfaces,
@@ -95,21 +95,21 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         },
         "buckets": state.buckets.iter().collect::<Vec<_>>(),
         "records": state.records.iter().map(|(_, record)| record_json(record, state, now)).collect::<Vec<_>>(),
-        "gone": state.records.gone.iter().map(|past| json!({
-            "key": &past.record.item.key,
-            "provider": past.record.item.provider().as_ref().map(peer_id_string),
-            "why": past.why,
-            "at": to_seconds(past.at),
+        "gone": state.records.removed.iter().map(|past| json!({
+            "key": &past.record.identity.key,
+            "provider": past.record.identity.provider().as_ref().map(peer_id_string),
+            "why": past.reason,
+            "at": to_seconds(past.removed_at),
         })).collect::<Vec<_>>(),
         "refused": state.records.refused.iter().map(|refused| json!({
-            "key": &refused.item.key,
-            "provider": refused.item.provider().as_ref().map(peer_id_string),
-            "from": peer_id_string(&refused.from),
+            "key": &refused.identity.key,
+            "provider": refused.identity.provider().as_ref().map(peer_id_string),
+            "from": peer_id_string(&refused.sender),
             "failure": refused.failure.code(),
-            "at": to_seconds(refused.at),
+            "at": to_seconds(refused.refused_at),
         })).collect::<Vec<_>>(),
         "requests": requests_json(&state.requests),
-        "changes": state.changes.newest_first(now, None).map(|(at, change)| json!({
+        "changes": state.routing_changes.newest_first(now, None).map(|(at, change)| json!({
             "peer": peer_id_string(&change.peer),
             "cpl": change.cpl,
             "change": change.change.word(),
@@ -120,22 +120,22 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
         "copies": crawl::copies_json(state),
         "crawl": crawl::crawl_json(state, demo),
         "queries": state.queries.iter().map(query_json).collect::<Vec<_>>(),
-        "keys": state.keys.iter().collect::<Vec<_>>(),
+        "keys": state.known_keys.iter().collect::<Vec<_>>(),
         "network": demo.nodes.iter().zip(0..).map(|(node, node_index)| json!({
             "name": format!("n{node_index}"),
             "peer": peer_id_string(&node.peer),
-            "life": node.life.word(),
-            "connections": node.connections,
-            "table": node.table,
-            "holds": node.holds,
-            "served": node.served,
+            "life": node.state.word(),
+            "connections": node.connection_count,
+            "table": node.table_size,
+            "holds": node.record_count,
+            "served": node.requests_served,
         })).collect::<Vec<Value>>(),
         "guests": demo.guests.iter().map(|(peer, guest)| json!({
             "peer": peer_id_string(peer),
             "address": guest.address,
             "agent": guest.agent,
             "connected_to": guest.nodes.iter().map(|node_index| format!("n{node_index}")).collect::<Vec<_>>(),
-            "gone": guest.is_gone,
+            "gone": guest.is_unreachable,
         })).collect::<Vec<Value>>(),
     })
 }
@@ -146,7 +146,7 @@ fn state_json(state: &State, demo: &DemoNetwork, now: Timestamp) -> Value {
 fn escape_for_terminal(json: &str) -> String {
     let mut escaped = String::with_capacity(json.len());
     for c in json.chars() {
-        if is_hostile(c) && c != '\n' {
+        if is_unsafe_char(c) && c != '\n' {
             for code_unit in c.encode_utf16(&mut [0; 2]) {
                 let _ = write!(escaped, "\\u{code_unit:04x}");
             }
@@ -159,46 +159,46 @@ fn escape_for_terminal(json: &str) -> String {
 
 fn peer_json(peer: &Peer, state: &State, demo: &DemoNetwork) -> Value {
     json!({
-        "peer": peer.text,
+        "peer": peer.base58_id,
         "name": demo.name(&peer.id),
         "cpl": peer.cpl,
         "status": peer.status.word(),
-        "via": peer.via,
+        "via": peer.sources,
         "addresses": peer.addresses,
         "agent": peer.agent,
         "protocols": peer.protocols,
-        "server": peer.server,
+        "server": peer.is_server,
         "rtt_ms": peer.rtt.map(to_millis),
-        "seen": peer.seen.map(to_seconds),
-        "announced": state.mdns.peers.get(&peer.id).map(|announcement| json!({
-            "from": announcement.from,
-            "at": to_seconds(announcement.at),
-            "lapses": to_seconds(announcement.lapses),
+        "seen": peer.last_seen.map(to_seconds),
+        "announced": state.mdns.announcements.get(&peer.id).map(|announcement| json!({
+            "from": announcement.sender,
+            "at": to_seconds(announcement.received_at),
+            "lapses": to_seconds(announcement.expires_at),
             "unusable": announcement.unusable,
         })),
-        "since": to_seconds(peer.since),
-        "failure": peer.failure.as_ref().map(Failure::code),
-        "reason": peer.failure.as_ref().map(ToString::to_string),
+        "since": to_seconds(peer.discovered_at),
+        "failure": peer.last_failure.as_ref().map(Failure::code),
+        "reason": peer.last_failure.as_ref().map(ToString::to_string),
     })
 }
 
-fn record_json(record: &KeptRecord, state: &State, now: Timestamp) -> Value {
-    let next_republish = match state.records.stores.again(record, &state.session, now) {
-        Again::At(at) => Some(to_seconds(at)),
-        Again::Never => None,
+fn record_json(record: &RecordEntry, state: &State, now: Timestamp) -> Value {
+    let next_republish = match state.records.schedule.next_resend(record, &state.session, now) {
+        NextResend::At(at) => Some(to_seconds(at)),
+        NextResend::Never => None,
     };
     json!({
-        "key": &record.item.key,
-        "provider": record.item.provider().as_ref().map(peer_id_string),
+        "key": &record.identity.key,
+        "provider": record.identity.provider().as_ref().map(peer_id_string),
         "size": record.size,
         "value": record.value.as_deref().map(bytes_json),
         "publisher": record.publisher.as_ref().map(peer_id_string),
-        "how": record.how(),
-        "from": record.from().as_ref().map(peer_id_string),
-        "since": record.since.map(to_seconds),
-        "came": record.came().map(to_seconds),
-        "times": record.times,
-        "expires": record.expires.map(to_seconds),
+        "how": record.origin(),
+        "from": record.sender().as_ref().map(peer_id_string),
+        "since": record.first_arrived_at.map(to_seconds),
+        "came": record.last_arrived_at().map(to_seconds),
+        "times": record.arrival_count,
+        "expires": record.expires_at.map(to_seconds),
         "again_reckoned": next_republish,
     })
 }
@@ -206,7 +206,7 @@ fn record_json(record: &KeptRecord, state: &State, now: Timestamp) -> Value {
 fn requests_json(log: &RequestLog) -> Value {
     let kind_json = |kind: RpcKind| {
         let [p50, p90, p99] = log.quantiles(kind).map(|quantile| quantile.map(to_millis));
-        let mean_connect_time = mean(log.took(kind).map(|timing| timing.connect.unwrap_or_default()));
+        let mean_connect_time = mean(log.timings(kind).map(|timing| timing.connect.unwrap_or_default()));
         json!({
             "kind": kind,
             "in": log.total(Direction::In, kind),
@@ -219,7 +219,7 @@ fn requests_json(log: &RequestLog) -> Value {
     };
     json!({
         "kinds": RpcKind::ALL.map(kind_json),
-        "failed": log.failed(),
+        "failed": log.failed_count(),
         "last": log.newest_first().map(|request| json!({
             "at": to_seconds(request.at),
             "peer": peer_id_string(&request.peer),
@@ -236,24 +236,24 @@ fn query_json(query: &Query) -> Value {
         "query": query.id,
         "kind": query.kind,
         "key": &query.key,
-        "cause": if query.is_commanded() { "command" } else { "automatic" },
+        "cause": if query.is_from_command() { "command" } else { "automatic" },
         "started": to_seconds(query.started),
         "finished": query.finished.map(to_seconds),
-        "asked": query.asked,
-        "answered": query.answered,
-        "failed": query.failed,
-        "late": query.late,
+        "asked": query.requests,
+        "answered": query.responses,
+        "failed": query.failures,
+        "late": query.late_responses,
         "ok": query.verdict.as_ref().map(|verdict| verdict.is_ok()),
         "outcome": query.verdict.as_ref().map(|verdict| verdict.code),
-        "verdict": query.said(),
-        "stored": peer_id_strings(&query.stored),
+        "verdict": query.format_result(),
+        "stored": peer_id_strings(&query.stored_at),
         "values": query.values.iter().map(|(value, holders)| json!({
             "value": bytes_json(value),
             "holders": holders.iter().map(|holder| holder.as_ref().map(peer_id_string)).collect::<Vec<_>>(),
         })).collect::<Vec<_>>(),
         "providers": peer_id_strings(&query.providers),
-        "more_providers": query.more_providers,
-        "without_address": query.without_address,
+        "more_providers": query.dropped_providers,
+        "without_address": query.providers_without_address,
         "truth": query.truth.as_ref().map(|truth| json!({
             "closest": peer_id_strings(&truth.closest),
             "holders": peer_id_strings(&truth.holders),
@@ -268,17 +268,17 @@ fn lookup_json(lookup: &Lookup) -> Value {
         "key": &lookup.key,
         "rounds": lookup.rounds(),
         "stalls": lookup.stalls.iter().map(|at| to_seconds(*at)).collect::<Vec<_>>(),
-        "hops": lookup.hops.values().map(hop_json).collect::<Vec<_>>(),
+        "hops": lookup.peers.values().map(hop_json).collect::<Vec<_>>(),
     })
 }
 
-fn hop_json(hop: &Hop) -> Value {
+fn hop_json(hop: &LookupPeer) -> Value {
     json!({
-        "peer": peer_id_string(&hop.peer),
-        "hop": hop.hop,
-        "from": hop.source.as_ref().map(peer_id_string),
+        "peer": peer_id_string(&hop.id),
+        "hop": hop.depth,
+        "from": hop.referrer.as_ref().map(peer_id_string),
         "stage": hop.stage.word(),
-        "asked": hop.asked.map(to_seconds),
+        "asked": hop.requested_at.map(to_seconds),
     })
 }
 

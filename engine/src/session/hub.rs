@@ -7,10 +7,10 @@
 //!
 //! Emitting an event never blocks on a file or a reader. Only starting a recording and ending the session do.
 
+mod key_queue;
 mod progress;
 mod recent;
 mod recording;
-mod turns;
 
 use std::{
     collections::{HashMap, HashSet},
@@ -26,11 +26,11 @@ use tokio::sync::{mpsc, watch};
 use super::{Clock, snapshot};
 use crate::{
     command::Command,
-    dht::{Answer, Event, NodeEvent, PeerId, SessionInfo, StartedNodes, Timestamp, Warning},
-    recording::{Beginning, Out, Tape, TapeEntry, WriteError, line::Derived},
+    dht::{CommandReply, Event, NodeEvent, PeerId, SessionInfo, StartedNodes, Timestamp, Warning},
+    recording::{Preamble, RecordingEntry, RecordingOutput, RecordingWriter, WriteError, line::Derived},
     state::{
         DemoNetwork, State,
-        demo::{DemoNode, Life},
+        demo::{DemoNode, LifecycleState},
     },
     time_of_day,
 };
@@ -38,9 +38,9 @@ use progress::CommandTracker;
 use recent::RecentEvents;
 use recording::Recording;
 
+pub(super) use key_queue::{Dispatch, InboxFull, Scheduling};
 pub use progress::{CommandOutcome, Progress};
-pub use recording::RecordTo;
-pub(super) use turns::{Dispatch, InboxFull, Scheduling};
+pub use recording::RecordingOptions;
 
 /// The smallest jump of the wall clock that is reported as an adjustment. Smaller differences are drift.
 const MIN_CLOCK_JUMP: Duration = Duration::from_secs(2);
@@ -50,11 +50,11 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Describes whether the printed events and the recording are complete at the end of a session.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Finish {
+pub struct ShutdownReport {
     /// Whether all events were printed. This is also true if there was nothing to print.
-    pub is_printed: bool,
+    pub is_output_complete: bool,
     /// Why the recording is incomplete, unless `record off` has already reported it.
-    pub missing: Option<Warning>,
+    pub recording_warning: Option<Warning>,
 }
 
 /// Distributes the events of a session.
@@ -86,10 +86,10 @@ struct SelectedNode {
 struct Subscribers {
     recent: RecentEvents,
     /// The writer for `--json`, which prints to standard output.
-    json_output: Option<Tape>,
+    json_output: Option<RecordingWriter>,
     recording: Option<Recording>,
     /// The writers for `kadscope attach` sessions.
-    viewers: Vec<Tape>,
+    viewers: Vec<RecordingWriter>,
     /// The thread that waits for the previous recording to be written.
     closing_recording: Option<JoinHandle<()>>,
     /// The last warning about events that are missing from the recording.
@@ -107,7 +107,7 @@ impl Subscribers {
     /// Forwards an event that has already been applied to `state`.
     fn publish(&mut self, peer: PeerId, state: &State, event: Event, now: Timestamp) {
         let derived = self.tracker.on_event(state, &event);
-        let new_entry = || TapeEntry::Event { peer, at: now, event: event.clone(), derived: derived.clone() };
+        let new_entry = || RecordingEntry::Event { peer, at: now, event: event.clone(), derived: derived.clone() };
 
         // These two tapes count the entries that they drop, whereas a viewer that falls behind is disconnected.
         if let Some(tape) = &self.json_output {
@@ -119,7 +119,7 @@ impl Subscribers {
         self.viewers.retain(|tape| tape.write(new_entry()));
 
         match &event {
-            Event::Command { n: command_id, .. } => {
+            Event::Command { command_id, .. } => {
                 self.last_started_command_id = self.last_started_command_id.max(*command_id);
             }
             Event::NodeStarted { peer, .. } => {
@@ -147,18 +147,18 @@ impl Hub {
     }
 
     /// Creates a hub without a network, for tests.
-    pub fn of_nothing(clock: Clock) -> Self {
+    pub fn without_network(clock: Clock) -> Self {
         let (_, demo) = watch::channel(DemoNetwork::default());
         Self::new(clock, demo)
     }
 
     /// Subscribes to the progress of commands, replacing any earlier subscriber.
-    pub fn progress(&self) -> mpsc::UnboundedReceiver<Progress> {
+    pub fn subscribe_progress(&self) -> mpsc::UnboundedReceiver<Progress> {
         self.subscribers().tracker.subscribe_progress()
     }
 
     /// Subscribes to warnings, replacing any earlier subscriber.
-    pub fn warnings(&self) -> mpsc::UnboundedReceiver<Warning> {
+    pub fn subscribe_warnings(&self) -> mpsc::UnboundedReceiver<Warning> {
         self.subscribers().tracker.subscribe_warnings()
     }
 
@@ -166,12 +166,12 @@ impl Hub {
     ///
     /// # Errors
     /// Returns an error if the writer thread cannot be spawned. Later errors are passed to `on_error`.
-    pub fn write_lines(
+    pub fn start_json_output(
         &self,
         writer: impl io::Write + Send + 'static,
         on_error: impl Fn(WriteError) + Send + 'static,
     ) -> io::Result<()> {
-        let tape = Tape::new(Out::Stream(Box::new(writer)), Beginning::default(), on_error)?;
+        let tape = RecordingWriter::new(RecordingOutput::Stream(Box::new(writer)), Preamble::default(), on_error)?;
         self.subscribers().json_output = Some(tape);
         Ok(())
     }
@@ -182,19 +182,19 @@ impl Hub {
     ///
     /// # Errors
     /// Returns an error if the writer thread cannot be spawned.
-    pub fn add_window(&self, writer: impl io::Write + Send + 'static) -> io::Result<()> {
+    pub fn add_viewer(&self, writer: impl io::Write + Send + 'static) -> io::Result<()> {
         let mut subscribers = self.subscribers();
         let mut history = subscribers.recent.since(Timestamp::default());
 
         // Only the latest wall-clock time matters, so one clock event at the end replaces all earlier ones.
-        history.retain(|entry| !matches!(entry, TapeEntry::Event { event: Event::Clock { .. }, .. }));
-        if let Some(&TapeEntry::Event { peer, .. }) = history.last() {
+        history.retain(|entry| !matches!(entry, RecordingEntry::Event { event: Event::Clock { .. }, .. }));
+        if let Some(&RecordingEntry::Event { peer, .. }) = history.last() {
             let event = Event::Clock { time: truncate_to_millis(time_of_day::now()) };
-            history.push(TapeEntry::Event { peer, at: self.now(), event, derived: Derived::Nothing });
+            history.push(RecordingEntry::Event { peer, at: self.now(), event, derived: Derived::Nothing });
         }
 
         let beginning = self.build_beginning(history, &subscribers);
-        let tape = Tape::new(Out::Stream(Box::new(writer)), beginning, |_| ())?;
+        let tape = RecordingWriter::new(RecordingOutput::Stream(Box::new(writer)), beginning, |_| ())?;
         subscribers.viewers.push(tape);
         Ok(())
     }
@@ -202,7 +202,7 @@ impl Hub {
     /// Closes the JSON output and the recording after the same event, and waits until both are written.
     ///
     /// Gives up on the JSON output if it makes no progress for `timeout`.
-    pub fn finish(&self, timeout: Duration) -> Finish {
+    pub fn finish(&self, timeout: Duration) -> ShutdownReport {
         self.finish_crawl();
 
         // Nodes may still emit events, so both writers must be removed under one lock.
@@ -226,21 +226,21 @@ impl Hub {
         let missing = self.subscribers().recording_warning.take().or(stall_warning);
 
         let is_printed = json_output.is_none_or(|tape| tape.close(timeout).is_some());
-        Finish { is_printed, missing }
+        ShutdownReport { is_output_complete: is_printed, recording_warning: missing }
     }
 
     /// Emits the partial result of a crawl that is still running when the program exits.
     fn finish_crawl(&self) {
         let Some(node) = self.observed_node() else { return };
         let now = self.now();
-        let summary = node.state.borrow().crawls.running().map(|crawl| crawl.stopped(now));
+        let summary = node.state.borrow().crawls.running().map(|crawl| crawl.summary_if_stopped(now));
         if let Some(summary) = summary {
-            self.say(Event::CrawlFinished(summary));
+            self.emit(Event::CrawlFinished(summary));
         }
     }
 
     /// Emits a clock event if the wall clock was adjusted since the last call.
-    pub fn check_time_of_day(&self) {
+    pub fn check_wall_clock(&self) {
         let time = truncate_to_millis(time_of_day::now());
         let implied_start_time = time - Duration::from_micros(self.now().0);
 
@@ -249,20 +249,20 @@ impl Hub {
         if jump >= MIN_CLOCK_JUMP {
             *start_time = implied_start_time;
             drop(start_time);
-            self.say(Event::Clock { time });
+            self.emit(Event::Clock { time });
         }
     }
 
     /// Emits an event of the program itself, as if it came from the observed node.
-    pub fn say(&self, event: Event) {
+    pub fn emit(&self, event: Event) {
         if let Some(node) = self.observed_node() {
             self.deliver(node.peer, &node.state, event);
         }
     }
 
     /// Emits the result of a command that involved no node, and returns that result.
-    pub(super) fn finish_command(&self, command_id: u64, answer: Answer) -> Answer {
-        self.say(Event::CommandFinished { n: command_id, answer: answer.clone() });
+    pub(super) fn finish_command(&self, command_id: u64, answer: CommandReply) -> CommandReply {
+        self.emit(Event::CommandFinished { command_id, answer: answer.clone() });
         answer
     }
 
@@ -326,7 +326,7 @@ impl Hub {
                 subscribers.recent.start_segment(peer, now, snapshot);
             }
 
-            let event = state.complete(event);
+            let event = state.enrich_event(event);
             let changed = state.apply(&event, now);
             subscribers.publish(peer, state, event, now);
             changed
@@ -350,11 +350,11 @@ impl Hub {
     ///
     /// If a node starts or stops within `entries`, its first such event decides. Any other node counts if it is running
     /// now and its start has been reported.
-    fn build_beginning(&self, entries: Vec<TapeEntry>, subscribers: &Subscribers) -> Beginning {
+    fn build_beginning(&self, entries: Vec<RecordingEntry>, subscribers: &Subscribers) -> Preamble {
         let mut was_running = HashMap::new();
         let mut has_network_start = false;
         for entry in &entries {
-            let TapeEntry::Event { event, .. } = entry else { continue };
+            let RecordingEntry::Event { event, .. } = entry else { continue };
             match event {
                 // This event precedes all other events about demo nodes.
                 Event::NetworkStarted(_) => has_network_start = true,
@@ -379,8 +379,8 @@ impl Hub {
         // Nodes with consecutive indices share one range.
         let mut running: Vec<StartedNodes> = Vec::new();
         let demo = self.0.demo.borrow();
-        for (node_index, DemoNode { peer, life, .. }) in demo.nodes.iter().enumerate() {
-            let is_running = || *life == Life::Alive && was_announced(node_index, peer);
+        for (node_index, DemoNode { peer, state: life, .. }) in demo.nodes.iter().enumerate() {
+            let is_running = || *life == LifecycleState::Running && was_announced(node_index, peer);
             if !was_running.get(peer).copied().unwrap_or_else(is_running) {
                 continue;
             }
@@ -389,7 +389,7 @@ impl Hub {
                 _ => running.push(StartedNodes { first: node_index, peers: vec![*peer] }),
             }
         }
-        Beginning { entries, running }
+        Preamble { entries, running_nodes: running }
     }
 }
 

@@ -16,24 +16,24 @@
 
 mod commands;
 mod export;
+mod file_commands;
 mod hub;
 mod observed;
-mod past;
 pub mod playback;
-mod program;
 mod remote;
 mod replay;
+mod replay_model;
 mod signals;
 mod snapshot;
 
-pub use commands::{Commands, IS_RECORDING, Inbox, NEEDS_DEMO};
-pub use export::document;
-pub use hub::{CommandOutcome, Finish, Hub, Progress, RecordTo};
-pub use past::Past;
-pub use program::{DocumentRenderer, Given, perform};
-pub use remote::{Place, Remote, ask, other_instances, pass_on};
-pub use replay::{LectureStop, Replayed, attach, each_stop, look_into, replay};
-pub use signals::{Hangups, Signal, stopped, stopped_service};
+pub use commands::{CommandSender, CommandTarget, NEEDS_DEMO_MESSAGE, UNAVAILABLE_IN_REPLAY_MESSAGE};
+pub use export::export_document;
+pub use file_commands::{CommandReceipt, DocumentRenderer, run_file_command};
+pub use hub::{CommandOutcome, Hub, Progress, RecordingOptions, ShutdownReport};
+pub use remote::{AttachTarget, RemoteNode, other_instances, relay_stdio, run_remote_commands};
+pub use replay::{LectureStop, ReplaySession, attach_to_file, attach_to_node, for_each_stop, replay};
+pub use replay_model::ReplayModel;
+pub use signals::{Hangups, Signal, service_shutdown_signal, shutdown_signal};
 
 use std::sync::Arc;
 
@@ -45,8 +45,8 @@ use tokio::{
 };
 
 use crate::{
-    command::node_number,
-    demo::{self, Observers as _},
+    command::parse_node_index,
+    demo::{self, ObserverFactory as _},
     dht::{Event, NodeEvent, PeerId, SessionInfo, Timestamp},
     node,
     state::{DemoNetwork, State},
@@ -70,19 +70,19 @@ pub enum Config {
 
 impl Config {
     /// Returns what the observed node will report at its start.
-    pub fn session(&self) -> SessionInfo {
+    pub fn session_info(&self) -> SessionInfo {
         match self {
-            Self::Node(config) => config.session(),
-            Self::Demo(config) => config.session(),
+            Self::Node(config) => config.session_info(),
+            Self::Demo(config) => config.session_info(),
         }
     }
 
     /// Returns the peer ID of the demo node with this name, even before it starts.
-    pub fn peer(&self, name: &str) -> Option<PeerId> {
-        let node_index = node_number(name).filter(|node_index| *node_index < demo::MAX_NODES)?;
+    pub fn peer_by_name(&self, name: &str) -> Option<PeerId> {
+        let node_index = parse_node_index(name).filter(|node_index| *node_index < demo::MAX_NODES)?;
         match self {
             Self::Node(_) => None,
-            Self::Demo(config) => Some(config.peer(node_index)),
+            Self::Demo(config) => Some(config.peer_id(node_index)),
         }
     }
 }
@@ -100,16 +100,16 @@ pub enum Error {
 pub struct Session {
     /// The task of the node, or of the whole demo network.
     pub task: JoinHandle<Result<(), Error>>,
-    pub observed: Observed,
+    pub observed: ObservedState,
     pub demo: watch::Receiver<DemoNetwork>,
-    pub commands: Commands,
+    pub commands: CommandSender,
 }
 
 /// The state of the observed node. `be` replaces the inner receiver with another node's.
-pub type Observed = watch::Receiver<watch::Receiver<Arc<State>>>;
+pub type ObservedState = watch::Receiver<watch::Receiver<Arc<State>>>;
 
 /// Passes the state of the observed node to `read`.
-pub fn read_state<T>(observed: &Observed, read: impl FnOnce(&State) -> T) -> T {
+pub fn read_state<T>(observed: &ObservedState, read: impl FnOnce(&State) -> T) -> T {
     // Cloning the receiver releases the outer lock before the inner one is taken.
     let receiver = observed.borrow().clone();
     let state = receiver.borrow();
@@ -125,21 +125,21 @@ pub type Clock = Arc<dyn Fn() -> Timestamp + Send + Sync>;
 ///
 /// # Errors
 /// Returns the error of `prepare`, in which case nothing is started.
-pub fn start_with<T, E>(
+pub fn start<T, E>(
     config: Config,
     clock: Clock,
     prepare: impl FnOnce(&Hub) -> Result<T, E>,
 ) -> Result<(Session, T), E> {
     let mut initial_demo = DemoNetwork::default();
     if let Config::Demo(config) = &config {
-        initial_demo = DemoNetwork::of(config.nodes);
-        initial_demo.seeded = config.seeded;
+        initial_demo = DemoNetwork::new(config.node_count);
+        initial_demo.has_user_seed = config.has_user_seed;
     }
     let (demo_tx, demo) = watch::channel(initial_demo);
     let hub = Hub::new(clock, demo.clone());
     let prepared = prepare(&hub)?;
 
-    let info = config.session();
+    let info = config.session_info();
     let (mut nodes, observed) = ObservedNodes::new(&info, hub.clone());
     let (task, inbox) = match config {
         Config::Node(config) => {
@@ -148,17 +148,17 @@ pub fn start_with<T, E>(
             let (orders_tx, orders_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
             let node_observer = nodes.observer_of(&info);
             let task = spawn(node::run(config, orders_rx, Some(node_observer)).err_into());
-            (task, Inbox::Node(orders_tx))
+            (task, CommandTarget::Node(orders_tx))
         }
         Config::Demo(config) => {
             // The session event must precede the events of the starting nodes.
-            hub.say(Event::Node(NodeEvent::Session(info)));
+            hub.emit(Event::Node(NodeEvent::Session(info)));
             let (orders_tx, orders_rx) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
             let task = spawn(demo::run(config, demo_tx, orders_rx, Box::new(nodes)).err_into());
-            (task, Inbox::Demo(orders_tx))
+            (task, CommandTarget::Demo(orders_tx))
         }
     };
 
-    let commands = Commands::new(inbox, hub);
+    let commands = CommandSender::new(inbox, hub);
     Ok((Session { task, observed, demo, commands }, prepared))
 }

@@ -4,9 +4,9 @@ use std::{collections::VecDeque, sync::Arc};
 
 use tokio::sync::watch;
 
-use super::{Hub, Observed};
+use super::{Hub, ObservedState};
 use crate::{
-    demo::Observers,
+    demo::ObserverFactory,
     dht::{Event, PeerId, SessionInfo, Timestamp, Warning},
     node::Observer,
     state::State,
@@ -29,7 +29,7 @@ struct VisitedNode {
 }
 
 impl ObservedNodes {
-    pub(super) fn new(session: &SessionInfo, hub: Hub) -> (Self, Observed) {
+    pub(super) fn new(session: &SessionInfo, hub: Hub) -> (Self, ObservedState) {
         let (state, state_rx) = watch::channel(Arc::new(State::new(hub.with_start_time(session))));
         let (selected_tx, observed) = watch::channel(state_rx);
         hub.set_observed(session.peer, state.clone());
@@ -58,7 +58,7 @@ impl ObservedNodes {
     }
 }
 
-impl Observers for ObservedNodes {
+impl ObserverFactory for ObservedNodes {
     /// Selects a node, and restores its state if it was observed before.
     fn observer_of(&mut self, session: &SessionInfo) -> Box<dyn Observer> {
         let peer = session.peer;
@@ -72,7 +72,7 @@ impl Observers for ObservedNodes {
         if !is_selected {
             if let Some(previous) = self.visited.back() {
                 let crawls = previous.state.borrow().crawls.clone();
-                state.send_modify(|state| Arc::make_mut(state).crawls.take_over(&crawls));
+                state.send_modify(|state| Arc::make_mut(state).crawls.adopt_if_newer(&crawls));
             }
             self.selected_tx.send_replace(state.subscribe());
         }

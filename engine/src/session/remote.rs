@@ -3,12 +3,12 @@
 //! The node's events arrive through a socket or from a child process, and are spooled to a temporary file for the
 //! player. Commands travel the other way.
 
-mod ask;
+mod batch;
 mod connection;
-mod copying;
+mod copier;
 mod feed;
 mod instances;
-mod pass_on;
+mod relay;
 
 use std::{
     fs::File,
@@ -25,15 +25,15 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::program::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message};
-use crate::{command::Command, recording::Unreadable};
-pub use ask::ask;
+use super::file_commands::{NOT_RECORDING_MESSAGE, already_recording_message, write_error_message};
+use crate::{command::Command, recording::OpenError};
+pub use batch::run_remote_commands;
 use connection::Connection;
-use copying::SpoolCopier;
+use copier::SpoolCopier;
 use feed::Feed;
 pub use instances::other_instances;
 pub(super) use instances::other_recordings;
-pub use pass_on::pass_on;
+pub use relay::relay_stdio;
 
 /// The time between two attempts to connect, or to create a spool file.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,14 +44,14 @@ const RESTART_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How to reach a node in another process.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Place {
+pub enum AttachTarget {
     /// The socket of `kadscope serve`.
     Socket(PathBuf),
     /// The command line of a program that prints the node's events and reads commands, such as `ssh`.
     Command(Vec<String>),
 }
 
-impl Place {
+impl AttachTarget {
     /// Returns the path or command line as the user typed it.
     pub fn name(&self) -> String {
         match self {
@@ -76,11 +76,11 @@ impl ViewerId {
 
 /// A handle to a node in another process.
 #[derive(Clone)]
-pub struct Remote(Arc<Shared>);
+pub struct RemoteNode(Arc<Shared>);
 
 /// The state that the handles share with the threads that receive events and send commands.
 struct Shared {
-    place: Place,
+    place: AttachTarget,
     viewer_id: ViewerId,
     /// The program that embeds the node, if it is not kadscope. Such a program accepts no commands.
     host_program: Option<String>,
@@ -96,18 +96,18 @@ struct Shared {
     recording: Mutex<Option<SpoolCopier>>,
 }
 
-impl Remote {
+impl RemoteNode {
     /// Connects to the node, and returns once its first event has arrived.
     ///
     /// # Errors
     /// Returns an error if the connection cannot be established.
-    pub(super) fn connect(place: Place) -> Result<Self, Unreadable> {
+    pub(super) fn connect(place: AttachTarget) -> Result<Self, OpenError> {
         let viewer_id = ViewerId::random();
         let mut connection = Connection::open(&place, Some(&viewer_id))?;
         let mut feed = Feed::new()?;
         feed.on_connected(&connection.first_line)?;
 
-        if let Place::Socket(path) = &place {
+        if let AttachTarget::Socket(path) = &place {
             let others = other_instances(path);
             if !others.is_empty() {
                 let commands = instances::format_attach_commands(&others);
@@ -195,7 +195,7 @@ impl Remote {
     }
 
     /// Removes a recording that has stopped by itself, and returns its result.
-    pub fn recording_failed(&self) -> Option<Result<String, String>> {
+    pub fn take_finished_recording(&self) -> Option<Result<String, String>> {
         self.0.recording.lock().take_if(|copier| !copier.is_running()).map(SpoolCopier::stop)
     }
 
@@ -208,7 +208,7 @@ impl Remote {
     }
 
     /// Closes the connection and stops the recording. Returns a message if the recording is incomplete.
-    pub fn end(&self) -> Option<String> {
+    pub fn close(&self) -> Option<String> {
         self.0.is_closed.store(true, Relaxed);
         *self.0.writer.lock() = None;
 
@@ -231,8 +231,8 @@ impl Shared {
                 feed = new_feed;
             } else {
                 let warning = match &self.place {
-                    Place::Socket(path) => format!("lost the connection to {}; trying again", path.display()),
-                    Place::Command(_) => format!("{} ended: {reason}. {RESTART_HINT}", self.place.name()),
+                    AttachTarget::Socket(path) => format!("lost the connection to {}; trying again", path.display()),
+                    AttachTarget::Command(_) => format!("{} ended: {reason}. {RESTART_HINT}", self.place.name()),
                 };
                 let _ = feed.warn(warning);
             }
@@ -259,7 +259,7 @@ impl Shared {
     ///
     /// Returns `None` if the remote is closed first.
     fn reconnect(&self, feed: &mut Feed) -> Option<Connection> {
-        let is_child_process = matches!(self.place, Place::Command(_));
+        let is_child_process = matches!(self.place, AttachTarget::Command(_));
         while !self.is_closed.load(Relaxed) {
             if is_child_process && !self.restart_requested.swap(false, Relaxed) {
                 thread::sleep(RESTART_CHECK_INTERVAL);

@@ -18,15 +18,15 @@ use tokio::{
 };
 
 use super::{
-    Commands, Hub, Inbox, PLAYER_QUEUE_CAPACITY, Place, Session,
-    past::Past,
-    playback::{Link, PlayerCommand, Replay},
-    remote::{Remote, other_recordings},
+    AttachTarget, CommandSender, CommandTarget, Hub, PLAYER_QUEUE_CAPACITY, Session,
+    playback::{LinkState, PlaybackState, PlayerCommand},
+    remote::{RemoteNode, other_recordings},
+    replay_model::ReplayModel,
 };
 use crate::{
-    command::{NameMatch, SPEEDS, parse},
+    command::{NameMatch, SPEED_EXPONENTS, parse},
     dht::Timestamp,
-    recording::{Milestone, Player, Unreadable},
+    recording::{Milestone, OpenError, Player},
     state::{DemoNetwork, State},
     text::Lines,
 };
@@ -50,15 +50,15 @@ const MAX_SCRIPT_PROBE_LINES: usize = 100;
 enum LiveSource {
     /// A file that another process is writing.
     File(PathBuf),
-    Remote(Remote),
+    Remote(RemoteNode),
 }
 
 /// A recording that is being played.
-pub struct Replayed {
+pub struct ReplaySession {
     /// Stands in for the session of a live network.
     pub session: Session,
     /// The state of the player.
-    pub replay: watch::Receiver<Replay>,
+    pub playback: watch::Receiver<PlaybackState>,
 }
 
 /// Opens a recording and starts to play it.
@@ -68,7 +68,7 @@ pub struct Replayed {
 ///
 /// # Errors
 /// Returns an error if the file cannot be read or is not a recording.
-pub fn replay(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> Result<Replayed, Unreadable> {
+pub fn replay(path: &Path, present_lecture: bool, on_progress: &dyn Fn(u64)) -> Result<ReplaySession, OpenError> {
     let mut player = open_recording(path, on_progress)?;
     seek_to_initial_state(&mut player)?;
     let is_lecture = present_lecture && seek_to_lecture_start(&mut player);
@@ -89,23 +89,23 @@ pub struct LectureStop<'a> {
 ///
 /// # Errors
 /// Returns an error if the file cannot be read or is not a recording.
-pub fn each_stop(path: &Path, mut visit: impl FnMut(LectureStop) -> bool) -> Result<(), Unreadable> {
+pub fn for_each_stop(path: &Path, mut visit: impl FnMut(LectureStop) -> bool) -> Result<(), OpenError> {
     let mut player = open_recording(path, &|_| ())?;
     seek_to_initial_state(&mut player)?;
     let is_lecture = seek_to_lecture_start(&mut player);
 
-    let mut command_count = player.past().command_count();
-    while let Some(state) = player.past().state() {
-        let past = player.past();
+    let mut command_count = player.state().command_count();
+    while let Some(state) = player.state().state() {
+        let past = player.state();
         let follows_command = past.command_count() > command_count;
         command_count = past.command_count();
 
         let should_continue =
             visit(LectureStop { state, demo: past.demo(), now: event_time(&player), follows_command });
-        if !should_continue || player.next_at().is_none() {
+        if !should_continue || player.next_event_time().is_none() {
             break;
         }
-        player.forward_to(|milestone| if is_lecture { milestone.press } else { milestone.round });
+        player.seek_next(|milestone| if is_lecture { milestone.key_press_ended } else { milestone.round_ended });
     }
     Ok(())
 }
@@ -114,8 +114,8 @@ pub fn each_stop(path: &Path, mut visit: impl FnMut(LectureStop) -> bool) -> Res
 ///
 /// # Errors
 /// Returns an error if the file cannot be read or is not a recording.
-pub fn attach(path: &Path) -> Result<Replayed, Unreadable> {
-    let player = Player::follow(path, Past::default())?;
+pub fn attach_to_file(path: &Path) -> Result<ReplaySession, OpenError> {
+    let player = Player::follow(path, ReplayModel::default())?;
     follow(player, LiveSource::File(path.to_owned()))
 }
 
@@ -123,26 +123,26 @@ pub fn attach(path: &Path) -> Result<Replayed, Unreadable> {
 ///
 /// # Errors
 /// Returns an error if the connection cannot be established.
-pub fn look_into(place: Place) -> Result<Replayed, Unreadable> {
-    let remote = Remote::connect(place)?;
+pub fn attach_to_node(place: AttachTarget) -> Result<ReplaySession, OpenError> {
+    let remote = RemoteNode::connect(place)?;
     let player = open_remote(&remote)?;
     follow(player, LiveSource::Remote(remote))
 }
 
-fn follow(mut player: Player<Past>, source: LiveSource) -> Result<Replayed, Unreadable> {
+fn follow(mut player: Player<ReplayModel>, source: LiveSource) -> Result<ReplaySession, OpenError> {
     seek_to_first_event(&mut player)?;
     spawn_player(player, Some(source), false)
 }
 
-fn open_recording(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Player<Past>, Unreadable> {
-    match Player::open_with_progress(path, Past::default(), on_progress) {
-        Err(Unreadable::Other(_)) if is_script(path) => Err(Unreadable::Script),
+fn open_recording(path: &Path, on_progress: &dyn Fn(u64)) -> Result<Player<ReplayModel>, OpenError> {
+    match Player::open_with_progress(path, ReplayModel::default(), on_progress) {
+        Err(OpenError::InvalidFirstLine(_)) if is_script(path) => Err(OpenError::IsScript),
         result => result,
     }
 }
 
-fn open_remote(remote: &Remote) -> Result<Player<Past>, Unreadable> {
-    Player::follow_file(remote.spool_file(), Duration::ZERO, Past::default())
+fn open_remote(remote: &RemoteNode) -> Result<Player<ReplayModel>, OpenError> {
+    Player::follow_file(remote.spool_file(), Duration::ZERO, ReplayModel::default())
 }
 
 /// Returns whether one of the first lines of a file is a command.
@@ -156,22 +156,22 @@ fn is_script(path: &Path) -> bool {
 }
 
 /// Returns the number of events that the player has applied.
-fn events_applied(player: &Player<Past>) -> u64 {
-    let (count, _) = player.place();
+fn events_applied(player: &Player<ReplayModel>) -> u64 {
+    let (count, _) = player.position();
     count
 }
 
 /// Returns the time of the last event that the player has applied.
-fn event_time(player: &Player<Past>) -> Timestamp {
-    let (_, time) = player.place();
+fn event_time(player: &Player<ReplayModel>) -> Timestamp {
+    let (_, time) = player.position();
     time
 }
 
 /// Applies the first event, which must identify the node.
-fn seek_to_first_event(player: &mut Player<Past>) -> Result<(), Unreadable> {
-    player.to_event(1);
-    if player.past().state().is_none() {
-        return Err(Unreadable::NoNode);
+fn seek_to_first_event(player: &mut Player<ReplayModel>) -> Result<(), OpenError> {
+    player.seek_to_event(1);
+    if player.state().state().is_none() {
+        return Err(OpenError::MissingNode);
     }
     Ok(())
 }
@@ -179,41 +179,45 @@ fn seek_to_first_event(player: &mut Player<Past>) -> Result<(), Unreadable> {
 /// Seeks to where the node has reported its initial state, because the screen is empty until then.
 ///
 /// Stays at the first event if that does not happen near the start of the recording.
-fn seek_to_initial_state(player: &mut Player<Past>) -> Result<(), Unreadable> {
+fn seek_to_initial_state(player: &mut Player<ReplayModel>) -> Result<(), OpenError> {
     seek_to_first_event(player)?;
 
-    let has_content = |state: &State| (state.has_arrived && state.program.has_table) || !state.queries.is_empty();
-    while player.next_at().is_some_and(|time| time < INITIAL_STATE_DEADLINE) {
+    let has_content = |state: &State| (state.has_snapshot && state.program.has_table) || !state.queries.is_empty();
+    while player.next_event_time().is_some_and(|time| time < INITIAL_STATE_DEADLINE) {
         player.step();
-        if player.past().state().is_some_and(has_content) {
+        if player.state().state().is_some_and(has_content) {
             return Ok(());
         }
     }
-    player.to_event(1);
+    player.seek_to_event(1);
     Ok(())
 }
 
 /// Seeks to just before the presenter's first key press, so that the next press repeats it.
 ///
 /// Returns `false` and restores the position if the recording is not a lecture.
-fn seek_to_lecture_start(player: &mut Player<Past>) -> bool {
+fn seek_to_lecture_start(player: &mut Player<ReplayModel>) -> bool {
     let start = events_applied(player);
-    player.forward_to(|milestone| milestone.press);
+    player.seek_next(|milestone| milestone.key_press_ended);
 
-    let is_lecture = !player.past().demo().caption.is_empty();
+    let is_lecture = !player.state().demo().caption.is_empty();
     if !is_lecture {
-        player.to_event(start);
+        player.seek_to_event(start);
     }
     is_lecture
 }
 
 /// Spawns the task that plays the recording from the player's current position.
-fn spawn_player(player: Player<Past>, source: Option<LiveSource>, is_lecture: bool) -> Result<Replayed, Unreadable> {
-    let state = player.past().shared_state().ok_or(Unreadable::NoNode)?;
+fn spawn_player(
+    player: Player<ReplayModel>,
+    source: Option<LiveSource>,
+    is_lecture: bool,
+) -> Result<ReplaySession, OpenError> {
+    let state = player.state().shared_state().ok_or(OpenError::MissingNode)?;
     let (state_tx, state_rx) = watch::channel(state);
     let (selected_tx, observed) = watch::channel(state_rx);
-    let (demo_tx, demo) = watch::channel(player.past().demo().clone());
-    let (playback_tx, playback_rx) = watch::channel(Replay::default());
+    let (demo_tx, demo) = watch::channel(player.state().demo().clone());
+    let (playback_tx, playback_rx) = watch::channel(PlaybackState::default());
     let (commands_tx, commands_rx) = mpsc::channel(PLAYER_QUEUE_CAPACITY);
 
     let clock = DisplayClock::new(event_time(&player));
@@ -225,11 +229,17 @@ fn spawn_player(player: Player<Past>, source: Option<LiveSource>, is_lecture: bo
         Some(LiveSource::Remote(remote)) => (Some(remote.name().into()), Some(remote.clone())),
         None => (None, None),
     };
-    let playback = Replay { playing: !is_lecture, is_live: source.is_some(), is_lecture, place, ..Replay::default() };
+    let playback = PlaybackState {
+        is_playing: !is_lecture,
+        is_live: source.is_some(),
+        is_lecture,
+        source_name: place,
+        ..PlaybackState::default()
+    };
 
     let mut replay_task = ReplayTask {
         published_event: Some(events_applied(&player)),
-        published_demo: Arc::clone(player.past().shared_demo()),
+        published_demo: Arc::clone(player.state().shared_demo()),
         player,
         state_tx,
         demo_tx,
@@ -249,8 +259,8 @@ fn spawn_player(player: Player<Past>, source: Option<LiveSource>, is_lecture: bo
         Ok(())
     });
 
-    let commands = Commands::new(Inbox::Replay(commands_tx, remote), hub);
-    Ok(Replayed { session: Session { task, observed, demo, commands }, replay: playback_rx })
+    let commands = CommandSender::new(CommandTarget::Replay(commands_tx, remote), hub);
+    Ok(ReplaySession { session: Session { task, observed, demo, commands }, playback: playback_rx })
 }
 
 /// Returns the name of a followed file, along with the files that other instances of the program record to.
@@ -264,19 +274,19 @@ fn describe_followed_file(path: &Path) -> String {
 /// Opens the file that has replaced the one that `current` follows.
 ///
 /// If the new file continues the same session, the state carries over.
-fn follow_replacement(current: &mut Player<Past>, path: &Path) -> Result<Player<Past>, Unreadable> {
-    let mut replacement = Player::follow(path, Past::default())?;
-    replacement.to_event(1);
+fn follow_replacement(current: &mut Player<ReplayModel>, path: &Path) -> Result<Player<ReplayModel>, OpenError> {
+    let mut replacement = Player::follow(path, ReplayModel::default())?;
+    replacement.seek_to_event(1);
 
     // Apply what is left of the old file.
-    current.look_again();
+    current.poll_new_events();
     while current.step() {}
 
     let session_id =
-        |player: &Player<Past>| player.past().state().map(|state| (state.session.peer, state.session.started));
+        |player: &Player<ReplayModel>| player.state().state().map(|state| (state.session.peer, state.session.started));
     let is_continuation =
         session_id(&replacement) == session_id(current) && event_time(&replacement) >= event_time(current);
-    if is_continuation { Player::follow(path, current.past().clone()) } else { Ok(replacement) }
+    if is_continuation { Player::follow(path, current.state().clone()) } else { Ok(replacement) }
 }
 
 /// The displayed time, which the replay task sets and the hub reads.
@@ -301,12 +311,12 @@ impl DisplayClock {
 
 /// Plays a recording, and publishes the states and the position.
 struct ReplayTask {
-    player: Player<Past>,
+    player: Player<ReplayModel>,
     state_tx: watch::Sender<Arc<State>>,
     demo_tx: watch::Sender<DemoNetwork>,
     /// The playback state to publish next.
-    playback: Replay,
-    playback_tx: watch::Sender<Replay>,
+    playback: PlaybackState,
+    playback_tx: watch::Sender<PlaybackState>,
     clock: DisplayClock,
     source: Option<LiveSource>,
     last_advance: Instant,
@@ -322,21 +332,21 @@ impl ReplayTask {
         loop {
             self.publish();
 
-            let interval = if self.playback.playing { FRAME_INTERVAL } else { PAUSED_FRAME_INTERVAL };
-            let is_reading = self.source.is_some() || !self.playback.is_whole;
+            let interval = if self.playback.is_playing { FRAME_INTERVAL } else { PAUSED_FRAME_INTERVAL };
+            let is_reading = self.source.is_some() || !self.playback.is_fully_read;
             select! {
                 command = commands.recv() => match command {
                     Some(command) => self.on_command(command),
                     None => return,
                 },
-                () = sleep(interval), if self.playback.playing || is_reading => self.advance(),
+                () = sleep(interval), if self.playback.is_playing || is_reading => self.advance(),
             }
         }
     }
 
     fn on_command(&mut self, command: PlayerCommand) {
         // While a live view is disconnected, the play key restarts the command that provided the connection.
-        if command == PlayerCommand::Toggle
+        if command == PlayerCommand::TogglePlay
             && self.playback.is_live
             && let Some(LiveSource::Remote(remote)) = &self.source
             && !remote.is_connected()
@@ -349,37 +359,37 @@ impl ReplayTask {
         match command {
             // Changing the speed affects neither the position nor the live view.
             PlayerCommand::Speed(faster) => {
-                self.set_speed(self.playback.speed + if faster { 1 } else { -1 });
+                self.set_speed(self.playback.speed_exponent + if faster { 1 } else { -1 });
                 return;
             }
-            PlayerCommand::SpeedTo(exponent) => {
+            PlayerCommand::SetSpeed(exponent) => {
                 self.set_speed(exponent);
                 return;
             }
-            PlayerCommand::Toggle => self.toggle_playing(),
+            PlayerCommand::TogglePlay => self.toggle_playing(),
             PlayerCommand::Events(offset) => {
-                self.playback.playing = false;
-                self.player.to_event(previous_position.saturating_add_signed(offset).max(1));
+                self.playback.is_playing = false;
+                self.player.seek_to_event(previous_position.saturating_add_signed(offset).max(1));
             }
-            PlayerCommand::Round(forward) => self.seek_to_milestone(forward, |milestone| milestone.round),
-            PlayerCommand::Press(forward) => self.seek_to_milestone(forward, |milestone| milestone.press),
-            PlayerCommand::Query(forward) => self.seek_to_milestone(forward, |milestone| milestone.query),
-            PlayerCommand::To(time) => self.seek_to_time(Timestamp::from(time)),
-            PlayerCommand::Part(percent) => {
-                let end = self.player.end();
-                let begin = self.player.overview().begin;
+            PlayerCommand::Round(forward) => self.seek_to_milestone(forward, |milestone| milestone.round_ended),
+            PlayerCommand::Press(forward) => self.seek_to_milestone(forward, |milestone| milestone.key_press_ended),
+            PlayerCommand::Query(forward) => self.seek_to_milestone(forward, |milestone| milestone.query_started),
+            PlayerCommand::SeekTime(time) => self.seek_to_time(Timestamp::from(time)),
+            PlayerCommand::SeekPercent(percent) => {
+                let end = self.player.wait_for_end_time();
+                let begin = self.player.overview().start;
                 self.seek_to_time(begin.after(end.since(begin) * u32::from(percent) / 100));
             }
-            PlayerCommand::Start => self.player.to_event(1),
-            PlayerCommand::End => self.player.to_end(),
+            PlayerCommand::Start => self.player.seek_to_event(1),
+            PlayerCommand::End => self.player.seek_to_end(),
         }
         self.playback.is_live = self.source.is_some() && command == PlayerCommand::End;
         self.last_advance = Instant::now();
 
         // The displayed time may lie between two events after a pause or a seek by time.
         let snaps_to_event = match command {
-            PlayerCommand::Toggle => events_applied(&self.player) != previous_position,
-            PlayerCommand::To(_) | PlayerCommand::Part(_) => false,
+            PlayerCommand::TogglePlay => events_applied(&self.player) != previous_position,
+            PlayerCommand::SeekTime(_) | PlayerCommand::SeekPercent(_) => false,
             _ => true,
         };
         if snaps_to_event {
@@ -388,30 +398,30 @@ impl ReplayTask {
     }
 
     fn set_speed(&mut self, exponent: i32) {
-        self.playback.speed = exponent.clamp(*SPEEDS.start(), *SPEEDS.end());
+        self.playback.speed_exponent = exponent.clamp(*SPEED_EXPONENTS.start(), *SPEED_EXPONENTS.end());
     }
 
     /// Plays or pauses. At the end of a finished recording, playback restarts from the beginning.
     fn toggle_playing(&mut self) {
-        if !self.playback.playing && self.player.next_at().is_none() && self.source.is_none() {
-            self.player.to_event(1);
+        if !self.playback.is_playing && self.player.next_event_time().is_none() && self.source.is_none() {
+            self.player.seek_to_event(1);
         }
-        self.playback.playing = !self.playback.playing;
+        self.playback.is_playing = !self.playback.is_playing;
     }
 
     fn seek_to_milestone(&mut self, forward: bool, predicate: impl Fn(Milestone) -> bool) {
-        self.playback.playing = false;
+        self.playback.is_playing = false;
         if forward {
-            self.player.forward_to(predicate);
+            self.player.seek_next(predicate);
         } else {
-            self.player.back_to(predicate);
+            self.player.seek_previous(predicate);
         }
     }
 
     fn seek_to_time(&mut self, time: Timestamp) {
-        self.player.to_time(time);
+        self.player.seek_to_time(time);
         if events_applied(&self.player) == 0 {
-            self.player.to_event(1);
+            self.player.seek_to_event(1);
         }
         self.clock.set(time.max(event_time(&self.player)).min(self.player.overview().end));
     }
@@ -422,30 +432,30 @@ impl ReplayTask {
         self.last_advance = Instant::now();
 
         if let Some(present) = self.player.now() {
-            self.player.look_again();
+            self.player.poll_new_events();
             self.reopen_if_replaced();
             if self.playback.is_live {
                 self.catch_up(present);
                 return;
             }
         }
-        if self.playback.playing {
+        if self.playback.is_playing {
             self.play_for(elapsed);
         }
     }
 
     /// Applies as many of the available events as fit into this frame, and displays the present.
     fn catch_up(&mut self, present: Timestamp) {
-        while self.player.next_at().is_some() && self.has_time_left() {
+        while self.player.next_event_time().is_some() && self.has_time_left() {
             self.player.step();
         }
-        self.playback.playing = true;
+        self.playback.is_playing = true;
         self.clock.set(present);
     }
 
     /// Plays the part of the recording that takes `elapsed` at the current speed.
     fn play_for(&mut self, elapsed: Duration) {
-        let micros = elapsed.as_secs_f64() * 1e6 * 2_f64.powi(self.playback.speed);
+        let micros = elapsed.as_secs_f64() * 1e6 * 2_f64.powi(self.playback.speed_exponent);
         #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a frame covers hours at most")]
         let target = Timestamp(self.clock.get().0.saturating_add(micros as u64));
 
@@ -458,9 +468,9 @@ impl ReplayTask {
             }
         }
 
-        let next_event_time = self.player.next_at();
+        let next_event_time = self.player.next_event_time();
         self.playback.is_live = next_event_time.is_none() && self.source.is_some();
-        self.playback.playing = next_event_time.is_some() || self.playback.is_live;
+        self.playback.is_playing = next_event_time.is_some() || self.playback.is_live;
 
         // The clock stops at the last applied event if the recording has ended, or if not all events fit into the
         // frame.
@@ -469,7 +479,7 @@ impl ReplayTask {
     }
 
     fn has_event_until(&mut self, time: Timestamp) -> bool {
-        self.player.next_at().is_some_and(|next| next <= time)
+        self.player.next_event_time().is_some_and(|next| next <= time)
     }
 
     fn has_time_left(&self) -> bool {
@@ -512,7 +522,7 @@ impl ReplayTask {
     }
 
     fn publish_states(&mut self) {
-        let past = self.player.past();
+        let past = self.player.state();
         if let Some(state) = past.shared_state() {
             self.state_tx.send_replace(state);
         }
@@ -536,21 +546,21 @@ impl ReplayTask {
         }
 
         let link = match &self.source {
-            Some(LiveSource::Remote(remote)) if remote.is_connected() => Some(Link::Connected),
-            Some(LiveSource::Remote(_)) => Some(Link::Lost),
+            Some(LiveSource::Remote(remote)) if remote.is_connected() => Some(LinkState::Connected),
+            Some(LiveSource::Remote(_)) => Some(LinkState::Lost),
             Some(LiveSource::File(_)) | None => None,
         };
-        self.playback = Replay {
+        self.playback = PlaybackState {
             now,
-            begin: overview.begin,
+            begin: overview.start,
             end,
             link,
-            event: position,
-            events: overview.events,
-            is_whole: overview.is_whole,
+            event_index: position,
+            event_count: overview.event_count,
+            is_fully_read: overview.is_complete,
             marks: Arc::new(overview.marks),
-            mark: overview.mark,
-            clocks: overview.clocks,
+            micros_per_mark: overview.micros_per_mark,
+            wall_clock_anchors: overview.clocks,
             ..std::mem::take(&mut self.playback)
         };
     }

@@ -24,7 +24,7 @@ impl Signal {
 /// # Errors
 /// Returns an error if a signal handler cannot be installed.
 #[cfg(unix)]
-pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
+pub fn shutdown_signal() -> io::Result<impl Future<Output = Signal>> {
     let hangups = if is_hangup_ignored() { Hangups::never() } else { Hangups::new()? };
     termination_signal(hangups)
 }
@@ -37,7 +37,7 @@ pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
 /// # Errors
 /// Returns an error if a signal handler cannot be installed.
 #[cfg(unix)]
-pub fn stopped_service() -> io::Result<(impl Future<Output = Signal>, Hangups)> {
+pub fn service_shutdown_signal() -> io::Result<(impl Future<Output = Signal>, Hangups)> {
     let ends_with_terminal = std::fs::File::open("/dev/tty").is_ok() && !is_hangup_ignored();
     let hangups = Hangups::new()?;
     if ends_with_terminal {
@@ -59,7 +59,7 @@ fn termination_signal(mut hangups: Hangups) -> io::Result<impl Future<Output = S
             _ = terminated.recv() => Signal { name: "SIGTERM", number: 15 },
             _ = interrupted.recv() => Signal { name: "SIGINT", number: 2 },
             _ = quit.recv() => Signal { name: "SIGQUIT", number: 3 },
-            () = hangups.next() => Signal::HANGUP,
+            () = hangups.recv() => Signal::HANGUP,
         }
     })
 }
@@ -83,7 +83,7 @@ impl Hangups {
     }
 
     /// Waits for the next hangup.
-    pub async fn next(&mut self) {
+    pub async fn recv(&mut self) {
         match &mut self.0 {
             Some(hangups) => _ = hangups.recv().await,
             None => std::future::pending().await,
@@ -110,7 +110,7 @@ fn is_hangup_ignored() -> bool {
 /// # Errors
 /// Returns an error if a handler cannot be installed.
 #[cfg(windows)]
-pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
+pub fn shutdown_signal() -> io::Result<impl Future<Output = Signal>> {
     use tokio::signal::windows::{ctrl_break, ctrl_c, ctrl_close, ctrl_shutdown};
 
     let mut interrupted = ctrl_c()?;
@@ -127,12 +127,12 @@ pub fn stopped() -> io::Result<impl Future<Output = Signal>> {
     })
 }
 
-/// Behaves like [`stopped`], because this platform has no SIGHUP.
+/// Behaves like [`shutdown_signal`], because this platform has no SIGHUP.
 ///
 /// # Errors
 /// Returns an error if a handler cannot be installed.
 #[cfg(not(unix))]
-pub fn stopped_service() -> io::Result<(impl Future<Output = Signal>, Hangups)> {
+pub fn service_shutdown_signal() -> io::Result<(impl Future<Output = Signal>, Hangups)> {
     Ok((stopped()?, Hangups))
 }
 
@@ -143,7 +143,7 @@ pub struct Hangups;
 #[cfg(not(unix))]
 impl Hangups {
     /// Never completes.
-    pub async fn next(&mut self) {
+    pub async fn recv(&mut self) {
         std::future::pending().await
     }
 }

@@ -9,21 +9,21 @@ use crate::{
         Direction, Event, Failure, Multiaddr, NodeEvent, Quorum, RecordOrigin, RemoteTable, SessionInfo,
         StoredProvider, StoredRecord, Timestamp,
     },
-    state::{Lookup, Peer, Query, State, Status, records::KeptRecord},
+    state::{Lookup, Peer, PeerStatus, Query, State, records::RecordEntry},
 };
 
 /// Returns the events that rebuild `state`.
 pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
-    let uptime = now.since(state.records.stores.start);
+    let uptime = now.since(state.records.schedule.started_at);
     let session = SessionInfo { up: Some(uptime), ..state.session.clone() };
     let mut events = vec![Event::Node(NodeEvent::Session(session))];
 
-    if state.clock.is_some()
-        && let Some(time) = state.time_of_day(now)
+    if state.wall_clock_anchor.is_some()
+        && let Some(time) = state.wall_clock_at(now)
     {
         events.push(Event::Clock { time });
     }
-    for address in &state.listening {
+    for address in &state.listen_addresses {
         events.push(Event::Node(NodeEvent::Listening { address: address.clone() }));
     }
     if state.quorum != Quorum::One {
@@ -34,7 +34,7 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
         push_peer_events(peer, &mut events);
     }
     if !state.mdns.interfaces.is_empty() {
-        events.push(Event::Mdns(state.mdns.report(now)));
+        events.push(Event::Mdns(state.mdns.to_report(now)));
     }
     push_remote_table_events(state, &mut events);
 
@@ -42,16 +42,16 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
     for (_, record) in state.records.iter().rev() {
         events.push(Event::Node(record_event(record, now)));
     }
-    for record in state.unsent.iter() {
-        events.push(Event::RecordUnsent { key: record.key.clone(), what: record.kind, query: None });
+    for record in state.unsent_records.iter() {
+        events.push(Event::RecordUnsent { key: record.key.clone(), kind: record.kind, query: None });
     }
-    events.push(Event::Node(NodeEvent::Requests(Box::new(state.requests.summary(now)))));
+    events.push(Event::Node(NodeEvent::Requests(Box::new(state.requests.snapshot(now)))));
 
     events.extend(state.queries.running().map(query_started_event).map(Event::Node));
     if let Some(step) = state.paused {
         events.push(Event::Paused);
         if step > 0 {
-            events.push(Event::Stepped { step, asks: Vec::new() });
+            events.push(Event::Stepped { step, queried_peers: Vec::new() });
         }
     }
     events
@@ -59,41 +59,41 @@ pub(super) fn to_events(state: &State, now: Timestamp) -> Vec<Event> {
 
 /// Appends the events for the routing tables that were read from other peers, and for the reads that failed.
 fn push_remote_table_events(state: &State, events: &mut Vec<Event>) {
-    for read in state.tables.iter() {
-        let earlier_tables = read.before.iter().map(|(_, table)| table);
+    for read in state.remote_tables.iter() {
+        let earlier_tables = read.previous.iter().map(|(_, table)| table);
         events.extend(earlier_tables.cloned().map(Event::RemoteTable));
-        if let Some(truth) = &read.truth {
+        if let Some(truth) = &read.true_entries {
             events.push(Event::TrueTable { peer: read.table.peer, entries: truth.iter().copied().collect() });
         }
         events.push(Event::RemoteTable(read.table.clone()));
     }
 
-    for (peer, (_, reason)) in state.tables.all_unread() {
-        let table = RemoteTable::unread(*peer, Duration::ZERO, reason.clone());
+    for (peer, (_, reason)) in state.remote_tables.failed_reads() {
+        let table = RemoteTable::failed(*peer, Duration::ZERO, reason.clone());
         events.push(Event::RemoteTable(Arc::new(table)));
     }
 }
 
 fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
     let id = peer.id;
-    for via in &peer.via {
+    for via in &peer.sources {
         events.push(Event::Node(NodeEvent::PeerDiscovered { peer: id, via: *via, addresses: peer.addresses.clone() }));
     }
-    if peer.lapsed {
+    if peer.is_mdns_expired {
         events.push(Event::PeerExpired { peer: id });
     }
 
     match peer.status {
-        Status::Connected => events.push(Event::Node(NodeEvent::Connected {
+        PeerStatus::Connected => events.push(Event::Node(NodeEvent::Connected {
             peer: id,
             direction: peer.direction.unwrap_or(Direction::Out),
             address: peer.addresses.first().cloned().unwrap_or_else(Multiaddr::empty),
         })),
-        Status::Gone => {
-            let failure = peer.failure.clone().unwrap_or(Failure::Other(String::new()));
+        PeerStatus::Unreachable => {
+            let failure = peer.last_failure.clone().unwrap_or(Failure::Other(String::new()));
             events.push(Event::Node(NodeEvent::DialFailed { peer: id, failure }));
         }
-        Status::Known => {}
+        PeerStatus::Known => {}
     }
 
     if let Some(agent) = &peer.agent {
@@ -109,11 +109,11 @@ fn push_peer_events(peer: &Peer, events: &mut Vec<Event>) {
     }
 }
 
-fn record_event(record: &KeptRecord, now: Timestamp) -> NodeEvent {
-    let KeptRecord { item, size, value, publisher, expires, .. } = record;
+fn record_event(record: &RecordEntry, now: Timestamp) -> NodeEvent {
+    let RecordEntry { identity: item, size, value, publisher, expires_at: expires, .. } = record;
     let key = item.key.clone();
     let how = Some(RecordOrigin::Held);
-    let from = record.from();
+    let from = record.sender();
     let expires_in = expires.map(|expiry| expiry.since(now));
 
     match item.provider() {
@@ -136,6 +136,6 @@ fn query_started_event(query: &Query) -> NodeEvent {
         kind: query.kind,
         key: query.key.clone(),
         cause: query.cause,
-        known: query.lookups.first().into_iter().flat_map(Lookup::known).collect(),
+        known: query.lookups.first().into_iter().flat_map(Lookup::initial_peers).collect(),
     }
 }

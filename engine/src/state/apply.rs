@@ -7,15 +7,16 @@ use libp2p::multiaddr::Protocol;
 
 use super::{
     Deferral, Lookup, ProgramReport, Query, RequestLog, State,
-    lookup::{BrokenRule, RuleSet},
-    notices::What,
+    lookup::{RuleSet, RuleViolation},
+    notices::NoticeKind,
     query::RequestTotals,
-    records::Stores,
-    replace, verdict,
+    records::ResendSchedule,
+    set_if_changed, verdict,
 };
 use crate::dht::{
-    Bucket, Cause, Copies, Direction, Event, Key, Kind, MAX_K, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome, PeerId,
-    Phase, Pinged, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, cut, name, tail,
+    Bucket, Cause, CopyReport, Direction, Event, Key, Kind, MAX_K, MdnsReport, Mode, Multiaddr, NodeEvent, Outcome,
+    PeerId, Phase, PingReport, Position, QueryId, Quorum, Rpc, SessionInfo, Timestamp, Verdict, Via, name, short_id,
+    truncate_chars,
 };
 
 /// How far two computed start times may differ and still belong to the same run of a node. They are not exact, because
@@ -37,36 +38,40 @@ impl State {
                 has_resumed || has_changed
             }
             Event::InterfaceUp { name, address } => {
-                let name = cut(name, MAX_INTERFACE_NAME_CHARS);
+                let name = truncate_chars(name, MAX_INTERFACE_NAME_CHARS);
                 let text = format!("{name} is up: this machine has the address {address}");
-                self.notices.add(What::Good(text), now)
+                self.notices.add(NoticeKind::Success(text), now)
             }
             Event::InterfaceDown { name, address } => {
-                let name = cut(name, MAX_INTERFACE_NAME_CHARS);
+                let name = truncate_chars(name, MAX_INTERFACE_NAME_CHARS);
                 let text = format!(
                     "{name} is down or has another address: this machine can no longer be reached at {address}"
                 );
-                self.notices.add(What::Bad(text), now)
+                self.notices.add(NoticeKind::Problem(text), now)
             }
-            Event::Clock { time } => replace(&mut self.clock, Some((now, *time))),
-            Event::QuorumChanged { quorum } => replace(&mut self.quorum, *quorum),
-            Event::PeerExpired { peer } => self.peers.lapsed(*peer),
+            Event::Clock { time } => set_if_changed(&mut self.wall_clock_anchor, Some((now, *time))),
+            Event::QuorumChanged { quorum } => set_if_changed(&mut self.quorum, *quorum),
+            Event::PeerExpired { peer } => self.peers.on_mdns_expired(*peer),
             Event::PeerForgotten { peer } => self.on_peer_forgotten(peer),
             Event::Mdns(report) => self.on_mdns_report(report, now),
-            Event::Command { n: command_id, line } => self.notices.begin(*command_id, line, now),
-            Event::CommandFinished { n: command_id, answer } => self.notices.end(*command_id, answer.clone(), now),
+            Event::Command { command_id, line } => self.notices.on_command_started(*command_id, line, now),
+            Event::CommandFinished { command_id, answer } => {
+                self.notices.on_command_finished(*command_id, answer.clone(), now)
+            }
             Event::ReadBack { query, holders } => {
-                self.add_follow_up_result(*query, |query| query.read_back = Some(*holders), now)
+                self.add_follow_up_result(*query, |query| query.read_back_count = Some(*holders), now)
             }
             Event::RegionStored { query, region } => {
                 self.add_follow_up_result(*query, |query| query.region = Some(*region), now)
             }
-            Event::StoreChecked { query, held } => {
-                self.add_follow_up_result(*query, |query| query.held = Some(held.iter().copied().collect()), now)
-            }
-            Event::RecordUnsent { key, what, query } => self.on_record_unsent(*what, key, *query),
-            Event::RecordSent { key, what, query } => self.on_record_sent(*what, key, *query),
-            Event::SendCanceled { key, what } => self.unsent.remove(*what, key),
+            Event::StoreChecked { query, checks: held } => self.add_follow_up_result(
+                *query,
+                |query| query.store_checks = Some(held.iter().copied().collect()),
+                now,
+            ),
+            Event::RecordUnsent { key, kind: what, query } => self.on_record_unsent(*what, key, *query),
+            Event::RecordSent { key, kind: what, query } => self.on_record_sent(*what, key, *query),
+            Event::SendCanceled { key, kind: what } => self.unsent_records.remove(*what, key),
             Event::Copies { query, key, copies } => self.on_copies(*query, key, copies, now),
             Event::CrawlStarted(_) | Event::Crawling(_) | Event::Crawled(_) | Event::CrawlFinished(_) => {
                 self.crawls.apply(event, self.session.peer, now);
@@ -74,16 +79,16 @@ impl State {
             }
             Event::Pinged(pinged) => self.on_ping_result(pinged, now),
             Event::TrueTable { peer, entries } => {
-                self.tables.knows(*peer, entries);
+                self.remote_tables.set_true_entries(*peer, entries);
                 false
             }
-            Event::RemoteTable(table) => self.tables.add_table(table, now),
+            Event::RemoteTable(table) => self.remote_tables.add_table(table, now),
             Event::Paused => self.on_paused(),
-            Event::Stepped { step, asks } => self.on_stepped(*step, asks, now),
-            Event::Resumed => replace(&mut self.paused, None),
+            Event::Stepped { step, queried_peers: asks } => self.on_stepped(*step, asks, now),
+            Event::Resumed => set_if_changed(&mut self.paused, None),
             Event::Looking { name, .. } => self.on_selected(name.clone(), now),
-            Event::Truth { query, truth } => self.queries.change(*query, |query| query.truth = Some(truth.clone())),
-            Event::KeyReport(report) => self.reports.add_report(report, now),
+            Event::Truth { query, truth } => self.queries.update(*query, |query| query.truth = Some(truth.clone())),
+            Event::KeyReport(report) => self.peer_reports.add_key_report(report, now),
             // These events are handled by `DemoNetwork`.
             Event::Caption { .. }
             | Event::NetworkStarted(_)
@@ -91,12 +96,12 @@ impl State {
             | Event::NodeStarted { .. }
             | Event::NodeStopped { .. } => false,
             Event::GuestJoined { peer, .. } => {
-                self.notices.add(What::Good(format!("a guest joined: {} (see F6)", tail(peer))), now)
+                self.notices.add(NoticeKind::Success(format!("a guest joined: {} (see F6)", short_id(peer))), now)
             }
-            Event::GuestLeft { peer, failure } => {
-                self.notices.add(What::Bad(format!("a guest left: {} is unreachable: {failure}", tail(peer))), now)
-            }
-            Event::Notice { warning } => self.notices.add(What::Warned(warning.clone()), now),
+            Event::GuestLeft { peer, failure } => self
+                .notices
+                .add(NoticeKind::Problem(format!("a guest left: {} is unreachable: {failure}", short_id(peer))), now),
+            Event::Notice { warning } => self.notices.add(NoticeKind::Warning(warning.clone()), now),
         }
     }
 
@@ -107,16 +112,16 @@ impl State {
             NodeEvent::NotListening { address } => self.on_not_listening(address, now),
             NodeEvent::ModeChanged { mode } => self.on_mode_changed(*mode, now),
             NodeEvent::PeerDiscovered { peer, via, addresses } => {
-                self.peers.discovered(*peer, *via, addresses.clone(), now)
+                self.peers.on_discovered(*peer, *via, addresses.clone(), now)
             }
             NodeEvent::Connected { peer, direction, address } => {
                 self.on_connected(*peer, *direction, address.clone(), now)
             }
-            NodeEvent::Disconnected { peer, failure } => self.peers.disconnected(*peer, failure.clone(), now),
+            NodeEvent::Disconnected { peer, failure } => self.peers.on_disconnected(*peer, failure.clone(), now),
             NodeEvent::DialFailed { peer, failure } => self.on_dial_failed(*peer, failure, now),
             NodeEvent::Identified { peer, agent, protocols, addresses } => {
                 self.record_identify_latency(peer, now);
-                self.peers.identified(
+                self.peers.on_identified(
                     *peer,
                     agent.clone(),
                     protocols.clone(),
@@ -126,11 +131,11 @@ impl State {
                 )
             }
             NodeEvent::Rtt { peer, rtt } => self.on_rtt(*peer, *rtt, now),
-            NodeEvent::PingFailed { peer } => self.peers.pinged(*peer, None, now),
+            NodeEvent::PingFailed { peer } => self.peers.on_ping(*peer, None, now),
             NodeEvent::RoutingTable { buckets } => self.on_routing_table(buckets, now),
             NodeEvent::RoutingChanged(change) => {
-                self.changes.note(change, now);
-                self.peers.named(change.peer, now);
+                self.routing_changes.record(change, now);
+                self.peers.insert_if_unknown(change.peer, now);
                 true
             }
             NodeEvent::QueryStarted { query, kind, key, cause, known } => {
@@ -157,29 +162,31 @@ impl State {
             | NodeEvent::ProviderRefused { .. } => self.on_store_event(event, now),
             NodeEvent::Requests(requests) => {
                 self.requests.merge_snapshot(requests, now);
-                self.records.snapshot_ends(now);
-                self.has_arrived = true;
+                self.records.finish_snapshot(now);
+                self.has_snapshot = true;
                 self.sample_record_count(now);
                 true
             }
-            NodeEvent::ExternalAddresses { addresses } => replace(&mut self.program.external, Some(addresses.clone())),
+            NodeEvent::ExternalAddresses { addresses } => {
+                set_if_changed(&mut self.program.external_addresses, Some(addresses.clone()))
+            }
             NodeEvent::Serving { peer, obstacle } => {
                 self.program.add_server(*peer, *obstacle);
-                self.peers.serves(*peer, now)
+                self.peers.mark_as_server(*peer, now)
             }
             NodeEvent::QueryCalled(call) => self.queries.on_called(call, now),
             NodeEvent::QueryReturned(returned) => self.queries.on_returned(returned),
             NodeEvent::EarlierChanges { changes } => {
-                if self.changes.is_empty() {
+                if self.routing_changes.is_empty() {
                     for earlier in changes {
-                        self.changes.note(&earlier.change, now.before(earlier.ago));
+                        self.routing_changes.record(&earlier.change, now.before(earlier.ago));
                     }
                 }
                 !changes.is_empty()
             }
             NodeEvent::StoreUnread { more, closed } => {
-                self.records.unlisted += more;
-                replace(&mut self.program.is_store_closed, *closed) || *more > 0
+                self.records.unlisted_count += more;
+                set_if_changed(&mut self.program.is_store_unreadable, *closed) || *more > 0
             }
             NodeEvent::CopyExpired { key, ago } => self.program.on_copy_expired(key, *ago, now),
             NodeEvent::NotPolled { silence } => self.program.on_not_polled(*silence, now),
@@ -197,20 +204,20 @@ impl State {
     ) -> bool {
         // The key of a bootstrap is this node's ID, which users never type.
         if kind != Kind::Bootstrap {
-            self.keys.remember(key);
+            self.known_keys.insert(key);
         }
 
         let lookup = self.initial_lookup(kind, key, initial_peers, now);
         let query = Query {
-            peer: self.target_peer(kind, key),
+            target_peer: self.target_peer(kind, key),
             has_gaps: self.snapshot_at == Some(now),
-            started_at: self.time_of_day(now),
-            ..Query::new(query_id, kind, key.clone(), cause, lookup, self.needed(), now)
+            wall_clock_start: self.wall_clock_at(now),
+            ..Query::new(query_id, kind, key.clone(), cause, lookup, self.quorum_size(), now)
         };
 
         let is_new = self.queries.on_started(query);
         if is_new && cause == Cause::Automatic {
-            self.records.stores.began(kind, now);
+            self.records.schedule.on_query_started(kind, now);
         }
         is_new
     }
@@ -221,21 +228,21 @@ impl State {
         // In libp2p-kad, a bootstrap looks for 20 peers regardless of k.
         let num_results = if kind == Kind::Bootstrap { MAX_K } else { k };
         Lookup::new(key.clone(), &self.peers, initial_peers, num_results.max(1), alpha.max(1), now)
-            .with_rules(self.rules())
+            .with_rules(self.effective_rules())
     }
 
     /// Returns the rule violations to show for a query. Only the queries of external programs have any.
     ///
     /// The tap does not know a program's k and α, so violations of a tapped program are left to `kadscope check`, where
     /// the user can supply both.
-    pub fn broken_by<'a>(&self, query: &'a Query) -> &'a [BrokenRule] {
+    pub fn visible_violations<'a>(&self, query: &'a Query) -> &'a [RuleViolation] {
         let is_tapped = self.snapshot_at.is_some();
         let is_external = self.session.program.is_some() || own_name(&self.session.peer).is_some();
-        if is_external && !is_tapped { &query.broken } else { &[] }
+        if is_external && !is_tapped { &query.violations } else { &[] }
     }
 
     /// Returns the rules that this node's lookups are checked against.
-    pub fn rules(&self) -> RuleSet {
+    pub fn effective_rules(&self) -> RuleSet {
         if let Some(rule_set) = self.rule_set {
             return rule_set;
         }
@@ -256,8 +263,8 @@ impl State {
     fn target_peer(&self, kind: Kind, key: &Key) -> Option<PeerId> {
         let is_known = |peer: &PeerId| *peer == self.session.peer || self.peers.get(peer).is_some();
         match kind {
-            Kind::Bootstrap => name::possible_peer(key),
-            Kind::Closest => name::certain_peer(key).or_else(|| name::possible_peer(key).filter(is_known)),
+            Kind::Bootstrap => name::possible_peer_id(key),
+            Kind::Closest => name::unambiguous_peer_id(key).or_else(|| name::possible_peer_id(key).filter(is_known)),
             _ => None,
         }
     }
@@ -277,19 +284,19 @@ impl State {
         }
 
         // If the last query has just finished, its result is notice enough.
-        if recipients.is_empty() && self.queries.in_flight() == 0 {
+        if recipients.is_empty() && self.queries.running_count() == 0 {
             return true;
         }
 
-        let request_count = self.asked_in(step, recipients).len();
-        self.notices.add(What::Stepped { step, asked: request_count }, now)
+        let request_count = self.user_query_recipients(step, recipients).len();
+        self.notices.add(NoticeKind::Stepped { step, request_count }, now)
     }
 
     /// Returns those `recipients` of a step that a user's query sent a request to, or all of them if no such query is
     /// running. This leaves out the requests of automatic queries, which advance in the same steps.
-    pub(crate) fn asked_in(&self, step: u64, recipients: &[PeerId]) -> Vec<PeerId> {
+    pub(crate) fn user_query_recipients(&self, step: u64, recipients: &[PeerId]) -> Vec<PeerId> {
         let user_lookups: Vec<&Lookup> =
-            self.queries.running().filter(|query| query.is_commanded()).filter_map(Query::lookup).collect();
+            self.queries.running().filter(|query| query.is_from_command()).filter_map(Query::lookup).collect();
         if user_lookups.is_empty() {
             return recipients.to_vec();
         }
@@ -303,38 +310,38 @@ impl State {
 
     fn on_session(&mut self, session: &SessionInfo, now: Timestamp) -> bool {
         // A second session report means that the event stream was interrupted, or that the node was restarted.
-        if self.has_begun {
+        if self.has_session {
             if session.started == self.session.started {
                 self.reset_after_gap(now);
             } else {
                 self.reset_after_restart();
             }
         }
-        self.has_begun = true;
+        self.has_session = true;
 
         // After a restart, `now` includes the earlier runs, so the wall clock needs a new anchor.
         if let SessionInfo { started: Some(started), up: Some(uptime), program: Some(_), .. } = *session {
-            self.clock = started.checked_add(uptime).map(|time| (now, time));
+            self.wall_clock_anchor = started.checked_add(uptime).map(|time| (now, time));
         }
 
         let had_records = !self.records.is_empty();
         self.program = ProgramReport::default();
-        self.records.looked_at();
-        self.unsent.clear();
+        self.records.begin_snapshot();
+        self.unsent_records.clear();
         self.snapshot_at = session.up.is_some().then_some(now);
 
         if let Some(uptime) = session.up {
             let start = now.before(uptime);
-            let was_restarted = start > self.records.stores.start.after(START_TIME_TOLERANCE);
+            let was_restarted = start > self.records.schedule.started_at.after(START_TIME_TOLERANCE);
             if was_restarted {
                 self.requests = RequestLog::default();
-                self.records.stores = Stores::default();
+                self.records.schedule = ResendSchedule::default();
             }
-            self.records.stores.start = start;
+            self.records.schedule.started_at = start;
         }
 
-        self.position = Position::of_peer(&session.peer);
-        let has_changed = replace(&mut self.session, SessionInfo { up: None, ..session.clone() });
+        self.position = Position::from_peer(&session.peer);
+        let has_changed = set_if_changed(&mut self.session, SessionInfo { up: None, ..session.clone() });
         has_changed || had_records
     }
 
@@ -343,9 +350,9 @@ impl State {
     fn reset_after_restart(&mut self) {
         *self = Self {
             notices: std::mem::take(&mut self.notices),
-            keys: std::mem::take(&mut self.keys),
+            known_keys: std::mem::take(&mut self.known_keys),
             rule_set: self.rule_set,
-            has_begun: true,
+            has_session: true,
             ..Self::new(self.session.clone())
         };
     }
@@ -363,65 +370,65 @@ impl State {
             self.set_verdict(query_id);
         }
 
-        if let Some(summary) = self.crawls.running().map(|crawl| crawl.stopped(now)) {
-            self.crawls.finished(&summary, now);
+        if let Some(summary) = self.crawls.running().map(|crawl| crawl.summary_if_stopped(now)) {
+            self.crawls.on_finished(&summary, now);
         }
 
-        self.listening.clear();
+        self.listen_addresses.clear();
         self.quorum = Quorum::One;
         self.paused = None;
-        self.has_arrived = false;
+        self.has_snapshot = false;
     }
 
     /// Resets the parts of the state that the snapshot of a newly selected node will replace.
     fn on_selected(&mut self, name: String, now: Timestamp) -> bool {
         self.reset_connections();
         self.queries.mark_gaps();
-        self.looked_at = now;
-        self.has_begun = false;
-        self.has_arrived = false;
-        self.records.left();
-        self.notices.add(What::Be(name), now)
+        self.selected_at = now;
+        self.has_session = false;
+        self.has_snapshot = false;
+        self.records.stop_following();
+        self.notices.add(NoticeKind::NodeSelected(name), now)
     }
 
     /// Forgets all connections and mDNS announcements. The next snapshot lists the current ones.
     fn reset_connections(&mut self) {
-        self.peers.all_away();
-        for peer in std::mem::take(&mut self.mdns).peers.into_keys() {
-            self.peers.forgotten(peer, true);
+        self.peers.mark_all_disconnected();
+        for peer in std::mem::take(&mut self.mdns).announcements.into_keys() {
+            self.peers.on_mdns_forgotten(peer, true);
         }
     }
 
     fn on_peer_forgotten(&mut self, peer: &PeerId) -> bool {
-        self.mdns.peers.remove(peer);
-        let is_in_table = self.buckets.bucket_of(peer).is_some();
-        self.peers.forgotten(*peer, is_in_table)
+        self.mdns.announcements.remove(peer);
+        let is_in_table = self.buckets.bucket_containing(peer).is_some();
+        self.peers.on_mdns_forgotten(*peer, is_in_table)
     }
 
     fn on_mdns_report(&mut self, report: &MdnsReport, now: Timestamp) -> bool {
-        self.mdns.reported(report, now);
+        self.mdns.apply_report(report, now);
         for announcement in &report.announcements {
-            self.peers.announced(announcement.peer, now.before(announcement.ago));
+            self.peers.on_mdns_announced(announcement.peer, now.before(announcement.ago));
         }
         true
     }
 
     fn on_listening(&mut self, address: &Multiaddr, now: Timestamp) -> bool {
-        if self.listening.contains(address) {
+        if self.listen_addresses.contains(address) {
             return false;
         }
-        self.notices.add(What::Listening(address.clone()), now);
-        self.listening.push(address.clone());
-        self.listening.sort_by_key(address_order);
+        self.notices.add(NoticeKind::Listening(address.clone()), now);
+        self.listen_addresses.push(address.clone());
+        self.listen_addresses.sort_by_key(address_sort_key);
         true
     }
 
     fn on_not_listening(&mut self, address: &Multiaddr, now: Timestamp) -> bool {
-        if !self.listening.contains(address) {
+        if !self.listen_addresses.contains(address) {
             return false;
         }
-        self.listening.retain(|other| other != address);
-        self.notices.add(What::Bad(format!("no longer listening on {address}")), now)
+        self.listen_addresses.retain(|other| other != address);
+        self.notices.add(NoticeKind::Problem(format!("no longer listening on {address}")), now)
     }
 
     fn on_mode_changed(&mut self, mode: Mode, now: Timestamp) -> bool {
@@ -434,16 +441,16 @@ impl State {
             Mode::Server => "now a server: this node responds to other peers",
             Mode::Client => "now a client: this node sends requests, but does not respond to any",
         };
-        self.notices.add(What::Good(text.to_owned()), now)
+        self.notices.add(NoticeKind::Success(text.to_owned()), now)
     }
 
-    fn on_ping_result(&mut self, result: &Pinged, now: Timestamp) -> bool {
-        self.reports.pinged(result, now);
+    fn on_ping_result(&mut self, result: &PingReport, now: Timestamp) -> bool {
+        self.peer_reports.add_ping(result, now);
 
         let Some(peer) = result.peer else { return false };
         let was_reached = result.connect.is_some() || !result.round_trips.is_empty();
         if was_reached {
-            self.peers.met(peer, Via::Dial, now);
+            self.peers.on_contact(peer, Via::Dial, now);
         }
         true
     }
@@ -451,35 +458,35 @@ impl State {
     fn on_routing_table(&mut self, buckets: &[Bucket], now: Timestamp) -> bool {
         self.program.has_table = true;
         let table_changed = self.buckets.replace(buckets.to_vec());
-        let entry_count = u32::try_from(self.buckets.entries()).ok();
-        let sample_changed = replace(&mut self.requests.pulse.now(now).table, entry_count);
+        let entry_count = u32::try_from(self.buckets.entry_count()).ok();
+        let sample_changed = set_if_changed(&mut self.requests.activity.current_mut(now).table_size, entry_count);
         table_changed || sample_changed
     }
 
     fn on_rtt(&mut self, peer: PeerId, rtt: Duration, now: Timestamp) -> bool {
-        let max_rtt = &mut self.requests.pulse.now(now).rtt;
+        let max_rtt = &mut self.requests.activity.current_mut(now).max_rtt;
         let is_new_max = max_rtt.is_none_or(|max| rtt > max);
         if is_new_max {
             *max_rtt = Some(rtt);
         }
 
-        let peer_changed = self.peers.pinged(peer, Some(rtt), now);
+        let peer_changed = self.peers.on_ping(peer, Some(rtt), now);
         peer_changed || is_new_max
     }
 
     fn on_store_event(&mut self, event: &NodeEvent, now: Timestamp) -> bool {
         match event {
             NodeEvent::RecordStored(record) => {
-                self.keys.remember(&record.key);
+                self.known_keys.insert(&record.key);
                 self.program.expired_copies.remove(&record.key);
-                self.records.stored(record, now);
+                self.records.on_value_stored(record, now);
             }
             NodeEvent::ProviderAdded(record) => {
-                self.keys.remember(&record.key);
-                self.records.provider_added(record, now);
+                self.known_keys.insert(&record.key);
+                self.records.on_provider_added(record, now);
             }
-            NodeEvent::RecordExpired { key, why } => self.records.expired(key, None, *why, now),
-            NodeEvent::ProviderExpired { key, peer, why } => self.records.expired(key, Some(*peer), *why, now),
+            NodeEvent::RecordExpired { key, why } => self.records.on_removed(key, None, *why, now),
+            NodeEvent::ProviderExpired { key, peer, why } => self.records.on_removed(key, Some(*peer), *why, now),
             NodeEvent::RecordRefused { key, from, failure } => self.records.refused(key, true, *from, failure, now),
             NodeEvent::ProviderRefused { key, from, failure } => self.records.refused(key, false, *from, failure, now),
             // No other event concerns the store.
@@ -490,38 +497,38 @@ impl State {
     }
 
     fn sample_record_count(&mut self, now: Timestamp) {
-        self.requests.pulse.now(now).records = u32::try_from(self.records.len()).ok();
+        self.requests.activity.current_mut(now).record_count = u32::try_from(self.records.len()).ok();
     }
 
     /// Records how long a peer took to identify itself. This is measured once per outbound connection.
     fn record_identify_latency(&mut self, peer_id: &PeerId, now: Timestamp) {
         if let Some(peer) = self.peers.get(peer_id)
             && peer.direction == Some(Direction::Out)
-            && let Some(connected_at) = peer.connected
-            && peer.identified.is_none_or(|identified_at| identified_at < connected_at)
+            && let Some(connected_at) = peer.connected_at
+            && peer.identified_at.is_none_or(|identified_at| identified_at < connected_at)
         {
-            self.requests.identified(now.since(connected_at));
+            self.requests.record_identify_delay(now.since(connected_at));
         }
     }
 
     fn on_rpc(&mut self, rpc: &Rpc, now: Timestamp) -> bool {
         // A direct request belongs to no query, and is not logged.
-        if rpc.is_asked() {
+        if rpc.is_direct() {
             let is_response = matches!(rpc.phase, Phase::Answered { .. });
-            return is_response && self.peers.met(rpc.peer, Via::Dial, now);
+            return is_response && self.peers.on_contact(rpc.peer, Via::Dial, now);
         }
 
-        let log_changed = self.requests.note(rpc, now);
+        let log_changed = self.requests.record(rpc, now);
         if rpc.direction == Direction::In {
             self.detect_newcomer_check(rpc);
-            let peer_changed = self.peers.heard_from(rpc.peer, now);
+            let peer_changed = self.peers.on_message(rpc.peer, now);
             return peer_changed || log_changed;
         }
 
         if let Phase::Answered { closer, .. } = &rpc.phase {
-            self.peers.heard_from(rpc.peer, now);
+            self.peers.on_message(rpc.peer, now);
             for peer in closer {
-                self.peers.named(*peer, now);
+                self.peers.insert_if_unknown(*peer, now);
             }
         }
 
@@ -537,7 +544,7 @@ impl State {
     /// Remembers a peer that requests the peers closest to this node while the routing table contains no other peer.
     fn detect_newcomer_check(&mut self, rpc: &Rpc) {
         if rpc.is_about(&self.session.peer) {
-            self.checked_by = self.table_contains_only(&rpc.peer).then_some(rpc.peer);
+            self.newcomer_check_by = self.table_contains_only(&rpc.peer).then_some(rpc.peer);
         }
     }
 
@@ -545,7 +552,7 @@ impl State {
     /// notice up to date.
     fn update_early_verdict(&mut self, query_id: QueryId, now: Timestamp) {
         let Some(query) = self.queries.get(query_id) else { return };
-        if query.finished.is_some() || !query.is_commanded() {
+        if query.finished.is_some() || !query.is_from_command() {
             return;
         }
         let Some(verdict) = verdict::early_verdict(query) else { return };
@@ -555,11 +562,11 @@ impl State {
 
         let verdict = Arc::new(verdict);
         if query.verdict.is_some() {
-            self.notices.renew(query_id, &verdict);
+            self.notices.update_verdict(query_id, &verdict);
         } else {
             self.notices.add(query.notice_with_verdict(&verdict), now);
         }
-        self.queries.change(query_id, |query| query.verdict = Some(verdict));
+        self.queries.update(query_id, |query| query.verdict = Some(verdict));
     }
 
     fn on_query_finished(
@@ -574,7 +581,7 @@ impl State {
             return false;
         }
 
-        if self.queries.get(query_id).is_some_and(|query| query.kind == Kind::Bootstrap && query.answered > 0) {
+        if self.queries.get(query_id).is_some_and(|query| query.kind == Kind::Bootstrap && query.responses > 0) {
             self.has_bootstrapped = true;
         }
         self.attach_closest_from_crawl(query_id);
@@ -588,13 +595,13 @@ impl State {
             && let Some(lookup) = query.lookup()
             && let Some(closest) = self.crawls.closest(&lookup.target, self.session.k)
         {
-            self.queries.change(query_id, |query| query.known_closest = Some(closest));
+            self.queries.update(query_id, |query| query.crawl_closest = Some(closest));
         }
     }
 
-    fn on_copies(&mut self, query_id: QueryId, key: &Key, copies: &Copies, now: Timestamp) -> bool {
-        let wall_time = self.time_of_day(now);
-        let holders_changed = self.copies.note(query_id, key, copies, now, wall_time);
+    fn on_copies(&mut self, query_id: QueryId, key: &Key, copies: &CopyReport, now: Timestamp) -> bool {
+        let wall_time = self.wall_clock_at(now);
+        let holders_changed = self.copy_history.add_round(query_id, key, copies, now, wall_time);
         let has_query = self.add_follow_up_result(query_id, |query| query.copies = Some(Box::new(copies.clone())), now);
         if holders_changed {
             self.report_repeated_copies_round(query_id, now);
@@ -605,7 +612,7 @@ impl State {
     /// Adds a notice for a repeated round of `copies`. The first round is reported like any other command.
     fn report_repeated_copies_round(&mut self, query_id: QueryId, now: Timestamp) {
         if let Some(query) = self.queries.get(query_id)
-            && !query.is_commanded()
+            && !query.is_from_command()
             && let Some(verdict) = &query.verdict
         {
             self.notices.add(query.notice_with_verdict(verdict), now);
@@ -614,7 +621,7 @@ impl State {
 
     /// Adds the result of follow-up requests to a query, and updates its verdict. Returns whether the query was found.
     fn add_follow_up_result(&mut self, query_id: QueryId, update: impl FnOnce(&mut Query), now: Timestamp) -> bool {
-        self.queries.change(query_id, update) && self.report_verdict(query_id, now)
+        self.queries.update(query_id, update) && self.report_verdict(query_id, now)
     }
 
     /// Sets the verdict of a finished query, and adds or updates its notice. Returns whether the query was found.
@@ -622,11 +629,11 @@ impl State {
         let Some(verdict) = self.set_verdict(query_id) else { return false };
 
         if let Some(query) = self.queries.get(query_id)
-            && (query.is_commanded() || query.deferral == Some(Deferral::Sent))
-            && !query.is_being_checked()
-            && !query.is_past()
+            && (query.is_from_command() || query.deferral == Some(Deferral::Sent))
+            && !query.has_pending_checks()
+            && !query.finished_before_attach()
         {
-            let had_notice = self.notices.conclude(query_id, &verdict, now);
+            let had_notice = self.notices.finalize_verdict(query_id, &verdict, now);
             if !had_notice {
                 self.notices.add(query.notice_with_verdict(&verdict), now);
             }
@@ -637,13 +644,13 @@ impl State {
     fn set_verdict(&mut self, query_id: QueryId) -> Option<Arc<Verdict>> {
         let query = self.queries.get(query_id)?;
         let verdict = Arc::new(verdict::final_verdict(query, self));
-        self.queries.change(query_id, |query| query.verdict = Some(Arc::clone(&verdict)));
+        self.queries.update(query_id, |query| query.verdict = Some(Arc::clone(&verdict)));
         Some(verdict)
     }
 }
 
 /// Returns a sort key that puts loopback addresses last, and TCP before QUIC, whose addresses take longer to type.
-pub(super) fn address_order(address: &Multiaddr) -> (bool, bool) {
+pub(super) fn address_sort_key(address: &Multiaddr) -> (bool, bool) {
     let is_loopback = address.iter().any(|protocol| match protocol {
         Protocol::Ip4(ip) => ip.is_loopback(),
         Protocol::Ip6(ip) => ip.is_loopback(),

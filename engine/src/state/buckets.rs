@@ -12,7 +12,7 @@ impl Buckets {
     /// Replaces the whole table. Returns whether it has changed.
     pub fn replace(&mut self, mut buckets: Vec<Bucket>) -> bool {
         buckets.sort_by_key(|bucket| bucket.cpl);
-        super::replace(&mut self.buckets, buckets)
+        super::set_if_changed(&mut self.buckets, buckets)
     }
 
     /// Returns the bucket with this common prefix length, unless it is empty.
@@ -22,7 +22,7 @@ impl Buckets {
     }
 
     /// Returns the bucket that contains a peer.
-    pub fn bucket_of(&self, peer: &PeerId) -> Option<&Bucket> {
+    pub fn bucket_containing(&self, peer: &PeerId) -> Option<&Bucket> {
         self.buckets.iter().find(|bucket| bucket.entries.iter().any(|entry| entry.peer == *peer))
     }
 
@@ -39,12 +39,12 @@ impl Buckets {
     }
 
     /// Returns the number of peers in the table.
-    pub fn entries(&self) -> usize {
+    pub fn entry_count(&self) -> usize {
         self.buckets.iter().map(|bucket| bucket.entries.len()).sum()
     }
 
     /// Returns the number of connected peers in the table.
-    pub fn connected(&self) -> usize {
+    pub fn connected_count(&self) -> usize {
         self.buckets.iter().flat_map(|bucket| &bucket.entries).filter(|entry| entry.connected).count()
     }
 }

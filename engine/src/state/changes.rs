@@ -2,10 +2,10 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use super::push_latest;
+use super::push_bounded;
 use crate::dht::{Change, RoutingChange, Timestamp};
 
-pub const NO_CHANGES: &str =
+pub const NO_CHANGES_MESSAGE: &str =
     "No changes yet. A peer is added when this node connects to it, or when it connects to this node.";
 
 /// The number of changes to retain. This covers hours on a quiet node, and minutes under churn.
@@ -15,21 +15,21 @@ const MAX_CHANGES: usize = 1_000;
 ///
 /// Updates to an entry's addresses or connection status are not logged, because they happen constantly.
 #[derive(Clone, Debug, Default)]
-pub struct Changes {
+pub struct RoutingChangeLog {
     /// The changes, oldest first.
     entries: VecDeque<(Timestamp, RoutingChange)>,
     /// The number of older changes that have been evicted.
-    pub dropped: u64,
+    pub evicted_count: u64,
 }
 
-impl Changes {
-    pub(super) fn note(&mut self, change: &RoutingChange, now: Timestamp) {
+impl RoutingChangeLog {
+    pub(super) fn record(&mut self, change: &RoutingChange, now: Timestamp) {
         if change.change == Change::Updated {
             return;
         }
-        let evicted = push_latest(&mut self.entries, (now, *change), MAX_CHANGES);
+        let evicted = push_bounded(&mut self.entries, (now, *change), MAX_CHANGES);
         if evicted.is_some() {
-            self.dropped += 1;
+            self.evicted_count += 1;
         }
     }
 
@@ -54,20 +54,20 @@ mod tests {
 
     #[test]
     fn latest_changes_are_kept_and_dropped_ones_counted() {
-        let mut changes = Changes::default();
+        let mut changes = RoutingChangeLog::default();
         let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
         for seconds in 0..1_010 {
             let change = if seconds % 101 == 0 { Change::Updated } else { Change::Inserted };
-            changes.note(&RoutingChange { peer: PeerId::random(), cpl: 0, change, cause: None }, at(seconds));
+            changes.record(&RoutingChange { peer: PeerId::random(), cpl: 0, change, cause: None }, at(seconds));
         }
         assert_eq!(changes.newest_first(at(1_009), None).count(), 1_000);
-        assert_eq!(changes.dropped, 0);
+        assert_eq!(changes.evicted_count, 0);
         let recent = changes.newest_first(at(1_009), Some(Duration::from_secs(100)));
         assert_eq!(recent.count(), 100, "updates are not logged");
 
         let bucket_full = RoutingChange { peer: PeerId::random(), cpl: 0, change: Change::Full, cause: None };
-        changes.note(&bucket_full, at(2_000));
+        changes.record(&bucket_full, at(2_000));
         assert_eq!(changes.newest_first(at(2_000), None).count(), 1_000);
-        assert_eq!(changes.dropped, 1);
+        assert_eq!(changes.evicted_count, 1);
     }
 }

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use super::{Query, State};
-use crate::dht::{Copies, Key, Kind, PeerId, Timestamp, long};
+use crate::dht::{CopyReport, Key, Kind, PeerId, Timestamp, format_long_duration};
 
 /// TTLs are sent in whole seconds, so a copy can expire this much earlier than computed.
 const TTL_RESOLUTION: Duration = Duration::from_secs(1);
@@ -20,9 +20,9 @@ pub struct KnownCopies {
 
 impl KnownCopies {
     /// Describes how many copies have expired and when the last of them did. Returns `None` if none has expired.
-    pub fn expired(&self, now: Timestamp) -> Option<String> {
+    pub fn describe_expired(&self, now: Timestamp) -> Option<String> {
         let last_expiry = self.expiries.values().flatten().copied().filter(|&expiry| expiry <= now).max()?;
-        let copies = match (self.expiries.len(), self.unexpired(now)) {
+        let copies = match (self.expiries.len(), self.unexpired_count(now)) {
             (1, _) => "1 copy".to_owned(),
             (2, 0) => "both copies".to_owned(),
             (total, 0) => format!("all {total} copies"),
@@ -31,25 +31,25 @@ impl KnownCopies {
         let ago = match now.since(last_expiry).as_secs() {
             0 => "just now".to_owned(),
             seconds @ 1..60 => format!("{seconds} s ago"),
-            seconds => format!("{} ago", long(seconds)),
+            seconds => format!("{} ago", format_long_duration(seconds)),
         };
         Some(format!("{copies} expired {ago}"))
     }
 
     /// Returns the number of copies that are not known to have expired.
-    pub fn unexpired(&self, now: Timestamp) -> usize {
+    pub fn unexpired_count(&self, now: Timestamp) -> usize {
         self.expiries.values().filter(|expiry| expiry.is_none_or(|expiry| expiry > now)).count()
     }
 
     /// Returns whether at least one copy existed and all copies have expired.
     pub fn are_all_expired(&self, now: Timestamp) -> bool {
-        !self.expiries.is_empty() && self.unexpired(now) == 0
+        !self.expiries.is_empty() && self.unexpired_count(now) == 0
     }
 
     /// Applies the result of a `copies` command.
-    fn update(&mut self, copies: &Copies, queried_at: Timestamp) {
+    fn update(&mut self, copies: &CopyReport, queried_at: Timestamp) {
         for copy in copies.closest.iter().filter(|copy| copy.failure.is_none()) {
-            if copy.has {
+            if copy.has_record {
                 let expiry = copy.expires_in.map(|ttl| queried_at.after(ttl + TTL_RESOLUTION));
                 self.expiries.insert(copy.peer, expiry);
             } else if let Some(expiry) = self.expiries.get(&copy.peer)
@@ -70,7 +70,7 @@ impl State {
             match (query.kind, &query.copies) {
                 (Kind::Put | Kind::Republish, _) => {
                     let expiry = query.started.after(self.session.record_ttl);
-                    for peer in &query.stored {
+                    for peer in &query.stored_at {
                         let honors_ttl = !self.peers.program_traits(peer).ignores_ttl;
                         known.expiries.insert(*peer, honors_ttl.then_some(expiry));
                     }
@@ -89,8 +89,8 @@ impl State {
         if query.outcome.unseen {
             return true;
         }
-        query.started < self.looked_at
-            && self.records.stores.next_republish(&self.session, query.started) <= self.looked_at
+        query.started < self.selected_at
+            && self.records.schedule.next_republish(&self.session, query.started) <= self.selected_at
     }
 }
 

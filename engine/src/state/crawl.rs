@@ -2,7 +2,7 @@
 
 pub mod census;
 mod health;
-mod names;
+mod interner;
 
 use std::{
     collections::BinaryHeap,
@@ -12,28 +12,28 @@ use std::{
 
 use super::HashMap;
 use crate::dht::{
-    CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Crawled, Distance, Event, Failure, Multiaddr, PeerId, Position,
-    Timestamp, peers,
+    CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Distance, Event, Failure, Multiaddr, PeerId, Position, Timestamp,
+    VisitedPeer, format_peer_count,
 };
 
-pub use names::Interner;
+pub use interner::Interner;
 
 /// The two latest crawls.
 #[derive(Clone, Debug, Default)]
-pub struct Crawls {
+pub struct CrawlHistory {
     /// The running or most recent crawl. It is shared with rendered frames and cloned on write.
-    pub last: Option<Arc<Crawl>>,
+    pub latest: Option<Arc<Crawl>>,
     /// The finished crawl that preceded the latest one.
-    pub before: Option<Arc<Crawl>>,
+    pub previous: Option<Arc<Crawl>>,
 }
 
 /// The progress and results of one crawl.
 #[derive(Clone, Debug)]
 pub struct Crawl {
     /// The crawling node. Other peers return it in their responses, but it is never queried.
-    pub me: PeerId,
+    pub local_peer: PeerId,
     pub plan: CrawlPlan,
-    pub started: Timestamp,
+    pub started_at: Timestamp,
     /// The end time and the result, or `None` while the crawl is running.
     pub finished: Option<(Timestamp, CrawlSummary)>,
     /// The progress as last reported.
@@ -56,7 +56,7 @@ pub struct Crawl {
 pub struct CrawledPeer {
     pub peer: PeerId,
     pub position: Position,
-    pub reach: PeerReach,
+    pub reachability: Reachability,
     /// The address at which the peer was reached, or else the one that other peers reported.
     pub address: Option<Multiaddr>,
     /// The index of the agent name in [`Crawl::agents`].
@@ -66,7 +66,7 @@ pub struct CrawledPeer {
     /// The routing table as indices into [`Crawl::peers`], or `None` if it was not read.
     pub table: Option<Box<[u32]>>,
     /// How many of the routing tables that were read contain this peer.
-    pub named_by: u32,
+    pub in_degree: u32,
     /// Why the peer was unreachable or did not respond.
     pub failure: Option<Box<Failure>>,
     /// The ID is encoded on first use and then cached, because encoding 100,000 IDs takes longer than a frame.
@@ -78,40 +78,40 @@ impl CrawledPeer {
     fn new(peer: PeerId) -> Self {
         Self {
             peer,
-            position: Position::of_peer(&peer),
-            reach: PeerReach::Waiting,
+            position: Position::from_peer(&peer),
+            reachability: Reachability::Pending,
             address: None,
             agent: None,
             protocols: None,
             table: None,
-            named_by: 0,
+            in_degree: 0,
             failure: None,
             cached_id: OnceLock::new(),
         }
     }
 
     /// Returns the peer ID in base58.
-    pub fn id(&self) -> &str {
+    pub fn base58_id(&self) -> &str {
         self.cached_id.get_or_init(|| self.peer.to_base58().into())
     }
 }
 
 kadscope_tap::enum_with_words! {
     /// The outcome of a crawl's attempt to query a peer.
-    pub enum PeerReach(word, said) {
-        Answered = "answered" => "answered",
+    pub enum Reachability(word, said) {
+        Responded = "answered" => "answered",
         /// The peer accepted a connection but did not respond to every request.
-        Reached = "reached" => "no answer",
-        Unreached = "unreachable" => "not reached",
+        Unresponsive = "reached" => "no answer",
+        Unreachable = "unreachable" => "not reached",
         /// The peer has not been queried yet.
-        Waiting = "waiting" => "not asked",
+        Pending = "waiting" => "not asked",
     }
 }
 
-impl PeerReach {
+impl Reachability {
     /// Returns whether the peer accepted a connection.
     pub fn is_reached(self) -> bool {
-        matches!(self, Self::Answered | Self::Reached)
+        matches!(self, Self::Responded | Self::Unresponsive)
     }
 }
 
@@ -119,41 +119,41 @@ impl PeerReach {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct KnownClosest {
     /// When the crawl finished.
-    pub at: Timestamp,
+    pub crawled_at: Timestamp,
     /// The total number of peers that responded to the crawl.
-    pub peers: usize,
+    pub responder_count: usize,
     /// The closest of the peers that responded, closest first.
     pub closest: Vec<PeerId>,
 }
 
-impl Crawls {
+impl CrawlHistory {
     /// Applies a crawl event. Other events are ignored.
     pub(super) fn apply(&mut self, event: &Event, local_peer: PeerId, now: Timestamp) {
         match (event, self.running_mut()) {
             (Event::CrawlStarted(plan), _) => self.on_started(local_peer, *plan, now),
             (Event::Crawling(counts), Some(crawl)) => crawl.counts = *counts,
             (Event::Crawled(report), Some(crawl)) => crawl.on_peer_crawled(report),
-            (Event::CrawlFinished(summary), _) => self.finished(summary, now),
+            (Event::CrawlFinished(summary), _) => self.on_finished(summary, now),
             _ => {}
         }
     }
 
     /// Returns the running crawl. Reports that arrive after a crawl has finished are ignored.
     fn running_mut(&mut self) -> Option<&mut Crawl> {
-        self.last.as_mut().filter(|crawl| crawl.finished.is_none()).map(Arc::make_mut)
+        self.latest.as_mut().filter(|crawl| crawl.finished.is_none()).map(Arc::make_mut)
     }
 
     fn on_started(&mut self, local_peer: PeerId, plan: CrawlPlan, now: Timestamp) {
-        let replaced = self.last.replace(Arc::new(Crawl::new(local_peer, plan, now)));
+        let replaced = self.latest.replace(Arc::new(Crawl::new(local_peer, plan, now)));
         if let Some(crawl) = replaced
             && crawl.finished.is_some()
         {
-            self.before = Some(crawl);
+            self.previous = Some(crawl);
         }
     }
 
-    pub(super) fn finished(&mut self, summary: &CrawlSummary, now: Timestamp) {
-        let previous = self.before.clone();
+    pub(super) fn on_finished(&mut self, summary: &CrawlSummary, now: Timestamp) {
+        let previous = self.previous.clone();
         let Some(crawl) = self.running_mut() else { return };
         crawl.finished = Some((now, *summary));
         crawl.counts = summary.counts;
@@ -163,33 +163,33 @@ impl Crawls {
     /// Adopts another node's crawls if its latest crawl has finished and is more recent.
     ///
     /// A crawl describes the whole network, so it stays valid when the user switches nodes.
-    pub fn take_over(&mut self, other: &Self) {
+    pub fn adopt_if_newer(&mut self, other: &Self) {
         if !other.is_running() && other.latest_start() > self.latest_start() {
             self.clone_from(other);
         }
     }
 
     fn latest_start(&self) -> Option<Timestamp> {
-        self.last.as_ref().map(|crawl| crawl.started)
+        self.latest.as_ref().map(|crawl| crawl.started_at)
     }
 
     /// Returns when the previous crawl finished.
-    pub fn ended_before(&self) -> Option<Timestamp> {
-        let (finished_at, _) = self.before.as_ref()?.finished?;
+    pub fn previous_finished_at(&self) -> Option<Timestamp> {
+        let (finished_at, _) = self.previous.as_ref()?.finished?;
         Some(finished_at)
     }
 
     /// Returns the latest finished crawl.
-    pub fn ended(&self) -> Option<&Crawl> {
+    pub fn latest_finished(&self) -> Option<&Crawl> {
         self.newest_first().find(|crawl| crawl.finished.is_some())
     }
 
     fn newest_first(&self) -> impl Iterator<Item = &Crawl> {
-        [self.last.as_deref(), self.before.as_deref()].into_iter().flatten()
+        [self.latest.as_deref(), self.previous.as_deref()].into_iter().flatten()
     }
 
     pub fn running(&self) -> Option<&Crawl> {
-        self.last.as_deref().filter(|crawl| crawl.finished.is_none())
+        self.latest.as_deref().filter(|crawl| crawl.finished.is_none())
     }
 
     pub fn is_running(&self) -> bool {
@@ -198,22 +198,22 @@ impl Crawls {
 
     /// Returns up to `k` peers closest to `target` among those that responded to the latest complete crawl.
     pub fn closest(&self, target: &Position, k: usize) -> Option<KnownClosest> {
-        let crawl = self.newest_first().find(|crawl| crawl.is_whole())?;
+        let crawl = self.newest_first().find(|crawl| crawl.is_complete())?;
         let (finished_at, summary) = crawl.finished.as_ref()?;
         let closest = crawl.closest(target, k);
         if closest.is_empty() {
             return None;
         }
-        Some(KnownClosest { at: *finished_at, peers: summary.answered, closest })
+        Some(KnownClosest { crawled_at: *finished_at, responder_count: summary.answered, closest })
     }
 }
 
 impl Crawl {
     fn new(local_peer: PeerId, plan: CrawlPlan, started: Timestamp) -> Self {
         Self {
-            me: local_peer,
+            local_peer,
             plan,
-            started,
+            started_at: started,
             finished: None,
             counts: CrawlCounts::default(),
             peers: Vec::new(),
@@ -225,29 +225,29 @@ impl Crawl {
     }
 
     /// Returns whether the crawl ran to completion.
-    pub fn is_whole(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.finished.as_ref().is_some_and(|(_, summary)| summary.end == CrawlEnd::Done)
     }
 
     pub fn get(&self, peer: &PeerId) -> Option<&CrawledPeer> {
-        self.number(peer).and_then(|index| self.peers.get(index))
+        self.index_of(peer).and_then(|index| self.peers.get(index))
     }
 
     /// Returns a peer's index in [`Crawl::peers`].
-    pub fn number(&self, peer: &PeerId) -> Option<usize> {
+    pub fn index_of(&self, peer: &PeerId) -> Option<usize> {
         self.indices.get(peer).map(|&index| index as usize)
     }
 
     /// Returns the peers that responded to every request.
-    pub fn answered(&self) -> impl Iterator<Item = &CrawledPeer> {
-        self.peers.iter().filter(|entry| entry.reach == PeerReach::Answered)
+    pub fn responders(&self) -> impl Iterator<Item = &CrawledPeer> {
+        self.peers.iter().filter(|entry| entry.reachability == Reachability::Responded)
     }
 
     /// Returns up to `k` peers that responded, closest to `target` first. The crawling node is not among them.
     pub fn closest(&self, target: &Position, k: usize) -> Vec<PeerId> {
         // The farthest of the current candidates is at the top of the heap.
         let mut candidates: BinaryHeap<(Distance, PeerId)> = BinaryHeap::new();
-        for entry in self.answered() {
+        for entry in self.responders() {
             let distance = entry.position.distance(target);
             if candidates.len() < k {
                 candidates.push((distance, entry.peer));
@@ -261,19 +261,19 @@ impl Crawl {
     }
 
     /// Returns the number of discovered peers, including those that were only counted but excluding the crawling node.
-    pub fn known(&self) -> usize {
-        let lists_local_peer = self.indices.contains_key(&self.me);
+    pub fn discovered_count(&self) -> usize {
+        let lists_local_peer = self.indices.contains_key(&self.local_peer);
         let listed = self.peers.len() - usize::from(lists_local_peer);
-        listed.max(self.counts.known)
+        listed.max(self.counts.discovered)
     }
 
     /// Returns the number of discovered peers that have not been queried or have not responded yet.
-    pub fn waiting(&self) -> usize {
-        self.known().saturating_sub(self.counts.done())
+    pub fn pending_count(&self) -> usize {
+        self.discovered_count().saturating_sub(self.counts.completed())
     }
 
     /// Returns the peers whose routing tables were read and contain the peer at `index`.
-    pub fn known_by(&self, index: usize) -> impl Iterator<Item = &CrawledPeer> {
+    pub fn referrers(&self, index: usize) -> impl Iterator<Item = &CrawledPeer> {
         let index = u32::try_from(index).unwrap_or(u32::MAX);
         self.peers.iter().filter(move |entry| entry.table.as_ref().is_some_and(|table| table.contains(&index)))
     }
@@ -282,50 +282,55 @@ impl Crawl {
     ///
     /// Returns `None` before the first peer is done, while only the last responses are pending, and after the end.
     pub fn time_left(&self, now: Timestamp) -> Option<Duration> {
-        let done = self.counts.done();
+        let done = self.counts.completed();
         if self.finished.is_some() || done == 0 || self.counts.waiting() == 0 {
             return None;
         }
-        let remaining = self.counts.known.saturating_sub(done);
-        let micros = now.since(self.started).as_micros() * remaining as u128 / done as u128;
+        let remaining = self.counts.discovered.saturating_sub(done);
+        let micros = now.since(self.started_at).as_micros() * remaining as u128 / done as u128;
         Some(Duration::from_micros(u64::try_from(micros).unwrap_or(u64::MAX)))
     }
 
     /// Returns the summary that the crawl would have if it were stopped now.
-    pub fn stopped(&self, now: Timestamp) -> CrawlSummary {
-        CrawlSummary::stopped(self.counts, self.answered().count(), now.since(self.started))
+    pub fn summary_if_stopped(&self, now: Timestamp) -> CrawlSummary {
+        CrawlSummary::stopped(self.counts, self.responders().count(), now.since(self.started_at))
     }
 
     /// Returns the peers that this crawl reached and `other` did not.
     ///
     /// A peer that `other` never tried counts only if `other` ran to completion.
     fn peers_missed_by(&self, other: &Self) -> Vec<PeerId> {
-        let is_missed = |peer: &PeerId| match other.get(peer).map(|entry| entry.reach) {
-            Some(PeerReach::Answered | PeerReach::Reached) => false,
-            Some(PeerReach::Unreached) => true,
-            Some(PeerReach::Waiting) | None => other.is_whole(),
+        let is_missed = |peer: &PeerId| match other.get(peer).map(|entry| entry.reachability) {
+            Some(Reachability::Responded | Reachability::Unresponsive) => false,
+            Some(Reachability::Unreachable) => true,
+            Some(Reachability::Pending) | None => other.is_complete(),
         };
-        self.peers.iter().filter(|entry| entry.reach.is_reached()).map(|entry| entry.peer).filter(is_missed).collect()
+        self.peers
+            .iter()
+            .filter(|entry| entry.reachability.is_reached())
+            .map(|entry| entry.peer)
+            .filter(is_missed)
+            .collect()
     }
 
-    fn on_peer_crawled(&mut self, report: &Crawled) {
+    fn on_peer_crawled(&mut self, report: &VisitedPeer) {
         // The peer is inserted before the entries of its table, because they may exhaust the limit.
         let index = self.get_or_insert(report.peer) as usize;
-        if self.peers[index].reach == PeerReach::Unreached {
+        if self.peers[index].reachability == Reachability::Unreachable {
             // The peer was retried at another address, so its earlier failure no longer counts.
             self.counts.unreachable = self.counts.unreachable.saturating_sub(1);
         }
-        self.counts.note(report);
+        self.counts.record(report);
 
         let table = report.table.as_ref().map(|table| self.insert_table(table));
         let agent = report.agent.as_ref().and_then(|agent| self.agents.intern(agent));
         let protocols = self.intern_protocols(&report.protocols);
 
         let entry = &mut self.peers[index];
-        entry.reach = match (report.is_reachable, &report.failure) {
-            (true, None) => PeerReach::Answered,
-            (true, Some(_)) => PeerReach::Reached,
-            (false, _) => PeerReach::Unreached,
+        entry.reachability = match (report.is_reachable, &report.failure) {
+            (true, None) => Reachability::Responded,
+            (true, Some(_)) => Reachability::Unresponsive,
+            (false, _) => Reachability::Unreachable,
         };
         entry.address.clone_from(&report.address);
         entry.agent = agent;
@@ -342,7 +347,7 @@ impl Crawl {
             let has_room = self.peers.len() <= self.plan.limit;
             if has_room || self.indices.contains_key(&peer) {
                 let index = self.get_or_insert(peer);
-                self.peers[index as usize].named_by += 1;
+                self.peers[index as usize].in_degree += 1;
                 indices.push(index);
             }
         }
@@ -372,13 +377,13 @@ impl Crawl {
 }
 
 /// Formats the heading of a crawl. `shown` is the number of peers that match a filter, if one is active.
-pub fn crawl_title(start_time: &str, end_time: Option<&str>, shown: Option<usize>, total: usize) -> String {
+pub fn format_crawl_title(start_time: &str, end_time: Option<&str>, shown: Option<usize>, total: usize) -> String {
     let heading = match end_time {
         Some(end_time) => format!("Crawl of {end_time}"),
         None => format!("Crawl since {start_time}"),
     };
     match shown {
-        Some(shown) => format!("{heading} · {shown} of {}", peers(total)),
-        None => format!("{heading} · {}", peers(total)),
+        Some(shown) => format!("{heading} · {shown} of {}", format_peer_count(total)),
+        None => format!("{heading} · {}", format_peer_count(total)),
     }
 }

@@ -2,11 +2,11 @@
 //!
 //! A live demo network updates this state directly. During a replay, the player does.
 
-mod by_position;
 mod nodes;
+mod position_index;
 
-pub use by_position::ByPosition;
-pub use nodes::Nodes;
+pub use nodes::DemoNodes;
+pub use position_index::PositionIndex;
 
 use std::{
     collections::{BTreeSet, HashMap, HashSet},
@@ -16,9 +16,9 @@ use std::{
     time::Duration,
 };
 
-use super::{State, filter::occurs, guests::Guests};
+use super::{State, filter::matches_filter, guests::Guests};
 use crate::{
-    command::node_number,
+    command::parse_node_index,
     dht::{Caption, Key, Kind, NodeRoles, PeerId, Position},
 };
 
@@ -31,26 +31,26 @@ const COUNTER_PREFIX_BITS: u16 = 10;
 #[derive(Clone, Debug, Default)]
 pub struct DemoNetwork {
     /// The number of nodes that the network starts with.
-    pub wanted: usize,
+    pub initial_size: usize,
     /// All nodes, including stopped ones.
-    pub nodes: Nodes,
+    pub nodes: DemoNodes,
     /// How many of the initial nodes have been started so far.
-    pub started: usize,
+    pub started_count: usize,
     /// Whether the node keys derive from a seed that the user chose. Anyone who knows the seed can compute them.
-    pub seeded: bool,
-    pub conditions: Conditions,
+    pub has_user_seed: bool,
+    pub conditions: NetworkConditions,
     pub guests: Guests,
     /// The caption that a recorded script is showing.
     pub caption: Caption,
     /// The last reported state of the node that is being inspected.
-    pub inside: Option<Arc<State>>,
+    pub inspected_state: Option<Arc<State>>,
     roles: Arc<NodeRoles>,
-    position_index: ByPosition,
-    /// The number of nodes in each [`Life`] state.
-    state_counts: [usize; Life::ALL.len()],
+    position_index: PositionIndex,
+    /// The number of nodes in each [`LifecycleState`] state.
+    state_counts: [usize; LifecycleState::ALL.len()],
     /// The number of running nodes per position prefix of [`COUNTER_PREFIX_BITS`] bits.
     running_by_prefix: Vec<u32>,
-    holders: HashMap<(Holding, Key), Holders>,
+    holders: HashMap<(RecordKind, Key), Holders>,
     /// For each key and provider, the nodes that store the provider record.
     provider_holders: HashMap<(Key, PeerId), BTreeSet<usize>>,
     /// For each key, the nodes that publish a value, in the order in which they began.
@@ -58,9 +58,9 @@ pub struct DemoNetwork {
     /// For each key, the last node whose own value was overwritten by another publisher.
     displaced_publishers: HashMap<Key, usize>,
     /// The records that disappeared because all their holders stopped.
-    lost_records: HashSet<(Holding, Key)>,
+    lost_records: HashSet<(RecordKind, Key)>,
     /// The records whose holders a recording has reported.
-    reported_records: HashSet<(Holding, Key)>,
+    reported_records: HashSet<(RecordKind, Key)>,
     /// A counter that orders node starts relative to the creation of records.
     logical_clock: u64,
 }
@@ -78,20 +78,20 @@ struct Holders {
 pub struct DemoNode {
     pub peer: PeerId,
     pub position: Position,
-    pub life: Life,
-    pub role: Role,
+    pub state: LifecycleState,
+    pub role: NodeRole,
     /// Whether the node only sends requests. Clients should not appear in any routing table.
     pub is_client: bool,
     /// The node's side of a network partition, or 0 if there is none. Only nodes on the same side can communicate.
-    pub side: u32,
+    pub partition: u32,
     /// The number of connected peers.
-    pub connections: usize,
+    pub connection_count: usize,
     /// The number of routing table entries.
-    pub table: usize,
+    pub table_size: usize,
     /// The number of keys in the store, counting both values and provider records.
-    pub holds: usize,
+    pub record_count: usize,
     /// The number of requests received.
-    pub served: u64,
+    pub requests_served: u64,
     /// The logical time at which the node last started.
     started_at: u64,
     /// The peer ID in base58.
@@ -100,18 +100,18 @@ pub struct DemoNode {
 
 impl DemoNode {
     /// Creates a node that is waiting to be started.
-    pub fn of(peer: PeerId) -> Self {
+    pub fn new(peer: PeerId) -> Self {
         Self {
             peer,
-            position: Position::of_peer(&peer),
-            life: Life::Waiting,
-            role: Role::Honest,
+            position: Position::from_peer(&peer),
+            state: LifecycleState::Waiting,
+            role: NodeRole::Honest,
             is_client: false,
-            side: 0,
-            connections: 0,
-            table: 0,
-            holds: 0,
-            served: 0,
+            partition: 0,
+            connection_count: 0,
+            table_size: 0,
+            record_count: 0,
+            requests_served: 0,
             started_at: 0,
             base58_id: peer.to_base58(),
         }
@@ -119,35 +119,37 @@ impl DemoNode {
 
     /// Returns whether lookups are expected to find this node and its records.
     pub fn is_honest_server(&self) -> bool {
-        self.role == Role::Honest && !self.is_client
+        self.role == NodeRole::Honest && !self.is_client
     }
 
     /// Returns a label for a node that is not an honest server. Lists show it in place of the less informative state.
-    pub fn oddity(&self) -> Option<&'static str> {
+    pub fn role_label(&self) -> Option<&'static str> {
         match self.role {
-            Role::Sybil if self.life == Life::Alive => Some("sybil"),
-            Role::Liar if self.life == Life::Alive => Some("liar"),
-            Role::Unreachable => Some("client"),
+            NodeRole::Sybil if self.state == LifecycleState::Running => Some("sybil"),
+            NodeRole::Liar if self.state == LifecycleState::Running => Some("liar"),
+            NodeRole::Unreachable => Some("client"),
             _ if self.is_client => Some("client"),
             _ => None,
         }
     }
 
     /// Returns whether `filter` matches the node's name, peer ID, state or role.
-    pub fn matches(&self, node_index: usize, filter: &str) -> bool {
+    pub fn matches_filter(&self, node_index: usize, filter: &str) -> bool {
         let name = format!("n{node_index}");
-        let role = self.oddity().unwrap_or_default();
-        [&self.base58_id, &name, self.life.text(), self.life.word(), role].into_iter().any(|text| occurs(filter, text))
+        let role = self.role_label().unwrap_or_default();
+        [&self.base58_id, &name, self.state.text(), self.state.word(), role]
+            .into_iter()
+            .any(|text| matches_filter(filter, text))
     }
 }
 
 kadscope_tap::enum_with_words! {
     /// The lifecycle state of a demo node.
-    pub enum Life(word, text) {
-        Alive = "alive" => "running",
+    pub enum LifecycleState(word, text) {
+        Running = "alive" => "running",
         /// The node was killed silently. Its connections stay open but carry no data.
         Silent = "silent" => "silent",
-        Dead = "dead" => "stopped",
+        Stopped = "dead" => "stopped",
         /// The node is waiting to be started or restarted.
         Waiting = "waiting" => "waiting",
     }
@@ -155,7 +157,7 @@ kadscope_tap::enum_with_words! {
 
 /// How a node behaves toward its peers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Role {
+pub enum NodeRole {
     Honest,
     /// The node stores and returns no records, and refers only to other liars and sybils.
     Liar,
@@ -167,14 +169,14 @@ pub enum Role {
 
 /// The kind of record that a node can hold for a key.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Holding {
+pub enum RecordKind {
     Value,
     Provider,
 }
 
-impl Holding {
+impl RecordKind {
     /// Returns the kind of record that a query of this kind concerns.
-    pub fn of(kind: Kind) -> Self {
+    pub fn for_query(kind: Kind) -> Self {
         match kind {
             Kind::Provide | Kind::Providers | Kind::ProviderCopies | Kind::Reprovide => Self::Provider,
             Kind::Get
@@ -190,15 +192,15 @@ impl Holding {
 
 /// The simulated network conditions between the nodes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Conditions {
+pub struct NetworkConditions {
     /// The one-way delay.
     pub latency: Duration,
     /// The percentage of writes that are lost and retransmitted.
-    pub loss: u8,
+    pub loss_percent: u8,
     /// The number of nodes that leave per minute. The same number of nodes join.
-    pub churn: u32,
+    pub churn_per_minute: u32,
     /// The number of sides of a network partition, or 0 if there is none.
-    pub sides: u32,
+    pub partition_count: u32,
 }
 
 impl Extend<DemoNode> for DemoNetwork {
@@ -206,7 +208,7 @@ impl Extend<DemoNode> for DemoNetwork {
     fn extend<T: IntoIterator<Item = DemoNode>>(&mut self, nodes: T) {
         let first_new = self.nodes.len();
         for node in nodes {
-            self.state_counts[node.life as usize] += 1;
+            self.state_counts[node.state as usize] += 1;
             self.nodes.push(node);
         }
         let new_indices = first_new..self.nodes.len();
@@ -216,26 +218,26 @@ impl Extend<DemoNode> for DemoNetwork {
 
 impl DemoNetwork {
     /// Creates a network that will start with `initial_size` nodes. No nodes are added yet.
-    pub fn of(initial_size: usize) -> Self {
-        Self { wanted: initial_size, ..Self::default() }
+    pub fn new(initial_size: usize) -> Self {
+        Self { initial_size, ..Self::default() }
     }
 
     /// Replaces the role assignments. Nodes that `roles` does not list are honest.
     pub fn set_roles(&mut self, roles: &Arc<NodeRoles>) {
         let previous = mem::replace(&mut self.roles, Arc::clone(roles));
-        self.assign_role(&previous.liars, Role::Honest);
-        self.assign_role(&previous.sybils, Role::Honest);
-        self.assign_role(&previous.unreachable, Role::Honest);
+        self.assign_role(&previous.liars, NodeRole::Honest);
+        self.assign_role(&previous.sybils, NodeRole::Honest);
+        self.assign_role(&previous.unreachable, NodeRole::Honest);
 
-        self.assign_role(&roles.liars, Role::Liar);
-        self.assign_role(&roles.sybils, Role::Sybil);
-        self.assign_role(&roles.unreachable, Role::Unreachable);
+        self.assign_role(&roles.liars, NodeRole::Liar);
+        self.assign_role(&roles.sybils, NodeRole::Sybil);
+        self.assign_role(&roles.unreachable, NodeRole::Unreachable);
     }
 
-    fn assign_role(&mut self, node_indices: &[usize], role: Role) {
+    fn assign_role(&mut self, node_indices: &[usize], role: NodeRole) {
         for &index in node_indices {
             let Some(node) = self.nodes.get_mut(index) else { continue };
-            if node.role == Role::Unreachable {
+            if node.role == NodeRole::Unreachable {
                 // A sleeping node cannot report that it is no longer a client.
                 node.is_client = false;
             }
@@ -245,11 +247,11 @@ impl DemoNetwork {
 
     /// Returns the indices of the sybils that are running or waiting to start.
     pub fn sybils(&self) -> impl Iterator<Item = usize> {
-        self.roles
-            .sybils
-            .iter()
-            .copied()
-            .filter(|&index| self.nodes.get(index).is_some_and(|node| matches!(node.life, Life::Alive | Life::Waiting)))
+        self.roles.sybils.iter().copied().filter(|&index| {
+            self.nodes
+                .get(index)
+                .is_some_and(|node| matches!(node.state, LifecycleState::Running | LifecycleState::Waiting))
+        })
     }
 
     pub fn roles(&self) -> &Arc<NodeRoles> {
@@ -258,30 +260,30 @@ impl DemoNetwork {
 
     /// Appends a node that is waiting to be started.
     pub fn push(&mut self, peer: PeerId) {
-        self.extend([DemoNode::of(peer)]);
+        self.extend([DemoNode::new(peer)]);
     }
 
     /// Replaces a node with a new one that has the given peer ID.
     ///
     /// This is needed when a node was added before its ID was known, and when a recording starts another session.
-    pub fn rename(&mut self, node_index: usize, peer: PeerId) {
+    pub fn replace_node(&mut self, node_index: usize, peer: PeerId) {
         if self.nodes.get(node_index).is_none_or(|node| node.peer == peer) {
             return;
         }
         // Stopping the previous node discards its records.
-        self.set_life(node_index, Life::Dead);
+        self.set_state(node_index, LifecycleState::Stopped);
 
-        let previous = mem::replace(&mut self.nodes[node_index], DemoNode::of(peer));
-        self.state_counts[previous.life as usize] -= 1;
-        self.state_counts[Life::Waiting as usize] += 1;
+        let previous = mem::replace(&mut self.nodes[node_index], DemoNode::new(peer));
+        self.state_counts[previous.state as usize] -= 1;
+        self.state_counts[LifecycleState::Waiting as usize] += 1;
         self.position_index.remove(&previous.position);
-        self.position_index.extend([(Position::of_peer(&peer), node_index)]);
+        self.position_index.extend([(Position::from_peer(&peer), node_index)]);
     }
 
     /// Sets a node's lifecycle state. A node that is not running loses its connections, routing table and records.
-    pub fn set_life(&mut self, node_index: usize, state: Life) {
+    pub fn set_state(&mut self, node_index: usize, state: LifecycleState) {
         let Some(node) = self.nodes.get_mut(node_index) else { return };
-        let previous_state = mem::replace(&mut node.life, state);
+        let previous_state = mem::replace(&mut node.state, state);
         if state != previous_state {
             self.logical_clock += 1;
         }
@@ -289,26 +291,26 @@ impl DemoNetwork {
         self.state_counts[state as usize] += 1;
 
         self.running_by_prefix.resize(1 << COUNTER_PREFIX_BITS, 0);
-        let prefix = usize::from(node.position.leading(COUNTER_PREFIX_BITS));
-        if state == Life::Alive {
+        let prefix = usize::from(node.position.leading_bits(COUNTER_PREFIX_BITS));
+        if state == LifecycleState::Running {
             self.running_by_prefix[prefix] += 1;
         }
-        if previous_state == Life::Alive {
+        if previous_state == LifecycleState::Running {
             self.running_by_prefix[prefix] -= 1;
         }
 
-        if state == Life::Alive {
+        if state == LifecycleState::Running {
             // The node starts with a full routing table and may have reported it already, so its counters are kept.
             node.started_at = self.logical_clock;
             return;
         }
 
-        node.connections = 0;
-        node.table = 0;
+        node.connection_count = 0;
+        node.table_size = 0;
         node.is_client = false;
-        self.guests.parted_from_all(node_index);
-        if node.holds > 0 {
-            node.holds = 0;
+        self.guests.on_node_disconnected(node_index);
+        if node.record_count > 0 {
+            node.record_count = 0;
             self.discard_records(node_index);
         }
     }
@@ -334,23 +336,23 @@ impl DemoNetwork {
 
     /// Marks a node as stopped if it is still waiting to be started.
     pub fn cancel_start(&mut self, node_index: usize) {
-        if self.nodes.get(node_index).is_some_and(|node| node.life == Life::Waiting) {
-            self.set_life(node_index, Life::Dead);
+        if self.nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Waiting) {
+            self.set_state(node_index, LifecycleState::Stopped);
         }
     }
 
     /// Recounts the sides of the partition that have running nodes.
-    pub fn count_sides(&mut self) {
-        let sides: BTreeSet<u32> = self.living().map(|(_, node)| node.side).collect();
-        self.conditions.sides = u32::try_from(sides.len()).unwrap_or(u32::MAX);
+    pub fn recount_partitions(&mut self) {
+        let sides: BTreeSet<u32> = self.running_nodes().map(|(_, node)| node.partition).collect();
+        self.conditions.partition_count = u32::try_from(sides.len()).unwrap_or(u32::MAX);
     }
 
     /// Sets whether a node holds a record.
     ///
     /// Nodes that are not running are ignored, because their reports can still arrive while they shut down.
-    pub fn holds(&mut self, node_index: usize, kind: Holding, key: &Key, is_held: bool) {
+    pub fn set_holder(&mut self, node_index: usize, kind: RecordKind, key: &Key, is_held: bool) {
         let Some(node) = self.nodes.get_mut(node_index) else { return };
-        if node.life != Life::Alive {
+        if node.state != LifecycleState::Running {
             return;
         }
 
@@ -362,11 +364,11 @@ impl DemoNetwork {
                 Holders { nodes: BTreeSet::new(), first_stored_at: self.logical_clock }
             });
             if holders.nodes.insert(node_index) {
-                node.holds += 1;
+                node.record_count += 1;
             }
         } else if let Some(holders) = self.holders.get_mut(&record) {
             if holders.nodes.remove(&node_index) {
-                node.holds -= 1;
+                node.record_count -= 1;
             }
             if holders.nodes.is_empty() {
                 self.holders.remove(&record);
@@ -375,7 +377,7 @@ impl DemoNetwork {
     }
 
     /// Sets whether a node holds the record of one particular provider of a key.
-    pub fn knows_provider(&mut self, node_index: usize, key: &Key, provider: PeerId, is_held: bool) {
+    pub fn set_provider_holder(&mut self, node_index: usize, key: &Key, provider: PeerId, is_held: bool) {
         if !self.is_running(node_index) {
             return;
         }
@@ -391,7 +393,7 @@ impl DemoNetwork {
         }
 
         let holds_any = is_held || self.holds_any_provider(node_index, key);
-        self.holds(node_index, Holding::Provider, key, holds_any);
+        self.set_holder(node_index, RecordKind::Provider, key, holds_any);
     }
 
     fn holds_any_provider(&self, node_index: usize, key: &Key) -> bool {
@@ -401,12 +403,12 @@ impl DemoNetwork {
     }
 
     /// Returns the indices of the running nodes that hold the record of this provider.
-    pub fn knowing(&self, key: &Key, provider: &PeerId) -> impl Iterator<Item = usize> {
+    pub fn provider_holders(&self, key: &Key, provider: &PeerId) -> impl Iterator<Item = usize> {
         self.provider_holders.get(&(key.clone(), *provider)).into_iter().flatten().copied()
     }
 
     /// Sets whether a node publishes a value for a key.
-    pub fn publishes(&mut self, node_index: usize, key: &Key, is_publisher: bool) {
+    pub fn set_publisher(&mut self, node_index: usize, key: &Key, is_publisher: bool) {
         if is_publisher {
             if self.is_running(node_index) && !self.publishers(key).contains(&node_index) {
                 self.publishers.entry(key.clone()).or_default().push(node_index);
@@ -425,12 +427,12 @@ impl DemoNetwork {
     }
 
     /// Records that another publisher has overwritten a node's own value.
-    pub fn gives_way(&mut self, node_index: usize, key: &Key) {
+    pub fn on_value_overwritten(&mut self, node_index: usize, key: &Key) {
         self.displaced_publishers.insert(key.clone(), node_index);
     }
 
     /// Returns the sole publisher of a key and the running node whose value it overwrote, if both exist.
-    pub fn replaced(&self, key: &Key) -> Option<(usize, usize)> {
+    pub fn displaced_publisher(&self, key: &Key) -> Option<(usize, usize)> {
         let &[publisher] = self.publishers(key) else { return None };
         let displaced = *self.displaced_publishers.get(key)?;
         (self.is_running(displaced) && publisher != displaced).then_some((publisher, displaced))
@@ -442,55 +444,55 @@ impl DemoNetwork {
             .keys()
             .filter(move |(record_key, _)| record_key == key)
             .map(|(_, provider)| *provider)
-            .filter(|provider| self.number(provider).is_some_and(|index| !self.is_running(index)))
+            .filter(|provider| self.index_of(provider).is_some_and(|index| !self.is_running(index)))
     }
 
     /// Returns whether a record disappeared because all its holders stopped.
-    pub fn is_lost(&self, kind: Holding, key: &Key) -> bool {
+    pub fn is_lost(&self, kind: RecordKind, key: &Key) -> bool {
         self.lost_records.contains(&(kind, key.clone()))
     }
 
     /// Replaces the holders of a record with those that a recording reports.
-    pub fn record_holders(&mut self, kind: Holding, key: &Key, holders: &[PeerId]) {
+    pub fn set_reported_holders(&mut self, kind: RecordKind, key: &Key, holders: &[PeerId]) {
         if self.reported_records.len() >= MAX_REPORTED_KEYS {
             // The earlier reports belong to lookups that ended long ago.
             self.reported_records = HashSet::new();
             self.holders = HashMap::new();
             for node in self.nodes.iter_mut() {
-                node.holds = 0;
+                node.record_count = 0;
             }
         }
 
         let record = (kind, key.clone());
         let previous_holders = self.holders.get(&record).map(|holders| holders.nodes.clone()).unwrap_or_default();
         for index in previous_holders {
-            self.holds(index, kind, key, false);
+            self.set_holder(index, kind, key, false);
         }
         for peer in holders {
-            if let Some(index) = self.number(peer) {
-                self.holds(index, kind, key, true);
+            if let Some(index) = self.index_of(peer) {
+                self.set_holder(index, kind, key, true);
             }
         }
         self.reported_records.insert(record);
     }
 
     /// Returns whether a recording has reported the holders of a record.
-    pub fn knows_holders(&self, kind: Holding, key: &Key) -> bool {
+    pub fn has_reported_holders(&self, kind: RecordKind, key: &Key) -> bool {
         self.reported_records.contains(&(kind, key.clone()))
     }
 
     /// Returns the indices of the running nodes that hold a record, excluding liars and sybils.
-    pub fn holders(&self, kind: Holding, key: &Key) -> impl Iterator<Item = usize> {
+    pub fn holders(&self, kind: RecordKind, key: &Key) -> impl Iterator<Item = usize> {
         self.holders
             .get(&(kind, key.clone()))
             .into_iter()
             .flat_map(|holders| &holders.nodes)
             .copied()
-            .filter(|&index| matches!(self.nodes[index].role, Role::Honest | Role::Unreachable))
+            .filter(|&index| matches!(self.nodes[index].role, NodeRole::Honest | NodeRole::Unreachable))
     }
 
     /// Returns whether a node started after the record was first stored.
-    pub fn began_later(&self, node_index: usize, kind: Holding, key: &Key) -> bool {
+    pub fn started_after_record(&self, node_index: usize, kind: RecordKind, key: &Key) -> bool {
         let Some(holders) = self.holders.get(&(kind, key.clone())) else { return false };
         self.nodes.get(node_index).is_some_and(|node| node.started_at > holders.first_stored_at)
     }
@@ -499,7 +501,7 @@ impl DemoNetwork {
     pub fn closest(&self, target: &Position, limit: usize, exclude: Option<&PeerId>) -> Vec<usize> {
         let is_candidate = |&index: &usize| {
             let node = &self.nodes[index];
-            node.life == Life::Alive && node.is_honest_server() && Some(&node.peer) != exclude
+            node.state == LifecycleState::Running && node.is_honest_server() && Some(&node.peer) != exclude
         };
         self.by_distance(*target, true, None).filter(is_candidate).take(limit).collect()
     }
@@ -518,19 +520,19 @@ impl DemoNetwork {
     }
 
     /// Returns the number of nodes in a lifecycle state.
-    pub fn count(&self, state: Life) -> usize {
+    pub fn count(&self, state: LifecycleState) -> usize {
         self.state_counts[state as usize]
     }
 
     /// Returns the number of running nodes whose common prefix length with `position` is exactly `cpl`.
-    pub fn count_beside(&self, position: &Position, cpl: u16) -> usize {
+    pub fn count_running_with_cpl(&self, position: &Position, cpl: u16) -> usize {
         let slots = self.position_index.with_cpl(position, cpl);
         if slots.is_empty() || cpl >= COUNTER_PREFIX_BITS {
-            return slots.filter(|&slot| self.is_running(self.position_index.number(slot))).count();
+            return slots.filter(|&slot| self.is_running(self.position_index.node_index(slot))).count();
         }
 
         // The subtree consists of whole counter prefixes, so its nodes need not be visited.
-        let prefix_at = |slot| usize::from(self.node_in_slot(slot).position.leading(COUNTER_PREFIX_BITS));
+        let prefix_at = |slot| usize::from(self.node_in_slot(slot).position.leading_bits(COUNTER_PREFIX_BITS));
         let prefixes = prefix_at(slots.start)..=prefix_at(slots.end - 1);
         self.running_by_prefix[prefixes].iter().map(|&count| count as usize).sum()
     }
@@ -538,18 +540,22 @@ impl DemoNetwork {
     /// Returns each common prefix length with `position`, together with its number of running nodes.
     ///
     /// Lengths for which no node has been started are skipped.
-    pub fn counts_from(&self, position: &Position) -> impl Iterator<Item = (u16, usize)> {
-        let has_started = |slot: usize| self.node_in_slot(slot).life != Life::Waiting;
+    pub fn running_counts_by_cpl(&self, position: &Position) -> impl Iterator<Item = (u16, usize)> {
+        let has_started = |slot: usize| self.node_in_slot(slot).state != LifecycleState::Waiting;
         let closest = self.by_distance(*position, true, None).next();
         let depth = closest.map_or(0, |index| self.nodes[index].position.common_prefix(position) + 1);
         (0..depth)
             .filter(move |&cpl| self.position_index.with_cpl(position, cpl).any(has_started))
-            .map(|cpl| (cpl, self.count_beside(position, cpl)))
+            .map(|cpl| (cpl, self.count_running_with_cpl(position, cpl)))
     }
 
     /// Returns the indices of all nodes, running or not, whose common prefix length with `center` is in `cpls`.
     pub fn nodes_in_subtrees(&self, center: &Position, cpls: &RangeInclusive<u16>) -> impl Iterator<Item = usize> {
-        self.position_index.in_subtrees(center, cpls).into_iter().flatten().map(|slot| self.position_index.number(slot))
+        self.position_index
+            .in_subtrees(center, cpls)
+            .into_iter()
+            .flatten()
+            .map(|slot| self.position_index.node_index(slot))
     }
 
     /// Counts [`Self::nodes_in_subtrees`] without visiting them.
@@ -564,57 +570,57 @@ impl DemoNetwork {
         let outer_cpls = first..=last.min(COUNTER_PREFIX_BITS - 1);
         let inner_cpls = first.max(COUNTER_PREFIX_BITS)..=last;
 
-        let outer_count: usize = outer_cpls.map(|cpl| self.count_beside(center, cpl)).sum();
+        let outer_count: usize = outer_cpls.map(|cpl| self.count_running_with_cpl(center, cpl)).sum();
         let inner_count = self.nodes_in_subtrees(center, &inner_cpls).filter(|&index| self.is_running(index)).count();
         outer_count + inner_count
     }
 
     fn node_in_slot(&self, slot: usize) -> &DemoNode {
-        &self.nodes[self.position_index.number(slot)]
+        &self.nodes[self.position_index.node_index(slot)]
     }
 
     fn is_running(&self, node_index: usize) -> bool {
-        self.nodes.get(node_index).is_some_and(|node| node.life == Life::Alive)
+        self.nodes.get(node_index).is_some_and(|node| node.state == LifecycleState::Running)
     }
 
     /// Returns the running nodes with their indices.
-    pub fn living(&self) -> impl DoubleEndedIterator<Item = (usize, &DemoNode)> {
-        self.nodes.iter().enumerate().filter(|(_, node)| node.life == Life::Alive)
+    pub fn running_nodes(&self) -> impl DoubleEndedIterator<Item = (usize, &DemoNode)> {
+        self.nodes.iter().enumerate().filter(|(_, node)| node.state == LifecycleState::Running)
     }
 
     /// Returns a peer's node index, if the peer is a demo node.
-    pub fn number(&self, peer: &PeerId) -> Option<usize> {
+    pub fn index_of(&self, peer: &PeerId) -> Option<usize> {
         // Avoid hashing the ID if there is no demo network, because a filter calls this for every peer of a crawl.
         if self.nodes.is_empty() {
             return None;
         }
-        let index = self.position_index.node_at(&Position::of_peer(peer))?;
+        let index = self.position_index.node_at(&Position::from_peer(peer))?;
         (self.nodes[index].peer == *peer).then_some(index)
     }
 
     /// Returns a peer's node name, such as `n17`, if the peer is a demo node.
     pub fn name(&self, peer: &PeerId) -> Option<String> {
-        self.number(peer).map(|index| format!("n{index}"))
+        self.index_of(peer).map(|index| format!("n{index}"))
     }
 
     /// Returns the peer ID of the node with this name. Leading zeros are accepted, as in `n007`.
-    pub fn node(&self, name: &str) -> Option<PeerId> {
-        self.nodes.get(node_number(name)?).map(|node| node.peer)
+    pub fn peer_by_name(&self, name: &str) -> Option<PeerId> {
+        self.nodes.get(parse_node_index(name)?).map(|node| node.peer)
     }
 
     /// Returns the peer IDs that end with `suffix`.
-    pub fn ending(&self, suffix: &str) -> impl Iterator<Item = PeerId> {
+    pub fn ids_with_suffix(&self, suffix: &str) -> impl Iterator<Item = PeerId> {
         self.nodes.iter().filter(move |node| node.base58_id.ends_with(suffix)).map(|node| node.peer)
     }
 
     /// Returns whether the session has a demo network.
     pub fn exists(&self) -> bool {
-        self.wanted > 0
+        self.initial_size > 0
     }
 
     /// Returns whether some of the initial nodes have not been started yet.
-    pub fn is_building(&self) -> bool {
-        self.started < self.wanted
+    pub fn is_starting(&self) -> bool {
+        self.started_count < self.initial_size
     }
 }
 
@@ -629,10 +635,10 @@ mod tests {
     }
 
     fn running_network(size: u8) -> DemoNetwork {
-        let mut demo = DemoNetwork::of(size.into());
+        let mut demo = DemoNetwork::new(size.into());
         for index in 0..size {
             demo.push(peer(index));
-            demo.set_life(index.into(), Life::Alive);
+            demo.set_state(index.into(), LifecycleState::Running);
         }
         demo
     }
@@ -640,15 +646,15 @@ mod tests {
     #[test]
     fn closest_skips_stopped_and_excluded_nodes() {
         let mut demo = running_network(60);
-        let key = Position::of(b"key");
+        let key = Position::from_preimage(b"key");
         let all = demo.closest(&key, 60, None);
         assert_eq!(all.len(), 60);
         let distances: Vec<_> = all.iter().map(|&index| demo.nodes[index].position.distance(&key)).collect();
         assert!(distances.is_sorted_by(|a, b| a < b), "not sorted by distance: {all:?}");
 
         let requester = demo.nodes[all[1]].peer;
-        demo.set_life(all[0], Life::Dead);
-        demo.set_life(all[3], Life::Silent);
+        demo.set_state(all[0], LifecycleState::Stopped);
+        demo.set_state(all[3], LifecycleState::Silent);
         assert_eq!(demo.closest(&key, 3, Some(&requester)), [all[2], all[4], all[5]]);
         assert_eq!(demo.closest(&key, 0, Some(&requester)), Vec::<usize>::new());
     }
@@ -658,20 +664,20 @@ mod tests {
         let mut demo = running_network(3);
         let key = Key::new("a");
         for index in 0..3 {
-            demo.holds(index, Holding::Value, &key, true);
-            demo.holds(index, Holding::Value, &key, true);
-            assert_eq!(demo.nodes[index].holds, 1, "storing a key twice counts once");
+            demo.set_holder(index, RecordKind::Value, &key, true);
+            demo.set_holder(index, RecordKind::Value, &key, true);
+            assert_eq!(demo.nodes[index].record_count, 1, "storing a key twice counts once");
         }
 
-        demo.set_life(1, Life::Dead);
-        assert_eq!(demo.holders(Holding::Value, &key).collect::<Vec<_>>(), [0, 2]);
+        demo.set_state(1, LifecycleState::Stopped);
+        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [0, 2]);
 
-        demo.holds(0, Holding::Value, &key, false);
-        demo.holds(0, Holding::Value, &key, false);
-        demo.set_life(2, Life::Silent);
-        demo.holds(2, Holding::Value, &key, true);
-        assert_eq!(demo.holders(Holding::Value, &key).count(), 0);
-        assert_eq!(demo.nodes[0].holds + demo.nodes[1].holds + demo.nodes[2].holds, 0);
+        demo.set_holder(0, RecordKind::Value, &key, false);
+        demo.set_holder(0, RecordKind::Value, &key, false);
+        demo.set_state(2, LifecycleState::Silent);
+        demo.set_holder(2, RecordKind::Value, &key, true);
+        assert_eq!(demo.holders(RecordKind::Value, &key).count(), 0);
+        assert_eq!(demo.nodes[0].record_count + demo.nodes[1].record_count + demo.nodes[2].record_count, 0);
         assert!(demo.holders.is_empty(), "keys without holders are dropped");
     }
 
@@ -680,42 +686,42 @@ mod tests {
         let mut demo = running_network(3);
         let key = Key::new("a");
         for index in 0..3 {
-            demo.set_life(index, Life::Alive);
+            demo.set_state(index, LifecycleState::Running);
         }
         for provider in [peer(7), peer(8)] {
-            demo.knows_provider(1, &key, provider, true);
+            demo.set_provider_holder(1, &key, provider, true);
         }
-        demo.knows_provider(1, &key, peer(7), false);
-        assert_eq!(demo.holders(Holding::Provider, &key).collect::<Vec<_>>(), [1]);
-        assert_eq!(demo.knowing(&key, &peer(7)).count(), 0);
-        assert_eq!(demo.knowing(&key, &peer(8)).count(), 1);
+        demo.set_provider_holder(1, &key, peer(7), false);
+        assert_eq!(demo.holders(RecordKind::Provider, &key).collect::<Vec<_>>(), [1]);
+        assert_eq!(demo.provider_holders(&key, &peer(7)).count(), 0);
+        assert_eq!(demo.provider_holders(&key, &peer(8)).count(), 1);
 
-        demo.knows_provider(1, &key, peer(8), false);
-        assert_eq!(demo.holders(Holding::Provider, &key).count(), 0);
+        demo.set_provider_holder(1, &key, peer(8), false);
+        assert_eq!(demo.holders(RecordKind::Provider, &key).count(), 0);
 
         for index in [2, 0] {
-            demo.holds(index, Holding::Value, &key, true);
-            demo.publishes(index, &key, true);
+            demo.set_holder(index, RecordKind::Value, &key, true);
+            demo.set_publisher(index, &key, true);
         }
         assert_eq!(demo.publishers(&key), [2, 0]);
-        demo.set_life(2, Life::Dead);
+        demo.set_state(2, LifecycleState::Stopped);
         assert_eq!(demo.publishers(&key), [0]);
-        assert!(!demo.is_lost(Holding::Value, &key));
+        assert!(!demo.is_lost(RecordKind::Value, &key));
 
-        demo.set_life(0, Life::Dead);
+        demo.set_state(0, LifecycleState::Stopped);
         assert!(demo.publishers(&key).is_empty());
-        assert!(demo.is_lost(Holding::Value, &key));
+        assert!(demo.is_lost(RecordKind::Value, &key));
     }
 
     #[test]
     fn replaced_node_holds_nothing() {
         let mut demo = running_network(2);
         let key = Key::new("a");
-        demo.record_holders(Holding::Value, &key, &[demo.nodes[0].peer, demo.nodes[1].peer]);
-        demo.rename(0, peer(9));
-        demo.set_life(0, Life::Alive);
-        assert_eq!(demo.holders(Holding::Value, &key).collect::<Vec<_>>(), [1]);
-        demo.record_holders(Holding::Value, &key, &[peer(9)]);
-        assert_eq!(demo.holders(Holding::Value, &key).collect::<Vec<_>>(), [0]);
+        demo.set_reported_holders(RecordKind::Value, &key, &[demo.nodes[0].peer, demo.nodes[1].peer]);
+        demo.replace_node(0, peer(9));
+        demo.set_state(0, LifecycleState::Running);
+        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [1]);
+        demo.set_reported_holders(RecordKind::Value, &key, &[peer(9)]);
+        assert_eq!(demo.holders(RecordKind::Value, &key).collect::<Vec<_>>(), [0]);
     }
 }

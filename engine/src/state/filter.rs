@@ -1,9 +1,9 @@
 //! Filter matching with smart case: a lowercase filter ignores case, a filter with a capital letter does not.
 
-use crate::dht::alike;
+use crate::dht::confusable;
 
 /// Returns whether `text` contains `filter`, or a string that looks the same.
-pub fn occurs(filter: &str, text: &str) -> bool {
+pub fn matches_filter(filter: &str, text: &str) -> bool {
     if filter.chars().any(char::is_uppercase) {
         contains_lookalike(text, filter)
     } else if text.is_ascii() && filter.is_ascii() {
@@ -14,7 +14,7 @@ pub fn occurs(filter: &str, text: &str) -> bool {
 }
 
 fn contains_lookalike(haystack: &str, needle: &str) -> bool {
-    haystack.contains(needle) || alike::find_alike(needle, haystack).is_some()
+    haystack.contains(needle) || confusable::find_confusable(needle, haystack).is_some()
 }
 
 /// Searches without allocating. `needle` must be lowercase.
@@ -44,7 +44,7 @@ mod tests {
             ("", "", true),
             ("longer", "long", false),
         ] {
-            assert_eq!(occurs(filter, text), expected, "{filter} in {text}");
+            assert_eq!(matches_filter(filter, text), expected, "{filter} in {text}");
         }
     }
 }

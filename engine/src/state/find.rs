@@ -4,23 +4,23 @@ use std::collections::BTreeSet;
 
 use super::DemoNetwork;
 use crate::{
-    command::{MIN_TAIL, NameMatch},
+    command::{MIN_PEER_SUFFIX_LEN, NameMatch},
     dht::PeerId,
     state::State,
 };
 
-/// Resolves a demo node name, a peer ID, or a suffix of a peer ID with at least [`MIN_TAIL`] characters.
+/// Resolves a demo node name, a peer ID, or a suffix of a peer ID with at least [`MIN_PEER_SUFFIX_LEN`] characters.
 ///
 /// The candidates are the known peers, the demo nodes and the local node.
-pub fn find(state: &State, demo: &DemoNetwork, name: &str) -> NameMatch {
-    if let Some(peer) = demo.node(name) {
+pub fn resolve_peer_name(state: &State, demo: &DemoNetwork, name: &str) -> NameMatch {
+    if let Some(peer) = demo.peer_by_name(name) {
         return NameMatch::One(peer);
     }
-    if name.len() < MIN_TAIL {
+    if name.len() < MIN_PEER_SUFFIX_LEN {
         return NameMatch::None;
     }
 
-    let mut matches: BTreeSet<PeerId> = state.peers.ending(name).chain(demo.ending(name)).collect();
+    let mut matches: BTreeSet<PeerId> = state.peers.ids_with_suffix(name).chain(demo.ids_with_suffix(name)).collect();
     let local_peer = state.session.peer;
     if local_peer.to_base58().ends_with(name) {
         matches.insert(local_peer);

@@ -5,8 +5,8 @@ use std::{fmt, net::IpAddr, time::Duration};
 
 use libp2p::multiaddr::Protocol;
 
-use super::{Peer, State, Status, mdns::Heard};
-use crate::dht::{AddressScope, Failure, Multiaddr, PeerId, tail, times};
+use super::{Peer, PeerStatus, State, mdns::ReceivedAnnouncement};
+use crate::dht::{AddressScope, Failure, Multiaddr, PeerId, pluralize, short_id};
 
 /// A peer that has been silent for this long has missed two mDNS queries, and has probably stopped. Its announcement
 /// stays valid for several more minutes.
@@ -34,36 +34,37 @@ enum Port {
 impl State {
     /// Returns a diagnosis if any peer announces itself by mDNS while connections to it time out.
     pub fn firewall_diagnosis(&self) -> Option<FirewallDiagnosis> {
-        let blocked: Vec<(&Peer, &Heard)> = self
+        let blocked: Vec<(&Peer, &ReceivedAnnouncement)> = self
             .mdns
-            .peers
+            .announcements
             .iter()
-            .filter(|(_, announcement)| self.mdns.reported_at.since(announcement.at) <= MAX_ANNOUNCEMENT_AGE)
+            .filter(|(_, announcement)| self.mdns.reported_at.since(announcement.received_at) <= MAX_ANNOUNCEMENT_AGE)
             .filter_map(|(id, announcement)| Some((self.peers.get(id)?, announcement)))
             .filter(|(peer, announcement)| is_blocked(peer, announcement))
             .collect();
-        let (peer, announcement) = blocked.iter().max_by_key(|(_, announcement)| announcement.at)?;
+        let (peer, announcement) = blocked.iter().max_by_key(|(_, announcement)| announcement.received_at)?;
         Some(FirewallDiagnosis {
             peer: peer.id,
-            host: announcement.from,
+            host: announcement.sender,
             other_peers: blocked.len() - 1,
             remote_port: port_to_open(&peer.addresses),
-            local_port: port_to_open(&self.listening),
+            local_port: port_to_open(&self.listen_addresses),
         })
     }
 }
 
-fn is_blocked(peer: &Peer, announcement: &Heard) -> bool {
-    let times_out = peer.status == Status::Gone && peer.failure == Some(Failure::TimedOut);
+fn is_blocked(peer: &Peer, announcement: &ReceivedAnnouncement) -> bool {
+    let times_out = peer.status == PeerStatus::Unreachable && peer.last_failure == Some(Failure::TimedOut);
     // Connections to a laptop that has just gone to sleep time out, too. A peer that was connected before therefore
     // counts only if it has announced itself since it was lost.
-    let is_running = peer.connected.is_none() || peer.lost.is_some_and(|lost| announcement.at > lost);
-    times_out && is_running && !peer.lapsed
+    let is_running = peer.connected_at.is_none() || peer.lost_at.is_some_and(|lost| announcement.received_at > lost);
+    times_out && is_running && !peer.is_mdns_expired
 }
 
 /// Returns the port of an address that other machines can dial, preferring TCP. mDNS finds only IPv4 addresses.
 fn port_to_open(addresses: &[Multiaddr]) -> Option<Port> {
-    let reachable = addresses.iter().filter(|address| AddressScope::of(address) != Some(AddressScope::Machine));
+    let reachable =
+        addresses.iter().filter(|address| AddressScope::from_address(address) != Some(AddressScope::Machine));
     let ports = reachable.filter_map(|address| {
         let mut parts = address.iter();
         match (parts.next()?, parts.next()?) {
@@ -86,10 +87,10 @@ impl fmt::Display for Port {
 
 impl fmt::Display for FirewallDiagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "cannot connect to {} at {}", tail(&self.peer), self.host)?;
+        write!(f, "cannot connect to {} at {}", short_id(&self.peer), self.host)?;
         match self.other_peers {
             0 => f.write_str(". It announces itself")?,
-            count => write!(f, " and {}. They announce themselves", times(count, "other peer"))?,
+            count => write!(f, " and {}. They announce themselves", pluralize(count, "other peer"))?,
         }
         f.write_str(" by mDNS, but connections time out: probably a firewall")?;
         // One open port is enough, because requests travel in both directions over a connection.
@@ -110,13 +111,13 @@ mod tests {
 
     #[test]
     fn diagnosis_ends_when_the_peer_stops_announcing_itself() {
-        let mut state = State::new(SessionInfo::of(PeerId::random()));
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
         let peer = PeerId::random();
         let announcement = Announcement {
             peer,
             from: [10, 0, 0, 9].into(),
             ago: Duration::ZERO,
-            lapses_in: Duration::from_secs(360),
+            expires_in: Duration::from_secs(360),
             unusable: None,
         };
         let start = Timestamp::default();

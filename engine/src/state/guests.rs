@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::push_latest;
+use super::push_bounded;
 use crate::dht::{Multiaddr, PeerId};
 
 /// The limit on guests. It allows for a class of students, some of whom restart their nodes.
@@ -34,25 +34,25 @@ pub struct Guest {
     /// The indices of the demo nodes to which the guest is connected.
     pub nodes: BTreeSet<usize>,
     /// Whether the last attempt to dial the guest failed.
-    pub is_gone: bool,
+    pub is_unreachable: bool,
     /// The guest's rank in the order of arrival, starting at 1.
-    pub number: u64,
+    pub arrival_rank: u64,
 }
 
 impl Guests {
     /// Registers the ID of a probe client, so that it is not mistaken for a guest.
-    pub fn leave_out(&mut self, client: PeerId) {
-        push_latest(&mut self.probe_clients, client, MAX_PROBE_CLIENTS);
+    pub fn add_probe_client(&mut self, client: PeerId) {
+        push_bounded(&mut self.probe_clients, client, MAX_PROBE_CLIENTS);
     }
 
     /// Records a connection between a demo node and an external peer. Returns whether a guest has joined or returned.
-    pub fn met(&mut self, node_index: usize, peer: PeerId, address: Multiaddr) -> bool {
+    pub fn on_connected(&mut self, node_index: usize, peer: PeerId, address: Multiaddr) -> bool {
         if self.probe_clients.contains(&peer) {
             return false;
         }
         if let Some(guest) = self.by_id.get_mut(&peer) {
-            let has_returned = guest.is_gone;
-            guest.is_gone = false;
+            let has_returned = guest.is_unreachable;
+            guest.is_unreachable = false;
             guest.nodes.insert(node_index);
             return has_returned;
         }
@@ -66,8 +66,8 @@ impl Guests {
             agent: None,
             is_server: None,
             nodes: BTreeSet::from([node_index]),
-            is_gone: false,
-            number: self.total_joined,
+            is_unreachable: false,
+            arrival_rank: self.total_joined,
         };
         self.by_id.insert(peer, guest);
         true
@@ -76,12 +76,14 @@ impl Guests {
     /// Evicts the oldest guest without connections, preferring unreachable ones. Returns whether one was evicted.
     fn evict_idle_guest(&mut self) -> bool {
         let idle = self.by_id.iter().filter(|(_, guest)| guest.nodes.is_empty());
-        let Some((&peer, _)) = idle.min_by_key(|(_, guest)| (!guest.is_gone, guest.number)) else { return false };
+        let Some((&peer, _)) = idle.min_by_key(|(_, guest)| (!guest.is_unreachable, guest.arrival_rank)) else {
+            return false;
+        };
         self.by_id.remove(&peer);
         true
     }
 
-    pub fn identified(&mut self, peer: &PeerId, agent: String, listen_address: Option<Multiaddr>, is_server: bool) {
+    pub fn on_identified(&mut self, peer: &PeerId, agent: String, listen_address: Option<Multiaddr>, is_server: bool) {
         let Some(guest) = self.by_id.get_mut(peer) else { return };
         guest.is_server = Some(is_server);
         guest.agent = Some(agent);
@@ -91,24 +93,24 @@ impl Guests {
     }
 
     /// Records that a demo node is no longer connected to a guest.
-    pub fn parted(&mut self, node_index: usize, peer: &PeerId) {
+    pub fn on_disconnected(&mut self, node_index: usize, peer: &PeerId) {
         if let Some(guest) = self.by_id.get_mut(peer) {
             guest.nodes.remove(&node_index);
         }
     }
 
     /// Records that a demo node has lost all its connections.
-    pub fn parted_from_all(&mut self, node_index: usize) {
+    pub fn on_node_disconnected(&mut self, node_index: usize) {
         for guest in self.by_id.values_mut() {
             guest.nodes.remove(&node_index);
         }
     }
 
     /// Records a failed dial. Returns whether the peer is a guest that has only now turned out to have left.
-    pub fn unreached(&mut self, peer: &PeerId) -> bool {
+    pub fn on_dial_failed(&mut self, peer: &PeerId) -> bool {
         match self.by_id.get_mut(peer) {
-            Some(guest) if guest.nodes.is_empty() && !guest.is_gone => {
-                guest.is_gone = true;
+            Some(guest) if guest.nodes.is_empty() && !guest.is_unreachable => {
+                guest.is_unreachable = true;
                 true
             }
             _ => false,
@@ -117,12 +119,15 @@ impl Guests {
 
     /// Returns the guests that are not known to have left.
     pub fn present(&self) -> impl Iterator<Item = &PeerId> {
-        self.by_id.iter().filter(|(_, guest)| !guest.is_gone).map(|(peer, _)| peer)
+        self.by_id.iter().filter(|(_, guest)| !guest.is_unreachable).map(|(peer, _)| peer)
     }
 
     /// Returns the present guests that may be in routing tables, which includes those not yet identified.
     pub fn servers(&self) -> impl Iterator<Item = &PeerId> {
-        self.by_id.iter().filter(|(_, guest)| !guest.is_gone && guest.is_server != Some(false)).map(|(peer, _)| peer)
+        self.by_id
+            .iter()
+            .filter(|(_, guest)| !guest.is_unreachable && guest.is_server != Some(false))
+            .map(|(peer, _)| peer)
     }
 
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&PeerId, &Guest)> {
@@ -142,21 +147,21 @@ mod tests {
     fn guest_joins_once_and_leaves_when_unreachable() {
         let mut guests = Guests::default();
         let peer = PeerId::random();
-        assert!(guests.met(0, peer, Multiaddr::empty()));
-        assert!(!guests.met(7, peer, Multiaddr::empty()), "the guest has already joined");
-        assert!(!guests.unreached(&peer), "n0 and n7 are still connected to the guest");
+        assert!(guests.on_connected(0, peer, Multiaddr::empty()));
+        assert!(!guests.on_connected(7, peer, Multiaddr::empty()), "the guest has already joined");
+        assert!(!guests.on_dial_failed(&peer), "n0 and n7 are still connected to the guest");
 
-        guests.parted(0, &peer);
-        guests.parted_from_all(7);
+        guests.on_disconnected(0, &peer);
+        guests.on_node_disconnected(7);
         assert_eq!(guests.present().count(), 1, "a guest remains after its connections close");
 
-        assert!(guests.unreached(&peer));
-        assert!(!guests.unreached(&peer), "the guest has already left");
+        assert!(guests.on_dial_failed(&peer));
+        assert!(!guests.on_dial_failed(&peer), "the guest has already left");
         assert_eq!(guests.present().count(), 0);
         assert_eq!(guests.iter().len(), 1);
 
-        assert!(guests.met(0, peer, Multiaddr::empty()), "the guest has returned");
-        assert!(!guests.unreached(&PeerId::random()), "an unknown peer is not a guest");
+        assert!(guests.on_connected(0, peer, Multiaddr::empty()), "the guest has returned");
+        assert!(!guests.on_dial_failed(&PeerId::random()), "an unknown peer is not a guest");
     }
 
     #[test]
@@ -164,15 +169,15 @@ mod tests {
         let mut guests = Guests::default();
         let peers: Vec<PeerId> = (0..MAX_GUESTS).map(|_| PeerId::random()).collect();
         for peer in &peers {
-            assert!(guests.met(0, *peer, Multiaddr::empty()));
+            assert!(guests.on_connected(0, *peer, Multiaddr::empty()));
         }
-        assert!(!guests.met(0, PeerId::random(), Multiaddr::empty()), "connected guests are never evicted");
+        assert!(!guests.on_connected(0, PeerId::random(), Multiaddr::empty()), "connected guests are never evicted");
 
-        guests.parted(0, &peers[7]);
-        guests.parted(0, &peers[9]);
-        assert!(guests.unreached(&peers[9]));
+        guests.on_disconnected(0, &peers[7]);
+        guests.on_disconnected(0, &peers[9]);
+        assert!(guests.on_dial_failed(&peers[9]));
         for evicted in [9, 7] {
-            assert!(guests.met(0, PeerId::random(), Multiaddr::empty()));
+            assert!(guests.on_connected(0, PeerId::random(), Multiaddr::empty()));
             assert!(
                 !guests.contains(&peers[evicted]),
                 "guests that left are dropped first, then those without a connection"

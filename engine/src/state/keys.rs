@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use super::push_latest;
+use super::push_bounded;
 use crate::dht::Key;
 
 /// The number of keys to retain, which is more than a lecture uses.
@@ -16,12 +16,12 @@ pub type Iter<'a> = iter::Map<btree_set::Iter<'a, Arc<Key>>, fn(&Arc<Key>) -> &K
 
 /// A sorted set of keys that evicts its oldest key when it is full.
 #[derive(Clone, Debug, Default)]
-pub struct Keys {
+pub struct RecentKeys {
     sorted: BTreeSet<Arc<Key>>,
     insertion_order: VecDeque<Arc<Key>>,
 }
 
-impl Keys {
+impl RecentKeys {
     pub fn len(&self) -> usize {
         self.sorted.len()
     }
@@ -40,19 +40,19 @@ impl Keys {
     }
 
     /// Inserts a key. Inserting an existing key does not postpone its eviction.
-    pub(super) fn remember(&mut self, key: &Key) {
+    pub(super) fn insert(&mut self, key: &Key) {
         if self.sorted.contains(key) {
             return;
         }
         let key = Arc::new(key.clone());
-        if let Some(oldest) = push_latest(&mut self.insertion_order, Arc::clone(&key), MAX_KEYS) {
+        if let Some(oldest) = push_bounded(&mut self.insertion_order, Arc::clone(&key), MAX_KEYS) {
             self.sorted.remove(&oldest);
         }
         self.sorted.insert(key);
     }
 }
 
-impl<'a> IntoIterator for &'a Keys {
+impl<'a> IntoIterator for &'a RecentKeys {
     type Item = &'a Key;
     type IntoIter = Iter<'a>;
 

@@ -13,25 +13,25 @@
 //!
 //! External programs may follow a different [`RuleSet`], and their lookups are checked for violations of it.
 
-mod broken;
-mod hop;
-mod hops;
+mod peer;
 mod rule;
+mod sorted_peers;
 #[cfg(test)]
 mod tests;
 pub mod time;
+mod violations;
 
-pub use broken::{BrokenRule, RuleSet};
-pub use hop::{Hop, HopEnd, Oddity, Stage, Storing};
-pub use hops::Hops;
-pub use rule::Rule;
+pub use peer::{LookupEnd, LookupPeer, PeerStage, ResponseAnomaly, StoreStatus};
+pub use rule::StepReason;
+pub use sorted_peers::LookupPeers;
+pub use violations::{RuleSet, RuleViolation};
 
 use std::collections::BTreeMap;
 
 use super::Peers;
 use crate::dht::{Distance, Key, MAX_K, PeerId, Phase, Position, Reply, Rpc, RpcKind, STEP_TIMEOUT, Timestamp};
-use broken::RuleChecker;
-use hop::find_anomalies;
+use peer::find_anomalies;
+use violations::RuleChecker;
 
 /// Limit on the peers tracked while a lookup runs. This allows a hundred responses of twenty peers each.
 const MAX_TRACKED_PEERS: usize = 2_000;
@@ -41,17 +41,17 @@ const MAX_UNQUERIED_AFTER_END: usize = 40;
 /// A lookup's requests, counted by result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct LookupCounts {
-    pub asked: u32,
-    pub answered: u32,
-    pub failed: u32,
+    pub requests: u32,
+    pub responses: u32,
+    pub failures: u32,
     /// Requests to DHT clients, which never respond.
     pub clients: u32,
     /// Requests that had no result for ten seconds, after which the lookup continued without them.
-    pub silent: u32,
+    pub timed_out: u32,
     /// Requests that have no result yet, or had none when the lookup ended.
-    pub open: u32,
+    pub pending: u32,
     /// The pending requests whose response arrived after the lookup had ended.
-    pub late: u32,
+    pub late_responses: u32,
 }
 
 /// Assigns step numbers to a lookup's requests, starting at 1. Each step is a column in the lookup diagram.
@@ -100,21 +100,21 @@ pub struct Lookup {
     /// The key's position in the keyspace.
     pub target: Position,
     /// The peers discovered so far, closest to the key first.
-    pub hops: Hops,
+    pub peers: LookupPeers,
     /// The number of closest peers to find.
-    pub wanted: usize,
+    pub num_results: usize,
     /// The maximum number of pending requests while the lookup is making progress.
     pub alpha: usize,
     pub started: Timestamp,
     pub ended: Option<Timestamp>,
-    pub end: Option<HopEnd>,
+    pub end_reason: Option<LookupEnd>,
     /// The times at which the lookup stalled. A stall raises the parallelism to max(k, α).
     pub stalls: Vec<Timestamp>,
     pub steps: StepCounter,
     /// The number of peers that were discovered but not kept.
     pub dropped: usize,
     /// The number of peers dropped when the lookup ended, by their common prefix length with the key.
-    pub dropped_at: BTreeMap<u16, usize>,
+    pub dropped_by_cpl: BTreeMap<u16, usize>,
     /// The number of consecutive responses without a closer peer, capped at α.
     responses_without_progress: usize,
     checker: RuleChecker,
@@ -134,16 +134,16 @@ impl Lookup {
         let mut lookup = Self {
             key,
             target,
-            hops: Hops::default(),
-            wanted: num_results,
+            peers: LookupPeers::default(),
+            num_results,
             alpha,
             started: now,
             ended: None,
-            end: None,
+            end_reason: None,
             stalls: Vec::new(),
             steps: StepCounter::default(),
             dropped: 0,
-            dropped_at: BTreeMap::new(),
+            dropped_by_cpl: BTreeMap::new(),
             responses_without_progress: 0,
             checker: RuleChecker::new(initial_peers),
         };
@@ -155,20 +155,20 @@ impl Lookup {
     }
 
     /// Returns the entry for a peer, if the lookup has discovered it.
-    pub fn hop(&self, peer: &PeerId) -> Option<&Hop> {
-        self.hops.get(&Position::of_peer(peer).distance(&self.target))
+    pub fn peer(&self, peer: &PeerId) -> Option<&LookupPeer> {
+        self.peers.get(&Position::from_peer(peer).distance(&self.target))
     }
 
     /// Returns whether a peer responded before the lookup ended.
     pub(super) fn has_response_from(&self, peer: &PeerId) -> bool {
-        self.hop(peer).is_some_and(|peer| peer.stage == Stage::Answered)
+        self.peer(peer).is_some_and(|peer| peer.stage == PeerStage::Responded)
     }
 
     /// Returns whether a peer was sent a store request, or a lookup request in the given step of the paused node.
     pub fn has_queried_in_step(&self, node_step: u64, peer: &PeerId) -> bool {
-        let Some(peer) = self.hop(peer) else { return false };
+        let Some(peer) = self.peer(peer) else { return false };
         let is_latest_step = self.steps.node_step == Some(node_step);
-        peer.store.is_some() || (is_latest_step && peer.step == self.steps.last)
+        peer.store_status.is_some() || (is_latest_step && peer.step == self.steps.last)
     }
 
     /// Returns whether the lookup has stopped making progress, which allows more than α pending requests.
@@ -177,128 +177,128 @@ impl Lookup {
     }
 
     /// Returns the number of pending requests. Like kad, this stops counting a request after ten seconds.
-    pub fn waiting_at(&self, now: Timestamp) -> usize {
-        self.hops.values().filter(|peer| self.is_waiting_for(peer, now)).count()
+    pub fn pending_requests(&self, now: Timestamp) -> usize {
+        self.peers.values().filter(|peer| self.is_waiting_for(peer, now)).count()
     }
 
     /// Returns the number of responses that hold up the next step. A step waits only a few seconds for each.
-    pub fn awaited_at(&self, now: Timestamp) -> usize {
-        self.hops
+    pub fn awaited_responses(&self, now: Timestamp) -> usize {
+        self.peers
             .values()
-            .filter(|peer| peer.is_waiting(now))
-            .filter(|peer| peer.asked.is_some_and(|requested_at| now.since(requested_at) < STEP_TIMEOUT))
+            .filter(|peer| peer.is_pending(now))
+            .filter(|peer| peer.requested_at.is_some_and(|requested_at| now.since(requested_at) < STEP_TIMEOUT))
             .count()
     }
 
     /// Returns the number of responses that arrived after the lookup had ended.
-    pub fn late(&self) -> usize {
-        self.hops.values().filter(|peer| peer.late && peer.failure.is_none()).count()
+    pub fn late_responses(&self) -> usize {
+        self.peers.values().filter(|peer| peer.is_late && peer.failure.is_none()).count()
     }
 
     /// Returns the number of requests that failed after the lookup had ended.
-    pub fn failed_late(&self) -> usize {
-        self.hops.values().filter(|peer| peer.late && peer.stage == Stage::Failed).count()
+    pub fn late_failures(&self) -> usize {
+        self.peers.values().filter(|peer| peer.is_late && peer.stage == PeerStage::Failed).count()
     }
 
     /// Returns the number of requests that have no result and that kad has stopped waiting for.
-    pub fn silent_at(&self, now: Timestamp) -> usize {
+    pub fn timed_out_requests(&self, now: Timestamp) -> usize {
         let until = self.ended.unwrap_or(now);
-        self.hops
+        self.peers
             .values()
-            .filter(|peer| matches!(peer.stage, Stage::Dialing | Stage::Asked) && !peer.late)
+            .filter(|peer| matches!(peer.stage, PeerStage::Dialing | PeerStage::Requested) && !peer.is_late)
             .filter(|peer| !self.is_waiting_for(peer, until))
             .count()
     }
 
     /// Returns the number of rounds, which is the greatest referral depth of a queried peer plus one.
     pub fn rounds(&self) -> u16 {
-        self.hops.values().filter(|peer| peer.asked.is_some()).map(|peer| peer.hop + 1).max().unwrap_or(0)
+        self.peers.values().filter(|peer| peer.requested_at.is_some()).map(|peer| peer.depth + 1).max().unwrap_or(0)
     }
 
     /// Returns the peers that came from the routing table, closest first.
-    pub fn known(&self) -> impl Iterator<Item = PeerId> {
-        self.hops.values().filter(|peer| peer.source.is_none()).map(|peer| peer.peer)
+    pub fn initial_peers(&self) -> impl Iterator<Item = PeerId> {
+        self.peers.values().filter(|peer| peer.referrer.is_none()).map(|peer| peer.id)
     }
 
     /// Returns the lookup's result: the closest peers that responded. A put or provide sends its record to these.
-    pub fn closest(&self) -> impl Iterator<Item = &Hop> {
-        self.hops.values().filter(|peer| peer.stage == Stage::Answered).take(self.wanted)
+    pub fn closest_responders(&self) -> impl Iterator<Item = &LookupPeer> {
+        self.peers.values().filter(|peer| peer.stage == PeerStage::Responded).take(self.num_results)
     }
 
     /// Predicts which peers kad will query next, closest first. The list is empty if kad has to wait for a response, or
     /// if no peer is left.
-    pub fn next(&self, now: Timestamp) -> Vec<PeerId> {
+    pub fn next_peers(&self, now: Timestamp) -> Vec<PeerId> {
         let max_pending = self.max_pending();
-        let mut pending = self.waiting_at(now);
+        let mut pending = self.pending_requests(now);
         let mut next_peers = Vec::new();
         // Responses count toward the result only until the first peer that may still respond.
         let mut result_count = 0;
         let mut is_counting_results = true;
 
-        for peer in self.hops.values() {
+        for peer in self.peers.values() {
             match peer.stage {
-                Stage::Answered => {
+                PeerStage::Responded => {
                     if is_counting_results {
                         result_count += 1;
                     }
-                    if result_count == self.wanted {
+                    if result_count == self.num_results {
                         break;
                     }
                 }
-                Stage::Heard if pending >= max_pending => break,
-                Stage::Heard => {
-                    next_peers.push(peer.peer);
+                PeerStage::Discovered if pending >= max_pending => break,
+                PeerStage::Discovered => {
+                    next_peers.push(peer.id);
                     pending += 1;
                     is_counting_results = false;
                 }
-                Stage::Dialing | Stage::Asked if self.is_waiting_for(peer, now) => {
+                PeerStage::Dialing | PeerStage::Requested if self.is_waiting_for(peer, now) => {
                     if pending >= max_pending {
                         break;
                     }
                     is_counting_results = false;
                 }
-                Stage::Dialing | Stage::Asked | Stage::Failed => {}
+                PeerStage::Dialing | PeerStage::Requested | PeerStage::Failed => {}
             }
         }
         next_peers
     }
 
     /// Returns the termination condition that holds at `now`, if any.
-    pub fn ends(&self, now: Timestamp) -> Option<HopEnd> {
+    pub fn end_condition(&self, now: Timestamp) -> Option<LookupEnd> {
         if self.outstanding_peers(now).next().is_some() {
             None
-        } else if self.closest().count() == self.wanted {
-            Some(HopEnd::ClosestAnswered)
+        } else if self.closest_responders().count() == self.num_results {
+            Some(LookupEnd::ClosestResponded)
         } else {
-            Some(HopEnd::NoPeersLeft)
+            Some(LookupEnd::NoPeersLeft)
         }
     }
 
     /// Returns the peers that keep the lookup from ending, closest first. These are the unqueried or pending peers that
     /// could still become part of the result.
-    fn outstanding_peers(&self, now: Timestamp) -> impl Iterator<Item = &Hop> {
+    fn outstanding_peers(&self, now: Timestamp) -> impl Iterator<Item = &LookupPeer> {
         let mut closer_responses = 0;
-        let could_be_result = move |peer: &&Hop| {
-            let has_room = closer_responses < self.wanted;
-            if peer.stage == Stage::Answered {
+        let could_be_result = move |peer: &&LookupPeer| {
+            let has_room = closer_responses < self.num_results;
+            if peer.stage == PeerStage::Responded {
                 closer_responses += 1;
             }
             has_room
         };
-        self.hops.values().take_while(could_be_result).filter(move |peer| match peer.stage {
-            Stage::Heard => self.is_known_to_all_paths(peer),
-            Stage::Dialing | Stage::Asked => self.is_waiting_for(peer, now),
-            Stage::Answered | Stage::Failed => false,
+        self.peers.values().take_while(could_be_result).filter(move |peer| match peer.stage {
+            PeerStage::Discovered => self.is_known_to_all_paths(peer),
+            PeerStage::Dialing | PeerStage::Requested => self.is_waiting_for(peer, now),
+            PeerStage::Responded | PeerStage::Failed => false,
         })
     }
 
     /// Returns whether the key is the ID of a peer that the lookup has discovered.
     pub(super) fn has_found_target(&self) -> bool {
-        self.hops.keys().next().is_some_and(|distance| distance.leading_zeros() == 256)
+        self.peers.keys().next().is_some_and(|distance| distance.leading_zeros() == 256)
     }
 
     pub(super) fn has_queried(&self, peer: &PeerId, peers: &Peers) -> bool {
-        self.hops.get(&self.distance_to(peer, peers)).is_some_and(|peer| peer.asked.is_some())
+        self.peers.get(&self.distance_to(peer, peers)).is_some_and(|peer| peer.requested_at.is_some())
     }
 
     /// Handles a message of the lookup, or of the store phase that follows it.
@@ -306,7 +306,7 @@ impl Lookup {
     /// `node_step` is the current step if the node is paused.
     pub(super) fn on_rpc(&mut self, rpc: &Rpc, peers: &Peers, node_step: Option<u64>, now: Timestamp) {
         let distance = self.distance_to(&rpc.peer, peers);
-        self.check_rpc(rpc, &distance, &peers.me(), now);
+        self.check_rpc(rpc, &distance, &peers.local_peer(), now);
 
         if matches!(rpc.kind, RpcKind::PutValue | RpcKind::AddProvider) {
             self.on_store_rpc(&distance, rpc);
@@ -314,26 +314,26 @@ impl Lookup {
         }
 
         match &rpc.phase {
-            Phase::Dialing => self.on_request(rpc.peer, distance, Stage::Dialing, node_step, now),
-            Phase::Asked { .. } => self.on_request(rpc.peer, distance, Stage::Asked, node_step, now),
+            Phase::Dialing => self.on_request(rpc.peer, distance, PeerStage::Dialing, node_step, now),
+            Phase::Asked { .. } => self.on_request(rpc.peer, distance, PeerStage::Requested, node_step, now),
             Phase::Answered { closer, unroutable } => {
-                let Some(peer) = self.hops.get_mut(&distance) else { return };
-                peer.named = u16::try_from(closer.len()).unwrap_or(u16::MAX);
-                peer.odd = find_anomalies(&peers.me(), rpc, closer, *unroutable);
-                peer.ended = Some(now);
-                peer.late = rpc.late;
-                peer.has_it = matches!(rpc.reply, Some(Reply::Value | Reply::Providers(_)));
+                let Some(peer) = self.peers.get_mut(&distance) else { return };
+                peer.returned_peer_count = u16::try_from(closer.len()).unwrap_or(u16::MAX);
+                peer.anomalies = find_anomalies(&peers.local_peer(), rpc, closer, *unroutable);
+                peer.completed_at = Some(now);
+                peer.is_late = rpc.late;
+                peer.has_record = matches!(rpc.reply, Some(Reply::Value | Reply::Providers(_)));
                 if !rpc.late {
-                    peer.stage = Stage::Answered;
+                    peer.stage = PeerStage::Responded;
                     self.add_closer_peers(&distance, closer, peers, now);
                 }
             }
             Phase::Failed { failure } => {
-                let Some(peer) = self.hops.get_mut(&distance) else { return };
-                peer.ended = Some(now);
+                let Some(peer) = self.peers.get_mut(&distance) else { return };
+                peer.completed_at = Some(now);
                 peer.failure = Some(failure.clone());
-                peer.late = rpc.late;
-                peer.stage = Stage::Failed;
+                peer.is_late = rpc.late;
+                peer.stage = PeerStage::Failed;
             }
             Phase::NotSent => {}
         }
@@ -342,29 +342,29 @@ impl Lookup {
     /// Removes a peer unless a response returned it. Returns `false` if the peer was kept.
     pub(super) fn remove_unless_referred(&mut self, peer: &PeerId, peers: &Peers) -> bool {
         let distance = self.distance_to(peer, peers);
-        if self.hops.get(&distance).is_some_and(|peer| peer.source.is_some()) {
+        if self.peers.get(&distance).is_some_and(|peer| peer.referrer.is_some()) {
             return false;
         }
-        self.hops.remove(&distance);
+        self.peers.remove(&distance);
         true
     }
 
     /// Ends the lookup. If no termination condition holds, it counts as timed out.
     pub(super) fn finish(&mut self, now: Timestamp) {
-        let reason = self.ends(now).unwrap_or(HopEnd::OutOfTime);
+        let reason = self.end_condition(now).unwrap_or(LookupEnd::TimedOut);
         self.end_with_reason(reason, now);
     }
 
     /// Ends the lookup because its query has timed out.
     pub(super) fn time_out(&mut self, now: Timestamp) {
-        self.end_with_reason(HopEnd::OutOfTime, now);
+        self.end_with_reason(LookupEnd::TimedOut, now);
     }
 
-    fn end_with_reason(&mut self, reason: HopEnd, now: Timestamp) {
+    fn end_with_reason(&mut self, reason: LookupEnd, now: Timestamp) {
         if self.ended.is_some() {
             return;
         }
-        self.end = Some(reason);
+        self.end_reason = Some(reason);
         self.ended = Some(now);
         self.drop_distant_unqueried_peers();
     }
@@ -372,15 +372,15 @@ impl Lookup {
     /// Keeps only the closest of the peers that were never queried. No referrer is dropped, since each has responded.
     fn drop_distant_unqueried_peers(&mut self) {
         let mut unqueried = 0;
-        self.hops.retain(|peer| {
-            if peer.stage != Stage::Heard {
+        self.peers.retain(|peer| {
+            if peer.stage != PeerStage::Discovered {
                 return true;
             }
             unqueried += 1;
             if unqueried <= MAX_UNQUERIED_AFTER_END {
                 return true;
             }
-            *self.dropped_at.entry(peer.cpl).or_default() += 1;
+            *self.dropped_by_cpl.entry(peer.cpl).or_default() += 1;
             self.dropped += 1;
             false
         });
@@ -390,40 +390,40 @@ impl Lookup {
         &mut self,
         peer_id: PeerId,
         distance: Distance,
-        stage: Stage,
+        stage: PeerStage,
         node_step: Option<u64>,
         now: Timestamp,
     ) {
         // A peer that no response has returned must have come from the routing table.
-        if self.hops.len() < MAX_TRACKED_PEERS {
+        if self.peers.len() < MAX_TRACKED_PEERS {
             self.add_peer(peer_id, distance, None, 0, now);
         }
 
-        let Some(peer) = self.hops.get_mut(&distance) else { return };
+        let Some(peer) = self.peers.get_mut(&distance) else { return };
         peer.stage = stage;
-        peer.sent = (stage == Stage::Asked).then_some(now);
-        if peer.asked.is_none() {
-            peer.asked = Some(now);
+        peer.sent_at = (stage == PeerStage::Requested).then_some(now);
+        if peer.requested_at.is_none() {
+            peer.requested_at = Some(now);
             peer.step = if self.checker.rules == RuleSet::Simple {
                 let follows_response = std::mem::take(&mut self.checker.has_new_result);
                 self.steps.assign_in_order(follows_response)
             } else {
-                self.steps.assign_by_depth(peer.hop, node_step)
+                self.steps.assign_by_depth(peer.depth, node_step)
             };
         }
     }
 
     /// Adds the peers from a response, and records whether they brought the lookup closer to the key.
     fn add_closer_peers(&mut self, referrer_distance: &Distance, closer: &[PeerId], peers: &Peers, now: Timestamp) {
-        let Some(referrer) = self.hops.get(referrer_distance) else { return };
-        let referrer_id = referrer.peer;
-        let depth = referrer.hop.saturating_add(1);
-        let previous_len = self.hops.len();
-        let result_boundary = self.hops.keys().take(self.wanted).last().copied();
+        let Some(referrer) = self.peers.get(referrer_distance) else { return };
+        let referrer_id = referrer.id;
+        let depth = referrer.depth.saturating_add(1);
+        let previous_len = self.peers.len();
+        let result_boundary = self.peers.keys().take(self.num_results).last().copied();
 
         // As in kad, every response counts as progress while the lookup knows fewer peers than it needs.
-        let mut made_progress = previous_len < self.wanted;
-        for peer in closer.iter().filter(|peer| **peer != peers.me()) {
+        let mut made_progress = previous_len < self.num_results;
+        for peer in closer.iter().filter(|peer| **peer != peers.local_peer()) {
             let distance = self.distance_to(peer, peers);
             let is_new = self.add_peer(*peer, distance, Some(referrer_id), depth, now);
             if is_new && result_boundary.is_some_and(|boundary| distance < boundary) {
@@ -431,9 +431,9 @@ impl Lookup {
             }
         }
 
-        let new_peer_count = self.hops.len() - previous_len;
-        if let Some(referrer) = self.hops.get_mut(referrer_distance) {
-            referrer.added = u16::try_from(new_peer_count).unwrap_or(u16::MAX);
+        let new_peer_count = self.peers.len() - previous_len;
+        if let Some(referrer) = self.peers.get_mut(referrer_distance) {
+            referrer.new_peer_count = u16::try_from(new_peer_count).unwrap_or(u16::MAX);
             referrer.found_closer = made_progress;
         }
 
@@ -448,18 +448,18 @@ impl Lookup {
     }
 
     fn on_store_rpc(&mut self, distance: &Distance, rpc: &Rpc) {
-        let Some(peer) = self.hops.get_mut(distance) else { return };
+        let Some(peer) = self.peers.get_mut(distance) else { return };
         let status = match &rpc.phase {
-            Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => Storing::Done,
-            Phase::Dialing | Phase::Asked { .. } => Storing::Asked,
-            Phase::Answered { .. } => Storing::Done,
+            Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => StoreStatus::Done,
+            Phase::Dialing | Phase::Asked { .. } => StoreStatus::Pending,
+            Phase::Answered { .. } => StoreStatus::Done,
             Phase::Failed { failure } => {
                 peer.failure = Some(failure.clone());
-                Storing::Failed
+                StoreStatus::Failed
             }
-            Phase::NotSent => Storing::NotSent,
+            Phase::NotSent => StoreStatus::NotSent,
         };
-        peer.store = Some(status);
+        peer.store_status = Some(status);
     }
 
     /// Adds a peer unless it is already known or the limit is reached. Returns whether the peer was added.
@@ -471,13 +471,13 @@ impl Lookup {
         depth: u16,
         now: Timestamp,
     ) -> bool {
-        if self.hops.len() >= MAX_TRACKED_PEERS {
-            if self.hops.get(&distance).is_none() {
+        if self.peers.len() >= MAX_TRACKED_PEERS {
+            if self.peers.get(&distance).is_none() {
                 self.dropped += 1;
             }
             return false;
         }
-        self.hops.insert_with(distance, || Hop::new(id, distance.leading_zeros(), referrer, depth, now))
+        self.peers.insert_with(distance, || LookupPeer::new(id, distance.leading_zeros(), referrer, depth, now))
     }
 
     /// Returns the distance between a peer and the key, using the position cached in `peers`.

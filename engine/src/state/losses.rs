@@ -2,28 +2,28 @@
 //!
 //! In a demo network, losses are only counted. Dozens of nodes come and go there, and the network view shows them.
 
-use super::{State, Status, notices::What};
+use super::{PeerStatus, State, notices::NoticeKind};
 use crate::dht::{Change, Direction, Failure, Multiaddr, PeerId, RoutingChange, Timestamp};
 
 impl State {
     pub(super) fn on_dial_failed(&mut self, peer: PeerId, failure: &Failure, now: Timestamp) -> bool {
         let is_lost = self.is_loss(&peer, failure);
         // A firewall is reported only once, however many peers and dials it affects.
-        let may_reveal_firewall = self.mdns.peers.contains_key(&peer) && self.firewall_diagnosis().is_none();
-        let has_changed = self.peers.dial_failed(peer, failure.clone(), is_lost.then_some(now));
+        let may_reveal_firewall = self.mdns.announcements.contains_key(&peer) && self.firewall_diagnosis().is_none();
+        let has_changed = self.peers.on_dial_failed(peer, failure.clone(), is_lost.then_some(now));
 
         if may_reveal_firewall
             && self.reports_losses()
             && let Some(diagnosis) = self.firewall_diagnosis()
         {
-            self.notices.add(What::Bad(diagnosis.to_string()), now);
+            self.notices.add(NoticeKind::Problem(diagnosis.to_string()), now);
         }
 
         if is_lost {
-            self.requests.pulse.now(now).lost += 1;
+            self.requests.activity.current_mut(now).peers_lost += 1;
             if self.reports_losses() {
                 let address = self.peers.get(&peer).and_then(|peer| peer.addresses.first().cloned());
-                self.notices.add(What::Lost { peers: vec![(peer, address)], failure: failure.clone() }, now);
+                self.notices.add(NoticeKind::PeersLost { peers: vec![(peer, address)], failure: failure.clone() }, now);
                 self.record_reachability_change(peer, Change::Lost, now);
             }
         }
@@ -37,14 +37,14 @@ impl State {
         address: Multiaddr,
         now: Timestamp,
     ) -> bool {
-        let was_lost = self.peers.get(&peer).is_some_and(|peer| peer.lost.is_some());
+        let was_lost = self.peers.get(&peer).is_some_and(|peer| peer.lost_at.is_some());
         // The source port of an inbound connection cannot be dialed, so only the host is shown.
         let shown_address =
             if direction == Direction::Out { address.clone() } else { address.iter().take(1).collect() };
-        let has_changed = self.peers.connected(peer, direction, address, now);
+        let has_changed = self.peers.on_connected(peer, direction, address, now);
 
         if was_lost && self.reports_losses() {
-            self.notices.add(What::Back { peers: vec![(peer, Some(shown_address))] }, now);
+            self.notices.add(NoticeKind::PeersReconnected { peers: vec![(peer, Some(shown_address))] }, now);
             self.record_reachability_change(peer, Change::Back, now);
         }
         has_changed
@@ -52,14 +52,14 @@ impl State {
 
     /// Logs that a peer in the routing table was lost or is back. kad leaves the entry as it is, and reports nothing.
     fn record_reachability_change(&mut self, peer: PeerId, change: Change, now: Timestamp) {
-        if let Some(bucket) = self.buckets.bucket_of(&peer) {
-            self.changes.note(&RoutingChange { peer, cpl: bucket.cpl, change, cause: None }, now);
+        if let Some(bucket) = self.buckets.bucket_containing(&peer) {
+            self.routing_changes.record(&RoutingChange { peer, cpl: bucket.cpl, change, cause: None }, now);
         }
     }
 
     /// Returns whether the loss of `peer` was reported at exactly the time `at`.
-    pub fn has_lost(&self, peer: &PeerId, at: Timestamp) -> bool {
-        self.reports_losses() && self.peers.get(peer).is_some_and(|peer| peer.lost == Some(at))
+    pub fn reported_loss_at(&self, peer: &PeerId, at: Timestamp) -> bool {
+        self.reports_losses() && self.peers.get(peer).is_some_and(|peer| peer.lost_at == Some(at))
     }
 
     fn reports_losses(&self) -> bool {
@@ -70,8 +70,8 @@ impl State {
     /// used to be reachable, and other peers rely on it as a server.
     fn is_loss(&self, peer_id: &PeerId, failure: &Failure) -> bool {
         let Some(peer) = self.peers.get(peer_id) else { return false };
-        let was_reachable = peer.seen.is_some() && peer.lost.is_none() && peer.status != Status::Connected;
-        let is_server = || peer.server == Some(true) || self.buckets.bucket_of(peer_id).is_some();
+        let was_reachable = peer.last_seen.is_some() && peer.lost_at.is_none() && peer.status != PeerStatus::Connected;
+        let is_server = || peer.is_server == Some(true) || self.buckets.bucket_containing(peer_id).is_some();
         failure.was_tried() && was_reachable && is_server()
     }
 }
@@ -90,7 +90,7 @@ mod tests {
     /// Creates the state of a node that was once connected to each of `servers`. `demo_nodes` is the size of its demo
     /// network, or 0 for a node outside of one.
     fn state_with_servers(demo_nodes: usize, servers: &[PeerId]) -> State {
-        let session = SessionInfo { nodes: demo_nodes, ..SessionInfo::of(PeerId::random()) };
+        let session = SessionInfo { nodes: demo_nodes, ..SessionInfo::new(PeerId::random()) };
         let mut state = State::new(session);
         for &peer in servers {
             let address: Multiaddr = "/ip4/10.0.0.5/tcp/4001".parse().expect("the address should be valid");
@@ -116,7 +116,7 @@ mod tests {
 
     /// Returns the text of each notice, newest first.
     fn notice_texts(state: &State) -> Vec<String> {
-        state.notices.newest_first().map(|notice| notice.what.said()).collect()
+        state.notices.newest_first().map(|notice| notice.kind.text()).collect()
     }
 
     #[track_caller]
@@ -132,7 +132,7 @@ mod tests {
 
         state.apply(&dial_failed(peer, Failure::Refused), at(2));
         state.apply(&dial_failed(peer, Failure::Refused), at(30));
-        assert!(state.has_lost(&peer, at(2)));
+        assert!(state.reported_loss_at(&peer, at(2)));
         let notices = notice_texts(&state);
         assert_eq!(notices.len(), 1, "{notices:?}");
         assert!(notices[0].contains("/ip4/10.0.0.5/tcp/4001"), "{notices:?}");
@@ -141,7 +141,8 @@ mod tests {
         state.apply(&inbound_connection(peer), at(40));
         let notices = notice_texts(&state);
         assert!(notices[0].contains("is back"), "{notices:?}");
-        let loss_count: u32 = state.requests.pulse.last(at(40), 10).flatten().map(|sample| sample.lost).sum();
+        let loss_count: u32 =
+            state.requests.activity.recent(at(40), 10).flatten().map(|sample| sample.peers_lost).sum();
         assert_eq!(loss_count, 1);
     }
 
@@ -156,7 +157,8 @@ mod tests {
         state.apply(&dial_failed(peer, Failure::Refused), at(2));
         state.apply(&inbound_connection(peer), at(3));
 
-        let changes: Vec<Change> = state.changes.newest_first(at(3), None).map(|(_, entry)| entry.change).collect();
+        let changes: Vec<Change> =
+            state.routing_changes.newest_first(at(3), None).map(|(_, entry)| entry.change).collect();
         assert_eq!(changes, [Change::Back, Change::Lost]);
     }
 
@@ -182,8 +184,8 @@ mod tests {
         state.apply(&dial_failed(peer, Failure::NoListener), at(2));
 
         assert_no_notices(&state);
-        assert!(!state.has_lost(&peer, at(2)));
-        assert_eq!(state.requests.pulse.now(at(2)).lost, 1);
+        assert!(!state.reported_loss_at(&peer, at(2)));
+        assert_eq!(state.requests.activity.current_mut(at(2)).peers_lost, 1);
     }
 
     #[test]

@@ -5,52 +5,52 @@ use std::{
     net::IpAddr,
 };
 
-use crate::dht::{Announcement, Ignored, Interface, MdnsReport, PeerId, Timestamp, Unusable};
+use crate::dht::{Announcement, IgnoredResponse, MdnsInterface, MdnsReport, PeerId, Timestamp, UnusableReason};
 
-pub const OFF: &str = "mDNS is off: start without --no-mdns, or run a demo network with --tcp --mdns.";
-pub const INACTIVE: &str = "mDNS is not active on any interface so far. It starts within seconds, unless this \
+pub const MDNS_OFF_MESSAGE: &str = "mDNS is off: start without --no-mdns, or run a demo network with --tcp --mdns.";
+pub const MDNS_INACTIVE_MESSAGE: &str = "mDNS is not active on any interface so far. It starts within seconds, unless this \
     machine has no IPv4 address except loopback. The notices report problems.";
 
 /// The number of ignored messages to retain. Only the latest one is kept for each sender and reason.
 const MAX_IGNORED: usize = 20;
 
 #[derive(Clone, Debug, Default)]
-pub struct Mdns {
+pub struct MdnsState {
     /// The interfaces on which mDNS is listening.
-    pub interfaces: Vec<Interface>,
+    pub interfaces: Vec<MdnsInterface>,
     /// The latest announcement of each peer, including announcements that expired recently.
-    pub peers: BTreeMap<PeerId, Heard>,
+    pub announcements: BTreeMap<PeerId, ReceivedAnnouncement>,
     /// The ignored messages and when each last arrived, newest first.
-    pub ignored: VecDeque<(Ignored, Timestamp)>,
+    pub ignored: VecDeque<(IgnoredResponse, Timestamp)>,
     /// When the latest report arrived. The node's own mDNS queries cause a report every 15 seconds.
     pub reported_at: Timestamp,
 }
 
 /// An announcement that was received from a peer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Heard {
+pub struct ReceivedAnnouncement {
     /// The sender's address.
-    pub from: IpAddr,
-    pub at: Timestamp,
+    pub sender: IpAddr,
+    pub received_at: Timestamp,
     /// When the announcement expires.
-    pub lapses: Timestamp,
+    pub expires_at: Timestamp,
     /// Why none of the announced addresses can be dialed, or `None` if one can.
-    pub unusable: Option<Unusable>,
+    pub unusable: Option<UnusableReason>,
 }
 
-impl Mdns {
-    pub(super) fn reported(&mut self, report: &MdnsReport, now: Timestamp) {
+impl MdnsState {
+    pub(super) fn apply_report(&mut self, report: &MdnsReport, now: Timestamp) {
         self.reported_at = now;
         self.interfaces.clone_from(&report.interfaces);
 
         for announcement in &report.announcements {
-            let received = Heard {
-                from: announcement.from,
-                at: now.before(announcement.ago),
-                lapses: now.after(announcement.lapses_in),
+            let received = ReceivedAnnouncement {
+                sender: announcement.from,
+                received_at: now.before(announcement.ago),
+                expires_at: now.after(announcement.expires_in),
                 unusable: announcement.unusable,
             };
-            self.peers.insert(announcement.peer, received);
+            self.announcements.insert(announcement.peer, received);
         }
 
         for message in &report.ignored {
@@ -61,12 +61,12 @@ impl Mdns {
     }
 
     /// Returns a report from which the current state can be restored.
-    pub fn report(&self, now: Timestamp) -> MdnsReport {
-        let announcements = self.peers.iter().map(|(peer, received)| Announcement {
+    pub fn to_report(&self, now: Timestamp) -> MdnsReport {
+        let announcements = self.announcements.iter().map(|(peer, received)| Announcement {
             peer: *peer,
-            from: received.from,
-            ago: now.since(received.at),
-            lapses_in: received.lapses.since(now),
+            from: received.sender,
+            ago: now.since(received.received_at),
+            expires_in: received.expires_at.since(now),
             unusable: received.unusable,
         });
         MdnsReport {
@@ -89,17 +89,17 @@ mod tests {
 
     /// Returns a node that has received an announcement with a lifetime of one minute, and the announced peer.
     fn node_with_announced_peer() -> (State, PeerId) {
-        let mut state = State::new(SessionInfo::of(PeerId::random()));
+        let mut state = State::new(SessionInfo::new(PeerId::random()));
         let peer = PeerId::random();
         let from = IpAddr::from([10, 0, 0, 9]);
         let announcements = vec![Announcement {
             peer,
             from,
             ago: Duration::from_secs(1),
-            lapses_in: Duration::from_secs(60),
+            expires_in: Duration::from_secs(60),
             unusable: None,
         }];
-        let ignored = vec![Ignored { from, peer: None, reason: Unusable::NoTxt }];
+        let ignored = vec![IgnoredResponse { from, peer: None, reason: UnusableReason::NoTxt }];
         state.apply(
             &Event::Node(NodeEvent::PeerDiscovered { peer, via: Via::Mdns, addresses: Vec::new() }),
             Timestamp(5_000_000),
@@ -113,15 +113,15 @@ mod tests {
     fn report_restores_state() {
         let (state, peer) = node_with_announced_peer();
         let now = Timestamp(36_000_000);
-        let report = state.mdns.report(now);
+        let report = state.mdns.to_report(now);
         let announcement = &report.announcements[0];
         assert_eq!(announcement.peer, peer);
         assert_eq!(announcement.ago.as_secs(), 31);
-        assert_eq!(announcement.lapses_in.as_secs(), 30);
+        assert_eq!(announcement.expires_in.as_secs(), 30);
 
-        let mut restored = Mdns::default();
-        restored.reported(&report, now);
-        assert_eq!(restored.peers, state.mdns.peers);
+        let mut restored = MdnsState::default();
+        restored.apply_report(&report, now);
+        assert_eq!(restored.announcements, state.mdns.announcements);
         assert_eq!(restored.ignored.len(), 1);
     }
 
@@ -129,12 +129,12 @@ mod tests {
     fn expired_peer_is_marked_and_forgotten_one_removed() {
         let (mut state, peer) = node_with_announced_peer();
         state.apply(&Event::PeerExpired { peer }, Timestamp(66_000_000));
-        assert_eq!(state.peers.get(&peer).map(|peer| peer.lapsed), Some(true));
-        assert!(state.mdns.peers.contains_key(&peer));
+        assert_eq!(state.peers.get(&peer).map(|peer| peer.is_mdns_expired), Some(true));
+        assert!(state.mdns.announcements.contains_key(&peer));
 
         state.apply(&Event::PeerForgotten { peer }, Timestamp(126_000_000));
         assert!(state.peers.get(&peer).is_none());
-        assert!(state.mdns.peers.is_empty());
+        assert!(state.mdns.announcements.is_empty());
     }
 
     #[test]
@@ -142,7 +142,7 @@ mod tests {
         let (mut state, peer) = node_with_announced_peer();
         let looking = Event::Looking { name: "n0".to_owned(), peer: state.session.peer };
         state.apply(&looking, Timestamp(9_000_000));
-        assert_eq!(state.mdns.peers.len(), 0);
+        assert_eq!(state.mdns.announcements.len(), 0);
         assert_eq!(state.peers.announced_count(), 0);
         assert!(state.peers.get(&peer).is_some(), "the peer is still known");
     }

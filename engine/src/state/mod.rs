@@ -7,12 +7,11 @@
 mod apply;
 pub mod buckets;
 pub mod changes;
-pub mod columns;
 pub mod copies;
 pub mod copy_expiry;
 pub mod crawl;
-mod crowd;
 pub mod demo;
+mod density;
 pub mod filter;
 mod find;
 mod firewall;
@@ -32,19 +31,20 @@ pub mod reports;
 pub mod requests;
 pub mod score;
 pub mod tables;
+pub mod time_series;
 mod unsent;
 mod verdict;
 
 pub use buckets::Buckets;
 pub use demo::DemoNetwork;
-pub use find::find;
+pub use find::resolve_peer_name;
 pub use firewall::FirewallDiagnosis;
-pub use keys::Keys;
-pub use lookup::{Lookup, Oddity};
-pub use mdns::Mdns;
+pub use keys::RecentKeys;
+pub use lookup::{Lookup, ResponseAnomaly};
+pub use mdns::MdnsState;
 pub use notice_lines::notice_lines;
 pub use notices::{Notice, Notices};
-pub use peers::{Peer, Peers, Status};
+pub use peers::{Peer, PeerStatus, Peers};
 pub use program::ProgramReport;
 pub use queries::Queries;
 pub use query::Query;
@@ -55,12 +55,12 @@ pub use unsent::{Deferral, UnsentRecords};
 use std::{collections::VecDeque, hash::Hash, num::NonZeroUsize, time::SystemTime};
 
 use crate::dht::{Multiaddr, PeerId, Position, QueryId, Quorum, SessionInfo, Timestamp};
-use changes::Changes;
+use changes::RoutingChangeLog;
 use copies::CopyHistory;
-use crawl::Crawls;
+use crawl::CrawlHistory;
 use lookup::RuleSet;
 use reports::PeerReports;
-use tables::Tables;
+use tables::RemoteTables;
 
 /// A hash map with a fast hasher, for maps that are accessed on every event.
 type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
@@ -71,10 +71,10 @@ pub struct State {
     /// The settings that the node reported at startup. The mode is kept up to date.
     pub session: SessionInfo,
     /// A session timestamp and the matching wall-clock time, if the clock has been set since startup.
-    pub clock: Option<(Timestamp, SystemTime)>,
+    pub wall_clock_anchor: Option<(Timestamp, SystemTime)>,
     /// This node's position in the keyspace.
     pub position: Position,
-    pub listening: Vec<Multiaddr>,
+    pub listen_addresses: Vec<Multiaddr>,
     /// How many matching values or acknowledgments a query needs to succeed.
     pub quorum: Quorum,
     pub peers: Peers,
@@ -85,22 +85,22 @@ pub struct State {
     /// When the last snapshot began. The queries in that snapshot started earlier.
     pub snapshot_at: Option<Timestamp>,
     /// When this node was last selected.
-    pub looked_at: Timestamp,
+    pub selected_at: Timestamp,
     /// Whether the node has reported its session since it was last selected.
-    pub has_begun: bool,
+    pub has_session: bool,
     /// Whether the node's snapshot has arrived since it was last selected.
-    pub has_arrived: bool,
+    pub has_snapshot: bool,
     /// Whether a bootstrap has finished with at least one response.
     pub has_bootstrapped: bool,
     /// The last peer that requested the peers closest to this node, provided that the routing table contained no other
     /// peer at the time.
-    pub checked_by: Option<PeerId>,
+    pub newcomer_check_by: Option<PeerId>,
     /// The routing tables that other peers reported.
-    pub tables: Tables,
-    pub mdns: Mdns,
+    pub remote_tables: RemoteTables,
+    pub mdns: MdnsState,
     pub notices: Notices,
     /// The keys that are offered for completion.
-    pub keys: Keys,
+    pub known_keys: RecentKeys,
     /// The number of steps since this node's queries were paused, or `None` if they are not paused.
     pub paused: Option<u64>,
     /// The requests that the node has sent and received.
@@ -108,14 +108,14 @@ pub struct State {
     /// The contents of the node's store.
     pub records: Records,
     /// The node's own records that are waiting for a server to be sent to.
-    pub unsent: UnsentRecords,
+    pub unsent_records: UnsentRecords,
     /// The latest changes to the routing table.
-    pub changes: Changes,
+    pub routing_changes: RoutingChangeLog,
     /// The results of direct requests to individual peers.
-    pub reports: PeerReports,
+    pub peer_reports: PeerReports,
     /// The peers that held each key, in each round of `copies`.
-    pub copies: CopyHistory,
-    pub crawls: Crawls,
+    pub copy_history: CopyHistory,
+    pub crawls: CrawlHistory,
     /// The facts that only an external program reports.
     pub program: ProgramReport,
 }
@@ -123,57 +123,57 @@ pub struct State {
 impl State {
     /// Creates the state of a node that has just started.
     pub fn new(session: SessionInfo) -> Self {
-        let position = Position::of_peer(&session.peer);
+        let position = Position::from_peer(&session.peer);
         Self {
             position,
-            clock: None,
-            listening: Vec::new(),
+            wall_clock_anchor: None,
+            listen_addresses: Vec::new(),
             quorum: Quorum::One,
             peers: Peers::new(session.peer),
             buckets: Buckets::default(),
             queries: Queries::default(),
             rule_set: None,
             snapshot_at: None,
-            looked_at: Timestamp::default(),
-            has_begun: false,
-            has_arrived: false,
+            selected_at: Timestamp::default(),
+            has_session: false,
+            has_snapshot: false,
             has_bootstrapped: false,
-            checked_by: None,
-            tables: Tables::default(),
-            mdns: Mdns::default(),
+            newcomer_check_by: None,
+            remote_tables: RemoteTables::default(),
+            mdns: MdnsState::default(),
             notices: Notices::default(),
-            keys: Keys::default(),
+            known_keys: RecentKeys::default(),
             paused: None,
             requests: RequestLog::default(),
             records: Records::default(),
-            unsent: UnsentRecords::default(),
-            changes: Changes::default(),
-            reports: PeerReports::default(),
-            copies: CopyHistory::default(),
-            crawls: Crawls::default(),
+            unsent_records: UnsentRecords::default(),
+            routing_changes: RoutingChangeLog::default(),
+            peer_reports: PeerReports::default(),
+            copy_history: CopyHistory::default(),
+            crawls: CrawlHistory::default(),
             program: ProgramReport::default(),
             session,
         }
     }
 
     /// Converts a session timestamp to wall-clock time, if the wall-clock time is known.
-    pub fn time_of_day(&self, at: Timestamp) -> Option<SystemTime> {
+    pub fn wall_clock_at(&self, at: Timestamp) -> Option<SystemTime> {
         let session_start = self.session.started.map(|started| (Timestamp::default(), started));
-        let (anchor, anchor_time) = self.clock.or(session_start)?;
+        let (anchor, anchor_time) = self.wall_clock_anchor.or(session_start)?;
         if at >= anchor { anchor_time.checked_add(at.since(anchor)) } else { anchor_time.checked_sub(anchor.since(at)) }
     }
 
     /// Returns the number of matching values or acknowledgments that the current quorum requires.
-    pub fn needed(&self) -> usize {
+    pub fn quorum_size(&self) -> usize {
         let replication_factor = NonZeroUsize::new(self.session.k).unwrap_or(NonZeroUsize::MIN);
-        self.quorum.of(replication_factor).get()
+        self.quorum.required_count(replication_factor).get()
     }
 
     /// Returns the peer, if any, that refuses to add this node to its routing table because this node knows no other
     /// peer.
     pub fn rejected_by(&self) -> Option<PeerId> {
-        self.checked_by
-            .filter(|peer| self.table_contains_only(peer) && self.peers.program_traits(peer).checks_newcomers)
+        self.newcomer_check_by
+            .filter(|peer| self.table_contains_only(peer) && self.peers.program_traits(peer).checks_new_peers)
     }
 
     /// Returns whether the routing table contains no peer other than `peer`.
@@ -184,30 +184,30 @@ impl State {
     /// Predicts which peers each running query will send a request to in the next step.
     ///
     /// No prediction is possible with disjoint paths, or when a bootstrap is about to start its next lookup.
-    pub fn next_asks(&self, now: Timestamp) -> Vec<(QueryId, Vec<PeerId>)> {
+    pub fn next_recipients(&self, now: Timestamp) -> Vec<(QueryId, Vec<PeerId>)> {
         if self.session.disjoint_paths {
             return Vec::new();
         }
-        self.queries.running().map(|query| (query.id, query.next_asks(now))).collect()
+        self.queries.running().map(|query| (query.id, query.next_recipients(now))).collect()
     }
 }
 
 /// Stores `value` in `slot`, and returns whether it differs from the previous value.
-fn replace<T: PartialEq>(slot: &mut T, value: T) -> bool {
+fn set_if_changed<T: PartialEq>(slot: &mut T, value: T) -> bool {
     let has_changed = *slot != value;
     *slot = value;
     has_changed
 }
 
 /// Appends an item to a queue of at most `capacity` items. If the queue is full, removes and returns the oldest item.
-fn push_latest<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) -> Option<T> {
+fn push_bounded<T>(queue: &mut VecDeque<T>, item: T, capacity: usize) -> Option<T> {
     let evicted = if queue.len() == capacity { queue.pop_front() } else { None };
     queue.push_back(item);
     evicted
 }
 
 /// Sums the counts of equal items, and returns the totals in descending order. Ties are ordered by item.
-fn most_frequent<T: Hash + Ord>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
+fn rank_by_count<T: Hash + Ord>(counts: impl Iterator<Item = (T, usize)>) -> Vec<(T, usize)> {
     let mut totals: HashMap<T, usize> = HashMap::default();
     for (item, count) in counts {
         *totals.entry(item).or_default() += count;

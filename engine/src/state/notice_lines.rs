@@ -3,32 +3,34 @@
 use std::iter;
 
 use super::{
-    apply::address_order,
-    notices::{Notice, Tone, What},
+    apply::address_sort_key,
+    notices::{Notice, NoticeKind, Tone},
 };
 
 /// Returns the text and tone of each line, given the notices newest first.
 pub fn notice_lines<'a>(notices: impl Iterator<Item = &'a Notice>) -> impl Iterator<Item = (String, Tone)> {
-    let mut notices = notices.map(|notice| &notice.what).peekable();
+    let mut notices = notices.map(|notice| &notice.kind).peekable();
     iter::from_fn(move || {
         let notice = notices.next()?;
-        let What::Listening(address) = notice else {
-            return Some((notice.said(), notice.tells()));
+        let NoticeKind::Listening(address) = notice else {
+            return Some((notice.text(), notice.tone()));
         };
 
         let mut best_address = address;
         let mut other_count = 0;
-        while let Some(What::Listening(earlier)) = notices.next_if(|next| matches!(next, What::Listening(_))) {
+        while let Some(NoticeKind::Listening(earlier)) =
+            notices.next_if(|next| matches!(next, NoticeKind::Listening(_)))
+        {
             other_count += 1;
-            if address_order(earlier) <= address_order(best_address) {
+            if address_sort_key(earlier) <= address_sort_key(best_address) {
                 best_address = earlier;
             }
         }
 
         let text = match other_count {
-            0 => notice.said(),
+            0 => notice.text(),
             _ => format!("listening on {best_address} and {other_count} more (F5 lists all)"),
         };
-        Some((text, notice.tells()))
+        Some((text, notice.tone()))
     })
 }

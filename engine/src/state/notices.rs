@@ -2,10 +2,13 @@
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
-use super::push_latest;
+use super::push_bounded;
 use crate::{
     command::{Command, NameMatch, NodeCommand, SessionCommand, parse},
-    dht::{Answer, Detail, Failure, Kind, Multiaddr, PeerId, QueryId, Timestamp, Verdict, Warning, cut, tail, times},
+    dht::{
+        CommandReply, Failure, Kind, Multiaddr, PeerId, QueryId, ReplyDetail, Timestamp, Verdict, Warning, pluralize,
+        short_id, truncate_chars,
+    },
 };
 
 /// The number of notices to retain. This is enough for a lecture and takes only a few kilobytes.
@@ -32,97 +35,103 @@ type PeerWithAddress = (PeerId, Option<Multiaddr>);
 pub struct Notice {
     /// The sequence number, starting at 0.
     pub number: u64,
-    pub what: What,
+    pub kind: NoticeKind,
     pub at: Timestamp,
 }
 
 /// The content of a [`Notice`].
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum What {
+pub enum NoticeKind {
     /// The user entered a command line.
-    Typed(String),
+    CommandEntered(String),
     /// A command returned a result.
-    Answered(Answer),
+    CommandResult(CommandReply),
     /// A query finished.
-    Ended {
+    QueryFinished {
         query: QueryId,
         kind: Kind,
         /// The name of the query's target, as it appears in messages.
-        called: String,
+        target_name: String,
         verdict: Arc<Verdict>,
     },
     /// The paused queries advanced by one step.
     Stepped {
         step: u64,
         /// The number of requests that the step sent.
-        asked: usize,
+        request_count: usize,
     },
     /// The user switched to the node with this name.
-    Be(String),
+    NodeSelected(String),
     /// Peers became unreachable, all for the same reason.
-    Lost {
+    PeersLost {
         peers: Vec<PeerWithAddress>,
         failure: Failure,
     },
     /// Peers that were unreachable have reconnected.
-    Back {
+    PeersReconnected {
         peers: Vec<PeerWithAddress>,
     },
     /// The local node is listening on a new address.
     Listening(Multiaddr),
     /// A free-form message about a success.
-    Good(String),
+    Success(String),
     /// A free-form message about a problem.
-    Bad(String),
+    Problem(String),
     /// The observed program did not poll its swarm for this long.
     NotPolled(Duration),
-    Warned(Warning),
+    Warning(Warning),
 }
 
 /// Whether a notice echoes user input, reports a success, or reports a problem.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Tone {
-    Typed,
-    Good,
-    Bad,
+    Input,
+    Success,
+    Problem,
 }
 
 impl Tone {
     /// Returns the symbol that precedes a notice of this tone.
-    pub fn mark(self) -> &'static str {
+    pub fn symbol(self) -> &'static str {
         match self {
-            Self::Typed => ">",
-            Self::Good => "✓",
-            Self::Bad => "✗",
+            Self::Input => ">",
+            Self::Success => "✓",
+            Self::Problem => "✗",
         }
     }
 }
 
-impl What {
+impl NoticeKind {
     /// Returns the text to display for this notice.
-    pub fn said(&self) -> String {
+    pub fn text(&self) -> String {
         let message = match self {
-            Self::Typed(line) => return line.clone(),
+            Self::CommandEntered(line) => return line.clone(),
             // The text was truncated when the notice was added.
-            Self::Answered(answer) => return answer.text.clone(),
-            Self::Ended { kind, called, verdict, .. } => return verdict.sentence(*kind, called),
-            Self::Stepped { step, asked } => format_step(*step, *asked),
-            Self::Be(name) => format!("switched to {name}"),
-            Self::Lost { peers, failure } => format_lost_peers(peers, failure),
-            Self::Back { peers } => format_reconnected_peers(peers),
+            Self::CommandResult(answer) => return answer.text.clone(),
+            Self::QueryFinished { kind, target_name: called, verdict, .. } => {
+                return verdict.full_message(*kind, called);
+            }
+            Self::Stepped { step, request_count: asked } => format_step(*step, *asked),
+            Self::NodeSelected(name) => format!("switched to {name}"),
+            Self::PeersLost { peers, failure } => format_lost_peers(peers, failure),
+            Self::PeersReconnected { peers } => format_reconnected_peers(peers),
             Self::Listening(address) => format!("listening on {address}"),
-            Self::Good(text) | Self::Bad(text) => text.clone(),
+            Self::Success(text) | Self::Problem(text) => text.clone(),
             Self::NotPolled(duration) => format!("the program did not poll its swarm for {} s", duration.as_secs()),
-            Self::Warned(warning) => warning.to_string(),
+            Self::Warning(warning) => warning.to_string(),
         };
-        cut(&message, MAX_MESSAGE_CHARS)
+        truncate_chars(&message, MAX_MESSAGE_CHARS)
     }
 
     /// Truncates texts of unbounded length, such as keys and messages from other programs.
     fn truncated(self) -> Self {
         match self {
-            Self::Answered(answer) => Self::Answered(Answer { text: cut(&answer.text, MAX_MESSAGE_CHARS), ..answer }),
-            Self::Warned(Warning::Recorded(text)) => Self::Warned(Warning::Recorded(cut(&text, MAX_MESSAGE_CHARS))),
+            Self::CommandResult(answer) => {
+                Self::CommandResult(CommandReply { text: truncate_chars(&answer.text, MAX_MESSAGE_CHARS), ..answer })
+            }
+            Self::Warning(Warning::Recorded(text)) => {
+                Self::Warning(Warning::Recorded(truncate_chars(&text, MAX_MESSAGE_CHARS)))
+            }
             other => other,
         }
     }
@@ -131,21 +140,25 @@ impl What {
     /// background events are not results.
     pub fn is_result(&self) -> bool {
         match self {
-            Self::Answered(answer) => answer.detail != Some(Detail::Aside),
-            Self::Ended { .. } | Self::Be(_) | Self::Warned(_) => true,
+            Self::CommandResult(answer) => answer.detail != Some(ReplyDetail::Incidental),
+            Self::QueryFinished { .. } | Self::NodeSelected(_) | Self::Warning(_) => true,
             _ => false,
         }
     }
 
-    pub fn tells(&self) -> Tone {
+    pub fn tone(&self) -> Tone {
         let is_good = match self {
-            Self::Typed(_) => return Tone::Typed,
-            Self::Answered(answer) => answer.is_ok(),
-            Self::Ended { verdict, .. } => verdict.is_ok(),
-            Self::Stepped { .. } | Self::Be(_) | Self::Back { .. } | Self::Listening(_) | Self::Good(_) => true,
-            Self::Lost { .. } | Self::NotPolled(_) | Self::Warned(_) | Self::Bad(_) => false,
+            Self::CommandEntered(_) => return Tone::Input,
+            Self::CommandResult(answer) => answer.is_ok(),
+            Self::QueryFinished { verdict, .. } => verdict.is_ok(),
+            Self::Stepped { .. }
+            | Self::NodeSelected(_)
+            | Self::PeersReconnected { .. }
+            | Self::Listening(_)
+            | Self::Success(_) => true,
+            Self::PeersLost { .. } | Self::NotPolled(_) | Self::Warning(_) | Self::Problem(_) => false,
         };
-        if is_good { Tone::Good } else { Tone::Bad }
+        if is_good { Tone::Success } else { Tone::Problem }
     }
 
     /// Merges the peers of `other` into this notice if both report the same loss or reconnection.
@@ -153,12 +166,12 @@ impl What {
     /// Returns whether the notices were merged.
     fn try_merge(&mut self, other: &Self) -> bool {
         let (peers, other_peers) = match (self, other) {
-            (Self::Lost { peers, failure }, Self::Lost { peers: other_peers, failure: other_failure })
+            (Self::PeersLost { peers, failure }, Self::PeersLost { peers: other_peers, failure: other_failure })
                 if failure == other_failure =>
             {
                 (peers, other_peers)
             }
-            (Self::Back { peers }, Self::Back { peers: other_peers }) => (peers, other_peers),
+            (Self::PeersReconnected { peers }, Self::PeersReconnected { peers: other_peers }) => (peers, other_peers),
             _ => return false,
         };
         if peers.len() + other_peers.len() > MAX_MERGED_PEERS {
@@ -174,7 +187,7 @@ impl What {
     /// Returns the verdict if this notice reports the end of the given query.
     fn verdict_mut(&mut self, query_id: QueryId) -> Option<&mut Arc<Verdict>> {
         match self {
-            Self::Ended { query, verdict, .. } if *query == query_id => Some(verdict),
+            Self::QueryFinished { query, verdict, .. } if *query == query_id => Some(verdict),
             _ => None,
         }
     }
@@ -191,48 +204,48 @@ pub struct Notices {
 
 impl Notices {
     /// Adds a notice that echoes a command line.
-    pub(super) fn begin(&mut self, command_id: u64, line: &str, at: Timestamp) -> bool {
+    pub(super) fn on_command_started(&mut self, command_id: u64, line: &str, at: Timestamp) -> bool {
         if is_presenter_command(line) {
-            push_latest(&mut self.presenter_commands, command_id, MAX_PRESENTER_COMMANDS);
+            push_bounded(&mut self.presenter_commands, command_id, MAX_PRESENTER_COMMANDS);
         }
-        self.add(What::Typed(cut(line, MAX_COMMAND_CHARS)), at)
+        self.add(NoticeKind::CommandEntered(truncate_chars(line, MAX_COMMAND_CHARS)), at)
     }
 
     /// Adds the result of a command. The result of a presenter command is hidden from the audience unless it failed.
-    pub(super) fn end(&mut self, command_id: u64, mut answer: Answer, at: Timestamp) -> bool {
+    pub(super) fn on_command_finished(&mut self, command_id: u64, mut answer: CommandReply, at: Timestamp) -> bool {
         if let Some(index) = self.presenter_commands.iter().position(|id| *id == command_id) {
             self.presenter_commands.remove(index);
             if answer.is_ok() {
-                answer.detail = Some(Detail::Aside);
+                answer.detail = Some(ReplyDetail::Incidental);
             }
         }
-        self.add(What::Answered(answer), at)
+        self.add(NoticeKind::CommandResult(answer), at)
     }
 
     /// Adds a notice. Always returns `true`, because the screen needs to be redrawn.
     ///
     /// A repeat of the latest notice only updates its time, and peers that are lost or regained together share a
     /// notice.
-    pub fn add(&mut self, kind: What, at: Timestamp) -> bool {
+    pub fn add(&mut self, kind: NoticeKind, at: Timestamp) -> bool {
         let kind = kind.truncated();
         if let Some(latest) = self.entries.back_mut() {
-            let is_repeat = latest.what == kind;
+            let is_repeat = latest.kind == kind;
             let is_recent = at.since(latest.at) < MERGE_WINDOW;
-            if is_repeat || (is_recent && latest.what.try_merge(&kind)) {
+            if is_repeat || (is_recent && latest.kind.try_merge(&kind)) {
                 latest.at = at;
                 return true;
             }
         }
 
         let number = self.entries.back().map_or(0, |latest| latest.number + 1);
-        push_latest(&mut self.entries, Notice { number, what: kind, at }, MAX_NOTICES);
+        push_bounded(&mut self.entries, Notice { number, kind, at }, MAX_NOTICES);
         true
     }
 
     /// Replaces the verdict in the latest notice about a query, provided that the notice is recent.
-    pub(super) fn renew(&mut self, query: QueryId, verdict: &Arc<Verdict>) {
+    pub(super) fn update_verdict(&mut self, query: QueryId, verdict: &Arc<Verdict>) {
         let mut recent = self.entries.iter_mut().rev().take(VERDICT_SEARCH_DEPTH);
-        if let Some(old_verdict) = recent.find_map(|notice| notice.what.verdict_mut(query)) {
+        if let Some(old_verdict) = recent.find_map(|notice| notice.kind.verdict_mut(query)) {
             *old_verdict = Arc::clone(verdict);
         }
     }
@@ -240,9 +253,9 @@ impl Notices {
     /// Replaces a query's preliminary verdict with the final one, if the latest notice is about that query.
     ///
     /// Returns whether the verdict was replaced.
-    pub(super) fn conclude(&mut self, query: QueryId, verdict: &Arc<Verdict>, at: Timestamp) -> bool {
+    pub(super) fn finalize_verdict(&mut self, query: QueryId, verdict: &Arc<Verdict>, at: Timestamp) -> bool {
         let Some(latest) = self.entries.back_mut() else { return false };
-        let Some(preliminary) = latest.what.verdict_mut(query) else { return false };
+        let Some(preliminary) = latest.kind.verdict_mut(query) else { return false };
         *preliminary = Arc::clone(verdict);
         latest.at = at;
         true
@@ -277,7 +290,7 @@ fn is_presenter_command(line: &str) -> bool {
 fn format_step(step: u64, request_count: usize) -> String {
     match request_count {
         0 => format!("step {step}: no request sent"),
-        _ => format!("step {step}: {} sent", times(request_count, "request")),
+        _ => format!("step {step}: {} sent", pluralize(request_count, "request")),
     }
 }
 
@@ -307,8 +320,8 @@ fn format_peer_list(peers: &[PeerWithAddress]) -> String {
 
 fn format_peer((peer, address): &PeerWithAddress) -> String {
     match address {
-        Some(address) => format!("{} at {address}", tail(peer)),
-        None => tail(peer),
+        Some(address) => format!("{} at {address}", short_id(peer)),
+        None => short_id(peer),
     }
 }
 
@@ -330,13 +343,13 @@ mod tests {
         ];
         let mut notices = Notices::default();
         for (command_id, (line, ..)) in (1..).zip(commands) {
-            notices.begin(command_id, line, Timestamp(0));
+            notices.on_command_started(command_id, line, Timestamp(0));
         }
 
         for (command_id, (line, is_ok, is_shown)) in (1..).zip(commands) {
-            let answer = if is_ok { Answer::ok(line) } else { Answer::failed(line) };
-            notices.end(command_id, answer, Timestamp(0));
-            assert_eq!(notices.last().map(|notice| notice.what.is_result()), Some(is_shown), "{line}");
+            let answer = if is_ok { CommandReply::ok(line) } else { CommandReply::failed(line) };
+            notices.on_command_finished(command_id, answer, Timestamp(0));
+            assert_eq!(notices.last().map(|notice| notice.kind.is_result()), Some(is_shown), "{line}");
         }
     }
 }

@@ -2,7 +2,7 @@
 
 mod peer;
 
-pub use peer::{Peer, Status, via_word};
+pub use peer::{Peer, PeerStatus, source_label};
 
 use std::{
     cmp::Reverse,
@@ -14,8 +14,8 @@ use std::{
 
 use super::HashMap;
 use crate::{
-    command::MIN_TAIL,
-    dht::{Direction, Failure, Multiaddr, PeerId, Position, ProgramTraits, Timestamp, Via},
+    command::MIN_PEER_SUFFIX_LEN,
+    dht::{AgentQuirks, Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via},
 };
 use peer::{Role, is_kademlia};
 
@@ -23,14 +23,14 @@ use peer::{Role, is_kademlia};
 /// peer in display order is evicted.
 pub const MAX_PEERS: usize = 120_000;
 /// The number of peers that a filter checks on each side of the selection, so that a frame takes under a millisecond.
-pub const MAX_SEARCHED: usize = 4_000;
+pub const MAX_FILTERED_PEERS: usize = 4_000;
 /// The limit on protocols per peer. An identify message can carry more, but the list would be too long to read.
 const MAX_PROTOCOLS: usize = 64;
 /// Agent and protocol names from other peers are truncated to this length.
 const MAX_NAME_CHARS: usize = 120;
 
 /// The shortest suffix of a peer ID that is accepted as the peer's name.
-type IdSuffix = [u8; MIN_TAIL];
+type IdSuffix = [u8; MIN_PEER_SUFFIX_LEN];
 
 fn id_suffix(id: &str) -> Option<IdSuffix> {
     id.as_bytes().last_chunk().copied()
@@ -39,7 +39,7 @@ fn id_suffix(id: &str) -> Option<IdSuffix> {
 /// Defines the display order: connected peers first, then those announced by mDNS, then the closest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct SortKey {
-    status: Status,
+    status: PeerStatus,
     is_announced: Reverse<bool>,
     cpl: Reverse<u16>,
     id: PeerId,
@@ -63,13 +63,13 @@ struct PeerCounts {
 
 impl PeerCounts {
     fn add(&mut self, Classification { sort_key, role }: Classification) {
-        self.connected += usize::from(sort_key.status == Status::Connected);
+        self.connected += usize::from(sort_key.status == PeerStatus::Connected);
         self.announced += usize::from(sort_key.is_announced.0);
         self.by_role[role as usize] += 1;
     }
 
     fn subtract(&mut self, Classification { sort_key, role }: Classification) {
-        self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == Status::Connected));
+        self.connected = self.connected.wrapping_sub(usize::from(sort_key.status == PeerStatus::Connected));
         self.announced = self.announced.wrapping_sub(usize::from(sort_key.is_announced.0));
         self.by_role[role as usize] = self.by_role[role as usize].wrapping_sub(1);
     }
@@ -92,7 +92,7 @@ impl Peers {
     pub fn new(local_peer: PeerId) -> Self {
         Self {
             local_peer,
-            local_position: Position::of_peer(&local_peer),
+            local_position: Position::from_peer(&local_peer),
             by_id: HashMap::default(),
             by_suffix: HashMap::default(),
             order: BTreeSet::new(),
@@ -101,13 +101,13 @@ impl Peers {
     }
 
     /// Returns the ID of the local node, which is never in the list.
-    pub fn me(&self) -> PeerId {
+    pub fn local_peer(&self) -> PeerId {
         self.local_peer
     }
 
     /// Returns a peer's position, computing it if the peer is unknown.
     pub fn position(&self, id: &PeerId) -> Position {
-        self.get(id).map_or_else(|| Position::of_peer(id), |peer| peer.position)
+        self.get(id).map_or_else(|| Position::from_peer(id), |peer| peer.position)
     }
 
     pub fn get(&self, id: &PeerId) -> Option<&Peer> {
@@ -115,8 +115,8 @@ impl Peers {
     }
 
     /// Returns the known behavior of a peer's implementation, or the default if the peer has not been identified.
-    pub fn program_traits(&self, id: &PeerId) -> ProgramTraits {
-        self.get(id).and_then(|peer| peer.agent.as_deref()).map(ProgramTraits::of).unwrap_or_default()
+    pub fn program_traits(&self, id: &PeerId) -> AgentQuirks {
+        self.get(id).and_then(|peer| peer.agent.as_deref()).map(AgentQuirks::from_agent).unwrap_or_default()
     }
 
     pub fn len(&self) -> usize {
@@ -137,34 +137,34 @@ impl Peers {
     }
 
     /// Returns the number of peers that serve this DHT.
-    pub fn servers(&self) -> usize {
+    pub fn server_count(&self) -> usize {
         self.counts.by_role[Role::Server as usize]
     }
 
     /// Returns the number of peers that serve no DHT, which includes programs without Kademlia.
-    pub fn clients(&self) -> usize {
+    pub fn client_count(&self) -> usize {
         self.counts.by_role[Role::Client as usize]
     }
 
     /// Returns the number of peers that serve only another DHT.
-    pub fn strangers(&self) -> usize {
+    pub fn foreign_server_count(&self) -> usize {
         self.counts.by_role[Role::ForeignServer as usize]
     }
 
-    /// Returns the peer IDs that end with `suffix`. A suffix shorter than [`MIN_TAIL`] matches nothing.
-    pub fn ending(&self, suffix: &str) -> impl Iterator<Item = PeerId> {
+    /// Returns the peer IDs that end with `suffix`. A suffix shorter than [`MIN_PEER_SUFFIX_LEN`] matches nothing.
+    pub fn ids_with_suffix(&self, suffix: &str) -> impl Iterator<Item = PeerId> {
         let candidates = id_suffix(suffix).and_then(|key| self.by_suffix.get(&key));
         candidates
             .into_iter()
             .flatten()
             .filter_map(|id| self.by_id.get(id))
-            .filter(move |peer| peer.text.ends_with(suffix))
+            .filter(move |peer| peer.base58_id.ends_with(suffix))
             .map(|peer| peer.id)
     }
 
-    /// Returns the first [`MAX_SEARCHED`] peers in display order.
-    pub fn top(&self) -> impl Iterator<Item = &Peer> {
-        self.iter().take(MAX_SEARCHED)
+    /// Returns the first [`MAX_FILTERED_PEERS`] peers in display order.
+    pub fn filter_candidates(&self) -> impl Iterator<Item = &Peer> {
+        self.iter().take(MAX_FILTERED_PEERS)
     }
 
     /// Returns all peers in display order.
@@ -192,99 +192,105 @@ impl Peers {
         self.order.range((start, end)).filter_map(|key| self.by_id.get(&key.id))
     }
 
-    pub(super) fn discovered(&mut self, id: PeerId, via: Via, addresses: Vec<Multiaddr>, now: Timestamp) -> bool {
+    pub(super) fn on_discovered(&mut self, id: PeerId, via: Via, addresses: Vec<Multiaddr>, now: Timestamp) -> bool {
         self.upsert(id, now, |peer| {
-            peer.via.insert(via);
+            peer.sources.insert(via);
             peer.add_addresses(addresses);
             if via == Via::Mdns {
-                peer.lapsed = false;
-                peer.seen = Some(now);
+                peer.is_mdns_expired = false;
+                peer.last_seen = Some(now);
             }
-            if peer.status == Status::Gone && via != Via::Kad {
-                peer.status = Status::Known;
+            if peer.status == PeerStatus::Unreachable && via != Via::Kad {
+                peer.status = PeerStatus::Known;
             }
         })
     }
 
     /// Marks a peer's mDNS announcement as expired.
-    pub(super) fn lapsed(&mut self, id: PeerId) -> bool {
-        self.update(id, |peer| peer.lapsed = true)
+    pub(super) fn on_mdns_expired(&mut self, id: PeerId) -> bool {
+        self.update(id, |peer| peer.is_mdns_expired = true)
     }
 
     /// Records when a peer announced itself by mDNS.
-    pub(super) fn announced(&mut self, id: PeerId, at: Timestamp) {
+    pub(super) fn on_mdns_announced(&mut self, id: PeerId, at: Timestamp) {
         if let Some(peer) = self.by_id.get_mut(&id) {
-            peer.seen = peer.seen.max(Some(at));
+            peer.last_seen = peer.last_seen.max(Some(at));
         }
     }
 
     /// Forgets a peer's mDNS announcement, and removes the peer if it is not known in any other way.
-    pub(super) fn forgotten(&mut self, id: PeerId, is_in_routing_table: bool) -> bool {
+    pub(super) fn on_mdns_forgotten(&mut self, id: PeerId, is_in_routing_table: bool) -> bool {
         let was_known = self.update(id, |peer| {
-            peer.via.remove(&Via::Mdns);
-            peer.lapsed = false;
+            peer.sources.remove(&Via::Mdns);
+            peer.is_mdns_expired = false;
             if is_in_routing_table {
                 peer.set_source_if_unknown(Via::Kad);
             }
         });
-        if self.get(&id).is_some_and(|peer| peer.via.is_empty() && peer.status != Status::Connected) {
+        if self.get(&id).is_some_and(|peer| peer.sources.is_empty() && peer.status != PeerStatus::Connected) {
             self.remove(id);
         }
         was_known
     }
 
-    pub(super) fn connected(&mut self, id: PeerId, direction: Direction, address: Multiaddr, now: Timestamp) -> bool {
+    pub(super) fn on_connected(
+        &mut self,
+        id: PeerId,
+        direction: Direction,
+        address: Multiaddr,
+        now: Timestamp,
+    ) -> bool {
         self.upsert(id, now, |peer| {
             // An additional connection does not reset the time.
-            if peer.status != Status::Connected || peer.connected.is_none() {
-                peer.connected = Some(now);
+            if peer.status != PeerStatus::Connected || peer.connected_at.is_none() {
+                peer.connected_at = Some(now);
             }
-            peer.status = Status::Connected;
+            peer.status = PeerStatus::Connected;
             peer.direction = Some(direction);
-            peer.seen = Some(now);
-            peer.failure = None;
-            peer.lost = None;
+            peer.last_seen = Some(now);
+            peer.last_failure = None;
+            peer.lost_at = None;
 
             match direction {
-                Direction::In => peer.came_from = Some(address),
+                Direction::In => peer.inbound_address = Some(address),
                 Direction::Out => {
-                    peer.came_from = None;
+                    peer.inbound_address = None;
                     peer.prefer_address(address);
                 }
             }
         })
     }
 
-    pub(super) fn disconnected(&mut self, id: PeerId, failure: Failure, now: Timestamp) -> bool {
+    pub(super) fn on_disconnected(&mut self, id: PeerId, failure: Failure, now: Timestamp) -> bool {
         self.upsert(id, now, |peer| {
-            peer.status = Status::Known;
-            peer.failure = Some(failure);
-            peer.seen = Some(now);
+            peer.status = PeerStatus::Known;
+            peer.last_failure = Some(failure);
+            peer.last_seen = Some(now);
         })
     }
 
     /// Marks all peers as disconnected. Their status is stale after a period in which the node was not observed.
-    pub(super) fn all_away(&mut self) {
+    pub(super) fn mark_all_disconnected(&mut self) {
         let connected: Vec<PeerId> =
-            self.iter().filter(|peer| peer.status == Status::Connected).map(|peer| peer.id).collect();
+            self.iter().filter(|peer| peer.status == PeerStatus::Connected).map(|peer| peer.id).collect();
         for id in connected {
-            self.update(id, |peer| peer.status = Status::Known);
+            self.update(id, |peer| peer.status = PeerStatus::Known);
         }
     }
 
     /// Records a failed dial. `lost_at` is set if this failure makes the peer count as lost.
-    pub(super) fn dial_failed(&mut self, id: PeerId, failure: Failure, lost_at: Option<Timestamp>) -> bool {
+    pub(super) fn on_dial_failed(&mut self, id: PeerId, failure: Failure, lost_at: Option<Timestamp>) -> bool {
         self.update(id, |peer| {
-            if peer.status != Status::Connected {
-                peer.status = Status::Gone;
+            if peer.status != PeerStatus::Connected {
+                peer.status = PeerStatus::Unreachable;
             }
-            peer.lost = lost_at.or(peer.lost);
-            peer.failure = Some(failure);
+            peer.lost_at = lost_at.or(peer.lost_at);
+            peer.last_failure = Some(failure);
         })
     }
 
     /// Applies an identify message. `dht_protocol` is the Kademlia protocol of the local node.
-    pub(super) fn identified(
+    pub(super) fn on_identified(
         &mut self,
         id: PeerId,
         agent: String,
@@ -294,14 +300,14 @@ impl Peers {
         now: Timestamp,
     ) -> bool {
         self.upsert(id, now, |peer| {
-            peer.via.insert(Via::Identify);
+            peer.sources.insert(Via::Identify);
             peer.agent = Some(truncate_name(agent));
-            peer.identified = Some(now);
-            peer.seen = Some(now);
+            peer.identified_at = Some(now);
+            peer.last_seen = Some(now);
 
             let is_server = protocols.iter().any(|protocol| protocol == dht_protocol);
-            peer.server = Some(is_server);
-            peer.stranger = !is_server && protocols.iter().any(|protocol| is_kademlia(protocol));
+            peer.is_server = Some(is_server);
+            peer.is_foreign_server = !is_server && protocols.iter().any(|protocol| is_kademlia(protocol));
             peer.protocols = protocols.into_iter().take(MAX_PROTOCOLS).map(truncate_name).collect();
 
             if peer.direction == Some(Direction::In) {
@@ -316,47 +322,47 @@ impl Peers {
     }
 
     /// Records that a connection has shown the peer to be a server of this DHT.
-    pub(super) fn serves(&mut self, id: PeerId, now: Timestamp) -> bool {
+    pub(super) fn mark_as_server(&mut self, id: PeerId, now: Timestamp) -> bool {
         self.upsert(id, now, |peer| {
-            peer.server = Some(true);
+            peer.is_server = Some(true);
             peer.set_source_if_unknown(Via::Kad);
         })
     }
 
     /// Records the result of a ping. `rtt` is `None` if the peer did not respond.
-    pub(super) fn pinged(&mut self, id: PeerId, rtt: Option<Duration>, now: Timestamp) -> bool {
+    pub(super) fn on_ping(&mut self, id: PeerId, rtt: Option<Duration>, now: Timestamp) -> bool {
         self.update(id, |peer| match rtt {
-            None => peer.unanswered = Some(now),
+            None => peer.ping_failed_at = Some(now),
             Some(rtt) => {
                 peer.rtt = Some(rtt);
-                peer.seen = Some(now);
-                let max_rtt = peer.times.now(now);
+                peer.last_seen = Some(now);
+                let max_rtt = peer.rtt_history.current_mut(now);
                 *max_rtt = rtt.max(*max_rtt);
             }
         })
     }
 
     /// Adds a peer from the routing table or from a response, unless it is already known.
-    pub(super) fn named(&mut self, id: PeerId, now: Timestamp) -> bool {
+    pub(super) fn insert_if_unknown(&mut self, id: PeerId, now: Timestamp) -> bool {
         if self.by_id.contains_key(&id) {
             return false;
         }
-        self.discovered(id, Via::Kad, Vec::new(), now)
+        self.on_discovered(id, Via::Kad, Vec::new(), now)
     }
 
     /// Records that a peer has sent a Kademlia message.
-    pub(super) fn heard_from(&mut self, id: PeerId, now: Timestamp) -> bool {
-        let Some(peer) = self.by_id.get_mut(&id) else { return self.met(id, Via::Kad, now) };
+    pub(super) fn on_message(&mut self, id: PeerId, now: Timestamp) -> bool {
+        let Some(peer) = self.by_id.get_mut(&id) else { return self.on_contact(id, Via::Kad, now) };
         // Neither change affects the display order, so the peer need not be reindexed.
-        peer.seen = Some(now);
+        peer.last_seen = Some(now);
         peer.set_source_if_unknown(Via::Kad);
         true
     }
 
     /// Records contact with a peer. `via` is used only if it is not yet known how the peer was discovered.
-    pub(super) fn met(&mut self, id: PeerId, via: Via, now: Timestamp) -> bool {
+    pub(super) fn on_contact(&mut self, id: PeerId, via: Via, now: Timestamp) -> bool {
         self.upsert(id, now, |peer| {
-            peer.seen = Some(now);
+            peer.last_seen = Some(now);
             peer.set_source_if_unknown(via);
         })
     }
@@ -383,7 +389,7 @@ impl Peers {
             }
             Entry::Vacant(entry) => {
                 let peer = entry.insert(Peer::new(id, &self.local_position, now));
-                if let Some(suffix) = id_suffix(&peer.text) {
+                if let Some(suffix) = id_suffix(&peer.base58_id) {
                     self.by_suffix.entry(suffix).or_default().push(id);
                 }
                 peer
@@ -419,7 +425,7 @@ impl Peers {
         self.order.remove(&peer.sort_key());
         self.counts.subtract(peer.classify());
 
-        if let Some(suffix) = id_suffix(&peer.text)
+        if let Some(suffix) = id_suffix(&peer.base58_id)
             && let Some(ids) = self.by_suffix.get_mut(&suffix)
         {
             ids.retain(|other| *other != id);

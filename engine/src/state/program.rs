@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use super::{HashMap, Peer, Query, State, Status, notices::What};
-use crate::dht::{AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, peers, quoted};
+use super::{HashMap, Peer, PeerStatus, Query, State, notices::NoticeKind};
+use crate::dht::{
+    AddressScope, Key, Kind, Multiaddr, NodeEvent, Obstacle, PeerId, Timestamp, format_peer_count, sanitize_message,
+};
 
 /// Limit on the expired copies remembered. The tap's initial snapshot cannot contain more.
 const MAX_EXPIRED_COPIES: usize = 5_120;
@@ -12,13 +14,13 @@ const MAX_EXPIRED_COPIES: usize = 5_120;
 #[derive(Clone, Debug, Default)]
 pub struct ProgramReport {
     /// The node's external addresses, or `None` if the program does not report them.
-    pub external: Option<Vec<Multiaddr>>,
+    pub external_addresses: Option<Vec<Multiaddr>>,
     /// Whether the program reports its routing table.
     pub has_table: bool,
     /// Whether the tap does not read the program's record store.
-    pub is_store_closed: bool,
+    pub is_store_unreadable: bool,
     /// When the program stopped polling its swarm, or `None` if it is polling.
-    pub silent_since: Option<Timestamp>,
+    pub not_polled_since: Option<Timestamp>,
     /// The DHT servers that have connected, each with the reason, if any, why it is not in the routing table.
     servers: HashMap<PeerId, Option<Obstacle>>,
     /// The values whose local copy has expired.
@@ -56,13 +58,13 @@ impl ProgramReport {
 
     /// Records how long the program has not polled its swarm. A duration of zero means that it is polling again.
     pub(super) fn on_not_polled(&mut self, duration: Duration, now: Timestamp) -> bool {
-        self.silent_since = if duration.is_zero() { None } else { Some(now.before(duration)) };
-        self.silent_since.is_some()
+        self.not_polled_since = if duration.is_zero() { None } else { Some(now.before(duration)) };
+        self.not_polled_since.is_some()
     }
 
     /// Returns whether nothing is known about the node yet, because the program has not polled its swarm.
-    pub fn has_yet_to_respond(&self) -> bool {
-        self.silent_since.is_some() && !self.has_table
+    pub fn is_awaiting_first_poll(&self) -> bool {
+        self.not_polled_since.is_some() && !self.has_table
     }
 }
 
@@ -79,22 +81,22 @@ impl State {
             return false;
         }
 
-        let Some(stopped_at) = self.program.silent_since.take() else { return false };
-        self.notices.add(What::NotPolled(now.since(stopped_at)), now)
+        let Some(stopped_at) = self.program.not_polled_since.take() else { return false };
+        self.notices.add(NoticeKind::NotPolled(now.since(stopped_at)), now)
     }
 
     /// Explains why an external program's routing table is empty, and how to fix its code. Returns `None` for
     /// kadscope's own nodes.
-    pub fn why_program_has_no_peers(&self) -> Option<String> {
+    pub fn explain_empty_program_table(&self) -> Option<String> {
         self.session.program.as_ref()?;
 
-        if self.program.has_yet_to_respond() {
+        if self.program.is_awaiting_first_poll() {
             return Some("This program does not respond yet".to_owned());
         }
         if !self.program.has_table {
             return Some("This program does not report its routing table".to_owned());
         }
-        Some(self.why_servers_are_left_out().unwrap_or_else(|| self.explain_missing_servers()))
+        Some(self.explain_excluded_servers().unwrap_or_else(|| self.explain_missing_servers()))
     }
 
     /// Explains an empty routing table when the tap has reported no obstacle for any server.
@@ -111,13 +113,17 @@ impl State {
         }
 
         let verb = if self.peers.connected_count() == 0 { "had connected" } else { "connected" };
-        let connected = format!("{} {verb}", peers(peer_count));
-        let protocol = quoted(&self.session.protocol);
-        let other_protocol = self.connected_or_recent_peers().filter(|peer| peer.stranger).find_map(Peer::kademlia);
+        let connected = format!("{} {verb}", format_peer_count(peer_count));
+        let protocol = sanitize_message(&self.session.protocol);
+        let other_protocol =
+            self.connected_or_recent_peers().filter(|peer| peer.is_foreign_server).find_map(Peer::kademlia_protocol);
 
         if let Some(other_protocol) = other_protocol {
-            format!("{connected}, but none serves {protocol}. One serves another DHT: {}", quoted(other_protocol))
-        } else if self.connected_or_recent_peers().all(|peer| peer.identified.is_none()) {
+            format!(
+                "{connected}, but none serves {protocol}. One serves another DHT: {}",
+                sanitize_message(other_protocol)
+            )
+        } else if self.connected_or_recent_peers().all(|peer| peer.identified_at.is_none()) {
             format!(
                 "{connected}, but none has reported a protocol. Add `identify::Behaviour` to all nodes: kad learns \
                  from it who serves {protocol}"
@@ -133,13 +139,13 @@ impl State {
     /// Returns the connected peers. If there are none and the routing table is empty, returns the peers that were
     /// connected earlier, because idle connections close after ten seconds.
     fn connected_or_recent_peers(&self) -> impl Iterator<Item = &Peer> {
-        let is_isolated = self.peers.connected_count() == 0 && self.buckets.entries() == 0;
-        let status = if is_isolated { Status::Known } else { Status::Connected };
-        self.peers.iter().take_while(move |peer| peer.status == status).filter(|peer| peer.connected.is_some())
+        let is_isolated = self.peers.connected_count() == 0 && self.buckets.entry_count() == 0;
+        let status = if is_isolated { PeerStatus::Known } else { PeerStatus::Connected };
+        self.peers.iter().take_while(move |peer| peer.status == status).filter(|peer| peer.connected_at.is_some())
     }
 
     /// Explains why connected servers are missing from an external program's routing table, if any are.
-    pub fn why_servers_are_left_out(&self) -> Option<String> {
+    pub fn explain_excluded_servers(&self) -> Option<String> {
         let count_with = |obstacle| {
             self.connected_or_recent_peers().filter(|peer| self.program.obstacle(&peer.id) == Some(obstacle)).count()
         };
@@ -169,14 +175,14 @@ impl State {
     }
 
     /// Returns advice for a peer that announces only loopback addresses to a tapped program that has other addresses.
-    pub fn loopback_only(&self, peer: &PeerId) -> Option<&'static str> {
+    pub fn loopback_only_advice(&self, peer: &PeerId) -> Option<&'static str> {
         let peer_addresses = &self.peers.get(peer)?.addresses;
         if !self.is_tapped() || peer_addresses.is_empty() {
             return None;
         }
 
-        let is_loopback = |address: &Multiaddr| AddressScope::of(address) == Some(AddressScope::Machine);
-        let mut local_addresses = self.listening.iter().chain(self.program.external.iter().flatten());
+        let is_loopback = |address: &Multiaddr| AddressScope::from_address(address) == Some(AddressScope::Machine);
+        let mut local_addresses = self.listen_addresses.iter().chain(self.program.external_addresses.iter().flatten());
         let needs_advice = peer_addresses.iter().all(is_loopback) && !local_addresses.all(is_loopback);
         needs_advice.then_some("announces only 127.0.0.1: it must listen on 0.0.0.0, unless it runs on this machine")
     }
@@ -184,22 +190,22 @@ impl State {
 
 fn format_server_count(count: usize) -> String {
     let verb = if count == 1 { "serves" } else { "serve" };
-    format!("{} {verb} this DHT", peers(count))
+    format!("{} {verb} this DHT", format_peer_count(count))
 }
 
 impl Query {
     /// Returns whether the query finished before the viewer attached, in which case none of its requests are known.
-    pub fn is_past(&self) -> bool {
+    pub fn finished_before_attach(&self) -> bool {
         self.outcome.unseen && self.returned.as_ref().is_some_and(|returned| returned.took.is_some())
     }
 
     /// Returns whether the query was running when the viewer attached, in which case its earlier requests are unknown.
-    pub fn began_before_window(&self) -> bool {
+    pub fn started_before_attach(&self) -> bool {
         self.call.as_ref().is_some_and(|call| call.ran.is_some())
     }
 
     /// Returns whether the query started before the viewer attached, and the events since do not reveal its result.
-    pub fn is_partly_seen(&self) -> bool {
+    pub fn is_partly_observed(&self) -> bool {
         let has_result = match self.kind {
             Kind::Get => !self.values.is_empty(),
             Kind::Providers => !self.providers.is_empty(),
@@ -207,7 +213,7 @@ impl Query {
             Kind::Closest | Kind::Bootstrap => true,
             _ => false,
         };
-        !has_result && self.began_before_window()
+        !has_result && self.started_before_attach()
     }
 
     /// Returns the name of the error that the program received, if any.
@@ -219,8 +225,8 @@ impl Query {
     pub(super) fn format_quorum(&self) -> String {
         let variant = self.call.as_ref().and_then(|call| call.quorum.as_deref());
         match variant {
-            Some(variant) if self.kind == Kind::Put => format!("{} (`Quorum::{variant}`)", self.needed),
-            _ => self.needed.to_string(),
+            Some(variant) if self.kind == Kind::Put => format!("{} (`Quorum::{variant}`)", self.quorum_size),
+            _ => self.quorum_size.to_string(),
         }
     }
 }

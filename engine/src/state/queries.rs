@@ -25,7 +25,7 @@ impl Queries {
     }
 
     /// Returns the number of running queries.
-    pub fn in_flight(&self) -> usize {
+    pub fn running_count(&self) -> usize {
         self.running.len()
     }
 
@@ -53,7 +53,7 @@ impl Queries {
     }
 
     /// Calls `update` on a query. Returns whether the query was found.
-    pub(super) fn change(&mut self, id: QueryId, update: impl FnOnce(&mut Query)) -> bool {
+    pub(super) fn update(&mut self, id: QueryId, update: impl FnOnce(&mut Query)) -> bool {
         let Some(query) = self.get_mut(id) else { return false };
         update(query);
         true
@@ -96,7 +96,7 @@ impl Queries {
             query.has_gaps = true;
         }
         if let Some(quorum_size) = call.needed {
-            query.needed = quorum_size;
+            query.quorum_size = quorum_size;
         }
         query.call = Some(call.clone());
         true

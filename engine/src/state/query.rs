@@ -9,13 +9,13 @@ use std::{
 use super::{
     Deferral, Lookup, Peers,
     crawl::KnownClosest,
-    filter::occurs,
-    lookup::{BrokenRule, Hop, LookupCounts},
-    notices::What,
+    filter::matches_filter,
+    lookup::{LookupCounts, LookupPeer, RuleViolation},
+    notices::NoticeKind,
 };
 use crate::dht::{
-    Cause, Copies, Failure, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn, RegionStored, Rpc,
-    RpcKind, SignedValue, StoreCheck, Timestamp, Truth, Verdict, cut, name, tail,
+    Cause, CopyReport, Failure, GroundTruth, Key, Kind, Outcome, PeerId, Phase, QueryCall, QueryId, QueryReturn,
+    RegionPutSummary, Rpc, RpcKind, SignedValue, StoreCheck, Timestamp, Verdict, name, short_id, truncate_chars,
 };
 
 /// Limit on the lookups kept per bootstrap, which runs one for each bucket beyond the closest non-empty one.
@@ -46,61 +46,61 @@ pub struct Query {
     pub kind: Kind,
     pub key: Key,
     /// The peer that the query looks for, if the key is known to be a peer ID.
-    pub peer: Option<PeerId>,
+    pub target_peer: Option<PeerId>,
     pub cause: Cause,
     /// The number of matching values or acknowledgments that the query needs to succeed.
-    pub needed: usize,
+    pub quorum_size: usize,
     pub started: Timestamp,
     /// The wall-clock start time, if known. It decides whether an IPNS record has expired.
-    pub started_at: Option<SystemTime>,
+    pub wall_clock_start: Option<SystemTime>,
     /// When the query finished, or `None` if it is still running.
     pub finished: Option<Timestamp>,
     /// The number of requests that were sent, or for which a peer was dialed.
-    pub asked: u32,
+    pub requests: u32,
     /// The number of responses that arrived before the query finished.
-    pub answered: u32,
+    pub responses: u32,
     /// The number of requests that failed before the query finished.
-    pub failed: u32,
+    pub failures: u32,
     /// The number of responses that arrived after the query finished.
-    pub late: u32,
+    pub late_responses: u32,
     /// The number of store requests (`PUT_VALUE` or `ADD_PROVIDER`) that were started.
-    pub stores: u32,
+    pub store_requests: u32,
     /// The peers that acknowledged the value, or that were sent `ADD_PROVIDER`.
-    pub stored: BTreeSet<PeerId>,
+    pub stored_at: BTreeSet<PeerId>,
     /// The number of store requests that failed or were refused.
-    pub unstored: u32,
+    pub failed_stores: u32,
     /// The number of store requests that were never sent because the connection had closed.
-    pub unsent: u32,
+    pub unsent_stores: u32,
     /// How many of the acknowledging peers returned the value on request, or `None` if this was not checked.
-    pub read_back: Option<usize>,
-    pub region: Option<RegionStored>,
+    pub read_back_count: Option<usize>,
+    pub region: Option<RegionPutSummary>,
     /// Set if the query queued its record to be sent later, or sent such a record.
     pub deferral: Option<Deferral>,
     /// What each peer with an unconfirmed store turned out to hold, once it has been checked.
-    pub held: Option<HashMap<PeerId, StoreCheck>>,
+    pub store_checks: Option<HashMap<PeerId, StoreCheck>>,
     /// The distinct values found, each with its holders. A holder of `None` is the local store.
     pub values: Vec<(Vec<u8>, Vec<Option<PeerId>>)>,
     /// The providers found. A long list is truncated when the query finishes.
     pub providers: BTreeSet<PeerId>,
     /// The number of providers that were found but not kept.
-    pub more_providers: usize,
+    pub dropped_providers: usize,
     /// The number of providers without an address. kad counts them as queried peers, but no other count here does.
-    pub without_address: u32,
+    pub providers_without_address: u32,
     /// The query's lookups, oldest first. A bootstrap has several, and every other query has exactly one.
     pub lookups: Vec<Lookup>,
     /// The rule violations of the lookups, oldest first.
-    pub broken: Vec<BrokenRule>,
+    pub violations: Vec<RuleViolation>,
     /// Whether some messages were missed, in which case the lookups cannot be checked against the rules.
     pub has_gaps: bool,
     /// The outcome that kad reported when the query finished.
     pub outcome: Outcome,
     /// The demo network's ground truth about the key.
-    pub truth: Option<Truth>,
+    pub truth: Option<GroundTruth>,
     /// What the peers closest to the key hold, once they have been checked.
-    pub copies: Option<Box<Copies>>,
+    pub copies: Option<Box<CopyReport>>,
     /// The peers closest to the key according to a crawl. This is `None` if there is no crawl, or if the ground truth
     /// is known.
-    pub known_closest: Option<KnownClosest>,
+    pub crawl_closest: Option<KnownClosest>,
     pub verdict: Option<Arc<Verdict>>,
     /// The call with which an external program started the query.
     pub call: Option<QueryCall>,
@@ -122,35 +122,35 @@ impl Query {
             id,
             kind,
             key,
-            peer: None,
+            target_peer: None,
             cause,
-            needed,
+            quorum_size: needed,
             started,
-            started_at: None,
+            wall_clock_start: None,
             finished: None,
-            asked: 0,
-            answered: 0,
-            failed: 0,
-            late: 0,
-            stores: 0,
-            stored: BTreeSet::new(),
-            unstored: 0,
-            unsent: 0,
-            read_back: None,
+            requests: 0,
+            responses: 0,
+            failures: 0,
+            late_responses: 0,
+            store_requests: 0,
+            stored_at: BTreeSet::new(),
+            failed_stores: 0,
+            unsent_stores: 0,
+            read_back_count: None,
             region: None,
             deferral: None,
-            held: None,
+            store_checks: None,
             values: Vec::new(),
             providers: BTreeSet::new(),
-            more_providers: 0,
-            without_address: 0,
+            dropped_providers: 0,
+            providers_without_address: 0,
             lookups: vec![lookup],
-            broken: Vec::new(),
+            violations: Vec::new(),
             has_gaps: false,
             outcome: Outcome::default(),
             truth: None,
             copies: None,
-            known_closest: None,
+            crawl_closest: None,
             verdict: None,
             call: None,
             returned: None,
@@ -163,128 +163,133 @@ impl Query {
     }
 
     /// Returns the peers of all of the query's lookups.
-    pub fn hops(&self) -> impl Iterator<Item = &Hop> {
-        self.lookups.iter().flat_map(|lookup| lookup.hops.values())
+    pub fn lookup_peers(&self) -> impl Iterator<Item = &LookupPeer> {
+        self.lookups.iter().flat_map(|lookup| lookup.peers.values())
     }
 
     /// Returns the request counts observed so far.
     pub(super) fn totals(&self) -> RequestTotals {
-        RequestTotals { requests: self.asked, responses: self.answered, failures: self.failed }
+        RequestTotals { requests: self.requests, responses: self.responses, failures: self.failures }
     }
 
     /// Returns the number of store requests that have no result yet.
     pub(super) fn pending_stores(&self) -> usize {
-        let completed = self.stored.len() + (self.unstored + self.unsent) as usize;
-        (self.stores as usize).saturating_sub(completed)
+        let completed = self.stored_at.len() + (self.failed_stores + self.unsent_stores) as usize;
+        (self.store_requests as usize).saturating_sub(completed)
     }
 
     /// Returns whether the query has started store requests and all of them have succeeded or failed.
-    pub fn has_stored(&self) -> bool {
-        self.stores > 0 && self.pending_stores() == 0
+    pub fn is_store_phase_done(&self) -> bool {
+        self.store_requests > 0 && self.pending_stores() == 0
     }
 
     /// Predicts which peers will receive a request in the next step, based on the current lookup.
-    pub fn next_asks(&self, now: Timestamp) -> Vec<PeerId> {
+    pub fn next_recipients(&self, now: Timestamp) -> Vec<PeerId> {
         let Some(lookup) = self.lookup() else { return Vec::new() };
-        if self.stores > 0 {
+        if self.store_requests > 0 {
             // All store requests are sent at once, so no more will follow.
             Vec::new()
-        } else if self.kind.stores() && lookup.ends(now).is_some() {
-            lookup.closest().map(|peer| peer.peer).collect()
+        } else if self.kind.stores() && lookup.end_condition(now).is_some() {
+            lookup.closest_responders().map(|peer| peer.id).collect()
         } else {
-            lookup.next(now)
+            lookup.next_peers(now)
         }
     }
 
     /// Counts the query's requests by result. Store requests are not included.
     pub fn counts(&self, now: Timestamp) -> LookupCounts {
         let to_u32 = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let late_responses = to_u32(self.lookups.iter().map(Lookup::late).sum());
-        let late_failures = to_u32(self.lookups.iter().map(Lookup::failed_late).sum());
+        let late_responses = to_u32(self.lookups.iter().map(Lookup::late_responses).sum());
+        let late_failures = to_u32(self.lookups.iter().map(Lookup::late_failures).sum());
 
-        let requests = self.asked.saturating_sub(self.stores);
-        let responses = self.answered.saturating_sub(to_u32(self.stored.len()) + self.unsent);
-        let failures = self.failed.saturating_sub(self.unstored) + late_failures;
+        let requests = self.requests.saturating_sub(self.store_requests);
+        let responses = self.responses.saturating_sub(to_u32(self.stored_at.len()) + self.unsent_stores);
+        let failures = self.failures.saturating_sub(self.failed_stores) + late_failures;
         let unresolved = requests.saturating_sub(responses + failures);
 
-        let clients = to_u32(self.hops().filter(|peer| peer.is_client()).count()).min(failures);
-        let given_up = to_u32(self.lookups.iter().map(|lookup| lookup.silent_at(now)).sum()).min(unresolved);
+        let clients = to_u32(self.lookup_peers().filter(|peer| peer.is_client()).count()).min(failures);
+        let given_up = to_u32(self.lookups.iter().map(|lookup| lookup.timed_out_requests(now)).sum()).min(unresolved);
 
         LookupCounts {
-            asked: requests,
-            answered: responses,
-            failed: failures - clients,
+            requests,
+            responses,
+            failures: failures - clients,
             clients,
-            silent: given_up,
-            open: unresolved - given_up,
-            late: late_responses,
+            timed_out: given_up,
+            pending: unresolved - given_up,
+            late_responses,
         }
     }
 
     /// Returns whether a user command started the query, in which case its result deserves a notice.
-    pub fn is_commanded(&self) -> bool {
+    pub fn is_from_command(&self) -> bool {
         matches!(self.cause, Cause::Command(_))
     }
 
     /// Returns whether a command started the query, or the query delivered what an earlier command could not send.
     pub fn is_on_behalf_of_user(&self) -> bool {
-        self.is_commanded() || self.deferral == Some(Deferral::Sent)
+        self.is_from_command() || self.deferral == Some(Deferral::Sent)
     }
 
     /// Returns whether follow-up requests about the key to individual peers are still pending.
-    pub fn is_being_checked(&self) -> bool {
-        !self.outcome.unconfirmed.is_empty() && self.held.is_none() && self.copies.is_none()
+    pub fn has_pending_checks(&self) -> bool {
+        !self.outcome.unconfirmed.is_empty() && self.store_checks.is_none() && self.copies.is_none()
     }
 
     /// Returns whether `filter` equals the query's ID, or occurs in its kind, target or result.
-    pub fn matches(&self, filter: &str) -> bool {
+    pub fn matches_filter(&self, filter: &str) -> bool {
         filter.is_empty()
             || self.id.to_string() == filter
-            || occurs(filter, self.kind.word())
-            || occurs(filter, &self.target())
-            || self.said().is_some_and(|result| occurs(filter, &result))
+            || matches_filter(filter, self.kind.word())
+            || matches_filter(filter, &self.format_target())
+            || self.format_result().is_some_and(|result| matches_filter(filter, &result))
     }
 
     /// Formats the query's target for display, as either a key or a short peer ID.
-    pub fn target(&self) -> String {
-        match &self.peer {
-            Some(peer) => format!("peer {}", tail(peer)),
-            None => name::spoken(&self.key),
+    pub fn format_target(&self) -> String {
+        match &self.target_peer {
+            Some(peer) => format!("peer {}", short_id(peer)),
+            None => name::display_key(&self.key),
         }
     }
 
     /// Formats the query's target for use in a message. The text is truncated, because a key can be 64 KiB long.
-    pub fn called(&self) -> String {
-        cut(&self.target(), MAX_TARGET_CHARS)
+    pub fn format_short_target(&self) -> String {
+        truncate_chars(&self.format_target(), MAX_TARGET_CHARS)
     }
 
     /// Returns the notice that reports the query's result, if there is a verdict.
-    pub fn ended(&self) -> Option<What> {
+    pub fn result_notice(&self) -> Option<NoticeKind> {
         self.verdict.as_ref().map(|verdict| self.notice_with_verdict(verdict))
     }
 
     /// Returns the notice that reports `verdict` as the query's result.
-    pub(super) fn notice_with_verdict(&self, verdict: &Arc<Verdict>) -> What {
-        What::Ended { query: self.id, kind: self.kind, called: self.called(), verdict: Arc::clone(verdict) }
+    pub(super) fn notice_with_verdict(&self, verdict: &Arc<Verdict>) -> NoticeKind {
+        NoticeKind::QueryFinished {
+            query: self.id,
+            kind: self.kind,
+            target_name: self.format_short_target(),
+            verdict: Arc::clone(verdict),
+        }
     }
 
     /// Formats the query's result, if there is a verdict.
-    pub fn said(&self) -> Option<String> {
-        self.ended().map(|notice| notice.said() + &self.late_text())
+    pub fn format_result(&self) -> Option<String> {
+        self.result_notice().map(|notice| notice.text() + &self.late_responses_suffix())
     }
 
     /// Describes the responses that arrived after the query had failed. The text is empty if there are none.
-    pub fn late_text(&self) -> String {
+    pub fn late_responses_suffix(&self) -> String {
         let has_failed = self.finished.is_some() && self.verdict.as_ref().is_some_and(|verdict| !verdict.is_ok());
-        match self.late {
+        match self.late_responses {
             1 if has_failed => ". 1 response arrived after the end and does not count".to_owned(),
-            2.. if has_failed => format!(". {} responses arrived after the end and do not count", self.late),
+            2.. if has_failed => format!(". {} responses arrived after the end and do not count", self.late_responses),
             _ => String::new(),
         }
     }
 
     /// Returns how long the query ran, or how long it has been running.
-    pub fn lasted(&self, now: Timestamp) -> Duration {
+    pub fn elapsed(&self, now: Timestamp) -> Duration {
         self.finished.unwrap_or(now).since(self.started)
     }
 
@@ -292,7 +297,8 @@ impl Query {
     ///
     /// For IPNS, the best value is the newest valid record. Otherwise it is the value with the most holders.
     pub fn best_value(&self) -> Option<(&[u8], usize)> {
-        let rank = |value: &[u8]| SignedValue::of(&self.key, value).map(|signed| signed.rank(self.started_at));
+        let rank =
+            |value: &[u8]| SignedValue::decode(&self.key, value).map(|signed| signed.rank(self.wall_clock_start));
         // `max_by_key` returns the last maximum, so reversing makes the first value found win a tie.
         let (value, holders) = self.values.iter().rev().max_by_key(|(value, holders)| (rank(value), holders.len()))?;
         Some((value, holders.len()))
@@ -308,7 +314,7 @@ impl Query {
         if !rpc.late {
             self.count_rpc(rpc);
         } else if matches!(rpc.phase, Phase::Answered { .. }) {
-            self.late += 1;
+            self.late_responses += 1;
         }
     }
 
@@ -317,37 +323,37 @@ impl Query {
 
         // A request that needs a dial is counted when the dial starts.
         if starts_request(rpc) {
-            self.asked += 1;
+            self.requests += 1;
             if is_store {
-                self.stores += 1;
+                self.store_requests += 1;
             }
         }
 
         match &rpc.phase {
             Phase::Asked { .. } if rpc.kind == RpcKind::AddProvider => {
                 // `ADD_PROVIDER` has no response, so kad counts it as a success once it is sent.
-                self.answered += 1;
-                self.stored.insert(rpc.peer);
+                self.responses += 1;
+                self.stored_at.insert(rpc.peer);
             }
             Phase::Dialing | Phase::Asked { .. } => {}
             Phase::Answered { .. } => {
-                self.answered += 1;
+                self.responses += 1;
                 if is_store {
-                    self.stored.insert(rpc.peer);
+                    self.stored_at.insert(rpc.peer);
                 }
             }
             Phase::Failed { .. } => {
-                self.failed += 1;
+                self.failures += 1;
                 if is_store {
-                    self.unstored += 1;
+                    self.failed_stores += 1;
                 }
             }
             Phase::NotSent => {
                 // kad counts an unsent request as a success.
-                self.asked += 1;
-                self.answered += 1;
-                self.stores += 1;
-                self.unsent += 1;
+                self.requests += 1;
+                self.responses += 1;
+                self.store_requests += 1;
+                self.unsent_stores += 1;
             }
         }
     }
@@ -377,13 +383,13 @@ impl Query {
     /// Finishes the query, replacing the observed request counts with those that kad reports.
     pub(super) fn finish(&mut self, reported: RequestTotals, outcome: Outcome, local_id: &PeerId, now: Timestamp) {
         let observed = self.totals();
-        self.asked = reported.requests.saturating_sub(self.without_address);
-        self.answered = reported.responses;
-        self.failed = reported.failures.saturating_sub(self.without_address);
+        self.requests = reported.requests.saturating_sub(self.providers_without_address);
+        self.responses = reported.responses;
+        self.failures = reported.failures.saturating_sub(self.providers_without_address);
         if self.kind == Kind::Replicate {
             // For a replication, kad reports only the number of requests.
-            self.answered = self.answered.max(observed.responses);
-            self.failed = self.failed.max(observed.failures);
+            self.responses = self.responses.max(observed.responses);
+            self.failures = self.failures.max(observed.failures);
         }
 
         self.finish_lookup(&outcome, now);
@@ -414,7 +420,7 @@ impl Query {
         self.collect_violations();
         if outcome.timed_out {
             // A timeout excuses an early end that was detected when the store phase began.
-            self.broken.retain(|violation| !matches!(violation, BrokenRule::EndedEarly { .. }));
+            self.violations.retain(|violation| !matches!(violation, RuleViolation::EndedEarly { .. }));
         }
     }
 
@@ -441,11 +447,11 @@ impl Query {
             for lookup in &mut self.lookups {
                 lookup.take_violations();
             }
-            self.broken.clear();
+            self.violations.clear();
         } else {
-            let remaining = MAX_VIOLATIONS.saturating_sub(self.broken.len());
+            let remaining = MAX_VIOLATIONS.saturating_sub(self.violations.len());
             let violations = self.lookups.iter_mut().flat_map(Lookup::take_violations);
-            self.broken.extend(violations.take(remaining));
+            self.violations.extend(violations.take(remaining));
         }
     }
 
@@ -469,7 +475,7 @@ impl Query {
         previous.check_end(now);
         previous.finish(now);
 
-        let next = Lookup::new(key.clone(), peers, &[], previous.wanted, previous.alpha, now).following(previous);
+        let next = Lookup::new(key.clone(), peers, &[], previous.num_results, previous.alpha, now).following(previous);
         if self.lookups.len() == MAX_LOOKUPS {
             self.lookups.remove(0);
         }
@@ -487,9 +493,9 @@ impl Query {
 
         let is_removed = lookup.remove_unless_referred(&rpc.peer, peers);
         if is_removed {
-            self.asked = self.asked.saturating_sub(1);
-            self.without_address += 1;
-            self.broken.retain(|violation| *violation != BrokenRule::NotNamed(rpc.peer));
+            self.requests = self.requests.saturating_sub(1);
+            self.providers_without_address += 1;
+            self.violations.retain(|violation| *violation != RuleViolation::NotNamed(rpc.peer));
         }
         is_removed
     }
@@ -498,7 +504,7 @@ impl Query {
     fn truncate_providers(&mut self, local_id: &PeerId) {
         let is_local_provider = self.providers.remove(local_id);
         if let Some(first_dropped) = self.providers.iter().nth(MAX_PROVIDERS_AFTER_FINISH).copied() {
-            self.more_providers = self.providers.split_off(&first_dropped).len();
+            self.dropped_providers = self.providers.split_off(&first_dropped).len();
         }
         if is_local_provider {
             self.providers.insert(*local_id);

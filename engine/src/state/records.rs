@@ -5,9 +5,9 @@
 //! or to answer a GET. It drops another peer's expired provider record only when a peer requests the key. Until then,
 //! the record is listed as *expired, not yet dropped*.
 
-mod again;
+mod schedule;
 
-pub use again::{Again, Stores};
+pub use schedule::{NextResend, ResendSchedule};
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -17,9 +17,9 @@ use std::{
     time::Duration,
 };
 
-use super::{HashMap, push_latest};
+use super::{HashMap, push_bounded};
 use crate::dht::{
-    Failure, Key, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, Timestamp, times,
+    Failure, Key, MAX_SHOWN, PeerId, RecordOrigin, RemovalReason, StoredProvider, StoredRecord, Timestamp, pluralize,
 };
 
 /// The limit on listed records. Further records are only counted. By default, a store holds up to 1,024 values.
@@ -41,13 +41,13 @@ pub struct RecordId(pub u64);
 
 /// The identity of a record within a store: its key and, for a provider record, its provider.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Debug)]
-pub struct Item {
+pub struct RecordIdentity {
     pub key: Key,
     /// The provider is boxed to save memory, because there may be very many records and most of them are values.
     provider: Option<Box<PeerId>>,
 }
 
-impl Item {
+impl RecordIdentity {
     /// Identifies the record of `provider`, or the value if `provider` is `None`.
     pub fn new(key: Key, provider: Option<PeerId>) -> Self {
         Self { key, provider: provider.map(Box::new) }
@@ -65,8 +65,8 @@ impl Item {
 
 /// A value or provider record in the store, with the history of its arrivals.
 #[derive(Clone, PartialEq, Debug)]
-pub struct KeptRecord {
-    pub item: Arc<Item>,
+pub struct RecordEntry {
+    pub identity: Arc<RecordIdentity>,
     /// The size of the value in bytes, or 0 for a provider record.
     pub size: usize,
     /// The value, if it is short enough to display.
@@ -74,13 +74,13 @@ pub struct KeptRecord {
     /// The original publisher, according to the record.
     pub publisher: Option<PeerId>,
     /// When the record first arrived, if that was observed.
-    pub since: Option<Timestamp>,
+    pub first_arrived_at: Option<Timestamp>,
     /// When the record expires, or `None` if it never does.
-    pub expires: Option<Timestamp>,
+    pub expires_at: Option<Timestamp>,
     /// The number of observed arrivals.
-    pub times: u32,
+    pub arrival_count: u32,
     /// The latest arrivals, oldest first. There is always at least one.
-    pub comings: Vec<RecordArrival>,
+    pub arrivals: Vec<RecordArrival>,
 }
 
 /// One occasion on which a record was written to the store.
@@ -88,90 +88,90 @@ pub struct KeptRecord {
 pub struct RecordArrival {
     pub at: Timestamp,
     /// The origin, which is [`RecordOrigin::Held`] if it is unknown.
-    pub how: RecordOrigin,
+    pub origin: RecordOrigin,
     /// The sender, or `None` if the user entered the record on this node.
-    pub from: Option<PeerId>,
+    pub sender: Option<PeerId>,
     /// Whether the arrival was observed, as opposed to the record being found in the store.
-    pub was_seen: bool,
+    pub is_observed: bool,
 }
 
 /// A record that is no longer in the store.
 #[derive(Clone, PartialEq, Debug)]
-pub struct PastRecord {
+pub struct RemovedRecord {
     pub id: RecordId,
-    pub record: KeptRecord,
-    pub at: Timestamp,
+    pub record: RecordEntry,
+    pub removed_at: Timestamp,
     /// The reason for the removal. Older recordings do not contain it.
-    pub why: Option<RemovalReason>,
+    pub reason: Option<RemovalReason>,
 }
 
 /// A record that the store did not accept.
 #[derive(Clone, PartialEq, Debug)]
 pub struct RefusedRecord {
-    pub item: Item,
-    pub from: PeerId,
+    pub identity: RecordIdentity,
+    pub sender: PeerId,
     pub failure: Failure,
-    pub at: Timestamp,
+    pub refused_at: Timestamp,
 }
 
 /// The contents and recent history of the node's store.
 #[derive(Clone, Debug, Default)]
 pub struct Records {
-    by_id: BTreeMap<RecordId, KeptRecord>,
-    ids: HashMap<Arc<Item>, RecordId>,
+    by_id: BTreeMap<RecordId, RecordEntry>,
+    ids: HashMap<Arc<RecordIdentity>, RecordId>,
     /// The previously known records that the snapshot in progress has not listed yet.
-    unconfirmed: HashMap<Arc<Item>, KeptRecord>,
+    unconfirmed: HashMap<Arc<RecordIdentity>, RecordEntry>,
     /// Whether the node has been observed without a gap. If so, any change in a snapshot has only just happened.
     is_followed: bool,
     next_id: u64,
     /// The number of values in `by_id`.
     value_count: usize,
     /// The latest removed records, oldest first.
-    pub gone: VecDeque<PastRecord>,
+    pub removed: VecDeque<RemovedRecord>,
     /// The latest refused records, oldest first.
     pub refused: VecDeque<RefusedRecord>,
     /// The number of stored records beyond [`MAX_RECORDS`].
-    pub unlisted: usize,
-    pub stores: Stores,
+    pub unlisted_count: usize,
+    pub schedule: ResendSchedule,
 }
 
-impl KeptRecord {
-    fn new(item: Item) -> Self {
+impl RecordEntry {
+    fn new(item: RecordIdentity) -> Self {
         Self {
-            item: Arc::new(item),
+            identity: Arc::new(item),
             size: 0,
             value: None,
             publisher: None,
-            since: None,
-            expires: None,
-            times: 0,
-            comings: Vec::new(),
+            first_arrived_at: None,
+            expires_at: None,
+            arrival_count: 0,
+            arrivals: Vec::new(),
         }
     }
 
     /// Returns whether the record has expired according to the local clock.
     pub fn is_expired(&self, now: Timestamp) -> bool {
-        self.expires.is_some_and(|expiry| expiry <= now)
+        self.expires_at.is_some_and(|expiry| expiry <= now)
     }
 
     /// Returns the origin of the latest arrival.
-    pub fn how(&self) -> RecordOrigin {
-        self.comings.last().map_or(RecordOrigin::Typed, |arrival| arrival.how)
+    pub fn origin(&self) -> RecordOrigin {
+        self.arrivals.last().map_or(RecordOrigin::Typed, |arrival| arrival.origin)
     }
 
     /// Returns the latest sender, or `None` if the user entered the record on this node.
-    pub fn from(&self) -> Option<PeerId> {
-        self.comings.last().and_then(|arrival| arrival.from)
+    pub fn sender(&self) -> Option<PeerId> {
+        self.arrivals.last().and_then(|arrival| arrival.sender)
     }
 
     /// Returns the time of the latest observed arrival.
-    pub fn came(&self) -> Option<Timestamp> {
-        self.comings.iter().rfind(|arrival| arrival.was_seen).map(|arrival| arrival.at)
+    pub fn last_arrived_at(&self) -> Option<Timestamp> {
+        self.arrivals.iter().rfind(|arrival| arrival.is_observed).map(|arrival| arrival.at)
     }
 
     /// Returns whether the record arrived recently enough to be highlighted.
-    pub fn is_lit(&self, now: Timestamp) -> bool {
-        self.came().is_some_and(|at| now.since(at) < HIGHLIGHT_DURATION)
+    pub fn is_highlighted(&self, now: Timestamp) -> bool {
+        self.last_arrived_at().is_some_and(|at| now.since(at) < HIGHLIGHT_DURATION)
     }
 
     /// Returns whether the local node published the record.
@@ -181,14 +181,14 @@ impl KeptRecord {
 
     /// Returns the provider of a provider record, or the publisher of a value.
     fn author(&self) -> Option<PeerId> {
-        self.item.provider().or(self.publisher)
+        self.identity.provider().or(self.publisher)
     }
 
     /// Sets the remaining lifetime. Returns whether the record now expires later than before.
     fn update_expiry(&mut self, ttl: Option<Duration>, now: Timestamp) -> bool {
-        let previous = self.expires;
-        self.expires = ttl.map(|ttl| now.after(ttl));
-        previous.zip(self.expires).is_some_and(|(old, new)| new > old.after(EXPIRY_TOLERANCE))
+        let previous = self.expires_at;
+        self.expires_at = ttl.map(|ttl| now.after(ttl));
+        previous.zip(self.expires_at).is_some_and(|(old, new)| new > old.after(EXPIRY_TOLERANCE))
     }
 
     /// Records that the record has arrived, or that a snapshot lists it.
@@ -198,34 +198,34 @@ impl KeptRecord {
     fn add_arrival(&mut self, origin: Option<RecordOrigin>, sender: Option<PeerId>, is_renewed: bool, now: Timestamp) {
         let is_observed = origin != Some(RecordOrigin::Held) || is_renewed;
         let origin = match origin {
-            Some(RecordOrigin::Held) => RecordOrigin::of(sender.as_ref(), self.author().as_ref()),
+            Some(RecordOrigin::Held) => RecordOrigin::from_sender(sender.as_ref(), self.author().as_ref()),
             Some(origin) => origin,
             // Older recordings do not contain the origin.
             None => RecordOrigin::Held,
         };
 
         if is_observed {
-            if self.comings.is_empty() {
-                self.since = Some(now);
+            if self.arrivals.is_empty() {
+                self.first_arrived_at = Some(now);
             }
-            self.times += 1;
-        } else if self.comings.last().is_some_and(|last| last.how == origin && last.from == sender) {
+            self.arrival_count += 1;
+        } else if self.arrivals.last().is_some_and(|last| last.origin == origin && last.sender == sender) {
             // The snapshot only repeats an arrival that is already known.
             return;
         }
 
-        if self.comings.len() == MAX_ARRIVALS {
-            self.comings.remove(0);
+        if self.arrivals.len() == MAX_ARRIVALS {
+            self.arrivals.remove(0);
         }
         // Most records arrive only once, so spare capacity would be wasted.
-        self.comings.reserve_exact(1);
-        self.comings.push(RecordArrival { at: now, how: origin, from: sender, was_seen: is_observed });
+        self.arrivals.reserve_exact(1);
+        self.arrivals.push(RecordArrival { at: now, origin, sender, is_observed });
     }
 }
 
 impl Records {
     /// Looks up a record by its key and provider.
-    pub fn find(&self, item: &Item) -> Option<&KeptRecord> {
+    pub fn find(&self, item: &RecordIdentity) -> Option<&RecordEntry> {
         self.by_id.get(self.ids.get(item)?)
     }
 
@@ -237,42 +237,42 @@ impl Records {
         self.by_id.is_empty()
     }
 
-    pub fn get(&self, id: RecordId) -> Option<&KeptRecord> {
+    pub fn get(&self, id: RecordId) -> Option<&RecordEntry> {
         self.by_id.get(&id)
     }
 
     /// Returns the expiry time of a key's value, even if the value has since expired and been removed.
-    pub(super) fn expiry_of(&self, key: &Key) -> Option<Timestamp> {
-        let item = Item::new(key.clone(), None);
+    pub(super) fn value_expiry(&self, key: &Key) -> Option<Timestamp> {
+        let item = RecordIdentity::new(key.clone(), None);
         if let Some(record) = self.find(&item) {
-            return record.expires;
+            return record.expires_at;
         }
-        let removed = self.gone.iter().rfind(|removed| *removed.record.item == item)?;
-        if removed.record.is_expired(removed.at) { removed.record.expires } else { None }
+        let removed = self.removed.iter().rfind(|removed| *removed.record.identity == item)?;
+        if removed.record.is_expired(removed.removed_at) { removed.record.expires_at } else { None }
     }
 
     /// Returns the value record of a key.
-    pub fn value_of(&self, key: &Key) -> Option<&KeptRecord> {
-        self.find(&Item::new(key.clone(), None))
+    pub fn find_value(&self, key: &Key) -> Option<&RecordEntry> {
+        self.find(&RecordIdentity::new(key.clone(), None))
     }
 
     /// Returns the removed record with this ID.
-    pub fn past(&self, id: RecordId) -> Option<&PastRecord> {
-        self.gone.iter().rfind(|removed| removed.id == id)
+    pub fn get_removed(&self, id: RecordId) -> Option<&RemovedRecord> {
+        self.removed.iter().rfind(|removed| removed.id == id)
     }
 
     /// Returns all records, newest first.
-    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (RecordId, &KeptRecord)> {
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = (RecordId, &RecordEntry)> {
         self.by_id.iter().rev().map(|(id, record)| (*id, record))
     }
 
     /// Returns the records that are newer than `id`, oldest first.
-    pub fn above(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &KeptRecord)> {
+    pub fn newer_than(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
         self.by_id.range((Bound::Excluded(id), Bound::Unbounded)).map(|(id, record)| (*id, record))
     }
 
     /// Returns the records that are older than `id`, newest first.
-    pub fn below(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &KeptRecord)> {
+    pub fn older_than(&self, id: RecordId) -> impl Iterator<Item = (RecordId, &RecordEntry)> {
         self.by_id.range(..id).rev().map(|(id, record)| (*id, record))
     }
 
@@ -282,23 +282,23 @@ impl Records {
     }
 
     /// Prepares for the snapshot that a node sends whenever it is selected.
-    pub(super) fn looked_at(&mut self) {
+    pub(super) fn begin_snapshot(&mut self) {
         let records = mem::take(&mut self.by_id);
-        self.unconfirmed = records.into_values().map(|record| (Arc::clone(&record.item), record)).collect();
+        self.unconfirmed = records.into_values().map(|record| (Arc::clone(&record.identity), record)).collect();
         self.ids.clear();
-        self.unlisted = 0;
+        self.unlisted_count = 0;
         self.value_count = 0;
     }
 
     /// Marks the node as no longer followed. A node does not report changes while another node is selected.
-    pub(super) fn left(&mut self) {
+    pub(super) fn stop_following(&mut self) {
         self.is_followed = false;
     }
 
     /// Drops the records that the completed snapshot did not list.
     ///
     /// If the node was being followed, these records have only just left its store, so they are listed as removed.
-    pub(super) fn snapshot_ends(&mut self, now: Timestamp) {
+    pub(super) fn finish_snapshot(&mut self, now: Timestamp) {
         let missing = mem::take(&mut self.unconfirmed);
         if self.is_followed {
             for record in missing.into_values() {
@@ -316,14 +316,14 @@ impl Records {
     }
 
     /// Adds a record to the removal history under a new ID.
-    fn log_removal(&mut self, record: KeptRecord, reason: Option<RemovalReason>, now: Timestamp) {
+    fn log_removal(&mut self, record: RecordEntry, reason: Option<RemovalReason>, now: Timestamp) {
         let id = self.allocate_id();
-        push_latest(&mut self.gone, PastRecord { id, record, at: now, why: reason }, MAX_HISTORY_LEN);
+        push_bounded(&mut self.removed, RemovedRecord { id, record, removed_at: now, reason }, MAX_HISTORY_LEN);
     }
 
-    pub(super) fn stored(&mut self, report: &StoredRecord, now: Timestamp) {
+    pub(super) fn on_value_stored(&mut self, report: &StoredRecord, now: Timestamp) {
         let is_followed = self.is_followed;
-        let Some(record) = self.get_or_insert(Item::new(report.key.clone(), None)) else { return };
+        let Some(record) = self.get_or_insert(RecordIdentity::new(report.key.clone(), None)) else { return };
         record.size = report.size;
         record.value = report.value.as_deref().filter(|value| value.len() <= MAX_SHOWN).map(Arc::from);
         record.publisher = report.publisher;
@@ -332,9 +332,11 @@ impl Records {
         record.add_arrival(report.how, report.from, is_extended && is_followed, now);
     }
 
-    pub(super) fn provider_added(&mut self, report: &StoredProvider, now: Timestamp) {
+    pub(super) fn on_provider_added(&mut self, report: &StoredProvider, now: Timestamp) {
         let is_followed = self.is_followed;
-        let Some(record) = self.get_or_insert(Item::new(report.key.clone(), Some(report.peer))) else { return };
+        let Some(record) = self.get_or_insert(RecordIdentity::new(report.key.clone(), Some(report.peer))) else {
+            return;
+        };
 
         let is_extended = record.update_expiry(report.expires_in, now);
         record.add_arrival(report.how, report.from, is_extended && is_followed, now);
@@ -343,35 +345,35 @@ impl Records {
     /// Returns the entry for a record, or `None` if the record is new and the list is full.
     ///
     /// A record that was known before the current snapshot keeps its history.
-    fn get_or_insert(&mut self, item: Item) -> Option<&mut KeptRecord> {
+    fn get_or_insert(&mut self, item: RecordIdentity) -> Option<&mut RecordEntry> {
         if let Some(id) = self.ids.get(&item) {
             return self.by_id.get_mut(id);
         }
         if self.by_id.len() >= MAX_RECORDS {
-            self.unlisted += 1;
+            self.unlisted_count += 1;
             return None;
         }
 
         let id = self.allocate_id();
-        let record = self.unconfirmed.remove(&item).unwrap_or_else(|| KeptRecord::new(item));
-        if record.item.is_value() {
+        let record = self.unconfirmed.remove(&item).unwrap_or_else(|| RecordEntry::new(item));
+        if record.identity.is_value() {
             self.value_count += 1;
         }
-        self.ids.insert(Arc::clone(&record.item), id);
+        self.ids.insert(Arc::clone(&record.identity), id);
         Some(self.by_id.entry(id).or_insert(record))
     }
 
     /// Handles the removal of a record from the store, for whatever reason.
-    pub(super) fn expired(
+    pub(super) fn on_removed(
         &mut self,
         key: &Key,
         provider: Option<PeerId>,
         reason: Option<RemovalReason>,
         now: Timestamp,
     ) {
-        let item = Item::new(key.clone(), provider);
+        let item = RecordIdentity::new(key.clone(), provider);
         let Some(&id) = self.ids.get(&item) else {
-            self.unlisted = self.unlisted.saturating_sub(1);
+            self.unlisted_count = self.unlisted_count.saturating_sub(1);
             return;
         };
 
@@ -385,44 +387,44 @@ impl Records {
 
         self.ids.remove(&item);
         if let Some(record) = self.by_id.remove(&id) {
-            if record.item.is_value() {
+            if record.identity.is_value() {
                 self.value_count -= 1;
             }
-            push_latest(&mut self.gone, PastRecord { id, record, at: now, why: reason }, MAX_HISTORY_LEN);
+            push_bounded(&mut self.removed, RemovedRecord { id, record, removed_at: now, reason }, MAX_HISTORY_LEN);
         }
     }
 
     /// Records that the store refused a value or a provider record.
     pub(super) fn refused(&mut self, key: &Key, is_value: bool, sender: PeerId, failure: &Failure, now: Timestamp) {
         let provider = if is_value { None } else { Some(sender) };
-        let item = Item::new(key.clone(), provider);
-        let record = RefusedRecord { item, from: sender, failure: failure.clone(), at: now };
-        push_latest(&mut self.refused, record, MAX_HISTORY_LEN);
+        let item = RecordIdentity::new(key.clone(), provider);
+        let record = RefusedRecord { identity: item, sender, failure: failure.clone(), refused_at: now };
+        push_bounded(&mut self.refused, record, MAX_HISTORY_LEN);
     }
 
     /// Returns the arrival that replaced a removed record, if it is still known.
-    pub fn after(&self, removed: &PastRecord) -> Option<&RecordArrival> {
-        let current = self.find(&removed.record.item)?;
-        current.comings.iter().find(|arrival| arrival.at >= removed.at)
+    pub fn replacement_for(&self, removed: &RemovedRecord) -> Option<&RecordArrival> {
+        let current = self.find(&removed.record.identity)?;
+        current.arrivals.iter().find(|arrival| arrival.at >= removed.removed_at)
     }
 
     /// Returns the records that were removed within the last minute, newest first.
-    pub fn just_gone(&self, now: Timestamp) -> impl Iterator<Item = &PastRecord> {
-        self.gone.iter().rev().take_while(move |removed| now.since(removed.at) < LINGER_DURATION)
+    pub fn recently_removed(&self, now: Timestamp) -> impl Iterator<Item = &RemovedRecord> {
+        self.removed.iter().rev().take_while(move |removed| now.since(removed.removed_at) < LINGER_DURATION)
     }
 
     /// Returns the records that were refused within the last minute, newest first.
-    pub fn just_refused(&self, now: Timestamp) -> impl Iterator<Item = &RefusedRecord> {
-        self.refused.iter().rev().take_while(move |refused| now.since(refused.at) < LINGER_DURATION)
+    pub fn recently_refused(&self, now: Timestamp) -> impl Iterator<Item = &RefusedRecord> {
+        self.refused.iter().rev().take_while(move |refused| now.since(refused.refused_at) < LINGER_DURATION)
     }
 }
 
-pub fn records_counts(value_count: usize, provider_count: usize) -> String {
-    format!("{} · {}", times(value_count, "value"), times(provider_count, "provider record"))
+pub fn format_record_counts(value_count: usize, provider_count: usize) -> String {
+    format!("{} · {}", pluralize(value_count, "value"), pluralize(provider_count, "provider record"))
 }
 
 /// Describes how a record reached the store, as in `replicated by n3`.
-pub fn record_came(origin: RecordOrigin, sender: Option<&str>) -> String {
+pub fn format_record_origin(origin: RecordOrigin, sender: Option<&str>) -> String {
     let by_sender = sender.map(|sender| format!(" by {sender}")).unwrap_or_default();
     match origin {
         RecordOrigin::Typed => "typed here".to_owned(),
@@ -433,7 +435,7 @@ pub fn record_came(origin: RecordOrigin, sender: Option<&str>) -> String {
 }
 
 /// Formats a record's key, followed by its provider if it has one.
-pub fn record_called(key: &str, provider: Option<&str>) -> String {
+pub fn format_record_name(key: &str, provider: Option<&str>) -> String {
     match provider {
         Some(provider) => format!("{key} (provider {provider})"),
         None => key.to_owned(),

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use super::{HashMap, columns::Columns, most_frequent, push_latest};
+use super::{HashMap, push_bounded, rank_by_count, time_series::TimeSeries};
 use crate::dht::{Direction, Key, MAX_LAST, PeerId, Phase, QueryId, Reply, Request, Requests, Rpc, RpcKind, Timestamp};
 
 pub use histogram::Histogram;
@@ -49,7 +49,7 @@ impl PendingRequest {
 
 /// A request from another peer.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct ServedRequest {
+pub struct ReceivedRequest {
     /// The sequence number since the node started. The first request has number 1.
     pub number: u64,
     pub at: Timestamp,
@@ -73,21 +73,21 @@ pub struct RequestTiming {
 
 /// The node's activity during one five-second interval.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Pulse {
+pub struct ActivitySample {
     /// The number of requests received, indexed by [`RpcKind`].
-    pub served: PerKind<u32>,
+    pub received: PerKind<u32>,
     /// The number of requests sent, indexed by [`RpcKind`].
-    pub asked: PerKind<u32>,
+    pub sent: PerKind<u32>,
     /// The number of outbound requests that failed.
     pub failed: u32,
     /// The number of peers that became unreachable.
-    pub lost: u32,
+    pub peers_lost: u32,
     /// The longest round-trip time of a ping.
-    pub rtt: Option<Duration>,
+    pub max_rtt: Option<Duration>,
     /// The size of the routing table at the end of the interval.
-    pub table: Option<u32>,
+    pub table_size: Option<u32>,
     /// The number of stored records at the end of the interval.
-    pub records: Option<u32>,
+    pub record_count: Option<u32>,
 }
 
 /// Counters, timings and a bounded history of the node's requests.
@@ -96,7 +96,7 @@ pub struct RequestLog {
     received_totals: PerKind<u64>,
     sent_totals: PerKind<u64>,
     /// The latest inbound requests, oldest first.
-    inbound: VecDeque<ServedRequest>,
+    inbound: VecDeque<ReceivedRequest>,
     pending: HashMap<PendingKey, PendingRequest>,
     /// The timings of the latest outbound requests that got a response.
     timing_samples: PerKind<VecDeque<RequestTiming>>,
@@ -109,12 +109,12 @@ pub struct RequestLog {
     /// The number of failed outbound requests per failure code.
     failures: BTreeMap<&'static str, u64>,
     /// The activity during the last few minutes.
-    pub pulse: Columns<Pulse>,
+    pub activity: TimeSeries<ActivitySample>,
 }
 
 impl RequestLog {
     /// Records an RPC event. Returns whether the event was the sending or the receipt of a request.
-    pub(super) fn note(&mut self, rpc: &Rpc, now: Timestamp) -> bool {
+    pub(super) fn record(&mut self, rpc: &Rpc, now: Timestamp) -> bool {
         let is_request = matches!(rpc.phase, Phase::Asked { .. });
         match rpc.direction {
             Direction::In if is_request => self.on_inbound_request(rpc, now),
@@ -126,17 +126,17 @@ impl RequestLog {
 
     fn on_inbound_request(&mut self, rpc: &Rpc, now: Timestamp) {
         increment(&mut self.received_totals[rpc.kind as usize]);
-        self.pulse.now(now).served[rpc.kind as usize] += 1;
+        self.activity.current_mut(now).received[rpc.kind as usize] += 1;
 
-        let request = ServedRequest {
-            number: self.served(),
+        let request = ReceivedRequest {
+            number: self.received_count(),
             at: now,
             peer: rpc.peer,
             kind: rpc.kind,
             key: rpc.key.clone(),
             reply: rpc.reply,
         };
-        push_latest(&mut self.inbound, request, MAX_LISTED);
+        push_bounded(&mut self.inbound, request, MAX_LISTED);
     }
 
     fn on_outbound_event(&mut self, rpc: &Rpc, now: Timestamp) {
@@ -146,7 +146,7 @@ impl RequestLog {
             Phase::Dialing => self.track_pending(key, PendingRequest::Dialing { dialed_at: now }),
             Phase::Asked { .. } => {
                 increment(&mut self.sent_totals[kind_index]);
-                self.pulse.now(now).asked[kind_index] += 1;
+                self.activity.current_mut(now).sent[kind_index] += 1;
                 let dialed_at = self.pending.remove(&key).and_then(PendingRequest::dialed_at);
                 // `ADD_PROVIDER` is the only request that has no response.
                 if rpc.kind != RpcKind::AddProvider {
@@ -157,7 +157,7 @@ impl RequestLog {
                 if let Some(PendingRequest::Sent { dialed_at, sent_at }) = self.pending.remove(&key) {
                     let connect = dialed_at.map(|dialed_at| sent_at.since(dialed_at));
                     let timing = RequestTiming { connect, request: now.since(sent_at) };
-                    push_latest(&mut self.timing_samples[kind_index], timing, MAX_SAMPLES);
+                    push_bounded(&mut self.timing_samples[kind_index], timing, MAX_SAMPLES);
                     self.round_trips[kind_index].record(timing.request);
                 }
             }
@@ -166,7 +166,7 @@ impl RequestLog {
                     increment(&mut self.dial_failures[kind_index]);
                 }
                 increment(self.failures.entry(failure.code()).or_default());
-                self.pulse.now(now).failed += 1;
+                self.activity.current_mut(now).failed += 1;
             }
             Phase::NotSent => {
                 self.pending.remove(&key);
@@ -183,14 +183,14 @@ impl RequestLog {
     }
 
     /// Records how long a peer took to identify itself after connecting.
-    pub(super) fn identified(&mut self, delay: Duration) {
-        push_latest(&mut self.identify_samples, delay, MAX_SAMPLES);
+    pub(super) fn record_identify_delay(&mut self, delay: Duration) {
+        push_bounded(&mut self.identify_samples, delay, MAX_SAMPLES);
     }
 
     /// Adopts the totals from a snapshot, and appends those of its requests that are not listed yet.
     pub(super) fn merge_snapshot(&mut self, snapshot: &Requests<Duration>, now: Timestamp) {
-        let mut last_known_number = self.served();
-        if snapshot.served() < last_known_number {
+        let mut last_known_number = self.received_count();
+        if snapshot.total_received() < last_known_number {
             // Totals never decrease, so the snapshot is from another run or is invalid.
             self.inbound.clear();
             last_known_number = 0;
@@ -198,16 +198,16 @@ impl RequestLog {
         self.received_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::In, kind));
         self.sent_totals = RpcKind::ALL.map(|kind| snapshot.total(Direction::Out, kind));
 
-        let first_number = self.served().saturating_sub(snapshot.last().count() as u64) + 1;
+        let first_number = self.received_count().saturating_sub(snapshot.last().count() as u64) + 1;
         for (request, number) in snapshot.last().zip(first_number..) {
             if number <= last_known_number {
                 continue;
             }
             let at = now.before(request.at);
-            if let Some(activity) = self.pulse.at(at) {
-                activity.served[request.kind as usize] += 1;
+            if let Some(activity) = self.activity.sample_at_mut(at) {
+                activity.received[request.kind as usize] += 1;
             }
-            let request = ServedRequest {
+            let request = ReceivedRequest {
                 number,
                 at,
                 peer: request.peer,
@@ -215,12 +215,12 @@ impl RequestLog {
                 key: request.key.clone(),
                 reply: request.reply,
             };
-            push_latest(&mut self.inbound, request, MAX_LISTED);
+            push_bounded(&mut self.inbound, request, MAX_LISTED);
         }
     }
 
     /// Returns the totals and the latest inbound requests in the format of a snapshot.
-    pub fn summary(&self, now: Timestamp) -> Requests<Duration> {
+    pub fn snapshot(&self, now: Timestamp) -> Requests<Duration> {
         let skipped = self.inbound.len().saturating_sub(MAX_LAST);
         let latest = self.inbound.iter().skip(skipped).map(|request| Request {
             at: now.since(request.at),
@@ -229,7 +229,7 @@ impl RequestLog {
             key: request.key.clone(),
             reply: request.reply,
         });
-        Requests::of(|direction, kind| self.total(direction, kind), latest)
+        Requests::from_parts(|direction, kind| self.total(direction, kind), latest)
     }
 
     /// Returns the number of requests of one kind in one direction.
@@ -246,17 +246,17 @@ impl RequestLog {
     }
 
     /// Returns the number of requests received.
-    pub fn served(&self) -> u64 {
+    pub fn received_count(&self) -> u64 {
         saturating_sum(&self.received_totals)
     }
 
     /// Returns the number of requests sent.
-    pub fn sent(&self) -> u64 {
+    pub fn sent_count(&self) -> u64 {
         saturating_sum(&self.sent_totals)
     }
 
     /// Returns the number of outbound requests that failed.
-    pub fn failed(&self) -> u64 {
+    pub fn failed_count(&self) -> u64 {
         saturating_sum(self.failures.values())
     }
 
@@ -271,40 +271,40 @@ impl RequestLog {
     }
 
     /// Returns the listed inbound requests, newest first.
-    pub fn newest_first(&self) -> impl DoubleEndedIterator<Item = &ServedRequest> + ExactSizeIterator {
+    pub fn newest_first(&self) -> impl DoubleEndedIterator<Item = &ReceivedRequest> + ExactSizeIterator {
         self.inbound.iter().rev()
     }
 
     /// Returns the inbound request with this sequence number, if it is listed.
-    pub fn get(&self, number: u64) -> Option<&ServedRequest> {
+    pub fn get(&self, number: u64) -> Option<&ReceivedRequest> {
         let index = self.inbound.partition_point(|request| request.number < number);
         self.inbound.get(index).filter(|request| request.number == number)
     }
 
     /// Returns the peers that sent the most of the listed requests, with their request counts.
-    pub fn top_askers(&self, limit: usize) -> Vec<(PeerId, usize)> {
+    pub fn top_senders(&self, limit: usize) -> Vec<(PeerId, usize)> {
         let senders = self.inbound.iter().map(|request| (request.peer, 1));
-        most_frequent(senders).into_iter().take(limit).collect()
+        rank_by_count(senders).into_iter().take(limit).collect()
     }
 
     /// Returns the most frequent keys in the listed requests, with their request counts.
     pub fn top_keys(&self, limit: usize) -> Vec<(Key, usize)> {
         let keys = self.inbound.iter().filter_map(|request| request.key.as_ref()).map(|key| (key, 1));
-        most_frequent(keys).into_iter().take(limit).map(|(key, count)| (key.clone(), count)).collect()
+        rank_by_count(keys).into_iter().take(limit).map(|(key, count)| (key.clone(), count)).collect()
     }
 
     /// Returns the timings of up to 1,000 recent requests of one kind, oldest first.
-    pub fn took(&self, kind: RpcKind) -> impl ExactSizeIterator<Item = RequestTiming> {
+    pub fn timings(&self, kind: RpcKind) -> impl ExactSizeIterator<Item = RequestTiming> {
         self.timing_samples[kind as usize].iter().copied()
     }
 
     /// Returns the 50th, 90th and 99th percentiles of the recent response times for one kind of request.
     pub fn quantiles(&self, kind: RpcKind) -> [Option<Duration>; 3] {
-        quantiles(self.took(kind).map(|timing| timing.request))
+        quantiles(self.timings(kind).map(|timing| timing.request))
     }
 
     /// Returns how long each of up to 1,000 recent peers took to identify itself.
-    pub fn identify(&self) -> impl ExactSizeIterator<Item = Duration> {
+    pub fn identify_delays(&self) -> impl ExactSizeIterator<Item = Duration> {
         self.identify_samples.iter().copied()
     }
 }

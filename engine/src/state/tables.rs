@@ -12,9 +12,9 @@ const MAX_TABLES: usize = 16;
 
 /// The latest attempts to read the routing tables of other peers.
 #[derive(Clone, Debug, Default)]
-pub struct Tables {
+pub struct RemoteTables {
     /// The tables, oldest first.
-    snapshots: Vec<ReadTable>,
+    snapshots: Vec<TableSnapshot>,
     /// The true entries of the tables that are being read. Only a demo network knows them.
     true_entries: BTreeMap<PeerId, BTreeSet<PeerId>>,
     /// The time and cause of the failure, for each peer that did not respond to the latest attempt.
@@ -23,34 +23,34 @@ pub struct Tables {
 
 /// A routing table as its owner last reported it.
 #[derive(Clone, PartialEq, Debug)]
-pub struct ReadTable {
+pub struct TableSnapshot {
     /// When the read ended, whether or not it was complete.
-    pub at: Timestamp,
+    pub read_at: Timestamp,
     pub table: Arc<RemoteTable>,
     /// The time and the result of the previous read.
-    pub before: Option<(Timestamp, Arc<RemoteTable>)>,
+    pub previous: Option<(Timestamp, Arc<RemoteTable>)>,
     /// The true entries just before the table was read. Only a demo network knows them.
-    pub truth: Option<BTreeSet<PeerId>>,
+    pub true_entries: Option<BTreeSet<PeerId>>,
 }
 
-impl Tables {
+impl RemoteTables {
     /// Returns the table that a peer reported last.
-    pub fn of(&self, peer: &PeerId) -> Option<&ReadTable> {
+    pub fn get(&self, peer: &PeerId) -> Option<&TableSnapshot> {
         self.snapshots.iter().find(|snapshot| snapshot.table.peer == *peer)
     }
 
     /// Returns when and why the latest attempt to read a peer's table failed, if it did.
-    pub fn unread(&self, peer: &PeerId) -> Option<&(Timestamp, Failure)> {
+    pub fn failed_read(&self, peer: &PeerId) -> Option<&(Timestamp, Failure)> {
         self.failed_reads.get(peer)
     }
 
     /// Returns all peers that did not respond to the latest attempt.
-    pub fn all_unread(&self) -> impl Iterator<Item = (&PeerId, &(Timestamp, Failure))> {
+    pub fn failed_reads(&self) -> impl Iterator<Item = (&PeerId, &(Timestamp, Failure))> {
         self.failed_reads.iter()
     }
 
     /// Stores the true entries of a table that is about to be read, for comparison with the result.
-    pub(super) fn knows(&mut self, peer: PeerId, entries: &[PeerId]) {
+    pub(super) fn set_true_entries(&mut self, peer: PeerId, entries: &[PeerId]) {
         if self.true_entries.len() >= MAX_TABLES {
             // These entries are left over from tables that could not be read.
             self.true_entries.clear();
@@ -59,7 +59,7 @@ impl Tables {
     }
 
     /// Returns all tables, oldest first.
-    pub fn iter(&self) -> impl Iterator<Item = &ReadTable> {
+    pub fn iter(&self) -> impl Iterator<Item = &TableSnapshot> {
         self.snapshots.iter()
     }
 
@@ -79,24 +79,24 @@ impl Tables {
             return true;
         }
 
-        let previous = self.remove(&table.peer).map(|snapshot| (snapshot.at, snapshot.table));
+        let previous = self.remove(&table.peer).map(|snapshot| (snapshot.read_at, snapshot.table));
         if self.snapshots.len() == MAX_TABLES {
             self.snapshots.remove(0);
         }
-        self.snapshots.push(ReadTable { at, table: Arc::clone(table), before: previous, truth: true_entries });
+        self.snapshots.push(TableSnapshot { read_at: at, table: Arc::clone(table), previous, true_entries });
         true
     }
 
-    fn remove(&mut self, peer: &PeerId) -> Option<ReadTable> {
+    fn remove(&mut self, peer: &PeerId) -> Option<TableSnapshot> {
         let index = self.snapshots.iter().position(|snapshot| snapshot.table.peer == *peer)?;
         Some(self.snapshots.remove(index))
     }
 }
 
-impl ReadTable {
+impl TableSnapshot {
     /// Returns the peers that were added and removed since the previous read. Both lists are empty for the first read.
     pub fn changes(&self) -> (Vec<PeerId>, Vec<PeerId>) {
-        let Some((_, previous)) = &self.before else { return (Vec::new(), Vec::new()) };
+        let Some((_, previous)) = &self.previous else { return (Vec::new(), Vec::new()) };
         let previous_peers = previous.entries().map(|entry| entry.peer).collect();
         added_and_removed(&previous_peers, &self.peers())
     }
@@ -104,8 +104,8 @@ impl ReadTable {
     /// Returns the true entries that the peer omitted, and the reported entries that are not in its table.
     ///
     /// Returns `None` if the true entries are unknown.
-    pub fn against_truth(&self) -> Option<(Vec<PeerId>, Vec<PeerId>)> {
-        self.truth.as_ref().map(|true_entries| added_and_removed(&self.peers(), true_entries))
+    pub fn discrepancies(&self) -> Option<(Vec<PeerId>, Vec<PeerId>)> {
+        self.true_entries.as_ref().map(|true_entries| added_and_removed(&self.peers(), true_entries))
     }
 
     pub fn peers(&self) -> BTreeSet<PeerId> {

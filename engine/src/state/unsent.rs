@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{
     Query, State,
-    records::{KeptRecord, MAX_RECORDS},
+    records::{MAX_RECORDS, RecordEntry},
 };
 use crate::dht::{CopyKind, Key, Kind, OwnRecord, QueryId, Verdict};
 
@@ -45,31 +45,31 @@ impl UnsentRecords {
 
 impl State {
     /// Returns whether a record in the store is waiting for a server.
-    pub fn is_unsent(&self, record: &KeptRecord) -> bool {
-        let kind = match record.item.provider() {
+    pub fn is_unsent(&self, record: &RecordEntry) -> bool {
+        let kind = match record.identity.provider() {
             None => CopyKind::Value,
             Some(provider) if provider == self.session.peer => CopyKind::Provider,
             Some(_) => return false,
         };
-        self.unsent.0.contains(&OwnRecord { kind, key: record.item.key.clone() })
+        self.unsent_records.0.contains(&OwnRecord { kind, key: record.identity.key.clone() })
     }
 
     pub(super) fn on_record_unsent(&mut self, kind: CopyKind, key: &Key, query: Option<QueryId>) -> bool {
-        if self.unsent.len() < MAX_RECORDS {
-            self.unsent.0.insert(OwnRecord { kind, key: key.clone() });
+        if self.unsent_records.len() < MAX_RECORDS {
+            self.unsent_records.0.insert(OwnRecord { kind, key: key.clone() });
         }
         if let Some(query) = query {
-            self.queries.change(query, |query| query.deferral = Some(Deferral::Queued));
+            self.queries.update(query, |query| query.deferral = Some(Deferral::Queued));
         }
         true
     }
 
     pub(super) fn on_record_sent(&mut self, kind: CopyKind, key: &Key, query: Option<QueryId>) -> bool {
-        self.unsent.remove(kind, key);
+        self.unsent_records.remove(kind, key);
         if let Some(query) = query {
-            self.queries.change(query, |query| {
+            self.queries.update(query, |query| {
                 // A repeated command reports its own result, which needs no explanation.
-                if !query.is_commanded() {
+                if !query.is_from_command() {
                     query.deferral = Some(Deferral::Sent);
                 }
             });

@@ -20,8 +20,8 @@ use std::fmt::Write as _;
 
 use super::{Query, State, unsent::describe_deferral};
 use crate::dht::{
-    Answer, Detail, Event, Key, Kind, SignedValue, Verdict, alike, hex, name, peers, printable, times, value_in_words,
-    verdict::Code,
+    CommandReply, Event, Key, Kind, ReplyDetail, SignedValue, Verdict, confusable, describe_record_value,
+    format_peer_count, hex, name, pluralize, sanitize_input, verdict::OutcomeCode,
 };
 use failures::{FailureSummary, explain_no_response, timeout_suffix};
 
@@ -30,35 +30,36 @@ const MAX_LOOKALIKE_KEY_BYTES: usize = 100;
 
 impl State {
     /// Explains why there is no peer to query. Returns `None` if the routing table is not empty.
-    pub fn no_peers(&self) -> Option<String> {
-        (self.buckets.entries() == 0).then(|| no_peers::explain_empty_table(self))
+    pub fn explain_no_peers(&self) -> Option<String> {
+        (self.buckets.entry_count() == 0).then(|| no_peers::explain_empty_table(self))
     }
 
     /// Extends the result of a command with facts that only the state has. Other events are returned unchanged.
-    pub fn complete(&self, event: Event) -> Event {
-        let Event::CommandFinished { n: command_id, mut answer } = event else { return event };
+    pub fn enrich_event(&self, event: Event) -> Event {
+        let Event::CommandFinished { command_id, mut answer } = event else { return event };
 
-        if let Some(Detail::NoPeers(command)) = answer.detail {
-            let answer = Answer::no_peers(command, self.no_peers().as_deref());
-            return Event::CommandFinished { n: command_id, answer };
+        if let Some(ReplyDetail::NoPeers(command)) = answer.detail {
+            let answer = CommandReply::no_peers(command, self.explain_no_peers().as_deref());
+            return Event::CommandFinished { command_id, answer };
         }
 
-        match (&answer.detail, self.crawls.ended()) {
-            (Some(Detail::NoKey(key)), _) => append_sentence(&mut answer.text, self.lookalike_key_hint(key)),
-            (Some(Detail::Crawled), Some(crawl)) => {
-                append_sentence(&mut answer.text, crawl.health(self.session.k));
+        match (&answer.detail, self.crawls.latest_finished()) {
+            (Some(ReplyDetail::UnknownKey(key)), _) => append_sentence(&mut answer.text, self.lookalike_key_hint(key)),
+            (Some(ReplyDetail::CrawlFinished), Some(crawl)) => {
+                append_sentence(&mut answer.text, crawl.describe_health(self.session.k));
                 append_sentence(&mut answer.text, self.sybil_warning_for_recent_keys(crawl));
             }
             _ => {}
         }
-        Event::CommandFinished { n: command_id, answer }
+        Event::CommandFinished { command_id, answer }
     }
 
     /// If a known key looks the same as `key`, describes the difference and how to type the known key.
     fn lookalike_key_hint(&self, key: &Key) -> Option<String> {
         let text = as_short_text(key)?;
-        let lookalike = self.keys.iter().filter_map(as_short_text).find(|other| alike::looks_like(text, other))?;
-        let difference = alike::difference(text, lookalike);
+        let lookalike =
+            self.known_keys.iter().filter_map(as_short_text).find(|other| confusable::is_confusable(text, other))?;
+        let difference = confusable::describe_difference(text, lookalike);
         Some(format!("A key that looks the same is known here, with {difference}: {}", hex(lookalike.as_bytes())))
     }
 }
@@ -69,12 +70,12 @@ fn as_short_text(key: &Key) -> Option<&str> {
 
 /// The reason why a query failed.
 struct Explanation {
-    code: Code,
+    code: OutcomeCode,
     text: String,
 }
 
 impl Explanation {
-    fn new(code: Code, text: String) -> Self {
+    fn new(code: OutcomeCode, text: String) -> Self {
         Self { code, text }
     }
 
@@ -85,7 +86,7 @@ impl Explanation {
 }
 
 fn success(text: String) -> Verdict {
-    Verdict { code: Code::Ok, text }
+    Verdict { code: OutcomeCode::Ok, text }
 }
 
 /// Appends a sentence, if there is one, to a text that does not end with a period.
@@ -103,8 +104,8 @@ fn by_count<'a>(count: usize, singular: &'a str, plural: &'a str) -> &'a str {
 /// Returns the preliminary verdict on a running query, once it has reached its quorum.
 pub(super) fn early_verdict(query: &Query) -> Option<Verdict> {
     match query.kind {
-        Kind::Put if query.stored.len() >= query.needed => {
-            let mut text = format!("acknowledged by {}", query.stored.len());
+        Kind::Put if query.stored_at.len() >= query.quorum_size => {
+            let mut text = format!("acknowledged by {}", query.stored_at.len());
             let pending = query.pending_stores();
             if pending > 0 {
                 let _ = write!(text, ", waiting for {pending} more");
@@ -113,10 +114,10 @@ pub(super) fn early_verdict(query: &Query) -> Option<Verdict> {
         }
         Kind::Get => {
             let (value, holder_count) = query.best_value()?;
-            if holder_count < query.needed || is_invalid_record(query, value) {
+            if holder_count < query.quorum_size || is_invalid_record(query, value) {
                 return None;
             }
-            let value = value_in_words(&query.key, value, query.started_at);
+            let value = describe_record_value(&query.key, value, query.wall_clock_start);
             Some(success(format!("{value}, still searching")))
         }
         _ => None,
@@ -125,12 +126,12 @@ pub(super) fn early_verdict(query: &Query) -> Option<Verdict> {
 
 /// Returns whether `value` is a signed record that was not valid when the query started.
 fn is_invalid_record(query: &Query, value: &[u8]) -> bool {
-    SignedValue::of(&query.key, value).is_some_and(|signed| signed.flaw(query.started_at).is_some())
+    SignedValue::decode(&query.key, value).is_some_and(|signed| signed.flaw(query.wall_clock_start).is_some())
 }
 
 /// Returns the verdict on a finished query.
 pub(super) fn final_verdict(query: &Query, state: &State) -> Verdict {
-    let mut verdict = if query.outcome.unseen || query.is_partly_seen() {
+    let mut verdict = if query.outcome.unseen || query.is_partly_observed() {
         unobserved_verdict(query, state)
     } else {
         observed_verdict(query, state)
@@ -141,11 +142,11 @@ pub(super) fn final_verdict(query: &Query, state: &State) -> Verdict {
     append_sentence(&mut verdict.text, deferral);
 
     if let Some(error) = query.returned_error() {
-        let _ = write!(verdict.text, ". The program got `{}`", printable(error));
+        let _ = write!(verdict.text, ". The program got `{}`", sanitize_input(error));
     } else if query.returned.is_some() {
         // `Ok` is worth a mention only if the result is otherwise unknown, or if the verdict disagrees.
         let disagrees = !verdict.is_ok() && !query.outcome.unseen;
-        if query.is_partly_seen() || disagrees {
+        if query.is_partly_observed() || disagrees {
             verdict.text.push_str(". The program got `Ok`");
         }
     }
@@ -164,7 +165,7 @@ fn observed_verdict(query: &Query, state: &State) -> Verdict {
         Kind::Closest => closest::closest_verdict(query, state),
         Kind::Bootstrap => bootstrap_verdict(query, state),
     };
-    let is_not_found = verdict.code == Code::NotFound;
+    let is_not_found = verdict.code == OutcomeCode::NotFound;
     let text = &mut verdict.text;
 
     if let Some(liars) = truth::describe_liars(query, state) {
@@ -189,19 +190,19 @@ fn cid_hint(query: &Query) -> Option<String> {
         Kind::Get if query.values.is_empty() => "use `providers` to find peers that have the content",
         _ => return None,
     };
-    name::is_text_of_cid(&query.key).then(|| format!("No value is stored under a CID; {advice}"))
+    name::is_cid_text(&query.key).then(|| format!("No value is stored under a CID; {advice}"))
 }
 
 fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
-    if query.answered == 0 {
+    if query.responses == 0 {
         return explain_no_response(query, state).into_verdict("no answer");
     }
     success(format!(
         "{} of {} requests answered{}, {} in the routing table{}",
-        query.answered,
-        query.asked,
+        query.responses,
+        query.requests,
         FailureSummary::from_query(query).format_suffix(),
-        peers(state.buckets.entries()),
+        format_peer_count(state.buckets.entry_count()),
         timeout_suffix(query)
     ))
 }
@@ -211,9 +212,9 @@ fn bootstrap_verdict(query: &Query, state: &State) -> Verdict {
 /// Such a query started before the viewer attached, or finished while another node was selected or while no events
 /// arrived.
 fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
-    let when = if query.is_past() {
+    let when = if query.finished_before_attach() {
         "before this window opened"
-    } else if query.is_partly_seen() {
+    } else if query.is_partly_observed() {
         "(it began before this window opened)"
     } else if state.session.nodes == 0 {
         "while no events arrived"
@@ -221,35 +222,35 @@ fn unobserved_verdict(query: &Query, state: &State) -> Verdict {
         "while another node was selected"
     };
 
-    let requests = times(query.asked as usize, "request");
-    let mut text = format!("finished {when}: {requests}, {} answered", query.answered);
-    if query.failed > 0 {
-        let _ = write!(text, ", {} failed", query.failed);
+    let requests = pluralize(query.requests as usize, "request");
+    let mut text = format!("finished {when}: {requests}, {} answered", query.responses);
+    if query.failures > 0 {
+        let _ = write!(text, ", {} failed", query.failures);
     }
     Verdict { code: unobserved_code(query), text }
 }
 
-fn unobserved_code(query: &Query) -> Code {
+fn unobserved_code(query: &Query) -> OutcomeCode {
     let was_ok = query.verdict.as_ref().is_some_and(|verdict| verdict.is_ok());
     // A response is all that these kinds need. For the others, the counts do not reveal the result.
     let is_plain_lookup = matches!(query.kind, Kind::Closest | Kind::Bootstrap);
-    let needs_response = query.kind == Kind::Providers || (is_plain_lookup && query.asked > 0);
+    let needs_response = query.kind == Kind::Providers || (is_plain_lookup && query.requests > 0);
     let has_returned = query.returned.is_some();
 
     match query.returned_error() {
-        Some("QuorumFailed") => Code::QuorumMissed,
-        Some("NotFound") => Code::NotFound,
-        Some("Timeout") => Code::TimedOut,
+        Some("QuorumFailed") => OutcomeCode::QuorumMissed,
+        Some("NotFound") => OutcomeCode::NotFound,
+        Some("Timeout") => OutcomeCode::TimedOut,
         // kad returns `Ok` even if no peer responded.
-        None if needs_response && has_returned && query.answered == 0 => {
-            if query.asked == 0 {
-                Code::NoneQueried
+        None if needs_response && has_returned && query.responses == 0 => {
+            if query.requests == 0 {
+                OutcomeCode::NoneQueried
             } else {
-                Code::NoAnswer
+                OutcomeCode::NoResponse
             }
         }
-        None if query.is_partly_seen() && has_returned => Code::Ok,
-        _ if was_ok || query.is_past() || (is_plain_lookup && query.answered > 0) => Code::Ok,
-        _ => Code::Unseen,
+        None if query.is_partly_observed() && has_returned => OutcomeCode::Ok,
+        _ if was_ok || query.finished_before_attach() || (is_plain_lookup && query.responses > 0) => OutcomeCode::Ok,
+        _ => OutcomeCode::Unseen,
     }
 }

@@ -54,7 +54,7 @@ fn parse_line(line: &str, config: &str) -> Result<Arguments, clap::Error> {
 
 fn task(line: &str, config: &str) -> Task {
     let arguments = parse_line(line, config).unwrap_or_else(|error| panic!("{line}: {error}"));
-    arguments.task().unwrap_or_else(|error| panic!("{line}: {error}"))
+    arguments.into_task().unwrap_or_else(|error| panic!("{line}: {error}"))
 }
 
 fn session_config(line: &str, config: &str) -> session::Config {
@@ -111,7 +111,7 @@ fn command_line_overrides_file() {
     assert_eq!(settings("kadscope run --demo 10 -c help").0, 20, "`run --demo` does not use the configured k");
 
     let nodes = |line: &str| match session_config(line, config) {
-        session::Config::Demo(demo) => (demo.nodes, demo.node.k),
+        session::Config::Demo(demo) => (demo.node_count, demo.node.k),
         session::Config::Node(_) => panic!("no demo network"),
     };
     assert_eq!(nodes("kadscope demo"), (30, 5));
@@ -173,7 +173,7 @@ fn paths_are_relative_to_the_file() {
     let arguments = parse(["kadscope"], Some(&required(&path))).expect("its files are found");
     assert_eq!(arguments.log_path(), Some(Path::new("Cargo.toml")), "the file exists in the current folder");
 
-    let Task::Explore(app::Config { session: session::Config::Node(node), .. }) = arguments.task().expect("a key")
+    let Task::Explore(app::Config { session: session::Config::Node(node), .. }) = arguments.into_task().expect("a key")
     else {
         panic!("no node")
     };
@@ -254,7 +254,7 @@ fn file_is_read_with_any_encoding_but_must_exist_if_named() {
     let folder = tempfile::tempdir().expect("create a temporary folder");
     let path = folder.path().join("config.toml");
     assert!(ConfigFile::load(&optional(&path)).is_ok());
-    let missing = format!("config.toml: {}", in_words(&std::io::Error::from_raw_os_error(2)));
+    let missing = format!("config.toml: {}", plain_error_message(&std::io::Error::from_raw_os_error(2)));
     let message = ConfigFile::load(&required(&path)).expect_err("the file is missing");
     assert!(message.contains(&missing), "{message}");
 

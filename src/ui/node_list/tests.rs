@@ -5,7 +5,7 @@ use libp2p::identity::Keypair;
 use super::*;
 use kadscope_engine::{
     dht::{Cause, Event, NodeEvent, Outcome, PeerId, SessionInfo, Timestamp},
-    state::demo::Life,
+    state::demo::LifecycleState,
 };
 
 fn peer(number: u8) -> PeerId {
@@ -13,16 +13,16 @@ fn peer(number: u8) -> PeerId {
 }
 
 fn state() -> State {
-    State::new(SessionInfo { nodes: 60, ..SessionInfo::of(peer(0)) })
+    State::new(SessionInfo { nodes: 60, ..SessionInfo::new(peer(0)) })
 }
 
 fn demo() -> DemoNetwork {
-    let mut demo = DemoNetwork::of(60);
+    let mut demo = DemoNetwork::new(60);
     for number in 0..60_u8 {
         demo.push(peer(number));
-        demo.set_life(number.into(), if number % 7 == 6 { Life::Dead } else { Life::Alive });
-        demo.nodes[usize::from(number)].table = usize::from(number) * 31 % 20;
-        demo.nodes[usize::from(number)].served = u64::from(number) % 3;
+        demo.set_state(number.into(), if number % 7 == 6 { LifecycleState::Stopped } else { LifecycleState::Running });
+        demo.nodes[usize::from(number)].table_size = usize::from(number) * 31 % 20;
+        demo.nodes[usize::from(number)].requests_served = u64::from(number) % 3;
     }
     demo
 }
@@ -45,11 +45,11 @@ fn finish_query(state: &mut State, id: u64) {
 
 /// Returns the numbers of the listed nodes.
 fn listed(ui: &Ui, state: &State, demo: &DemoNetwork) -> Vec<usize> {
-    NodeList::new(ui, state, demo).rows(Place::Top).below.map(|(_, number)| number).collect()
+    NodeList::new(ui, state, demo).rows(RowAnchor::Top).below.map(|(_, number)| number).collect()
 }
 
-fn sorted_by(by: SortKey, is_reversed: bool) -> Ui {
-    let nodes = NodeListState { sort: Some(Sort { by, is_reversed }), ..NodeListState::default() };
+fn sorted_by(by: NodeColumn, is_reversed: bool) -> Ui {
+    let nodes = NodeListState { sort: Some(Sort { column: by, is_reversed }), ..NodeListState::default() };
     Ui { nodes, ..Ui::default() }
 }
 
@@ -59,25 +59,25 @@ fn rows_around_each_node_match_whole_sorted_list() {
     let mut demo = demo();
     start_query(&mut state, 1, Kind::Put, "a");
     for number in [3, 9, 28, 51] {
-        demo.holds(number, Holding::Value, &Key::new("a"), true);
+        demo.set_holder(number, RecordKind::Value, &Key::new("a"), true);
     }
     let mut sort = Sort::default();
     for reversed in [false, true].repeat(8) {
-        let ui = sorted_by(sort.by, reversed);
+        let ui = sorted_by(sort.column, reversed);
         let whole = listed(&ui, &state, &demo);
         assert_eq!(whole.len(), 60);
         for (index, number) in whole.iter().enumerate() {
             let list = NodeList::new(&ui, &state, &demo);
-            let rows = list.rows(Place::Row(Row::Peer(demo.nodes[*number].peer)));
+            let rows = list.rows(RowAnchor::Row(Row::Peer(demo.nodes[*number].peer)));
             let above: Vec<usize> = rows.above.map(|(_, number)| number).collect();
             assert!(above.iter().eq(whole[..index].iter().rev()), "{sort:?} {index}");
-            assert_eq!(rows.at.map(|(_, number)| number), Some(*number), "{sort:?} {index}");
+            assert_eq!(rows.current.map(|(_, number)| number), Some(*number), "{sort:?} {index}");
             assert!(rows.below.map(|(_, number)| number).eq(whole[index + 1..].iter().copied()), "{sort:?} {index}");
         }
-        let last = NodeList::new(&ui, &state, &demo).rows(Place::Bottom).above.next();
+        let last = NodeList::new(&ui, &state, &demo).rows(RowAnchor::Bottom).above.next();
         assert_eq!(last.map(|(_, number)| number).as_ref(), whole.last());
         if reversed {
-            sort = sort.changed(false);
+            sort = sort.cycled(false);
         }
     }
     assert_eq!(sort, Sort::default(), "the first column follows the last");
@@ -89,24 +89,26 @@ fn each_column_has_its_default_order() {
     let mut demo = demo();
     start_query(&mut state, 1, Kind::Put, "a");
     for number in [3, 9, 28] {
-        demo.holds(number, Holding::Value, &Key::new("a"), true);
+        demo.set_holder(number, RecordKind::Value, &Key::new("a"), true);
     }
     let first = |column, reversed, rows| {
         let mut all = listed(&sorted_by(column, reversed), &state, &demo);
         all.truncate(rows);
         all
     };
-    assert_eq!(first(SortKey::Node, false, 3), [0, 1, 2]);
-    assert_eq!(first(SortKey::Node, true, 3), [59, 58, 57]);
-    assert_eq!(first(SortKey::Life, true, 2).len(), 2);
-    assert!(first(SortKey::Life, true, 8).iter().all(|number| demo.nodes[*number].life == Life::Dead));
-    assert_eq!(first(SortKey::Near, false, 20), closest_nodes(&demo, 20));
-    let mut holders = first(SortKey::Holder, false, 3);
+    assert_eq!(first(NodeColumn::Node, false, 3), [0, 1, 2]);
+    assert_eq!(first(NodeColumn::Node, true, 3), [59, 58, 57]);
+    assert_eq!(first(NodeColumn::Status, true, 2).len(), 2);
+    assert!(
+        first(NodeColumn::Status, true, 8).iter().all(|number| demo.nodes[*number].state == LifecycleState::Stopped)
+    );
+    assert_eq!(first(NodeColumn::Distance, false, 20), closest_nodes(&demo, 20));
+    let mut holders = first(NodeColumn::Holder, false, 3);
     holders.sort_unstable();
     assert_eq!(holders, [3, 9, 28]);
-    assert_eq!(demo.nodes[first(SortKey::Table, false, 1)[0]].table, 19);
-    assert_eq!(demo.nodes[first(SortKey::Table, true, 1)[0]].table, 0);
-    assert_eq!(first(SortKey::Served, false, 2), [2, 5], "equal nodes are sorted by number");
+    assert_eq!(demo.nodes[first(NodeColumn::TableSize, false, 1)[0]].table_size, 19);
+    assert_eq!(demo.nodes[first(NodeColumn::TableSize, true, 1)[0]].table_size, 0);
+    assert_eq!(first(NodeColumn::RequestsServed, false, 2), [2, 5], "equal nodes are sorted by number");
 }
 
 /// Returns the closest nodes, including stopped ones.
@@ -126,11 +128,11 @@ fn filter_matches_name_id_status_and_holders() {
         let nodes = NodeListState { sort: Some(Sort::default()), ..NodeListState::default() };
         listed(&Ui { pane: Pane::Nodes, filter: filter.to_owned(), nodes, ..Ui::default() }, state, demo)
     };
-    demo.holds(3, Holding::Value, &Key::new("a"), true);
+    demo.set_holder(3, RecordKind::Value, &Key::new("a"), true);
     assert_eq!(filtered(&state, &demo, "holds"), Vec::<usize>::new(), "there is no key yet");
     start_query(&mut state, 1, Kind::Put, "a");
-    demo.holds(9, Holding::Value, &Key::new("a"), true);
-    demo.holds(10, Holding::Value, &Key::new("b"), true);
+    demo.set_holder(9, RecordKind::Value, &Key::new("a"), true);
+    demo.set_holder(10, RecordKind::Value, &Key::new("b"), true);
     assert_eq!(filtered(&state, &demo, "holds"), [3, 9]);
     let listed = |filter: &str| filtered(&state, &demo, filter);
     assert_eq!(listed("dead"), [6, 13, 20, 27, 34, 41, 48, 55]);
@@ -141,8 +143,8 @@ fn filter_matches_name_id_status_and_holders() {
     let nodes = NodeListState { sort: Some(Sort::default()), ..NodeListState::default() };
     let ui = Ui { pane: Pane::Nodes, filter: "stopped".to_owned(), nodes, ..Ui::default() };
     let around = |peer| {
-        let rows = NodeList::new(&ui, &state, &demo).rows(Place::Row(Row::Peer(peer)));
-        (rows.above.count(), rows.at.is_some(), rows.below.count())
+        let rows = NodeList::new(&ui, &state, &demo).rows(RowAnchor::Row(Row::Peer(peer)));
+        (rows.above.count(), rows.current.is_some(), rows.below.count())
     };
     assert_eq!(around(peer(13)), (1, true, 6));
     assert_eq!(around(peer(12)), (0, false, 8), "the filter hides the selected node");
@@ -153,19 +155,19 @@ fn filter_matches_name_id_status_and_holders() {
 fn sort_target_is_selected_or_latest_typed_query() {
     let mut state = state();
     let mut list = NodeListState::default();
-    assert_eq!(list.aim(None, &state.queries), None, "nodes are measured against this node's position");
+    assert_eq!(list.target(None, &state.queries), None, "nodes are measured against this node's position");
     start_query(&mut state, 1, Kind::Put, "a");
     finish_query(&mut state, 1);
     start_query(&mut state, 2, Kind::Providers, "b");
     start_query(&mut state, 3, Kind::Bootstrap, "me");
-    let aim = |selected| list.aim(selected, &state.queries).map(|aim| (aim.key, aim.what));
-    assert_eq!(aim(None), Some((Key::new("b"), Holding::Provider)));
-    assert_eq!(aim(Some(QueryId(1))), Some((Key::new("a"), Holding::Value)));
+    let aim = |selected| list.target(selected, &state.queries).map(|aim| (aim.key, aim.kind));
+    assert_eq!(aim(None), Some((Key::new("b"), RecordKind::Provider)));
+    assert_eq!(aim(Some(QueryId(1))), Some((Key::new("a"), RecordKind::Value)));
     assert_eq!(aim(Some(QueryId(3))), None, "a bootstrap has no key to sort by");
-    assert_eq!(aim(Some(QueryId(9))), Some((Key::new("b"), Holding::Provider)));
-    list.aim = list.aim(None, &state.queries);
+    assert_eq!(aim(Some(QueryId(9))), Some((Key::new("b"), RecordKind::Provider)));
+    list.target = list.target(None, &state.queries);
     let other_nodes_queries = Queries::default();
-    assert_eq!(list.aim(None, &other_nodes_queries).map(|aim| aim.key), Some(Key::new("b")));
+    assert_eq!(list.target(None, &other_nodes_queries).map(|aim| aim.key), Some(Key::new("b")));
 }
 
 #[test]
@@ -175,15 +177,15 @@ fn large_network_is_sorted_by_keys_and_ticks_and_not_by_frames() {
 
     let state = state();
     let mut demo = demo();
-    demo.extend((0..MAX_LIVE).map(|_| DemoNode::of(PeerId::random())));
+    demo.extend((0..MAX_UNCACHED_NODES).map(|_| DemoNode::new(PeerId::random())));
     let mut ui = Ui { pane: Pane::Nodes, ..Ui::default() };
-    ui.nodes.sort = Some(Sort { by: SortKey::Served, is_reversed: false });
+    ui.nodes.sort = Some(Sort { column: NodeColumn::RequestsServed, is_reversed: false });
     ui.update(Action::Tick, &state, &demo, Timestamp(0));
-    demo.nodes[7_000].served = 9;
+    demo.nodes[7_000].requests_served = 9;
     assert_eq!(listed(&ui, &state, &demo)[0], 2);
-    assert!(ui.is_waiting());
+    assert!(ui.needs_ticks());
     ui.update(Action::Tick, &state, &demo, Duration::from_secs(1).into());
     assert_eq!(listed(&ui, &state, &demo)[0], 7_000);
-    ui.update(Action::SortReversed, &state, &demo, Duration::from_secs(1).into());
+    ui.update(Action::ReverseSort, &state, &demo, Duration::from_secs(1).into());
     assert_eq!(listed(&ui, &state, &demo).last(), Some(&7_000));
 }

@@ -4,25 +4,25 @@
 const MAX_PATTERN_BYTES: usize = 200;
 
 #[derive(Clone, Debug, Default)]
-pub struct Search {
+pub struct HistorySearch {
     /// The text that the line must contain.
-    pub sought: String,
+    pub pattern: String,
     /// The index of the current match, counted from the newest.
     match_index: usize,
 }
 
-impl Search {
+impl HistorySearch {
     /// Appends a character to the pattern and returns to the newest match.
     pub fn push(&mut self, character: char) {
-        if !character.is_control() && self.sought.len() < MAX_PATTERN_BYTES {
-            self.sought.push(character);
+        if !character.is_control() && self.pattern.len() < MAX_PATTERN_BYTES {
+            self.pattern.push(character);
         }
         self.match_index = 0;
     }
 
     /// Removes the last character of the pattern and returns to the newest match.
     pub fn pop(&mut self) {
-        self.sought.pop();
+        self.pattern.pop();
         self.match_index = 0;
     }
 
@@ -34,13 +34,13 @@ impl Search {
     }
 
     /// Returns the line that currently matches.
-    pub fn found<'a>(&self, history: &'a [String]) -> Option<&'a str> {
+    pub fn current_match<'a>(&self, history: &'a [String]) -> Option<&'a str> {
         self.matches(history).nth(self.match_index)
     }
 
     fn matches<'a>(&self, history: &'a [String]) -> impl Iterator<Item = &'a str> {
         let newest_first = history.iter().rev().map(String::as_str);
-        newest_first.filter(|line| !self.sought.is_empty() && line.contains(&self.sought))
+        newest_first.filter(|line| !self.pattern.is_empty() && line.contains(&self.pattern))
     }
 }
 
@@ -51,22 +51,22 @@ mod tests {
     #[test]
     fn finds_lines_by_substring() {
         let history = ["put a b", "get a", "get b", "help"].map(str::to_owned);
-        let mut search = Search::default();
-        assert_eq!(search.found(&history), None);
+        let mut search = HistorySearch::default();
+        assert_eq!(search.current_match(&history), None);
 
         for character in "get".chars() {
             search.push(character);
         }
-        assert_eq!(search.found(&history), Some("get b"));
+        assert_eq!(search.current_match(&history), Some("get b"));
 
         search.select_older_match(&history);
         search.select_older_match(&history);
-        assert_eq!(search.found(&history), Some("get a"), "the search stops at the oldest match");
+        assert_eq!(search.current_match(&history), Some("get a"), "the search stops at the oldest match");
 
         search.push('x');
-        assert_eq!(search.found(&history), None);
+        assert_eq!(search.current_match(&history), None);
 
         search.pop();
-        assert_eq!(search.found(&history), Some("get b"));
+        assert_eq!(search.current_match(&history), Some("get b"));
     }
 }

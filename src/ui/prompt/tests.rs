@@ -4,7 +4,7 @@ use super::*;
 use kadscope_engine::dht::Key;
 
 fn error_at(at: Range<usize>) -> ParseError {
-    ParseError { at, text: String::new() }
+    ParseError { span: at, message: String::new() }
 }
 
 fn prompt_with(line: &str) -> Prompt {
@@ -15,7 +15,7 @@ fn prompt_with(line: &str) -> Prompt {
 
 fn press_tab(prompt: &mut Prompt) -> String {
     let keys = ["greeting", "great", "meeting"].map(Key::new);
-    prompt.complete(Known { keys: &mut keys.iter(), peers: &mut std::iter::empty() });
+    prompt.complete(CompletionSources { keys: &mut keys.iter(), peers: &mut std::iter::empty() });
     prompt.line().to_owned()
 }
 
@@ -27,14 +27,14 @@ fn tab_completes_common_part_then_cycles_candidates() {
     let mut prompt = prompt_with("get gr");
     assert_eq!(press_tab(&mut prompt), "get gre");
     assert_eq!(prompt.candidates.len(), 2);
-    assert_eq!(prompt.candidate, None);
+    assert_eq!(prompt.selected_candidate, None);
     assert_eq!(press_tab(&mut prompt), "get greeting");
     assert_eq!(press_tab(&mut prompt), "get great");
-    assert_eq!(prompt.candidate, Some(1));
+    assert_eq!(prompt.selected_candidate, Some(1));
     assert_eq!(press_tab(&mut prompt), "get greeting");
-    prompt.complete_back();
+    prompt.complete_previous();
     assert_eq!(prompt.line(), "get great");
-    prompt.complete_back();
+    prompt.complete_previous();
     prompt.edit(InputRequest::InsertChar('s'));
     assert_eq!(prompt.line(), "get greetings");
     assert_eq!(prompt.candidates.len(), 0);
@@ -51,17 +51,17 @@ fn tab_completes_word_inside_line() {
 #[test]
 fn unfinished_line_returns_after_history() {
     let mut prompt = prompt_with("pu");
-    prompt.earlier();
+    prompt.history_previous();
     assert_eq!(prompt.line(), "get b");
-    prompt.earlier();
-    prompt.earlier();
+    prompt.history_previous();
+    prompt.history_previous();
     assert_eq!(prompt.line(), "get a");
-    assert_eq!(prompt.recalled, Some(1));
-    prompt.later();
-    prompt.later();
+    assert_eq!(prompt.history_index, Some(1));
+    prompt.history_next();
+    prompt.history_next();
     assert_eq!(prompt.line(), "pu");
-    assert_eq!(prompt.recalled, None);
-    prompt.later();
+    assert_eq!(prompt.history_index, None);
+    prompt.history_next();
     assert_eq!(prompt.line(), "pu");
 }
 
@@ -71,37 +71,37 @@ fn history_is_bounded_and_skips_repeated_lines() {
     assert_eq!(prompt.submit(), "get b");
     assert_eq!(prompt.history.len(), 2);
     assert!(prompt.is_empty());
-    for n in 0..=MAX_HISTORY {
+    for n in 0..=MAX_HISTORY_LINES {
         prompt.paste(&format!("get {n}"));
         prompt.submit();
     }
-    assert_eq!(prompt.history.len(), MAX_HISTORY);
+    assert_eq!(prompt.history.len(), MAX_HISTORY_LINES);
     assert_eq!(prompt.history[0].as_str(), "get 1");
-    assert_eq!(Prompt::with_history(vec![String::new(); 2 * MAX_HISTORY]).history.len(), MAX_HISTORY);
+    assert_eq!(Prompt::with_history(vec![String::new(); 2 * MAX_HISTORY_LINES]).history.len(), MAX_HISTORY_LINES);
 }
 
 #[test]
 fn letter_after_error_starts_new_line() {
     let mut prompt = prompt_with("PUT 123");
-    prompt.refuse(error_at(7..7));
+    prompt.reject(error_at(7..7));
     prompt.edit(InputRequest::InsertChar('P'));
     assert_eq!(prompt.line(), "P");
     prompt.clear();
-    prompt.earlier();
+    prompt.history_previous();
     assert_eq!(prompt.line(), "PUT 123");
 
-    prompt.refuse(error_at(7..7));
+    prompt.reject(error_at(7..7));
     prompt.paste(" 456");
     assert_eq!(prompt.line(), "PUT 123 456", "a space continues the line");
     prompt.clear();
     prompt.paste("dial /ip4/1.2.3");
-    prompt.refuse(error_at(5..15));
+    prompt.reject(error_at(5..15));
     prompt.edit(InputRequest::InsertChar('.'));
     prompt.edit(InputRequest::InsertChar('4'));
     assert_eq!(prompt.line(), "dial /ip4/1.2.3.4", "a character that starts no command continues the line");
     prompt.clear();
     prompt.paste("PUT 123 456");
-    prompt.refuse(error_at(4..7));
+    prompt.reject(error_at(4..7));
     prompt.edit(InputRequest::DeletePrevChar);
     prompt.edit(InputRequest::InsertChar('4'));
     assert_eq!(prompt.line(), "PUT 124 456", "a correction continues the line");
@@ -110,7 +110,7 @@ fn letter_after_error_starts_new_line() {
 #[test]
 fn error_disappears_on_change_not_on_move() {
     let mut prompt = prompt_with("get a b");
-    prompt.refuse(error_at(4..5));
+    prompt.reject(error_at(4..5));
     assert_eq!(prompt.cursor(), 5);
     prompt.edit(InputRequest::GoToStart);
     assert!(prompt.error.is_some());
@@ -122,35 +122,35 @@ fn error_disappears_on_change_not_on_move() {
 fn paste_drops_control_characters_and_is_bounded() {
     assert_eq!(prompt_with("\u{feff}put a\tb\x1b[2J\n").line(), "put a b[2J");
     let mut prompt = prompt_with("");
-    assert!(prompt.paste(&"x".repeat(MAX_LINE - 1)));
+    assert!(prompt.paste(&"x".repeat(MAX_PROMPT_BYTES - 1)));
     assert!(!prompt.paste("ä"));
-    assert_eq!(prompt.line().len(), MAX_LINE - 1, "a text that does not fit is refused as a whole");
+    assert_eq!(prompt.line().len(), MAX_PROMPT_BYTES - 1, "a text that does not fit is refused as a whole");
     assert!(!prompt.edit(InputRequest::InsertChar('ä')));
     assert!(prompt.edit(InputRequest::InsertChar('a')));
-    assert_eq!(prompt.line().len(), MAX_LINE);
+    assert_eq!(prompt.line().len(), MAX_PROMPT_BYTES);
     prompt.edit(InputRequest::DeleteLine);
     assert!(prompt.edit(InputRequest::Yank));
     assert!(!prompt.edit(InputRequest::Yank));
-    assert_eq!(prompt.line().len(), MAX_LINE);
+    assert_eq!(prompt.line().len(), MAX_PROMPT_BYTES);
 }
 
 #[test]
 fn pasted_lines_are_submitted_one_by_one() {
     let mut prompt = prompt_with("put a b\r\n\n  get a\nclosest a\n");
     assert_eq!(prompt.line(), "put a b");
-    assert_eq!(prompt.pasted.len(), 2);
+    assert_eq!(prompt.queued_lines.len(), 2);
     assert_eq!(prompt.submit(), "put a b");
     assert_eq!(prompt.line(), "  get a");
-    assert_eq!(prompt.pasted.len(), 1);
+    assert_eq!(prompt.queued_lines.len(), 1);
     assert_eq!(prompt.submit(), "get a");
     assert_eq!(prompt.submit(), "closest a");
     assert!(prompt.is_empty());
-    assert!(prompt.pasted.is_empty());
+    assert!(prompt.queued_lines.is_empty());
     assert_eq!(prompt.history[prompt.history.len() - 3..], ["put a b", "get a", "closest a"]);
     let mut prompt = prompt_with("get a\nget b");
     prompt.clear();
     assert!(prompt.is_empty(), "clearing the line discards all pasted lines");
-    assert!(prompt.pasted.is_empty(), "clearing the line discards all pasted lines");
+    assert!(prompt.queued_lines.is_empty(), "clearing the line discards all pasted lines");
 }
 
 #[test]

@@ -39,35 +39,35 @@ fn first_click_selects_and_second_opens() {
     assert_eq!(ui.focus, Focus::Pane);
     assert_eq!(ui.pane, Pane::Peers);
     assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(3))));
-    assert_eq!(ui.line, Some(7));
-    assert_eq!(ui.page(), None);
+    assert_eq!(ui.clicked_line, Some(7));
+    assert_eq!(ui.top_page(), None);
     click(&mut ui, &state, third);
-    assert_eq!(ui.page().cloned(), Some(Page::Peer(peer(3))));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(3))));
     click(&mut ui, &state, ClickTarget::Prompt);
     assert_eq!(ui.focus, Focus::Prompt, "the typed text is kept");
     assert_eq!(ui.prompt.line(), "get a");
     perform(&mut ui, &state, [Action::Back]);
     click(&mut ui, &state, third);
-    assert_eq!(ui.page(), None, "the first click only moves the focus from the prompt to the pane");
+    assert_eq!(ui.top_page(), None, "the first click only moves the focus from the prompt to the pane");
     click(&mut ui, &state, ClickTarget::Pane(Pane::Queries));
     assert_eq!(ui.pane, Pane::Queries);
-    assert_eq!(ui.query(), None);
+    assert_eq!(ui.selected_query(), None);
     assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peer(3))));
     click(&mut ui, &state, ClickTarget::Row(Pane::Buckets, Row::Bucket(2), Some(2)));
     click(&mut ui, &state, ClickTarget::Row(Pane::Buckets, Row::Bucket(2), Some(2)));
     assert_eq!(ui.open_bucket, Some(2));
     click(&mut ui, &state, ClickTarget::Row(Pane::Queries, Row::Query(QueryId(1)), None));
     click(&mut ui, &state, ClickTarget::Row(Pane::Queries, Row::Query(QueryId(1)), None));
-    assert_eq!(ui.page().cloned(), Some(Page::Query(QueryId(1))));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(1))));
     perform(&mut ui, &state, [Action::Back]);
     click(&mut ui, &state, ClickTarget::Notices);
-    let notice = ui.notices(&state).next().expect("the get should have left a notice").number;
+    let notice = ui.visible_notices(&state).next().expect("the get should have left a notice").number;
     let row = ClickTarget::PageRow(Row::Notice(notice), Some(0));
     click(&mut ui, &state, row);
-    assert_eq!(ui.page().cloned(), Some(Page::Notices));
-    assert_eq!(ui.page_row(), Some(Row::Notice(notice)));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Notices));
+    assert_eq!(ui.selected_page_row(), Some(Row::Notice(notice)));
     click(&mut ui, &state, row);
-    assert_eq!(ui.page().cloned(), Some(Page::Notice(notice)));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Notice(notice)));
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn third_click_on_node_switches_to_it() {
     let row = ClickTarget::Row(Pane::Nodes, Row::Peer(peer(3)), Some(1));
     assert_eq!(click(&mut ui, &state, row), None);
     assert_eq!(click(&mut ui, &state, row), None);
-    assert_eq!(ui.page().cloned(), Some(Page::Peer(peer(3))));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(3))));
     match click(&mut ui, &state, ClickTarget::PageRow(Row::SwitchTo(peer(3)), Some(0))) {
         Some(Effect::Run { line, .. }) => assert_eq!(line, "be n3"),
         other => panic!("{other:?}"),
@@ -90,7 +90,7 @@ fn wheel_moves_selection_or_scrolls() {
     let state = sample_state();
     let demo = demo_network(5);
     let wheel = |ui: &mut Ui, target, rows| {
-        assert_eq!(ui.update(Action::Wheel(target, rows), &state, &demo, Timestamp(0)), None);
+        assert_eq!(ui.update(Action::Scroll(target, rows), &state, &demo, Timestamp(0)), None);
     };
     let peers = peer_ids(&state);
     wheel(&mut ui, ClickTarget::Pane(Pane::Peers), 3);
@@ -104,7 +104,7 @@ fn wheel_moves_selection_or_scrolls() {
     assert_eq!(selected_row(&ui, Pane::Peers), Some(Row::Peer(peers[0])));
     ui.update(Action::Help, &state, &demo, Timestamp(0));
     wheel(&mut ui, ClickTarget::Page, 3);
-    assert_eq!(ui.scroll(), 3);
+    assert_eq!(ui.page_scroll(), 3);
 }
 
 #[test]
@@ -115,9 +115,9 @@ fn click_on_hidden_row_does_nothing() {
     for _ in 0..5 {
         assert_eq!(click(&mut ui, &state, row), None, "the opened page covers the row");
     }
-    assert_eq!(ui.page().cloned(), Some(Page::Peer(peer(3))));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Peer(peer(3))));
     click(&mut ui, &state, ClickTarget::PageRow(Row::Peer(peer(1)), Some(0)));
-    assert_eq!(ui.page_row(), Some(Row::SwitchTo(peer(3))), "this page has no such row");
+    assert_eq!(ui.selected_page_row(), Some(Row::SwitchTo(peer(3))), "this page has no such row");
 }
 
 #[test]

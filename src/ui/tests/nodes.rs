@@ -18,26 +18,26 @@ fn demo_network_opens_and_closes_from_every_pane() {
     };
     let network = Pane::Nodes;
     for (action, expected) in [
-        (Action::View(5), (Focus::Pane, network)),
-        (Action::View(5), (Focus::Pane, Pane::Queries)),
-        (Action::View(5), (Focus::Pane, network)),
+        (Action::ShowView(5), (Focus::Pane, network)),
+        (Action::ShowView(5), (Focus::Pane, Pane::Queries)),
+        (Action::ShowView(5), (Focus::Pane, network)),
         (Action::NextPane, (Focus::Prompt, network)),
-        (Action::View(5), (Focus::Pane, network)),
+        (Action::ShowView(5), (Focus::Pane, network)),
         (Action::PreviousPane, (Focus::Prompt, network)),
-        (Action::ToPane, (Focus::Pane, network)),
-        (Action::ToPrompt, (Focus::Prompt, network)),
+        (Action::FocusPane, (Focus::Pane, network)),
+        (Action::FocusPrompt, (Focus::Prompt, network)),
         (Action::Back, (Focus::Prompt, Pane::Queries)),
-        (Action::View(5), (Focus::Pane, network)),
+        (Action::ShowView(5), (Focus::Pane, network)),
         (Action::Filter, (Focus::Filter, network)),
         (Action::Submit, (Focus::Pane, network)),
         (Action::Back, (Focus::Pane, Pane::Queries)),
         (Action::Back, (Focus::Prompt, Pane::Queries)),
-        (Action::View(5), (Focus::Pane, network)),
-        (Action::View(1), (Focus::Pane, Pane::Peers)),
+        (Action::ShowView(5), (Focus::Pane, network)),
+        (Action::ShowView(1), (Focus::Pane, Pane::Peers)),
     ] {
         assert_eq!(focus_after(&action), expected, "{action:?}");
     }
-    perform(&mut ui, &sample_state(), [Action::View(5)]);
+    perform(&mut ui, &sample_state(), [Action::ShowView(5)]);
     assert_eq!(ui.pane, network, "without a demo network, the pane shows the known or crawled peers");
 }
 
@@ -46,7 +46,7 @@ fn second_enter_on_node_switches_to_it() {
     let mut ui = Ui { frozen: true, ..Ui::default() };
     let demo = demo_network(5);
     ui.nodes.sort = Some(Sort::default());
-    assert_eq!(perform_in_demo(&mut ui, &demo, [Action::View(5), Action::Open]), None);
+    assert_eq!(perform_in_demo(&mut ui, &demo, [Action::ShowView(5), Action::Open]), None);
     assert_eq!(
         ui.selected.get(&Pane::Nodes),
         Some(&Row::Peer(peer(0))),
@@ -56,9 +56,9 @@ fn second_enter_on_node_switches_to_it() {
     // Returns the page that Enter opens after the actions, and the command that a second Enter runs there.
     let open = |ui: &mut Ui, actions: &[Action]| {
         assert_eq!(perform_in_demo(ui, &demo, actions.iter().cloned().chain([Action::Open])), None);
-        let page = ui.page().cloned();
+        let page = ui.top_page().cloned();
         let effect = perform_in_demo(ui, &demo, [Action::Open]);
-        if ui.page().is_some() {
+        if ui.top_page().is_some() {
             perform_in_demo(ui, &demo, [Action::Back]);
         }
         let line = effect.map(|effect| match effect {
@@ -72,17 +72,21 @@ fn second_enter_on_node_switches_to_it() {
     let down = Action::Move(1);
     assert_eq!(open(&mut ui, &[down.clone(), down.clone()]), page_of(2, Some("be n2")));
     assert!(!ui.frozen, "the result is visible");
-    assert!(ui.page().is_none(), "the result is visible");
-    assert_eq!(open(&mut ui, &[Action::First]), page_of(0, None), "n0 is already selected");
+    assert!(ui.top_page().is_none(), "the result is visible");
+    assert_eq!(open(&mut ui, &[Action::SelectFirst]), page_of(0, None), "n0 is already selected");
     assert_eq!(
-        open(&mut ui, &[Action::Last, Action::Move(3)]),
+        open(&mut ui, &[Action::SelectLast, Action::Move(3)]),
         page_of(4, Some(&ping)),
         "a stopped node can only be pinged"
     );
-    assert_eq!(open(&mut ui, &[Action::SortReversed, Action::Move(1)]), page_of(3, Some("be n3")));
-    assert_eq!(open(&mut ui, &[Action::Sort, Action::First]), page_of(0, None), "sorted by state, ascending");
+    assert_eq!(open(&mut ui, &[Action::ReverseSort, Action::Move(1)]), page_of(3, Some("be n3")));
     assert_eq!(
-        open(&mut ui, &[Action::SortReversed, Action::First]),
+        open(&mut ui, &[Action::SortByNextColumn, Action::SelectFirst]),
+        page_of(0, None),
+        "sorted by state, ascending"
+    );
+    assert_eq!(
+        open(&mut ui, &[Action::ReverseSort, Action::SelectFirst]),
         page_of(4, Some(&ping)),
         "stopped nodes come first"
     );

@@ -2,7 +2,7 @@
 
 use super::*;
 use kadscope_engine::{
-    dht::{Answer, Detail},
+    dht::{CommandReply, ReplyDetail},
     session::playback::PlayerCommand,
 };
 
@@ -14,9 +14,9 @@ fn each_view_has_a_command() {
         let mut pressed = Ui::default();
         assert_eq!(submit(&mut typed, &state, word), None, "{word}");
         let key = u8::try_from(number + 1).expect("a function key");
-        perform(&mut pressed, &state, [Action::View(key)]);
+        perform(&mut pressed, &state, [Action::ShowView(key)]);
         assert_eq!(typed.pane, pressed.pane, "{word}");
-        assert_eq!(typed.page(), pressed.page(), "{word}");
+        assert_eq!(typed.top_page(), pressed.top_page(), "{word}");
         assert_eq!(typed.focus, pressed.focus, "{word}");
     }
 }
@@ -26,18 +26,18 @@ fn speed_works_only_in_recordings() {
     let mut ui = Ui::default();
     let state = sample_state();
     assert_eq!(submit(&mut ui, &state, "speed 2"), None);
-    assert_eq!(ui.remark, Some(StatusMessage::bad(ONLY_IN_RECORDINGS)));
-    ui.replay = Some(Replay::default());
-    assert_eq!(submit(&mut ui, &state, "speed 2"), Some(Effect::Play(PlayerCommand::SpeedTo(1))));
+    assert_eq!(ui.status, Some(StatusMessage::error(REPLAY_ONLY_MESSAGE)));
+    ui.replay = Some(PlaybackState::default());
+    assert_eq!(submit(&mut ui, &state, "speed 2"), Some(Effect::Play(PlayerCommand::SetSpeed(1))));
 }
 
 #[test]
 fn page_without_rows_scrolls() {
     let mut ui = focused_on(Pane::Queries);
     let state = sample_state();
-    perform(&mut ui, &state, [Action::First, Action::Open]);
+    perform(&mut ui, &state, [Action::SelectFirst, Action::Open]);
     assert_eq!(
-        ui.page().cloned(),
+        ui.top_page().cloned(),
         Some(Page::Query(QueryId(2))),
         "the query sent no requests, so its page has no rows"
     );
@@ -45,17 +45,17 @@ fn page_without_rows_scrolls() {
         (Action::Move(2), 2),
         (Action::MovePage(1), 12),
         (Action::Move(-100), 0),
-        (Action::Last, u16::MAX),
-        (Action::First, 0),
+        (Action::SelectLast, u16::MAX),
+        (Action::SelectFirst, 0),
     ] {
         perform(&mut ui, &state, [action]);
-        assert_eq!(ui.scroll(), scroll);
+        assert_eq!(ui.page_scroll(), scroll);
     }
-    perform(&mut ui, &state, [Action::Last]);
-    ui.scrolled_at_most(7);
+    perform(&mut ui, &state, [Action::SelectLast]);
+    ui.clamp_scroll(7);
     perform(&mut ui, &state, [Action::Move(-1)]);
-    assert_eq!(ui.scroll(), 6);
-    assert_eq!(ui.query(), Some(QueryId(2)));
+    assert_eq!(ui.page_scroll(), 6);
+    assert_eq!(ui.selected_query(), Some(QueryId(2)));
 }
 
 #[test]
@@ -77,30 +77,30 @@ fn enter_on_lookup_row_opens_its_peer() {
         .get(QueryId(7))
         .and_then(Query::lookup)
         .expect("the query should be running")
-        .hops
+        .peers
         .values()
-        .map(|hop| hop.peer)
+        .map(|hop| hop.id)
         .collect();
-    perform(&mut ui, &state, [Action::First, Action::Open, Action::Open]);
-    assert_eq!(ui.page().cloned(), Some(Page::Query(QueryId(7))), "the first Enter selects the first row");
-    assert_eq!(ui.page_row(), Some(Row::Peer(by_distance[0])));
+    perform(&mut ui, &state, [Action::SelectFirst, Action::Open, Action::Open]);
+    assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(7))), "the first Enter selects the first row");
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[0])));
     perform(&mut ui, &state, [Action::Move(2)]);
-    assert_eq!(ui.page_row(), Some(Row::Peer(by_distance[2])));
-    assert_eq!(ui.scroll(), 0);
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[2])));
+    assert_eq!(ui.page_scroll(), 0);
     perform(&mut ui, &state, [Action::Move(9), Action::Move(3)]);
-    assert_eq!(ui.page_row(), Some(Row::Peer(by_distance[3])), "after the last row, the page scrolls");
-    assert_eq!(ui.scroll(), 3);
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[3])), "after the last row, the page scrolls");
+    assert_eq!(ui.page_scroll(), 3);
     perform(&mut ui, &state, [Action::Move(-2), Action::Move(-1), Action::Move(-1)]);
-    assert_eq!(ui.page_row(), Some(Row::Peer(by_distance[2])), "scrolling back selects the row again");
-    assert_eq!(ui.scroll(), 0);
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[2])), "scrolling back selects the row again");
+    assert_eq!(ui.page_scroll(), 0);
     assert_eq!(perform(&mut ui, &state, [Action::Copy]), Some(Effect::Copy(by_distance[2].to_base58())));
     perform(&mut ui, &state, [Action::Open]);
-    assert_eq!(ui.page().cloned(), Some(Page::Peer(by_distance[2])));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Peer(by_distance[2])));
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.page().cloned(), Some(Page::Query(QueryId(7))), "the page has the same selection as before");
-    assert_eq!(ui.page_row(), Some(Row::Peer(by_distance[2])));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(7))), "the page has the same selection as before");
+    assert_eq!(ui.selected_page_row(), Some(Row::Peer(by_distance[2])));
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.page(), None);
+    assert_eq!(ui.top_page(), None);
     assert_eq!(ui.focus, Focus::Pane);
 }
 
@@ -108,13 +108,13 @@ fn enter_on_lookup_row_opens_its_peer() {
 fn notice_opens_in_full_then_its_query() {
     let mut ui = Ui::default();
     let state = sample_state();
-    perform(&mut ui, &state, [Action::View(4), Action::Move(1), Action::Open]);
-    let newest = ui.notices(&state).next().expect("the get should have left a notice").number;
-    assert_eq!(ui.page().cloned(), Some(Page::Notice(newest)));
+    perform(&mut ui, &state, [Action::ShowView(4), Action::Move(1), Action::Open]);
+    let newest = ui.visible_notices(&state).next().expect("the get should have left a notice").number;
+    assert_eq!(ui.top_page().cloned(), Some(Page::Notice(newest)));
     perform(&mut ui, &state, [Action::Open]);
-    assert_eq!(ui.page().cloned(), Some(Page::Query(QueryId(1))));
+    assert_eq!(ui.top_page().cloned(), Some(Page::Query(QueryId(1))));
     perform(&mut ui, &state, [Action::Back, Action::Back, Action::Back]);
-    assert_eq!(ui.page(), None, "Esc closes one page at a time and returns to the previous focus");
+    assert_eq!(ui.top_page(), None, "Esc closes one page at a time and returns to the previous focus");
     assert_eq!(ui.focus, Focus::Prompt);
 }
 
@@ -122,7 +122,7 @@ fn notice_opens_in_full_then_its_query() {
 fn typed_query_is_followed_until_another_is_selected() {
     let mut ui = Ui::default();
     let mut state = sample_state();
-    let followed = |ui: &Ui, state: &State| ui.followed(state).map(|query| query.id.0);
+    let followed = |ui: &Ui, state: &State| ui.followed_query(state).map(|query| query.id.0);
     assert_eq!(followed(&ui, &empty_state()), None);
     assert_eq!(followed(&ui, &state), Some(2), "the newest typed query is followed");
     let automatic = |id, kind| query_started(id, kind, "x", Cause::Automatic);
@@ -133,7 +133,7 @@ fn typed_query_is_followed_until_another_is_selected() {
     submit(&mut ui, &state, "quorum 2");
     assert_eq!(followed(&ui, &state), Some(3));
     submit(&mut ui, &state, "get other");
-    assert_eq!(ui.query(), None, "the next typed query is followed");
+    assert_eq!(ui.selected_query(), None, "the next typed query is followed");
     let mut alone = empty_state();
     alone.apply(&automatic(1, Kind::Closest), Timestamp::from(Duration::from_secs(2)));
     alone.apply(&automatic(2, Kind::Bootstrap), Timestamp::from(Duration::from_secs(3)));
@@ -146,14 +146,14 @@ fn help_can_be_searched() {
     let state = sample_state();
     let text = |text: &str| Action::Paste(text.to_owned());
     perform(&mut ui, &state, [Action::Filter, text("n7"), Action::Submit, Action::Help, Action::Filter, text("alpha")]);
-    assert_eq!(ui.typed_filter(), "alpha", "the pane keeps its own filter");
+    assert_eq!(ui.active_filter(), "alpha", "the pane keeps its own filter");
     assert_eq!(ui.filter.as_str(), "n7");
     perform(&mut ui, &state, [Action::Submit, Action::Back]);
-    assert_eq!(ui.typed_filter(), "", "Esc clears the page's filter first");
-    assert!(ui.page().is_some());
+    assert_eq!(ui.active_filter(), "", "Esc clears the page's filter first");
+    assert!(ui.top_page().is_some());
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.typed_filter(), "n7");
-    assert!(ui.page().is_none());
+    assert_eq!(ui.active_filter(), "n7");
+    assert!(ui.top_page().is_none());
 }
 
 #[test]
@@ -161,22 +161,22 @@ fn help_and_notices_can_be_toggled() {
     let mut ui = Ui::default();
     let state = sample_state();
     perform(&mut ui, &state, [Action::Help]);
-    assert_eq!(ui.page().cloned(), Some(Page::Help { topic: None }));
-    perform(&mut ui, &state, [Action::View(4)]);
-    assert_eq!(ui.page().cloned(), Some(Page::Notices));
-    perform(&mut ui, &state, [Action::View(4)]);
-    assert_eq!(ui.page().cloned(), Some(Page::Help { topic: None }), "the help page is below");
+    assert_eq!(ui.top_page().cloned(), Some(Page::Help { topic: None }));
+    perform(&mut ui, &state, [Action::ShowView(4)]);
+    assert_eq!(ui.top_page().cloned(), Some(Page::Notices));
+    perform(&mut ui, &state, [Action::ShowView(4)]);
+    assert_eq!(ui.top_page().cloned(), Some(Page::Help { topic: None }), "the help page is below");
     perform(&mut ui, &state, [Action::Help]);
-    assert_eq!(ui.page().cloned(), None);
+    assert_eq!(ui.top_page().cloned(), None);
     assert_eq!(ui.focus, Focus::Prompt);
-    perform(&mut ui, &state, [Action::Help, Action::ToPrompt]);
-    assert!(ui.page().is_some(), "the open page stays open");
+    perform(&mut ui, &state, [Action::Help, Action::FocusPrompt]);
+    assert!(ui.top_page().is_some(), "the open page stays open");
     assert_eq!(ui.focus, Focus::Prompt);
     perform(&mut ui, &state, [Action::Back]);
-    assert_eq!(ui.page().cloned(), None);
+    assert_eq!(ui.top_page().cloned(), None);
     assert_eq!(ui.focus, Focus::Prompt);
-    perform(&mut ui, &state, [Action::Search, Action::Help, Action::Back]);
-    assert_eq!(ui.page().cloned(), None, "a search in the history focuses the prompt");
+    perform(&mut ui, &state, [Action::SearchHistory, Action::Help, Action::Back]);
+    assert_eq!(ui.top_page().cloned(), None, "a search in the history focuses the prompt");
     assert_eq!(ui.focus, Focus::Prompt);
 }
 
@@ -184,12 +184,12 @@ fn help_and_notices_can_be_toggled() {
 fn vanished_row_is_replaced_by_first_row() {
     let mut ui = Ui::default();
     let state = sample_state();
-    perform(&mut ui, &state, [Action::View(4), Action::Move(1)]);
-    assert!(matches!(ui.page_row(), Some(Row::Notice(_))));
-    ui.pages[0].row = Some(Row::Notice(77));
+    perform(&mut ui, &state, [Action::ShowView(4), Action::Move(1)]);
+    assert!(matches!(ui.selected_page_row(), Some(Row::Notice(_))));
+    ui.pages[0].selected_row = Some(Row::Notice(77));
     perform(&mut ui, &state, [Action::Open]);
     assert_eq!(ui.pages.len(), 1);
-    assert_ne!(ui.page_row(), Some(Row::Notice(77)), "the first is selected in its place");
+    assert_ne!(ui.selected_page_row(), Some(Row::Notice(77)), "the first is selected in its place");
 }
 
 #[test]
@@ -198,12 +198,13 @@ fn table_of_unreachable_address_is_not_awaited() {
     let mut state = sample_state();
     let now = Timestamp::from(Duration::from_secs(3));
     submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001");
-    state.apply(&Event::Command { n: 8, line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
-    let answer = Answer { detail: Some(Detail::NotReached(None)), ..Answer::failed("could not connect") };
-    state.apply(&Event::CommandFinished { n: 8, answer }, now);
+    state.apply(&Event::Command { command_id: 8, line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
+    let answer =
+        CommandReply { detail: Some(ReplyDetail::Unreachable(None)), ..CommandReply::failed("could not connect") };
+    state.apply(&Event::CommandFinished { command_id: 8, answer }, now);
     assert!(perform(&mut ui, &state, [Action::Tick]).is_none());
-    assert!(ui.page().is_none());
-    assert!(!ui.is_waiting());
+    assert!(ui.top_page().is_none());
+    assert!(!ui.needs_ticks());
 }
 
 #[test]
@@ -211,17 +212,18 @@ fn table_of_address_is_shown_once_read() {
     let mut ui = Ui::default();
     let mut state = sample_state();
     let now = Timestamp::from(Duration::from_secs(3));
-    let answer = Answer { detail: Some(Detail::TableRead(peer(5))), ..Answer::ok("2 entries returned") };
-    let read = Event::CommandFinished { n: 7, answer };
+    let answer =
+        CommandReply { detail: Some(ReplyDetail::TableRead(peer(5))), ..CommandReply::ok("2 entries returned") };
+    let read = Event::CommandFinished { command_id: 7, answer };
     // The result of an earlier command must not open the page.
     state.apply(&read, now);
     assert!(submit(&mut ui, &state, "table /ip4/10.0.0.1/tcp/4001").is_some());
-    assert!(ui.is_waiting());
+    assert!(ui.needs_ticks());
     assert!(perform(&mut ui, &state, [Action::Tick]).is_none());
-    assert!(ui.page().is_none());
-    state.apply(&Event::Command { n: 8, line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
+    assert!(ui.top_page().is_none());
+    state.apply(&Event::Command { command_id: 8, line: "table /ip4/10.0.0.1/tcp/4001".to_owned() }, now);
     state.apply(&read, now);
     assert_eq!(perform(&mut ui, &state, [Action::Tick]), Some(Effect::Redraw));
-    assert_eq!(ui.page().cloned(), Some(Page::Table(peer(5))));
-    assert!(!ui.is_waiting());
+    assert_eq!(ui.top_page().cloned(), Some(Page::RoutingTable(peer(5))));
+    assert!(!ui.needs_ticks());
 }

@@ -20,7 +20,10 @@ const LECTURE: &str = "\
 fn caption_belongs_to_the_next_command() {
     let lines = ["", "#!/usr/bin/env -S kadscope run", "# About this file.", "", "# Store it.", "", "put a b"];
     let script = Script::new(&lines);
-    assert_eq!(script.cue().map(|cue| (cue.caption.as_str(), cue.line.as_str())), Some(("Store it.", "put a b")));
+    assert_eq!(
+        script.current_cue().map(|cue| (cue.caption.as_str(), cue.line.as_str())),
+        Some(("Store it.", "put a b"))
+    );
 }
 
 const NO_COMMANDS: [&str; 0] = [];
@@ -36,7 +39,7 @@ struct Harness {
 impl Harness {
     fn new() -> Self {
         let mut demo = demo_network(5);
-        demo.started = 5;
+        demo.started_count = 5;
         let script = Script::new(&LECTURE.lines().collect::<Vec<_>>());
         let ui = Ui { script: Some(script), ..Ui::default() };
         Self { ui, state: empty_state(), demo, now: Duration::from_secs(1) }
@@ -52,7 +55,7 @@ impl Harness {
         for action in std::iter::once(action).chain(vec![Action::Tick; 20]) {
             self.now += Duration::from_millis(30);
             let effect = self.update(action);
-            if std::mem::take(&mut self.ui.resumes_first) {
+            if std::mem::take(&mut self.ui.resume_before_effect) {
                 self.execute("resume");
                 lines.push("resume".to_owned());
             }
@@ -67,18 +70,20 @@ impl Harness {
     fn execute(&mut self, line: &str) {
         match line {
             "pause" => self.apply(&Event::Paused),
-            "step" => self.apply(&Event::Stepped { step: self.state.paused.unwrap_or(0) + 1, asks: Vec::new() }),
+            "step" => {
+                self.apply(&Event::Stepped { step: self.state.paused.unwrap_or(0) + 1, queried_peers: Vec::new() })
+            }
             "resume" => self.apply(&Event::Resumed),
             _ => {}
         }
     }
 
     fn press_enter(&mut self) -> Vec<String> {
-        self.perform(Action::Accept)
+        self.perform(Action::AdvanceScript)
     }
 
     fn caption(&self) -> Option<&str> {
-        Some(self.ui.caption()?.cue()?.caption.as_str())
+        Some(self.ui.active_script()?.current_cue()?.caption.as_str())
     }
 
     fn apply(&mut self, event: &Event) {
@@ -103,26 +108,26 @@ impl Harness {
 fn each_enter_continues_script() {
     let mut harness = Harness::new();
     assert_eq!(harness.caption(), Some("Store a value at {k} nodes."), "other comments are not captions");
-    assert_eq!(harness.ui.script_line(), Some("put greeting hello"));
+    assert_eq!(harness.ui.suggested_script_line(), Some("put greeting hello"));
     assert_eq!(harness.press_enter(), ["pause", "put greeting hello"]);
     harness.start_query(1, Kind::Put);
-    assert_eq!(harness.ui.script_line(), None, "the script's query runs");
+    assert_eq!(harness.ui.suggested_script_line(), None, "the script's query runs");
     assert_eq!(harness.press_enter(), ["step"]);
     assert_eq!(harness.press_enter(), ["step"]);
     harness.finish_query(1);
-    assert_eq!(harness.perform(Action::ToPrompt), ["resume"]);
-    assert_eq!(harness.ui.script_line(), Some("kill holders:half"), "`expect` is for `kadscope run`");
+    assert_eq!(harness.perform(Action::FocusPrompt), ["resume"]);
+    assert_eq!(harness.ui.suggested_script_line(), Some("kill holders:half"), "`expect` is for `kadscope run`");
     assert_eq!(harness.press_enter(), ["kill holders:half"]);
     assert_eq!(harness.caption(), Some("Is it still there?"));
     assert_eq!(harness.press_enter(), ["pause", "get greeting"]);
     harness.start_query(2, Kind::Get);
     harness.finish_query(2);
-    assert_eq!(harness.perform(Action::ToPrompt), ["resume"]);
+    assert_eq!(harness.perform(Action::FocusPrompt), ["resume"]);
     assert_eq!(harness.caption(), Some("The end."));
-    assert_eq!(harness.ui.script_line(), None);
+    assert_eq!(harness.ui.suggested_script_line(), None);
     assert_eq!(harness.press_enter(), NO_COMMANDS);
-    let says_end = harness.ui.remark.as_ref().is_some_and(|remark| remark.text.starts_with("the script has ended"));
-    assert!(says_end, "{:?}", harness.ui.remark);
+    let says_end = harness.ui.status.as_ref().is_some_and(|remark| remark.text.starts_with("the script has ended"));
+    assert!(says_end, "{:?}", harness.ui.status);
     assert_eq!(harness.ui.prompt.history, ["put greeting hello", "kill holders:half", "get greeting"]);
 }
 
@@ -138,12 +143,12 @@ fn selecting_another_node_resumes_queries_first() {
 #[test]
 fn script_closed_before_its_pause_took_effect_resumes() {
     let mut harness = Harness::new();
-    let effect = harness.update(Action::Accept);
+    let effect = harness.update(Action::AdvanceScript);
     assert!(matches!(effect, Some(Effect::Run { line, .. }) if line == "pause"));
     harness.perform(Action::Back);
     assert_eq!(harness.perform(Action::Back), NO_COMMANDS);
     harness.apply(&Event::Paused);
-    assert_eq!(harness.perform(Action::ToPrompt), ["resume"]);
+    assert_eq!(harness.perform(Action::FocusPrompt), ["resume"]);
 }
 
 #[test]
@@ -152,9 +157,9 @@ fn enter_steps_after_viewer_paused_again() {
     harness.press_enter();
     harness.start_query(1, Kind::Put);
     assert_eq!(harness.press_enter(), ["step"]);
-    assert_eq!(harness.perform(Action::Pause), ["resume"]);
+    assert_eq!(harness.perform(Action::TogglePause), ["resume"]);
     assert_eq!(harness.press_enter(), NO_COMMANDS, "a resumed query needs no steps");
-    assert_eq!(harness.perform(Action::Pause), ["pause"]);
+    assert_eq!(harness.perform(Action::TogglePause), ["pause"]);
     assert_eq!(harness.press_enter(), ["step"]);
 }
 
@@ -162,7 +167,7 @@ fn enter_steps_after_viewer_paused_again() {
 #[test]
 fn late_report_of_step_does_not_pause_again() {
     let mut harness = Harness::new();
-    for event in [Event::Paused, Event::Resumed, Event::Stepped { step: 3, asks: Vec::new() }] {
+    for event in [Event::Paused, Event::Resumed, Event::Stepped { step: 3, queried_peers: Vec::new() }] {
         harness.apply(&event);
     }
     assert_eq!(harness.state.paused, None);
@@ -172,16 +177,16 @@ fn late_report_of_step_does_not_pause_again() {
 fn typing_suggested_command_continues_tour_and_another_command_suspends_it() {
     let mut harness = Harness::new();
     harness.ui.script = Some(Script::tour(&Key::new("other").position(), 4));
-    let suggested = harness.ui.script_line().expect("the tour should start with a command").to_owned();
+    let suggested = harness.ui.suggested_script_line().expect("the tour should start with a command").to_owned();
     harness.perform(Action::Paste(suggested.clone()));
     assert_eq!(harness.perform(Action::Submit), [suggested], "a typed query is not paused");
     assert!(harness.ui.is_in_tour());
 
     harness.start_query(1, Kind::Put);
     harness.finish_query(1);
-    harness.perform(Action::ToPrompt);
+    harness.perform(Action::FocusPrompt);
     assert_eq!(harness.press_enter(), NO_COMMANDS, "a slide follows the put");
-    let next = harness.ui.script_line().expect("a command should follow the slide").to_owned();
+    let next = harness.ui.suggested_script_line().expect("a command should follow the slide").to_owned();
     assert!(next.starts_with("be "), "{next}");
 
     harness.perform(Action::Paste("get greeting".to_owned()));
@@ -190,7 +195,7 @@ fn typing_suggested_command_continues_tour_and_another_command_suspends_it() {
 
     assert_eq!(harness.press_enter(), NO_COMMANDS, "Enter only returns to the tour");
     assert!(harness.ui.is_in_tour());
-    assert_eq!(harness.ui.script_line(), Some(next.as_str()));
+    assert_eq!(harness.ui.suggested_script_line(), Some(next.as_str()));
 }
 
 /// A terminal reports `Esc` followed by `p` as `Alt-P`, which pauses the queries.
@@ -205,10 +210,10 @@ fn letter_at_once_after_pause_undoes_it_and_types_both() {
         (line, harness.ui.prompt.line().to_owned(), harness.ui.pages.len())
     };
     let letter = || Action::Edit(InputRequest::InsertChar('u'));
-    assert_eq!(press(Action::Pause, 0), ("pause".to_owned(), String::new(), 1));
+    assert_eq!(press(Action::TogglePause, 0), ("pause".to_owned(), String::new(), 1));
     assert_eq!(press(letter(), 600), (String::new(), "u".to_owned(), 1), "a late letter does not undo the pause");
     assert_eq!(press(Action::ClearOrQuit, 0).1, "");
-    assert_eq!(press(Action::Pause, 0), ("pause".to_owned(), String::new(), 1));
+    assert_eq!(press(Action::TogglePause, 0), ("pause".to_owned(), String::new(), 1));
     assert_eq!(press(letter(), 5), ("resume".to_owned(), "pu".to_owned(), 0));
 }
 
@@ -217,10 +222,10 @@ fn enter_is_ignored_while_step_waits() {
     let mut harness = Harness::new();
     harness.press_enter();
     harness.start_query(1, Kind::Put);
-    let step = |harness: &mut Harness| harness.update(Action::Accept);
+    let step = |harness: &mut Harness| harness.update(Action::AdvanceScript);
     assert!(step(&mut harness).is_some());
     assert_eq!(step(&mut harness), None);
-    harness.apply(&Event::Stepped { step: 1, asks: Vec::new() });
+    harness.apply(&Event::Stepped { step: 1, queried_peers: Vec::new() });
     assert!(step(&mut harness).is_some());
 }
 
@@ -231,7 +236,7 @@ fn script_waits_while_viewer_does_something_else() {
     assert_eq!(harness.perform(Action::Submit), ["get other"]);
     harness.start_query(1, Kind::Get);
     harness.finish_query(1);
-    harness.perform(Action::View(5));
+    harness.perform(Action::ShowView(5));
     harness.perform(Action::Back);
     assert_eq!(harness.press_enter(), ["pause", "put greeting hello"]);
     harness.start_query(2, Kind::Put);
@@ -241,28 +246,32 @@ fn script_waits_while_viewer_does_something_else() {
     harness.finish_query(3);
     assert_eq!(harness.press_enter(), NO_COMMANDS, "the script's query runs on by itself");
     harness.finish_query(2);
-    harness.perform(Action::ToPrompt);
+    harness.perform(Action::FocusPrompt);
     assert_eq!(
-        harness.ui.script_line(),
+        harness.ui.suggested_script_line(),
         Some("put greeting hello"),
         "the viewer has not seen its steps, so the query is offered again"
     );
     harness.press_enter();
     harness.start_query(4, Kind::Put);
-    assert_eq!(harness.perform(Action::Pause), ["resume"]);
+    assert_eq!(harness.perform(Action::TogglePause), ["resume"]);
     harness.finish_query(4);
-    harness.perform(Action::ToPrompt);
-    assert_eq!(harness.ui.script_line(), Some("kill holders:half"));
+    harness.perform(Action::FocusPrompt);
+    assert_eq!(harness.ui.suggested_script_line(), Some("kill holders:half"));
 }
 
 #[test]
 fn suggestion_can_be_changed_or_typed() {
     let mut harness = Harness::new();
-    harness.perform(Action::TakeScriptLine);
+    harness.perform(Action::EditScriptLine);
     assert_eq!(harness.ui.prompt.line(), "put greeting hello");
     harness.perform(Action::Paste(" all".to_owned()));
     assert_eq!(harness.perform(Action::Submit), ["put greeting hello all"]);
-    assert_eq!(harness.ui.script_line(), Some("put greeting hello"), "another command does not advance the script");
+    assert_eq!(
+        harness.ui.suggested_script_line(),
+        Some("put greeting hello"),
+        "another command does not advance the script"
+    );
     harness.perform(Action::Paste("put greeting hello".to_owned()));
     assert_eq!(harness.perform(Action::Submit), ["pause", "put greeting hello"]);
 }
@@ -275,10 +284,10 @@ fn escape_ends_script_and_resumes_queries() {
     assert_eq!(harness.perform(Action::Back), NO_COMMANDS, "Esc has to be pressed twice");
     assert_eq!(harness.perform(Action::Back), ["resume"]);
     assert_eq!(harness.caption(), None);
-    assert_eq!(harness.ui.script_line(), None);
+    assert_eq!(harness.ui.suggested_script_line(), None);
     harness.perform(Action::Paste("script again".to_owned()));
     assert_eq!(harness.perform(Action::Submit), NO_COMMANDS);
-    assert_eq!(harness.ui.script_line(), Some("put greeting hello"));
+    assert_eq!(harness.ui.suggested_script_line(), Some("put greeting hello"));
 }
 
 #[test]
@@ -286,7 +295,7 @@ fn tour_begins_with_key_far_from_this_node() {
     for seed in 0..20 {
         let me = Key::new(format!("node {seed}")).position();
         let script = Script::tour(&me, 4);
-        let line = script.cue().expect("the tour should start with a command").line.clone();
+        let line = script.current_cue().expect("the tour should start with a command").line.clone();
         let key = line.split(' ').nth(1).expect("put KEY VALUE");
         assert_eq!(Key::new(key).position().common_prefix(&me), 0, "{line}");
     }
@@ -302,13 +311,13 @@ fn wrong_answer_to_question_is_cleared_and_explained() {
         let effect = harness.update(Action::Submit);
         assert_eq!(effect, None, "{typed}");
         assert_eq!(harness.ui.prompt.line(), stays, "{typed}");
-        let remark = harness.ui.remark.as_ref().map(|remark| remark.text.as_str());
+        let remark = harness.ui.status.as_ref().map(|remark| remark.text.as_str());
         assert_eq!(remark.is_some_and(|text| text.starts_with("type a number")), stays.is_empty(), "{typed}");
     }
     harness.ui.prompt.clear();
     harness.perform(Action::Paste("0".to_owned()));
     harness.perform(Action::Submit);
-    assert_eq!(harness.ui.script_line(), Some("put a b"), "a number is an answer");
+    assert_eq!(harness.ui.suggested_script_line(), Some("put a b"), "a number is an answer");
 }
 
 #[test]
@@ -319,7 +328,7 @@ fn steps_after_the_last_guess_have_a_caption() {
     harness.start_query(1, Kind::Closest);
     assert_eq!(harness.press_enter(), NO_COMMANDS, "the viewer can guess");
     assert_eq!(harness.perform(Action::Back), ["step"]);
-    let script = harness.ui.caption().expect("its query runs");
+    let script = harness.ui.active_script().expect("its query runs");
     assert!(!script.wants_guess(), "{:?}", script.caption());
     assert_ne!(script.caption().concat(), "");
 }
@@ -328,7 +337,7 @@ fn steps_after_the_last_guess_have_a_caption() {
 fn presenter_key_ends_guess_and_makes_step() {
     let next = Action::MovePage(1);
     let mut harness = Harness::new();
-    harness.ui.presents = true;
+    harness.ui.is_presenting = true;
     harness.ui.script = Some(Script::new(&["closest a", "guess"]));
     assert_eq!(harness.perform(next.clone()), ["pause", "closest a"]);
     harness.start_query(1, Kind::Closest);
@@ -336,14 +345,14 @@ fn presenter_key_ends_guess_and_makes_step() {
     assert_eq!(harness.perform(next.clone()), ["step"]);
 
     let mut typed = Harness::new();
-    typed.ui.presents = true;
+    typed.ui.is_presenting = true;
     typed.ui.script = None;
     typed.apply(&Event::Paused);
     typed.start_query(1, Kind::Closest);
     typed.perform(Action::Paste("guess".to_owned()));
     assert_eq!(typed.perform(Action::Submit), NO_COMMANDS);
     assert_eq!(typed.perform(next), vec!["step".to_owned()]);
-    assert_eq!(typed.ui.page(), None);
+    assert_eq!(typed.ui.top_page(), None);
 }
 
 #[test]
@@ -351,9 +360,9 @@ fn first_enter_without_number_answers_no_question() {
     let mut harness = Harness::new();
     harness.ui.script = Some(Script::new(&["quiz peers How many nodes do you know?", "put a b"]));
     harness.press_enter();
-    assert_eq!(harness.ui.script_line(), None, "it may have been meant for the lookup before");
+    assert_eq!(harness.ui.suggested_script_line(), None, "it may have been meant for the lookup before");
     harness.press_enter();
-    assert_eq!(harness.ui.script_line(), Some("put a b"));
+    assert_eq!(harness.ui.suggested_script_line(), Some("put a b"));
 }
 
 /// Starting a lesson ends the current network, and Enter is easily pressed once too often.
@@ -374,13 +383,13 @@ fn end_of_tour_ignores_enter_for_a_moment_and_then_starts_lesson() {
             break;
         }
     }
-    assert_eq!(harness.update(Action::Accept), None);
-    assert_eq!(harness.update(Action::Accept), None);
+    assert_eq!(harness.update(Action::AdvanceScript), None);
+    assert_eq!(harness.update(Action::AdvanceScript), None);
 
     harness.now += Duration::from_secs(2);
-    harness.perform(Action::ToPrompt);
-    let effect = harness.update(Action::Accept);
-    assert!(matches!(effect, Some(Effect::Learn(_))), "{effect:?}");
+    harness.perform(Action::FocusPrompt);
+    let effect = harness.update(Action::AdvanceScript);
+    assert!(matches!(effect, Some(Effect::StartLesson(_))), "{effect:?}");
 }
 
 #[test]
@@ -397,12 +406,12 @@ fn command_typed_after_escape_leaves_queries_paused() {
     let mut harness = Harness::new();
     harness.apply(&Event::Paused);
     harness.perform(Action::Help);
-    assert_eq!(harness.update(Action::Pause), None);
-    assert!(harness.ui.is_waiting());
+    assert_eq!(harness.update(Action::TogglePause), None);
+    assert!(harness.ui.needs_ticks());
     assert_eq!(harness.perform(Action::Edit(InputRequest::InsertChar('u'))), NO_COMMANDS);
     assert_eq!(harness.ui.prompt.line(), "pu");
     assert_eq!(harness.ui.pages.len(), 0);
     harness.perform(Action::ClearOrQuit);
     harness.perform(Action::Help);
-    assert_eq!(harness.perform(Action::Pause), ["resume"], "no letter followed");
+    assert_eq!(harness.perform(Action::TogglePause), ["resume"], "no letter followed");
 }

@@ -74,7 +74,7 @@ fn render(caption: &Caption) -> String {
 }
 
 fn render_span(span: &CaptionSpan) -> String {
-    let mut html = svg::escape(&text::clean_cut(&span.text, MAX_PARAGRAPH_WIDTH));
+    let mut html = svg::escape(&text::escape_truncated(&span.text, MAX_PARAGRAPH_WIDTH));
     if span.code {
         html = format!("<code>{html}</code>");
     }
@@ -82,7 +82,7 @@ fn render_span(span: &CaptionSpan) -> String {
         html = format!("<em>{html}</em>");
     }
     if let Some(url) = span.link.as_deref().filter(|url| markup::is_web_url(url)) {
-        let url = svg::escape(&text::clean(url)).replace('"', "&quot;");
+        let url = svg::escape(&text::escape(url)).replace('"', "&quot;");
         html = format!("<a href=\"{url}\" rel=noreferrer>{html}</a>");
     }
     html

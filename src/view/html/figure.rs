@@ -30,7 +30,7 @@ pub(super) fn render(scene: &Scene) -> String {
 /// Returns whether a page or pane that a command has opened takes the place of the diagram.
 pub(super) fn shows_page_or_pane(scene: &Scene) -> bool {
     let ui = scene.ui;
-    match ui.page() {
+    match ui.top_page() {
         // Unlike the panes, pages do not hide the answer of a quiz.
         Some(_) => !ui.is_guessing() && scene.quiz().is_none(),
         None => is_body_covered(ui) && ui.pane != Pane::Queries,
@@ -45,10 +45,10 @@ pub(super) fn shows_lesson_figure(scene: &Scene) -> bool {
 fn render_form(scene: &Scene, columns: u16) -> String {
     let ui = scene.ui;
     let mut legend = Legend::default();
-    let followed = ui.followed(scene.state).filter(|_| !shows_lesson_figure(scene));
+    let followed = ui.followed_query(scene.state).filter(|_| !shows_lesson_figure(scene));
 
     let buffer = if shows_page_or_pane(scene) {
-        let has_map = ui.page().is_none() && matches!(ui.pane, Pane::Buckets | Pane::Nodes);
+        let has_map = ui.top_page().is_none() && matches!(ui.pane, Pane::Buckets | Pane::Nodes);
         let size = Size::new(columns, if has_map { MAP_HEIGHT } else { PAGE_HEIGHT });
         capture::render_cropped(size, |canvas, area| draw_page_or_pane(canvas, area, scene))
     } else if let Some(mut diagram) = followed.and_then(|query| lookup::Diagram::with_all_names(scene, query, columns))

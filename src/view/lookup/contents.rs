@@ -17,7 +17,7 @@ use kadscope_engine::{
     dht::{Kind, PeerId},
     state::{
         Lookup, Query,
-        lookup::{Hop, Storing},
+        lookup::{LookupPeer, StoreStatus},
     },
 };
 
@@ -48,14 +48,14 @@ pub(super) fn build_grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid 
 
         let has_referrals = matches!(column.kind, ColumnKind::Requests | ColumnKind::Next);
         for (distance, peer, state) in peers {
-            let hop = if has_referrals { lookup.hops.get(&distance) } else { None };
+            let hop = if has_referrals { lookup.peers.get(&distance) } else { None };
             let name = match column.kind {
                 ColumnKind::ThisNode => " you".to_owned(),
                 _ if peer == me => "you".to_owned(),
                 _ => names::short(scene, &peer),
             };
             let is_on_path = column.kind == ColumnKind::ThisNode || hop.is_some() && path.contains(&peer);
-            let referrer = hop.map(|hop| hop.source.unwrap_or(me));
+            let referrer = hop.map(|hop| hop.referrer.unwrap_or(me));
             let cpl = distance.leading_zeros();
             let row = rows.entry(cpl).or_insert_with(|| empty_row(cpl, columns.len()));
             row.cells[index].push(Mark { peer, state, name, referrer, is_on_path });
@@ -73,9 +73,9 @@ pub(super) fn build_grid(scene: &Scene, query: &Query, lookup: &Lookup) -> Grid 
 fn request_columns(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<ColumnContents> {
     let is_stepped = lookup.steps.was_paused();
     let mut by_number: BTreeMap<u16, Vec<(PeerId, PeerState)>> = BTreeMap::new();
-    for hop in lookup.hops.values().filter(|hop| hop.step > 0) {
-        let number = if is_stepped { hop.step } else { hop.hop.saturating_add(1) };
-        by_number.entry(number).or_default().push((hop.peer, PeerState::new(scene, query, lookup, hop)));
+    for hop in lookup.peers.values().filter(|hop| hop.step > 0) {
+        let number = if is_stepped { hop.step } else { hop.depth.saturating_add(1) };
+        by_number.entry(number).or_default().push((hop.id, PeerState::new(scene, query, lookup, hop)));
     }
 
     let unit = if is_stepped { "step" } else { "hop" };
@@ -89,28 +89,28 @@ fn request_columns(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<ColumnC
 /// Returns the column of a guess, or else of the peers that the next step queries.
 fn next_column(scene: &Scene, query: &Query, lookup: &Lookup, next: &[PeerId]) -> Option<ColumnContents> {
     if let Some(guess) = scene.ui.guess().filter(|guess| guess.query == query.id) {
-        let title = if guess.is_open() { "next?" } else { "your guess" };
+        let title = if guess.is_incomplete() { "next?" } else { "your guess" };
         return Some((GridColumn::new(ColumnKind::Guess, title), guessed_peers(guess)));
     }
     if next.is_empty() {
         return None;
     }
     // After the lookup, the next step sends the record to peers that are already in the diagram.
-    let kind = if lookup.ends(scene.now).is_some() { ColumnKind::Holders } else { ColumnKind::Next };
+    let kind = if lookup.end_condition(scene.now).is_some() { ColumnKind::Holders } else { ColumnKind::Next };
     Some((GridColumn::new(kind, "next"), next.iter().map(|peer| (*peer, PeerState::Next)).collect()))
 }
 
 /// Returns the peers that led to the selected peer, or else to the closest one that has responded or is next.
 fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Vec<PeerId> {
-    let selected = match scene.ui.page_row() {
-        Some(Row::Peer(peer)) if !scene.ui.is_guessing() => lookup.hop(&peer),
+    let selected = match scene.ui.selected_page_row() {
+        Some(Row::Peer(peer)) if !scene.ui.is_guessing() => lookup.peer(&peer),
         _ => None,
     };
-    let responder = closest_responder(lookup).map(|hop| hop.peer);
-    let closest = || lookup.hops.values().find(|hop| Some(hop.peer) == responder || next.contains(&hop.peer));
-    let closest_queried = || lookup.hops.values().find(|hop| hop.step > 0);
-    let end: Option<&Hop> = selected.or_else(closest).or_else(closest_queried);
-    end.map_or_else(Vec::new, |end| referral_path(lookup, end).iter().map(|hop| hop.peer).collect())
+    let responder = closest_responder(lookup).map(|hop| hop.id);
+    let closest = || lookup.peers.values().find(|hop| Some(hop.id) == responder || next.contains(&hop.id));
+    let closest_queried = || lookup.peers.values().find(|hop| hop.step > 0);
+    let end: Option<&LookupPeer> = selected.or_else(closest).or_else(closest_queried);
+    end.map_or_else(Vec::new, |end| referral_path(lookup, end).iter().map(|hop| hop.id).collect())
 }
 
 /// Returns a row for each common prefix length that some node has with the key.
@@ -118,12 +118,12 @@ fn highlighted_path(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Vec<Peer
 /// In a demo network, a row stays when all of its nodes stop, so that the other rows keep their places.
 fn empty_rows(scene: &Scene, lookup: &Lookup, column_count: usize) -> BTreeMap<u16, GridRow> {
     let demo = scene.demo;
-    let mut counts: Vec<(u16, usize)> = demo.counts_from(&lookup.target).collect();
+    let mut counts: Vec<(u16, usize)> = demo.running_counts_by_cpl(&lookup.target).collect();
     if !demo.exists() {
-        counts.extend(lookup.hops.values().map(|hop| (hop.cpl, 1)));
-        counts.extend(lookup.dropped_at.iter().map(|(cpl, count)| (*cpl, *count)));
+        counts.extend(lookup.peers.values().map(|hop| (hop.cpl, 1)));
+        counts.extend(lookup.dropped_by_cpl.iter().map(|(cpl, count)| (*cpl, *count)));
     } else if demo.guests.iter().len() > 0 {
-        counts.extend(lookup.hops.values().filter(|hop| demo.guests.contains(&hop.peer)).map(|hop| (hop.cpl, 1)));
+        counts.extend(lookup.peers.values().filter(|hop| demo.guests.contains(&hop.id)).map(|hop| (hop.cpl, 1)));
     }
 
     let mut rows: BTreeMap<u16, GridRow> = BTreeMap::new();
@@ -140,18 +140,18 @@ fn empty_row(cpl: u16, column_count: usize) -> GridRow {
 /// Returns the candidates of an open guess, or the right, wrong and missed peers of a complete one.
 fn guessed_peers(guess: &Guess) -> Vec<(PeerId, PeerState)> {
     let mut peers = Vec::new();
-    for peer in &guess.peers {
-        let state = if guess.is_open() {
+    for peer in &guess.marked {
+        let state = if guess.is_incomplete() {
             PeerState::Guessed
-        } else if guess.is_right(peer) {
+        } else if guess.is_correct(peer) {
             PeerState::GuessedRight
         } else {
             PeerState::GuessedWrong
         };
         peers.push((*peer, state));
     }
-    for peer in guess.choices.iter().filter(|peer| !guess.peers.contains(peer)) {
-        if guess.is_open() {
+    for peer in guess.choices.iter().filter(|peer| !guess.marked.contains(peer)) {
+        if guess.is_incomplete() {
             peers.push((*peer, PeerState::Choice));
         } else if guess.has_missed(peer) {
             peers.push((*peer, PeerState::Missed));
@@ -180,23 +180,23 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, PeerSt
         let state = if Some(&value[..]) == best_value { PeerState::Holder } else { PeerState::OtherValue };
         holders.extend(peers.iter().map(|peer| (peer.unwrap_or(me), state)));
     }
-    for hop in lookup.hops.values() {
-        let state = match hop.store {
-            Some(Storing::Done) => PeerState::Holder,
-            Some(Storing::Asked) => PeerState::Storing,
-            Some(Storing::Failed | Storing::NotSent) => PeerState::Failed,
-            None if hop.has_it && query.kind == Kind::Providers => PeerState::Holder,
+    for hop in lookup.peers.values() {
+        let state = match hop.store_status {
+            Some(StoreStatus::Done) => PeerState::Holder,
+            Some(StoreStatus::Pending) => PeerState::Storing,
+            Some(StoreStatus::Failed | StoreStatus::NotSent) => PeerState::Failed,
+            None if hop.has_record && query.kind == Kind::Providers => PeerState::Holder,
             None => continue,
         };
-        holders.insert(hop.peer, state);
+        holders.insert(hop.id, state);
     }
     if query.kind == Kind::Closest && query.finished.is_some() {
-        holders.extend(lookup.closest().map(|hop| (hop.peer, PeerState::Holder)));
+        holders.extend(lookup.closest_responders().map(|hop| (hop.id, PeerState::Holder)));
     }
     if let Some(copies) = &query.copies {
-        holders.extend(copies.closest.iter().filter(|copy| copy.has).map(|copy| (copy.peer, PeerState::Holder)));
+        holders.extend(copies.closest.iter().filter(|copy| copy.has_record).map(|copy| (copy.peer, PeerState::Holder)));
     }
-    if query.stores > 0 {
+    if query.store_requests > 0 {
         holders.insert(me, PeerState::Holder);
     }
 

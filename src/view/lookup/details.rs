@@ -8,11 +8,13 @@ use ratatui::text::Line;
 use super::{format_oddities, narration};
 use crate::view::{Scene, names, queries, text, writer::PageWriter};
 use kadscope_engine::{
-    dht::{Cause, Kind, PeerId, SignedValue, hex, peers, shown_in, times, without_peer},
+    dht::{
+        Cause, Kind, PeerId, SignedValue, format_peer_count, hex, pluralize, preview_value_with_limit, strip_peer_id,
+    },
     state::{
         Lookup, Query,
-        lookup::{Hop, HopEnd},
-        score::{Score, Why, score},
+        lookup::{LookupEnd, LookupPeer},
+        score::{MissReason, QueryScore, score_query},
     },
 };
 
@@ -24,29 +26,29 @@ const MAX_NAMED_MISSES: usize = 6;
 
 pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -> Vec<Line<'static>> {
     let mut page = PageWriter::new(scene, width);
-    page.title("Details");
+    page.heading("Details");
     if !scene.hides_holders() {
-        page.fact("result", &queries::outcome(scene, query));
+        page.field("result", &queries::outcome(scene, query));
         write_records(&mut page, scene, query);
     }
-    page.known_fact("lookup", narration::progress(scene, query, lookup).map(|sentence| sentence.content));
-    page.fact("requests", &format_counts(scene, query));
-    page.fact("hops", &format_hops(scene, lookup));
+    page.optional_field("lookup", narration::progress(scene, query, lookup).map(|sentence| sentence.content));
+    page.field("requests", &format_counts(scene, query));
+    page.field("hops", &format_hops(scene, lookup));
     if lookup.rounds() > 0 {
-        page.known_fact("time", lookup.time_spent());
+        page.optional_field("time", lookup.time_breakdown());
     }
-    page.known_fact("stalled", format_stalls(lookup));
-    if let Some(score) = score(query, scene.state).filter(|_| !scene.hides_holders()) {
+    page.optional_field("stalled", format_stalls(lookup));
+    if let Some(score) = score_query(query, scene.state).filter(|_| !scene.hides_holders()) {
         write_truth(&mut page, scene, query, &score);
     }
     write_failures(&mut page, scene, lookup);
     write_earlier_lookups(&mut page, query);
     if lookup.dropped > 0 {
-        page.fact("not listed", &format!("{} that the lookup did not query", peers(lookup.dropped)));
+        page.field("not listed", &format!("{} that the lookup did not query", format_peer_count(lookup.dropped)));
     }
     write_origin(&mut page, query);
-    page.fact("quorum", &format!("{} needed", query.needed));
-    page.fact("key hash", &hex(lookup.target.bytes()));
+    page.field("quorum", &format!("{} needed", query.quorum_size));
+    page.field("key hash", &hex(lookup.target.bytes()));
     page.lines
 }
 
@@ -56,29 +58,29 @@ fn write_origin(page: &mut PageWriter, query: &Query) {
         Cause::Automatic if query.kind.asks_each() => "by `copies --every`".to_owned(),
         Cause::Automatic => "automatically".to_owned(),
     };
-    page.fact("started", &format!("{} into the session, {origin}", text::clock(query.started)));
+    page.field("started", &format!("{} into the session, {origin}", text::format_session_time(query.started)));
     if let Some(call) = &query.call {
-        page.known_fact("called from", call.source.as_ref());
-        page.fact("kad's query ID", &call.kad);
+        page.optional_field("called from", call.source.as_ref());
+        page.field("kad's query ID", &call.kad);
     }
 }
 
 fn format_counts(scene: &Scene, query: &Query) -> String {
     let counts = query.counts(scene.now);
-    let unfinished = match query.lookup().and_then(|lookup| lookup.end) {
-        Some(HopEnd::ClosestAnswered) => "not needed",
-        Some(HopEnd::NoPeersLeft | HopEnd::OutOfTime) => "abandoned",
-        None if query.stores > 0 => "not needed",
+    let unfinished = match query.lookup().and_then(|lookup| lookup.end_reason) {
+        Some(LookupEnd::ClosestResponded) => "not needed",
+        Some(LookupEnd::NoPeersLeft | LookupEnd::TimedOut) => "abandoned",
+        None if query.store_requests > 0 => "not needed",
         None => "waiting",
     };
 
-    let mut parts = vec![format!("{} sent", counts.asked), format!("{} responded", counts.answered)];
+    let mut parts = vec![format!("{} sent", counts.requests), format!("{} responded", counts.responses)];
     for (count, label) in [
-        (counts.failed, "failed"),
+        (counts.failures, "failed"),
         (counts.clients, "not serving this DHT"),
-        (counts.silent, "without a response"),
-        (counts.open, unfinished),
-        (counts.late, "of those responded late"),
+        (counts.timed_out, "without a response"),
+        (counts.pending, unfinished),
+        (counts.late_responses, "of those responded late"),
     ] {
         if count > 0 {
             parts.push(format!("{count} {label}"));
@@ -100,14 +102,14 @@ fn format_hops(scene: &Scene, lookup: &Lookup) -> String {
 }
 
 fn format_stalls(lookup: &Lookup) -> Option<String> {
-    let first = text::duration(lookup.stalls.first()?.since(lookup.started));
+    let first = text::format_short_duration(lookup.stalls.first()?.since(lookup.started));
     let later = match lookup.stalls.len() - 1 {
         0 => String::new(),
         1 => " and once more later".to_owned(),
         count => format!(" and {count} more times"),
     };
-    let responses = times(lookup.alpha, "response");
-    let limit = lookup.wanted.max(lookup.alpha);
+    let responses = pluralize(lookup.alpha, "response");
+    let limit = lookup.num_results.max(lookup.alpha);
     Some(format!(
         "after {first}{later}: {responses} in a row had no closer peer, so up to {limit} requests ran at once"
     ))
@@ -115,26 +117,26 @@ fn format_stalls(lookup: &Lookup) -> Option<String> {
 
 fn write_records(page: &mut PageWriter, scene: &Scene, query: &Query) {
     if query.values.len() > 1 {
-        page.fact("conflict", &format!("the holders returned {} different values", query.values.len()));
+        page.field("conflict", &format!("the holders returned {} different values", query.values.len()));
     }
     for (value, holders) in &query.values {
-        let signed = SignedValue::of(&query.key, value).map(|signed| signed.in_words(query.started_at));
-        page.fact("value", &signed.unwrap_or_else(|| shown_in(value, MAX_VALUE_LENGTH)));
+        let signed = SignedValue::decode(&query.key, value).map(|signed| signed.describe(query.wall_clock_start));
+        page.field("value", &signed.unwrap_or_else(|| preview_value_with_limit(value, MAX_VALUE_LENGTH)));
         let name = |holder: &Option<PeerId>| holder.map_or("this node".to_owned(), |peer| names::full(scene, &peer));
-        page.fact("held by", &holders.iter().map(name).collect::<Vec<_>>().join(", "));
+        page.field("held by", &holders.iter().map(name).collect::<Vec<_>>().join(", "));
     }
     if !query.providers.is_empty() {
-        page.fact("providers", &format_peers(scene, query.providers.iter(), query.more_providers));
+        page.field("providers", &format_peers(scene, query.providers.iter(), query.dropped_providers));
     }
-    if query.without_address > 0 {
-        let providers = times(query.without_address as usize, "provider");
-        page.fact("not counted", &format!("{providers} without an address, which kad could not query"));
+    if query.providers_without_address > 0 {
+        let providers = pluralize(query.providers_without_address as usize, "provider");
+        page.field("not counted", &format!("{providers} without an address, which kad could not query"));
     }
-    if query.stores > 0 {
-        page.fact("stored on", &format_peers(scene, query.stored.iter(), 0));
+    if query.store_requests > 0 {
+        page.field("stored on", &format_peers(scene, query.stored_at.iter(), 0));
     }
     if !query.outcome.closest.is_empty() {
-        page.fact("closest", &format_peers(scene, query.outcome.closest.iter(), 0));
+        page.field("closest", &format_peers(scene, query.outcome.closest.iter(), 0));
     }
 }
 
@@ -149,63 +151,63 @@ fn format_peers<'a>(scene: &Scene, peers: impl Iterator<Item = &'a PeerId>, unli
 }
 
 /// Compares the lookup with the actual state of the demo network, or with a crawl.
-fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &Score) {
-    let mut closest = format!("{} of {} found{}", score.found, score.of, score.among);
-    if score.is_near {
+fn write_truth(page: &mut PageWriter, scene: &Scene, query: &Query, score: &QueryScore) {
+    let mut closest = format!("{} of {} found{}", score.found, score.closest_count, score.population);
+    if score.is_local_among_closest {
         closest.push_str(". This node is among the closest too, but a response never includes the requester");
     }
-    page.fact("true closest", &closest);
+    page.field("true closest", &closest);
     match query.kind {
-        Kind::Get | Kind::Put | Kind::Republish | Kind::Replicate => page.fact("live copies", &score.copies_text()),
-        Kind::Provide | Kind::Providers | Kind::Reprovide => page.fact("provider records", &score.copies_text()),
+        Kind::Get | Kind::Put | Kind::Republish | Kind::Replicate => page.field("live copies", &score.format_copies()),
+        Kind::Provide | Kind::Providers | Kind::Reprovide => page.field("provider records", &score.format_copies()),
         Kind::Closest | Kind::Copies | Kind::ProviderCopies | Kind::Bootstrap => {}
     }
 
-    let mut by_reason: BTreeMap<(Why, bool), Vec<PeerId>> = BTreeMap::new();
+    let mut by_reason: BTreeMap<(MissReason, bool), Vec<PeerId>> = BTreeMap::new();
     for (peer, reason) in &score.missed {
         by_reason.entry((*reason, is_cut_off(scene, peer))).or_default().push(*peer);
     }
     for ((reason, is_cut_off), peers) in by_reason {
         let reason = match reason {
-            Why::Unheard => "not returned by any peer".to_owned(),
-            Why::NotAsked => "known, but not queried".to_owned(),
-            Why::Silent => "no response".to_owned(),
-            Why::Late => "responded too late".to_owned(),
-            Why::Failed(failure) => format!("failed: {failure}"),
+            MissReason::NotDiscovered => "not returned by any peer".to_owned(),
+            MissReason::NotQueried => "known, but not queried".to_owned(),
+            MissReason::NoResponse => "no response".to_owned(),
+            MissReason::LateResponse => "responded too late".to_owned(),
+            MissReason::Failed(failure) => format!("failed: {failure}"),
         };
         let partition = if is_cut_off { "; now behind a partition" } else { "" };
-        page.fact("missed", &format!("{} ({reason}{partition})", names::several(scene, &peers, MAX_NAMED_MISSES)));
+        page.field("missed", &format!("{} ({reason}{partition})", names::format_list(scene, &peers, MAX_NAMED_MISSES)));
     }
 }
 
 /// Returns whether a partition currently separates a peer from this node.
 fn is_cut_off(scene: &Scene, peer: &PeerId) -> bool {
-    let side = |peer: &PeerId| scene.demo.number(peer).map_or(0, |index| scene.demo.nodes[index].side);
+    let side = |peer: &PeerId| scene.demo.index_of(peer).map_or(0, |index| scene.demo.nodes[index].partition);
     side(peer) != side(&scene.state.session.peer)
 }
 
 fn write_failures(page: &mut PageWriter, scene: &Scene, lookup: &Lookup) {
-    let notable = lookup.hops.values().filter(|hop| hop.failure.is_some() || !hop.odd.is_empty());
+    let notable = lookup.peers.values().filter(|hop| hop.failure.is_some() || !hop.anomalies.is_empty());
     for hop in notable.take(MAX_LISTED_FAILURES) {
-        let name = names::full(scene, &hop.peer);
+        let name = names::full(scene, &hop.id);
         if let Some(failure) = &hop.failure {
-            page.fact("failed", &format!("{name}: {failure}{}", format_whereabouts(scene, hop).unwrap_or_default()));
+            page.field("failed", &format!("{name}: {failure}{}", format_whereabouts(scene, hop).unwrap_or_default()));
         }
-        if !hop.odd.is_empty() {
-            page.fact("odd response", &format!("{name}: {}", format_oddities(&hop.odd)));
+        if !hop.anomalies.is_empty() {
+            page.field("odd response", &format!("{name}: {}", format_oddities(&hop.anomalies)));
         }
     }
 }
 
 /// Returns the addresses at which a real peer could not be reached, and what is wrong with them.
-fn format_whereabouts(scene: &Scene, hop: &Hop) -> Option<String> {
+fn format_whereabouts(scene: &Scene, hop: &LookupPeer) -> Option<String> {
     let state = scene.state;
     if state.session.is_demo() {
         return None;
     }
-    let peer = state.peers.get(&hop.peer)?;
-    if peer.stranger
-        && let Some(protocol) = peer.kademlia()
+    let peer = state.peers.get(&hop.id)?;
+    if peer.is_foreign_server
+        && let Some(protocol) = peer.kademlia_protocol()
     {
         return Some(format!(". It serves another DHT: {protocol}"));
     }
@@ -214,8 +216,8 @@ fn format_whereabouts(scene: &Scene, hop: &Hop) -> Option<String> {
     }
 
     let addresses: Vec<String> =
-        peer.addresses.iter().map(|address| without_peer(address.clone()).to_string()).collect();
-    let problem = match state.loopback_only(&hop.peer) {
+        peer.addresses.iter().map(|address| strip_peer_id(address.clone()).to_string()).collect();
+    let problem = match state.loopback_only_advice(&hop.id) {
         Some(problem) if !hop.is_client() => format!(". It {problem}"),
         _ => String::new(),
     };
@@ -226,15 +228,16 @@ fn format_whereabouts(scene: &Scene, hop: &Hop) -> Option<String> {
 fn write_earlier_lookups(page: &mut PageWriter, query: &Query) {
     let Some((_, earlier)) = query.lookups.split_last() else { return };
     for (index, lookup) in earlier.iter().enumerate() {
-        let queried = lookup.hops.values().filter(|hop| hop.asked.is_some()).count();
-        let known = lookup.hops.len() + lookup.dropped;
-        let hops = times(lookup.rounds().into(), "hop");
-        let duration = lookup.ended.map(|end| format!(" in {}", text::duration(end.since(lookup.started))));
-        let shared = times(lookup.closest().next().map_or(0, |hop| hop.cpl).into(), "bit");
+        let queried = lookup.peers.values().filter(|hop| hop.requested_at.is_some()).count();
+        let known = lookup.peers.len() + lookup.dropped;
+        let hops = pluralize(lookup.rounds().into(), "hop");
+        let duration =
+            lookup.ended.map(|end| format!(" in {}", text::format_short_duration(end.since(lookup.started))));
+        let shared = pluralize(lookup.closest_responders().next().map_or(0, |hop| hop.cpl).into(), "bit");
         let summary = format!(
             "queried {queried} of {known} peers, {hops}{}; the closest shares {shared}",
             duration.unwrap_or_default()
         );
-        page.fact(&format!("lookup {}", index + 1), &summary);
+        page.field(&format!("lookup {}", index + 1), &summary);
     }
 }

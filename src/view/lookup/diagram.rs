@@ -177,8 +177,8 @@ impl<'a> Diagram<'a> {
         match self.query.kind {
             Kind::Bootstrap if lookups > 1 => format!("a random key (lookup {lookups} of this bootstrap)"),
             Kind::Bootstrap => "hash of this node's ID".to_owned(),
-            _ if self.query.peer.is_some() => format!("hash of {}", self.query.target()),
-            _ => format!("hash of “{}”", self.query.called()),
+            _ if self.query.target_peer.is_some() => format!("hash of {}", self.query.format_target()),
+            _ => format!("hash of “{}”", self.query.format_short_target()),
         }
     }
 
@@ -224,7 +224,7 @@ impl<'a> Diagram<'a> {
             theme.quiet
         } else if piece.kind == PieceKind::Count {
             mark.state.style(theme)
-        } else if ui.page_row() == Some(Row::Peer(mark.peer)) {
+        } else if ui.selected_page_row() == Some(Row::Peer(mark.peer)) {
             theme.selected
         } else if mark.is_on_path {
             mark.state.style(theme).patch(theme.strong)
@@ -236,11 +236,11 @@ impl<'a> Diagram<'a> {
         let area = canvas.print(clip, x, y, &[Span::raw(separator), Span::styled(word, style)]);
 
         if piece.kind == PieceKind::Peer && mark.peer != state.session.peer {
-            let target = match ui.page() {
+            let target = match ui.top_page() {
                 Some(_) => ClickTarget::PageRow(Row::Peer(mark.peer), None),
                 None => ClickTarget::Lookup(self.query.id, Some(mark.peer)),
             };
-            canvas.on_click(area, target);
+            canvas.add_click_target(area, target);
         }
         area.right()
     }
@@ -282,6 +282,6 @@ pub(super) fn key_spans(
 ) -> Vec<Span<'static>> {
     let theme = scene.theme;
     let bits = format!("{}…  ", bits::format_bits(key.bytes(), bit_count.next_multiple_of(4)));
-    let description = text::clean_key(description, width.saturating_sub(INDENT + text::width(&bits)));
+    let description = text::escape_key(description, width.saturating_sub(INDENT + text::width(&bits)));
     vec![Span::styled("◆ ", theme.mark), Span::styled(bits, theme.strong), Span::styled(description, theme.quiet)]
 }

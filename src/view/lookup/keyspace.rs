@@ -21,14 +21,17 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, key:
     let target = key.position();
     let closest = demo.closest(&target, state.session.k, Some(&state.session.peer));
 
-    let rows =
-        demo.counts_from(&target).map(|(cpl, node_count)| GridRow { cpls: cpl..=cpl, node_count, cells: Vec::new() });
+    let rows = demo.running_counts_by_cpl(&target).map(|(cpl, node_count)| GridRow {
+        cpls: cpl..=cpl,
+        node_count,
+        cells: Vec::new(),
+    });
     let mut grid = Grid::new(Vec::new(), rows.collect());
     let (header, body) = split_top(area, 2);
     grid.fit_height(body.height.into());
     let prefix_bits = grid.rows.last().map_or(0, |row| row.cpls.end() + 1).clamp(6, KEY_BITS);
     let prefix_width = 2 + bits::width(prefix_bits);
-    let description = format!("hash of “{}”", name::spoken(key));
+    let description = format!("hash of “{}”", name::display_key(key));
     canvas.print(header, area.x, area.y, &key_spans(scene, &target, prefix_bits, &description, area.width.into()));
     let titles = format!("{:prefix_width$}{:>COUNT_WIDTH$}", "  prefix", "nodes");
     canvas.print(header, area.x, area.y + 1, &[Span::styled(titles, theme.quiet)]);

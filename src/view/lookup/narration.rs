@@ -8,10 +8,10 @@ use crate::{
     view::{Scene, names, queries, text::first_sentence},
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId, SignedValue, peers, times, value_in_words},
+    dht::{Kind, PeerId, SignedValue, describe_record_value, format_peer_count, pluralize},
     state::{
         Lookup, Query,
-        lookup::{HopEnd, Rule, Stage},
+        lookup::{LookupEnd, PeerStage, StepReason},
     },
 };
 
@@ -22,16 +22,16 @@ const MAX_NAMED: usize = 4;
 pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<Span<'static>> {
     let Scene { ui, theme, .. } = *scene;
     if let Some(guess) = ui.guess().filter(|guess| guess.query == query.id) {
-        let ending = if !guess.is_open() {
+        let ending = if !guess.is_incomplete() {
             "."
-        } else if ui.presents {
+        } else if ui.is_presenting {
             ". Press PageDown to skip."
         } else if ui.script.as_ref().is_some_and(Script::is_guessing) {
             ". Press Esc to skip."
         } else {
             ". Press Esc to cancel."
         };
-        return vec![Span::styled(guess.said(scene.demo) + ending, theme.strong)];
+        return vec![Span::styled(guess.status_text(scene.demo) + ending, theme.strong)];
     }
 
     let mut sentences = Vec::new();
@@ -48,13 +48,13 @@ pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) 
 pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
     let Some(lookup) = query.lookup() else { return String::new() };
     let explanation = explain(scene, query, lookup).unwrap_or_default();
-    if lookup.awaited_at(scene.now) > 0 {
+    if lookup.awaited_responses(scene.now) > 0 {
         return explanation;
     }
     match lookup.steps.last {
         0 => {
             let bucket = lookup.target.common_prefix(&scene.state.position);
-            let first = peers(query.next_asks(scene.now).len());
+            let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
                 "Your routing table sorts the nodes you know into buckets. The lookup starts from bucket #{bucket} (◆), \
                  which covers the key: you will ask {first} from it (▸) for nodes closer to the key."
@@ -69,7 +69,7 @@ pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
 fn outcome_sentence(scene: &Scene, query: &Query) -> String {
     let outcome = queries::outcome(scene, query);
     // Such a result ends with what the program got, and there may be no notice that shows it.
-    let is_shown_whole = query.is_past() || query.is_partly_seen();
+    let is_shown_whole = query.finished_before_attach() || query.is_partly_observed();
     as_sentence(if is_shown_whole { &outcome } else { first_sentence(&outcome) })
 }
 
@@ -82,7 +82,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     let is_finished = query.finished.is_some();
     let outcome = || outcome_sentence(scene, query);
     match query.kind {
-        _ if is_finished && (query.is_past() || query.is_partly_seen()) => Some(outcome()),
+        _ if is_finished && (query.finished_before_attach() || query.is_partly_observed()) => Some(outcome()),
         Kind::Get => found_value(scene, query),
         Kind::Providers if query.providers.is_empty() => None,
         Kind::Providers => {
@@ -92,7 +92,7 @@ fn result(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         _ if !is_finished => None,
         Kind::Put | Kind::Republish | Kind::Replicate => Some(stored_value(scene, query, lookup)),
         Kind::Provide | Kind::Reprovide => {
-            Some(format!("Announced to {}.", closest_phrase(query.stored.len(), lookup)))
+            Some(format!("Announced to {}.", closest_phrase(query.stored_at.len(), lookup)))
         }
         Kind::Closest => Some(found_closest(scene, query, lookup)),
         Kind::Copies | Kind::ProviderCopies | Kind::Bootstrap => Some(outcome()),
@@ -104,8 +104,8 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
     let (_, holders) = query.values.iter().find(|(other, _)| other == value)?;
     let holders: Vec<PeerId> = holders.iter().map(|peer| peer.unwrap_or(scene.state.session.peer)).collect();
 
-    let mut text = value_in_words(&query.key, value, query.started_at);
-    if SignedValue::of(&query.key, value).is_none() {
+    let mut text = describe_record_value(&query.key, value, query.wall_clock_start);
+    if SignedValue::decode(&query.key, value).is_none() {
         text = format!("“{text}”");
     }
     let conflict = if query.values.len() > 1 { " Other peers have a different value." } else { "" };
@@ -113,7 +113,7 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
 }
 
 fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
-    let stored: Vec<PeerId> = query.stored.iter().copied().collect();
+    let stored: Vec<PeerId> = query.stored_at.iter().copied().collect();
     let attackers: Vec<PeerState> =
         stored.iter().filter_map(|peer| PeerState::of_attacker(scene, query, peer)).collect();
     let attacker_noun = if attackers.contains(&PeerState::Sybil) { "sybil" } else { "liar" };
@@ -123,7 +123,7 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
         let own_copy = if query.kind == Kind::Replicate { "" } else { " and on this node" };
         format!("Stored on {recipients}{own_copy}.{}", stopped_since(scene, &stored))
     } else {
-        format!("Acknowledged by {recipients}, but {} (▲) discarded it.", times(attackers.len(), attacker_noun))
+        format!("Acknowledged by {recipients}, but {} (▲) discarded it.", pluralize(attackers.len(), attacker_noun))
     };
     match query.region.map_or(0, |region| region.acknowledged) {
         0 => sentence,
@@ -132,10 +132,10 @@ fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
 }
 
 fn found_closest(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
-    if let Some(peer) = query.peer.filter(|peer| lookup.hop(peer).is_some()) {
+    if let Some(peer) = query.target_peer.filter(|peer| lookup.peer(peer).is_some()) {
         return format!("Found {}.", names::short(scene, &peer));
     }
-    let closest: Vec<PeerId> = lookup.closest().map(|hop| hop.peer).collect();
+    let closest: Vec<PeerId> = lookup.closest_responders().map(|hop| hop.id).collect();
     match closest.len() {
         1 => format!("The closest peer is {}.", list(scene, &closest)),
         count @ 2..=MAX_NAMED => format!("The {count} closest peers are {}.", list(scene, &closest)),
@@ -156,8 +156,8 @@ fn stopped_since(scene: &Scene, peers: &[PeerId]) -> String {
 
 /// Returns a phrase for `count` of the closest peers that responded.
 fn closest_phrase(count: usize, lookup: &Lookup) -> String {
-    match lookup.closest().count() {
-        total if total < count || total < lookup.wanted && total == count => peers(count),
+    match lookup.closest_responders().count() {
+        total if total < count || total < lookup.num_results && total == count => format_peer_count(count),
         1 if count == 1 => "the closest peer".to_owned(),
         total if total == count => format!("the {count} closest peers"),
         total => format!("{count} of the {total} closest peers"),
@@ -167,7 +167,7 @@ fn closest_phrase(count: usize, lookup: &Lookup) -> String {
 /// Lists a few peers by name, or gives the number of many.
 fn list(scene: &Scene, listed: &[PeerId]) -> String {
     if listed.len() > MAX_NAMED {
-        return peers(listed.len());
+        return format_peer_count(listed.len());
     }
     let names: Vec<String> = listed.iter().map(|peer| names::short(scene, peer)).collect();
     match names.split_last() {
@@ -199,33 +199,33 @@ fn as_sentence(text: &str) -> String {
 
 /// Returns which rule the lookup breaks, or else why it continues or has ended.
 pub(super) fn progress(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<Span<'static>> {
-    let broken = scene.state.broken_by(query);
+    let broken = scene.state.visible_violations(query);
     let Some(first) = broken.first() else { return explain(scene, query, lookup).map(Span::raw) };
     let opening =
         if broken.len() > 1 { "This lookup breaks several rules. First, it" } else { "This lookup breaks a rule: it" };
-    let violation = first.text(|peer| names::short(scene, peer));
+    let violation = first.describe(|peer| names::short(scene, peer));
     Some(Span::styled(as_sentence(&format!("{opening} {violation}")), scene.theme.bad))
 }
 
 fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
     let Scene { state, now, .. } = *scene;
-    if query.is_past() {
+    if query.finished_before_attach() {
         return Some("The query ended before kadscope attached, so its requests are unknown.".to_owned());
     }
-    if query.began_before_window() {
+    if query.started_before_attach() {
         return Some("The query began before kadscope attached, so its first requests are unknown.".to_owned());
     }
     if query.finished.is_some()
-        && let Some(end) = lookup.end
+        && let Some(end) = lookup.end_reason
     {
         return Some(explain_end(query, lookup, end));
     }
-    if query.stores > 0 {
-        let recipients = closest_phrase(query.stores as usize, lookup);
+    if query.store_requests > 0 {
+        let recipients = closest_phrase(query.store_requests as usize, lookup);
         return Some(if query.kind.is_provide() {
-            format!("Announcing this node to {recipients}: {} sent so far.", query.stored.len())
+            format!("Announcing this node to {recipients}: {} sent so far.", query.stored_at.len())
         } else {
-            format!("Sending the value to {recipients}: {} acknowledged so far.", query.stored.len())
+            format!("Sending the value to {recipients}: {} acknowledged so far.", query.stored_at.len())
         });
     }
     if state.session.disjoint_paths {
@@ -235,33 +235,33 @@ fn explain(scene: &Scene, query: &Query, lookup: &Lookup) -> Option<String> {
         return Some(explain_running(query, lookup));
     }
 
-    let awaited = lookup.awaited_at(now);
+    let awaited = lookup.awaited_responses(now);
     if awaited > 0 {
-        return Some(format!("Waiting for {}…", times(awaited, "response")));
+        return Some(format!("Waiting for {}…", pluralize(awaited, "response")));
     }
-    let next = query.next_asks(now);
+    let next = query.next_recipients(now);
     if scene.hides_next_step() && !next.is_empty() {
         return None;
     }
     Some(explain_next_step(scene, query, lookup, &next))
 }
 
-fn explain_end(query: &Query, lookup: &Lookup, end: HopEnd) -> String {
+fn explain_end(query: &Query, lookup: &Lookup, end: LookupEnd) -> String {
     match end {
-        HopEnd::OutOfTime if query.outcome.timed_out => "The lookup timed out.".to_owned(),
-        HopEnd::OutOfTime => "The lookup was stopped early, with peers left to query.".to_owned(),
-        HopEnd::NoPeersLeft if lookup.hops.is_empty() => "There was no peer to query.".to_owned(),
-        HopEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
-        HopEnd::ClosestAnswered => format!("The lookup ended when {} had responded.", final_peers(lookup)),
+        LookupEnd::TimedOut if query.outcome.timed_out => "The lookup timed out.".to_owned(),
+        LookupEnd::TimedOut => "The lookup was stopped early, with peers left to query.".to_owned(),
+        LookupEnd::NoPeersLeft if lookup.peers.is_empty() => "There was no peer to query.".to_owned(),
+        LookupEnd::NoPeersLeft => "The lookup ended because it had queried every known peer.".to_owned(),
+        LookupEnd::ClosestResponded => format!("The lookup ended when {} had responded.", final_peers(lookup)),
     }
 }
 
 /// Returns a phrase for the peers whose responses end a lookup.
 fn final_peers(lookup: &Lookup) -> String {
-    let farthest = lookup.closest().last().map(|hop| hop.peer);
-    let mut closer = lookup.hops.values().take_while(|hop| Some(hop.peer) != farthest);
-    let qualifier = if closer.any(|hop| hop.stage != Stage::Answered) { "reachable " } else { "" };
-    match lookup.closest().count() {
+    let farthest = lookup.closest_responders().last().map(|hop| hop.id);
+    let mut closer = lookup.peers.values().take_while(|hop| Some(hop.id) != farthest);
+    let qualifier = if closer.any(|hop| hop.stage != PeerStage::Responded) { "reachable " } else { "" };
+    match lookup.closest_responders().count() {
         1 => format!("the closest {qualifier}peer"),
         count => format!("the {count} closest {qualifier}peers"),
     }
@@ -269,10 +269,10 @@ fn final_peers(lookup: &Lookup) -> String {
 
 /// Explains how many requests a running lookup sends at once, and when it will end.
 fn explain_running(query: &Query, lookup: &Lookup) -> String {
-    let Lookup { wanted, alpha, .. } = *lookup;
+    let Lookup { num_results: wanted, alpha, .. } = *lookup;
     if lookup.is_stalled() && wanted > alpha {
-        let candidates = lookup.hops.values().filter(|hop| hop.stage != Stage::Failed).take(wanted);
-        let responded = candidates.filter(|hop| hop.stage == Stage::Answered).count();
+        let candidates = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed).take(wanted);
+        let responded = candidates.filter(|hop| hop.stage == PeerStage::Responded).count();
         return format!(
             "No closer peers turned up, so it now queries up to {wanted} (k) at once: {responded} of the closest have responded."
         );
@@ -291,17 +291,20 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
         1 => "the closest one".to_owned(),
         count => format!("the {count} closest"),
     };
-    match lookup.rule(scene.now) {
-        Rule::Start => {
+    match lookup.step_reason(scene.now) {
+        StepReason::Start => {
             format!("The lookup starts with the peers in your routing table. It queries {closest_next} (▸).")
         }
-        Rule::NoneResponded(count) => {
-            format!("{} failed to respond. The lookup tries {closest_next} of the others (▸).", peers(count))
+        StepReason::NoneResponded(count) => {
+            format!(
+                "{} failed to respond. The lookup tries {closest_next} of the others (▸).",
+                format_peer_count(count)
+            )
         }
-        Rule::Over(end) => {
+        StepReason::Finished(end) => {
             let reason = match end {
-                HopEnd::ClosestAnswered => format!("{} responded", final_peers(lookup)),
-                HopEnd::NoPeersLeft | HopEnd::OutOfTime => "no peer is left to query".to_owned(),
+                LookupEnd::ClosestResponded => format!("{} responded", final_peers(lookup)),
+                LookupEnd::NoPeersLeft | LookupEnd::TimedOut => "no peer is left to query".to_owned(),
             };
             let sequel = match query.kind {
                 kind if kind.is_provide() => " Next, you announce yourself to them (▸).",
@@ -311,7 +314,7 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
             };
             format!("The lookup is over: {reason}.{sequel}")
         }
-        Rule::CloserFound | Rule::NoneCloser | Rule::Stalled => {
+        StepReason::CloserFound | StepReason::NoneCloser | StepReason::Stalled => {
             explain_referral(scene, lookup, next).unwrap_or_else(|| explain_final_checks(scene, lookup, next))
         }
     }
@@ -319,12 +322,12 @@ fn explain_next_step(scene: &Scene, query: &Query, lookup: &Lookup, next: &[Peer
 
 /// Says who referred the next peers, if they are closer to the key than any peer that has responded.
 fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<String> {
-    let best = closest_responder(lookup).map(|hop| hop.peer);
-    let closer = lookup.hops.values().take_while(|hop| Some(hop.peer) != best).filter(|hop| next.contains(&hop.peer));
+    let best = closest_responder(lookup).map(|hop| hop.id);
+    let closer = lookup.peers.values().take_while(|hop| Some(hop.id) != best).filter(|hop| next.contains(&hop.id));
     let closer: Vec<_> = closer.collect();
-    let referrer = closer.first()?.source?;
+    let referrer = closer.first()?.referrer?;
 
-    let referrals: Vec<PeerId> = closer.iter().filter(|hop| hop.source == Some(referrer)).map(|hop| hop.peer).collect();
+    let referrals: Vec<PeerId> = closer.iter().filter(|hop| hop.referrer == Some(referrer)).map(|hop| hop.id).collect();
     let verb = if referrals.len() == 1 { "is" } else { "are" };
     let queried = match next.len() {
         count if count > referrals.len() => format!("the {count} closest new peers"),
@@ -340,8 +343,8 @@ fn explain_referral(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> Option<S
 
 /// Explains why the lookup continues although it is not getting closer to the key.
 fn explain_final_checks(scene: &Scene, lookup: &Lookup, next: &[PeerId]) -> String {
-    let best = closest_responder(lookup).map(|hop| names::short(scene, &hop.peer)).unwrap_or_default();
-    let wanted = lookup.wanted;
+    let best = closest_responder(lookup).map(|hop| names::short(scene, &hop.id)).unwrap_or_default();
+    let wanted = lookup.num_results;
     let queried = list(scene, next);
     if next.len() > lookup.alpha {
         format!(

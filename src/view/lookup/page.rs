@@ -29,7 +29,7 @@ use crate::{
 };
 use kadscope_engine::{
     dht::QueryId,
-    state::{Lookup, Query, lookup::Stage},
+    state::{Lookup, Query, lookup::PeerStage},
 };
 
 /// The lines that the diagram leaves to the timeline, including its titles.
@@ -45,13 +45,13 @@ pub(in crate::view) fn title(scene: &Scene, id: QueryId) -> Vec<Part> {
     let theme = scene.theme;
     let mut title = vec![part(0, format!("Query {id}"), theme.strong)];
     if let Some(query) = scene.state.queries.get(id) {
-        let name = format!(" {} {}", query.kind.word(), text::clean_key(&query.target(), 32));
+        let name = format!(" {} {}", query.kind.word(), text::escape_key(&query.format_target(), 32));
         title.push(Part { priority: 1, spans: vec![queries::glyph(scene, query), Span::styled(name, theme.strong)] });
         let summary = queries::summary(scene, query);
         if !summary.is_empty() {
             title.push(part(3, summary, theme.quiet));
         }
-        title.push(part(4, text::duration(query.lasted(scene.now)), theme.quiet));
+        title.push(part(4, text::format_short_duration(query.elapsed(scene.now)), theme.quiet));
     }
     title
 }
@@ -74,12 +74,13 @@ pub(in crate::view) fn draw(canvas: &mut Canvas, frame: Rect, inside: Rect, scen
     let mut rest = inside;
     if inside.height >= MIN_HEIGHT_FOR_SENTENCES {
         let (top, below) = split_top(inside, 2);
-        canvas.write(padded(top), sentence_lines(scene, query, lookup, padded(top).width, 2));
+        canvas.write_lines(padded(top), sentence_lines(scene, query, lookup, padded(top).width, 2));
         rest = below;
     }
 
     // A clicked row must stay under the mouse, so only a row selected with the keys takes lines from the diagram.
-    let is_expanded = ui.page_row().is_some() && ui.pages.last().is_some_and(|page| page.line.is_none());
+    let is_expanded =
+        ui.selected_page_row().is_some() && ui.pages.last().is_some_and(|page| page.clicked_line.is_none());
     let max_diagram_height = match ui.lookup_view {
         LookupView::Diagram => rest.height,
         LookupView::Timeline => 0,
@@ -122,21 +123,21 @@ fn draw_timeline_and_details(
     let timeline = Timeline::new(scene, query, lookup, width, Scope::AllPeers);
     let list = timeline.draw_titles(canvas, area);
 
-    let reachable = lookup.hops.values().filter(|hop| hop.stage != Stage::Failed);
-    let kth_peer = reachable.map(|hop| hop.peer).nth(lookup.wanted.saturating_sub(1));
-    let is_by_distance = scene.ui.timeline_sort.rises(TimelineColumn::Distance) == Some(true);
+    let reachable = lookup.peers.values().filter(|hop| hop.stage != PeerStage::Failed);
+    let kth_peer = reachable.map(|hop| hop.id).nth(lookup.num_results.saturating_sub(1));
+    let is_by_distance = scene.ui.timeline_sort.is_ascending(TimelineColumn::Distance) == Some(true);
 
     let mut items = Vec::new();
     let mut selected = None;
     for request in &timeline.requests {
         items.push(Item::Request(request));
-        if scene.ui.page_row() == Some(Row::Peer(request.hop.peer)) {
+        if scene.ui.selected_page_row() == Some(Row::Peer(request.hop.id)) {
             let start = items.len() - 1;
             items.extend(expansion(scene, lookup, &timeline, request, width).into_iter().map(Item::Text));
             selected = Some(start..items.len());
         }
-        if is_by_distance && kth_peer == Some(request.hop.peer) {
-            let label = format!("── ↑ the {} closest reachable peers ", lookup.wanted);
+        if is_by_distance && kth_peer == Some(request.hop.id) {
+            let label = format!("── ↑ the {} closest reachable peers ", lookup.num_results);
             items.push(Item::Text(Line::styled(format!("{label:─<0$}", width.into()), scene.theme.mark)));
         }
     }
@@ -151,7 +152,7 @@ fn draw_timeline_and_details(
             Item::Text(line) => canvas.render_widget(line, row),
             Item::Request(request) => {
                 canvas.render_widget(columns.line(width, request), row);
-                scrolled.add_row(canvas, list, scene, Row::Peer(request.hop.peer), index..index + 1);
+                scrolled.add_row(canvas, list, scene, Row::Peer(request.hop.id), index..index + 1);
             }
         }
     }
@@ -163,14 +164,14 @@ fn expansion(scene: &Scene, lookup: &Lookup, timeline: &Timeline, request: &Requ
     const INDENT: &str = "  │ ";
 
     let width = usize::from(width).saturating_sub(text::width(INDENT));
-    let name = names::short(scene, &request.hop.peer);
+    let name = names::short(scene, &request.hop.id);
     let operands = [
         Operand { name: "key", position: lookup.target },
-        Operand { name: &name, position: scene.state.peers.position(&request.hop.peer) },
+        Operand { name: &name, position: scene.state.peers.position(&request.hop.id) },
     ];
-    let conclusion = format!("rank {} of {} by XOR distance", request.rank, lookup.hops.len());
+    let conclusion = format!("rank {} of {} by XOR distance", request.rank, lookup.peers.len());
 
-    let mut lines = text::lines(&timeline.describe(request), width);
+    let mut lines = text::wrap_escaped(&timeline.describe(request), width);
     lines.extend(xor::lines(scene.theme, operands, &conclusion, width));
     for line in &mut lines {
         line.spans.insert(0, Span::styled(INDENT, scene.theme.accent));

@@ -7,8 +7,8 @@ use kadscope_engine::{
     dht::PeerId,
     state::{
         Lookup, Query,
-        demo::Role,
-        lookup::{Hop, HopEnd, Stage},
+        demo::NodeRole,
+        lookup::{LookupEnd, LookupPeer, PeerStage},
     },
 };
 
@@ -59,38 +59,42 @@ pub(super) enum PeerState {
 }
 
 impl PeerState {
-    pub(super) fn new(scene: &Scene, query: &Query, lookup: &Lookup, hop: &Hop) -> Self {
-        if scene.state.broken_by(query).iter().any(|rule| rule.peer() == Some(hop.peer)) {
+    pub(super) fn new(scene: &Scene, query: &Query, lookup: &Lookup, hop: &LookupPeer) -> Self {
+        if scene.state.visible_violations(query).iter().any(|rule| rule.peer() == Some(hop.id)) {
             return Self::BreaksRule;
         }
-        let serves_other_dht = || scene.state.peers.get(&hop.peer).is_some_and(|peer| peer.stranger);
+        let serves_other_dht = || scene.state.peers.get(&hop.id).is_some_and(|peer| peer.is_foreign_server);
         match hop.stage {
-            Stage::Heard => Self::NotQueried,
-            Stage::Answered => Self::of_attacker(scene, query, &hop.peer).unwrap_or(Self::Responded),
-            Stage::Failed if hop.is_client() && serves_other_dht() => Self::OtherDht,
-            Stage::Failed if hop.is_client() => Self::Client,
-            Stage::Failed => Self::Failed,
-            Stage::Dialing | Stage::Asked if hop.late => Self::Late,
-            Stage::Dialing | Stage::Asked if !hop.is_waiting(lookup.ended.unwrap_or(scene.now)) => Self::Silent,
-            Stage::Dialing | Stage::Asked if lookup.end == Some(HopEnd::ClosestAnswered) => Self::NotNeeded,
-            Stage::Dialing | Stage::Asked if lookup.ended.is_some() => Self::Abandoned,
-            Stage::Dialing => Self::Connecting,
-            Stage::Asked => Self::Waiting,
+            PeerStage::Discovered => Self::NotQueried,
+            PeerStage::Responded => Self::of_attacker(scene, query, &hop.id).unwrap_or(Self::Responded),
+            PeerStage::Failed if hop.is_client() && serves_other_dht() => Self::OtherDht,
+            PeerStage::Failed if hop.is_client() => Self::Client,
+            PeerStage::Failed => Self::Failed,
+            PeerStage::Dialing | PeerStage::Requested if hop.is_late => Self::Late,
+            PeerStage::Dialing | PeerStage::Requested if !hop.is_pending(lookup.ended.unwrap_or(scene.now)) => {
+                Self::Silent
+            }
+            PeerStage::Dialing | PeerStage::Requested if lookup.end_reason == Some(LookupEnd::ClosestResponded) => {
+                Self::NotNeeded
+            }
+            PeerStage::Dialing | PeerStage::Requested if lookup.ended.is_some() => Self::Abandoned,
+            PeerStage::Dialing => Self::Connecting,
+            PeerStage::Requested => Self::Waiting,
         }
     }
 
     /// Returns `Sybil` or `Liar` for a demo node that is one now, or was one when the query ended.
     pub(super) fn of_attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Self> {
         let role = match &query.truth {
-            Some(truth) if truth.lying.as_ref()?.sybils.contains(peer) => Role::Sybil,
-            Some(truth) if truth.lying.as_ref()?.liars.contains(peer) => Role::Liar,
-            Some(_) => Role::Honest,
-            None => scene.demo.nodes[scene.demo.number(peer)?].role,
+            Some(truth) if truth.lying.as_ref()?.sybils.contains(peer) => NodeRole::Sybil,
+            Some(truth) if truth.lying.as_ref()?.liars.contains(peer) => NodeRole::Liar,
+            Some(_) => NodeRole::Honest,
+            None => scene.demo.nodes[scene.demo.index_of(peer)?].role,
         };
         match role {
-            Role::Sybil => Some(Self::Sybil),
-            Role::Liar => Some(Self::Liar),
-            Role::Honest | Role::Unreachable => None,
+            NodeRole::Sybil => Some(Self::Sybil),
+            NodeRole::Liar => Some(Self::Liar),
+            NodeRole::Honest | NodeRole::Unreachable => None,
         }
     }
 

@@ -30,10 +30,10 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Failure, PeerId, Position, StoreCheck, TAIL, Timestamp, times},
+    dht::{Failure, PeerId, Position, StoreCheck, TAIL, Timestamp, pluralize},
     state::{
         Lookup, Query,
-        lookup::{Hop, Stage, Storing},
+        lookup::{LookupPeer, PeerStage, StoreStatus},
     },
 };
 
@@ -57,7 +57,7 @@ pub(super) enum Scope {
 
 #[derive(Clone, Copy)]
 pub(super) struct Request<'a> {
-    pub(super) hop: &'a Hop,
+    pub(super) hop: &'a LookupPeer,
     /// The peer's place by distance among all peers of the lookup, from 1.
     pub(super) rank: usize,
     is_next: bool,
@@ -78,12 +78,12 @@ pub(super) struct Timeline<'a> {
 impl<'a> Timeline<'a> {
     pub(super) fn new(scene: &'a Scene<'a>, query: &'a Query, lookup: &'a Lookup, width: u16, scope: Scope) -> Self {
         let next = next_peers(scene, query);
-        let requests = timeline::sorted(lookup, scene.ui.timeline_sort, scene.now)
+        let requests = timeline::sorted_hops(lookup, scene.ui.timeline_sort, scene.now)
             .into_iter()
-            .map(|(rank, hop)| Request { hop, rank, is_next: next.contains(&hop.peer) })
-            .filter(|request| scope == Scope::AllPeers || request.hop.asked.is_some() || request.is_next)
+            .map(|(rank, hop)| Request { hop, rank, is_next: next.contains(&hop.id) })
+            .filter(|request| scope == Scope::AllPeers || request.hop.requested_at.is_some() || request.is_next)
             .collect();
-        let axis = Axis::new(lookup.hops.values().filter_map(|hop| period(lookup, hop, scene.now)));
+        let axis = Axis::new(lookup.peers.values().filter_map(|hop| period(lookup, hop, scene.now)));
         Self { scene, query, lookup, requests, axis, true_ranks: true_ranks(scene, query, lookup), scope, width }
     }
 
@@ -97,10 +97,10 @@ impl<'a> Timeline<'a> {
         let height = usize::from(list.height);
         let shown = if self.len() > height { height.saturating_sub(1) } else { self.len() };
         // While the lookup runs, the latest requests are the interesting ones.
-        let follows_latest =
-            self.query.finished.is_none() && self.scene.ui.timeline_sort.rises(TimelineColumn::Start) == Some(true);
+        let follows_latest = self.query.finished.is_none()
+            && self.scene.ui.timeline_sort.is_ascending(TimelineColumn::Start) == Some(true);
         let first_open =
-            self.requests.iter().position(|request| request.is_next || request.hop.is_waiting(self.scene.now));
+            self.requests.iter().position(|request| request.is_next || request.hop.is_pending(self.scene.now));
         let first =
             if follows_latest { first_open.unwrap_or(self.len()).saturating_sub(2).min(self.len() - shown) } else { 0 };
 
@@ -109,12 +109,12 @@ impl<'a> Timeline<'a> {
         for request in &self.requests[first..first + shown] {
             let (row, below) = split_top(rest, 1);
             canvas.render_widget(columns.line(self.width, request), row);
-            canvas.on_click(row, ClickTarget::Lookup(self.query.id, Some(request.hop.peer)));
+            canvas.add_click_target(row, ClickTarget::Lookup(self.query.id, Some(request.hop.id)));
             rest = below;
         }
         if shown < self.len() {
             let hint = format!("  {} more on the query's page (F4, Enter)", self.len() - shown);
-            canvas.write(rest, vec![Line::styled(hint, self.scene.theme.quiet)]);
+            canvas.write_lines(rest, vec![Line::styled(hint, self.scene.theme.quiet)]);
         }
     }
 
@@ -131,7 +131,7 @@ impl<'a> Timeline<'a> {
             if title != BARS {
                 return None;
             }
-            let total = text::duration(self.axis.total());
+            let total = text::format_short_duration(self.axis.total());
             Some(format!(" 0{total:>0$} ", width.saturating_sub(3)))
         });
         canvas.write_above(padded(split_top(area, 1).1), vec![titles])
@@ -168,7 +168,7 @@ impl<'a> Timeline<'a> {
 
         Columns::<Request>::new()
             .text("", [1, 1], 0, move |request, _| Line::from(self.state(request).glyph_span(theme)))
-            .text("peer", [name_width; 2], 0, |request, _| names::short(self.scene, &request.hop.peer))
+            .text("peer", [name_width; 2], 0, |request, _| names::short(self.scene, &request.hop.id))
             .number(title!(sort, TimelineColumn::Distance, "rank"), [5, 5], 3, move |request, _| {
                 quiet(request.rank.to_string())
             })
@@ -176,31 +176,32 @@ impl<'a> Timeline<'a> {
                 "true*",
                 width_if(is_detailed && is_page && !self.true_ranks.is_empty(), 5),
                 9,
-                move |request, _| self.true_ranks.get(&request.hop.peer).map(|rank| quiet(rank.to_string())),
+                move |request, _| self.true_ranks.get(&request.hop.id).map(|rank| quiet(rank.to_string())),
             )
             .number("shared", width_if(is_detailed, 7), 5, move |request, _| quiet(request.hop.cpl.to_string()))
             .number("hop", width_if(is_detailed, 4), 6, move |request, _| {
-                quiet((u32::from(request.hop.hop) + 1).to_string())
+                quiet((u32::from(request.hop.depth) + 1).to_string())
             })
             .text(" referred by", [referrer_width; 2], 4, move |request, _| {
                 quiet(format!(" {}", self.referrer(request.hop)))
             })
             .number("new", width_if(is_detailed, 5), 7, move |request, _| {
                 let hop = request.hop;
-                (hop.stage == Stage::Answered).then(|| quiet(format!("{}/{}", hop.added, hop.named)))
+                (hop.stage == PeerStage::Responded)
+                    .then(|| quiet(format!("{}/{}", hop.new_peer_count, hop.returned_peer_count)))
             })
             .text(BARS, [8, usize::MAX], 2, |request, width| self.bar(request, width))
             .text(title!(sort, TimelineColumn::Duration, "result"), [11, 11], 1, |request, _| self.result(request))
     }
 
     /// Returns who referred a peer. With disjoint paths, the first peer of the path follows.
-    fn referrer(&self, hop: &Hop) -> String {
-        let Some(referrer) = hop.source else { return "own table".to_owned() };
+    fn referrer(&self, hop: &LookupPeer) -> String {
+        let Some(referrer) = hop.referrer else { return "own table".to_owned() };
         let name = names::short(self.scene, &referrer);
         if !self.scene.state.session.disjoint_paths {
             return name;
         }
-        let start = referral_path(self.lookup, hop)[0].peer;
+        let start = referral_path(self.lookup, hop)[0].id;
         if start == referrer { name } else { format!("{name} ‹ {}", names::short(self.scene, &start)) }
     }
 
@@ -212,7 +213,7 @@ impl<'a> Timeline<'a> {
         let column = |time: Timestamp| self.axis.column(time, axis_width);
         let start = column(period.start).min(axis_width.saturating_sub(1));
         let end = column(period.end).max(start + 1);
-        let sent = request.hop.sent.map_or(end, |sent| column(sent).clamp(start, end - 1));
+        let sent = request.hop.sent_at.map_or(end, |sent| column(sent).clamp(start, end - 1));
 
         let state = self.state(request);
         let style = state.style(theme);
@@ -226,7 +227,7 @@ impl<'a> Timeline<'a> {
         // What went wrong is written on whichever side of the bar has more room.
         if let Some(note) = self.note(request.hop) {
             let after = axis_width.saturating_sub(end);
-            let note = text::clean_cut(&note, start.max(after).saturating_sub(1));
+            let note = text::escape_truncated(&note, start.max(after).saturating_sub(1));
             if text::width(&note) < MIN_NOTE_WIDTH && note.ends_with('…') {
                 return line;
             }
@@ -244,7 +245,7 @@ impl<'a> Timeline<'a> {
         let theme = self.scene.theme;
         let hop = request.hop;
         let state = self.state(request);
-        let (PeerState::Responded, Some(start), Some(end)) = (state, hop.asked, hop.ended) else {
+        let (PeerState::Responded, Some(start), Some(end)) = (state, hop.requested_at, hop.completed_at) else {
             let label = match (state, &hop.failure) {
                 (PeerState::Failed, Some(Failure::TimedOut)) => "timed out",
                 (PeerState::Failed, Some(Failure::Refused)) => "refused",
@@ -254,7 +255,8 @@ impl<'a> Timeline<'a> {
             return Line::styled(label, state.style(theme));
         };
 
-        let mut line = Line::from(Span::styled(format!("{:>6} ", text::duration(end.since(start))), theme.quiet));
+        let mut line =
+            Line::from(Span::styled(format!("{:>6} ", text::format_short_duration(end.since(start))), theme.quiet));
         if let Some(record) = self.record_status(request).filter(|_| !self.scene.hides_holders()) {
             line.push_span(Span::styled(record.glyph, record.style));
         }
@@ -266,59 +268,67 @@ impl<'a> Timeline<'a> {
         let theme = self.scene.theme;
         let hop = request.hop;
         // If a peer does not confirm a store, kadscope asks it afterwards what it holds.
-        let check = self.query.held.as_ref().and_then(|held| held.get(&hop.peer));
-        let (glyph, label, style) = match (hop.store, check) {
-            (Some(Storing::Failed), Some(StoreCheck::Same)) => {
+        let check = self.query.store_checks.as_ref().and_then(|held| held.get(&hop.id));
+        let (glyph, label, style) = match (hop.store_status, check) {
+            (Some(StoreStatus::Failed), Some(StoreCheck::Same)) => {
                 ("■", "has the value, without acknowledging it", theme.mark)
             }
-            (Some(_), Some(StoreCheck::Other)) => ("≠", "kept a different value", theme.bad),
-            (Some(_), Some(StoreCheck::Nothing)) => ("✗", "did not keep the value", theme.bad),
-            (Some(Storing::Done), _) if self.query.kind.is_provide() => ("■", "announcement sent", theme.mark),
-            (Some(Storing::Done), _) => ("■", "store acknowledged", theme.mark),
-            (Some(Storing::Asked), _) => ("□", "store not acknowledged yet", theme.active),
-            (Some(Storing::Failed), _) => ("✗", "store failed", theme.bad),
-            (Some(Storing::NotSent), _) => ("✗", "store not sent: the connection had closed", theme.bad),
-            (None, _) if hop.stage == Stage::Answered && request.is_next => {
+            (Some(_), Some(StoreCheck::Different)) => ("≠", "kept a different value", theme.bad),
+            (Some(_), Some(StoreCheck::Missing)) => ("✗", "did not keep the value", theme.bad),
+            (Some(StoreStatus::Done), _) if self.query.kind.is_provide() => ("■", "announcement sent", theme.mark),
+            (Some(StoreStatus::Done), _) => ("■", "store acknowledged", theme.mark),
+            (Some(StoreStatus::Pending), _) => ("□", "store not acknowledged yet", theme.active),
+            (Some(StoreStatus::Failed), _) => ("✗", "store failed", theme.bad),
+            (Some(StoreStatus::NotSent), _) => ("✗", "store not sent: the connection had closed", theme.bad),
+            (None, _) if hop.stage == PeerStage::Responded && request.is_next => {
                 ("▸", "receives the record next", theme.active)
             }
-            (None, _) if hop.has_it => ("■", "returned the record", theme.mark),
+            (None, _) if hop.has_record => ("■", "returned the record", theme.mark),
             (None, _) => return None,
         };
         Some(RecordStatus { glyph, label, style })
     }
 
     /// Returns what went wrong with a peer, if anything did.
-    fn note(&self, hop: &Hop) -> Option<String> {
-        let broken_rule = self.scene.state.broken_by(self.query).iter().find(|rule| rule.peer() == Some(hop.peer));
+    fn note(&self, hop: &LookupPeer) -> Option<String> {
+        let broken_rule =
+            self.scene.state.visible_violations(self.query).iter().find(|rule| rule.peer() == Some(hop.id));
         if let Some(rule) = broken_rule {
-            return Some(rule.text(|peer| names::short(self.scene, peer)));
+            return Some(rule.describe(|peer| names::short(self.scene, peer)));
         }
         match &hop.failure {
             Some(failure) => Some(failure.to_string()),
-            None if hop.odd.is_empty() => None,
-            None => Some(format_oddities(&hop.odd)),
+            None if hop.anomalies.is_empty() => None,
+            None => Some(format_oddities(&hop.anomalies)),
         }
     }
 
     /// Returns all facts about one request, including those whose columns do not fit.
     pub(super) fn describe(&self, request: &Request) -> String {
         let hop = request.hop;
-        let mut facts = vec![format!("hop {}", u32::from(hop.hop) + 1)];
-        facts.push(match hop.source {
+        let mut facts = vec![format!("hop {}", u32::from(hop.depth) + 1)];
+        facts.push(match hop.referrer {
             Some(_) => format!("referred by {}", self.referrer(hop)),
             None => "from the routing table".to_owned(),
         });
-        if let Some(start) = hop.asked {
-            facts.push(format!("queried after {}", text::duration(start.since(self.lookup.started))));
+        if let Some(start) = hop.requested_at {
+            facts.push(format!("queried after {}", text::format_short_duration(start.since(self.lookup.started))));
         }
-        if hop.stage == Stage::Answered {
-            facts.push(format!("returned {} ({} new)", times(hop.named.into(), "peer"), hop.added));
-        } else if hop.late && hop.failure.is_none() {
-            facts.push(format!("returned {} after the lookup had ended", times(hop.named.into(), "peer")));
+        if hop.stage == PeerStage::Responded {
+            facts.push(format!(
+                "returned {} ({} new)",
+                pluralize(hop.returned_peer_count.into(), "peer"),
+                hop.new_peer_count
+            ));
+        } else if hop.is_late && hop.failure.is_none() {
+            facts.push(format!(
+                "returned {} after the lookup had ended",
+                pluralize(hop.returned_peer_count.into(), "peer")
+            ));
         }
         facts.extend(self.record_status(request).map(|record| record.label.to_owned()));
         facts.extend(self.note(hop));
-        if let Some(rank) = self.true_ranks.get(&hop.peer) {
+        if let Some(rank) = self.true_ranks.get(&hop.id) {
             facts.push(format!("rank {rank} of all running nodes"));
         }
         facts.join(" · ")
@@ -336,7 +346,7 @@ fn true_ranks(scene: &Scene, query: &Query, lookup: &Lookup) -> HashMap<PeerId, 
     let own_distance = scene.state.position.distance(&lookup.target);
     let mut ranks = HashMap::new();
     for (index, peer) in query.truth.iter().flat_map(|truth| &truth.closest).enumerate() {
-        let is_behind_this_node = own_distance < Position::of_peer(peer).distance(&lookup.target);
+        let is_behind_this_node = own_distance < Position::from_peer(peer).distance(&lookup.target);
         ranks.insert(*peer, index + 1 + usize::from(is_behind_this_node));
     }
     ranks
@@ -349,9 +359,9 @@ struct Period {
 }
 
 /// Returns the time during which the lookup waited for a peer.
-fn period(lookup: &Lookup, hop: &Hop, now: Timestamp) -> Option<Period> {
-    let start = hop.asked?;
-    let end = hop.ended.unwrap_or_else(|| now.min(start.after(PEER_TIMEOUT)));
+fn period(lookup: &Lookup, hop: &LookupPeer, now: Timestamp) -> Option<Period> {
+    let start = hop.requested_at?;
+    let end = hop.completed_at.unwrap_or_else(|| now.min(start.after(PEER_TIMEOUT)));
     Some(Period { start, end: end.min(lookup.ended.unwrap_or(end)).max(start) })
 }
 

@@ -119,7 +119,7 @@ mod tests {
         let count = capacity(area);
         let mut slots = Slots::new(area, count);
         let places: HashSet<Rect> =
-            (0..count).filter_map(|index| slots.take(&Position::of(&index.to_be_bytes()), 1)).collect();
+            (0..count).filter_map(|index| slots.take(&Position::from_preimage(&index.to_be_bytes()), 1)).collect();
         assert_eq!(places.len(), count);
     }
 }

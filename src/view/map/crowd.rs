@@ -12,9 +12,9 @@ use crate::{
 use kadscope_engine::{
     dht::{PeerId, Position},
     state::{
-        DemoNetwork, Peer, Status,
-        crawl::{Crawl, PeerReach},
-        demo::{DemoNode, Life, Role},
+        DemoNetwork, Peer, PeerStatus,
+        crawl::{Crawl, Reachability},
+        demo::{DemoNode, LifecycleState, NodeRole},
     },
 };
 
@@ -44,7 +44,7 @@ impl<'a> Crowd<'a> {
 
     /// Returns the peers at the top of this node's list. Walking all of a long list would slow every frame down.
     pub(super) fn known(scene: &Scene<'a>, center: &Position) -> Self {
-        let peers: Vec<&Peer> = scene.state.peers.top().collect();
+        let peers: Vec<&Peer> = scene.state.peers.filter_candidates().collect();
         let cpls = peers.iter().map(|peer| peer.position.common_prefix(center)).collect();
         Self::Known { peers, cpls }
     }
@@ -80,10 +80,10 @@ impl<'a> Crowd<'a> {
             Self::Crawled { crawl, cpls } => {
                 let to_dot = |index: usize| {
                     let peer = &crawl.peers[index];
-                    let glyph = match peer.reach {
-                        PeerReach::Answered | PeerReach::Reached => Span::styled("○", theme.quiet),
-                        PeerReach::Unreached => Span::styled("×", theme.bad),
-                        PeerReach::Waiting => Span::styled("·", theme.quiet),
+                    let glyph = match peer.reachability {
+                        Reachability::Responded | Reachability::Unresponsive => Span::styled("○", theme.quiet),
+                        Reachability::Unreachable => Span::styled("×", theme.bad),
+                        Reachability::Pending => Span::styled("·", theme.quiet),
                     };
                     dot(peer.peer, peer.position, glyph, Pane::Nodes)
                 };
@@ -93,8 +93,8 @@ impl<'a> Crowd<'a> {
                 let to_dot = |index: usize| {
                     let peer = peers[index];
                     let label = StatusLabel::new(scene, peer.status);
-                    let glyph = if peer.status == Status::Gone { label.glyph } else { "·" };
-                    let style = if peer.status == Status::Gone { label.style } else { theme.quiet };
+                    let glyph = if peer.status == PeerStatus::Unreachable { label.glyph } else { "·" };
+                    let style = if peer.status == PeerStatus::Unreachable { label.style } else { theme.quiet };
                     dot(peer.id, peer.position, Span::styled(glyph, style), Pane::Peers)
                 };
                 indices(cpls).into_iter().map(to_dot).collect()
@@ -110,9 +110,9 @@ pub(super) fn dot(peer: PeerId, position: Position, glyph: Span<'static>, pane: 
 
 pub(super) fn demo_glyph(scene: &Scene, node: &DemoNode) -> Span<'static> {
     let theme = scene.theme;
-    match (node.life, node.role) {
-        (Life::Dead | Life::Silent, _) => Span::styled("×", theme.bad),
-        (Life::Alive, Role::Sybil | Role::Liar) => Span::styled("▲", theme.bad),
-        (Life::Alive | Life::Waiting, _) => Span::styled("·", theme.quiet),
+    match (node.state, node.role) {
+        (LifecycleState::Stopped | LifecycleState::Silent, _) => Span::styled("×", theme.bad),
+        (LifecycleState::Running, NodeRole::Sybil | NodeRole::Liar) => Span::styled("▲", theme.bad),
+        (LifecycleState::Running | LifecycleState::Waiting, _) => Span::styled("·", theme.quiet),
     }
 }

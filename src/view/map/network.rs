@@ -19,11 +19,11 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{KEY_BITS, PeerId, Position, times},
+    dht::{KEY_BITS, PeerId, Position, pluralize},
     state::{
         Query,
-        demo::{Holding, Life},
-        lookup::{Stage, Storing},
+        demo::{LifecycleState, RecordKind},
+        lookup::{PeerStage, StoreStatus},
     },
 };
 
@@ -37,9 +37,9 @@ const PATH_NUMBERS: [&str; 9] = ["1", "2", "3", "4", "5", "6", "7", "8", "9"];
 /// Draws the map around the key of the last query, or else around this node. Returns the legend.
 pub(in crate::view) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let Scene { state, demo, ui, theme, .. } = *scene;
-    let target = ui.aim(state);
+    let target = ui.sort_target(state);
     let center = target.as_ref().map_or(state.position, |target| target.position);
-    let crowd = match state.crawls.last.as_deref() {
+    let crowd = match state.crawls.latest.as_deref() {
         _ if demo.exists() => Crowd::Demo { demo, center },
         Some(crawl) => Crowd::crawled(crawl, &center),
         None => Crowd::known(scene, &center),
@@ -71,13 +71,14 @@ pub(in crate::view) fn draw_network(canvas: &mut Canvas, area: Rect, scene: &Sce
         }
         let count = map.crowd.running(&map_box.cpls);
         let noun = if demo.exists() { "node" } else { "peer" };
-        let counts = if scene.hides_peer_counts() { Vec::new() } else { vec![times(count, noun), count.to_string()] };
+        let counts =
+            if scene.hides_peer_counts() { Vec::new() } else { vec![pluralize(count, noun), count.to_string()] };
         has_shading |= map.draw_box(canvas, &map_box, BoxLabels { title, counts, border });
     }
 
     match map.crowd {
         Crowd::Demo { .. } => {
-            if demo.count(Life::Dead) + demo.count(Life::Silent) > 0 {
+            if demo.count(LifecycleState::Stopped) + demo.count(LifecycleState::Silent) > 0 {
                 legend.push("×", theme.bad, "stopped");
             }
             legend.push("·", theme.quiet, "other node");
@@ -129,14 +130,14 @@ impl Markers<'_> {
         self.dots.insert(state.position, super::own_dot(self.scene));
 
         let query = target.and_then(|target| {
-            let queries = ui.followed(state).into_iter().chain(state.queries.iter());
+            let queries = ui.followed_query(state).into_iter().chain(state.queries.iter());
             queries.take(64).find(|query| query.key == target.key)
         });
         let holders = target.map_or_else(Vec::new, |target| self.holders(target, query));
         if let Some(query) = query {
             self.add_path(query, &holders);
         }
-        let has_providers = target.is_some_and(|target| target.what == Holding::Provider);
+        let has_providers = target.is_some_and(|target| target.kind == RecordKind::Provider);
         self.add(&holders, Span::styled("■", theme.mark), if has_providers { "has the record" } else { "has it" });
 
         if let Some(target) = target.filter(|_| !holders.is_empty()) {
@@ -155,11 +156,11 @@ impl Markers<'_> {
             self.legend.push("▲", theme.bad, "liar");
         }
         if let Some(lookup) = query.and_then(Query::lookup) {
-            let hops = || lookup.hops.values().take(MAX_HIGHLIGHTS_PER_KIND);
+            let hops = || lookup.peers.values().take(MAX_HIGHLIGHTS_PER_KIND);
             let responders: Vec<PeerId> =
-                hops().filter(|hop| hop.stage == Stage::Answered).map(|hop| hop.peer).collect();
+                hops().filter(|hop| hop.stage == PeerStage::Responded).map(|hop| hop.id).collect();
             self.add_ordinary(responders.into_iter(), Some("responded"));
-            self.add_ordinary(hops().filter(|hop| hop.stage == Stage::Failed).map(|hop| hop.peer), None);
+            self.add_ordinary(hops().filter(|hop| hop.stage == PeerStage::Failed).map(|hop| hop.id), None);
         }
 
         if matches!(crowd, Crowd::Known { .. }) && state.peers.len() <= MAX_NAMED_PEERS {
@@ -179,11 +180,11 @@ impl Markers<'_> {
             return Vec::new();
         }
         if demo.exists() {
-            let holders = demo.holders(target.what, &target.key).take(MAX_HIGHLIGHTS_PER_KIND);
+            let holders = demo.holders(target.kind, &target.key).take(MAX_HIGHLIGHTS_PER_KIND);
             return holders.map(|index| demo.nodes[index].peer).collect();
         }
-        let hops = query.into_iter().flat_map(Query::hops);
-        hops.filter(|hop| hop.has_it || hop.store == Some(Storing::Done)).map(|hop| hop.peer).collect()
+        let hops = query.into_iter().flat_map(Query::lookup_peers);
+        hops.filter(|hop| hop.has_record || hop.store_status == Some(StoreStatus::Done)).map(|hop| hop.id).collect()
     }
 
     /// Numbers the peers whose referrals led to the closest peer.
@@ -192,9 +193,9 @@ impl Markers<'_> {
         let Some(lookup) = query.lookup() else { return };
         let Some(end) = lookup::closest_responder(lookup) else { return };
         for (hop, number) in lookup::referral_path(lookup, end).into_iter().zip(PATH_NUMBERS) {
-            let color = if holders.contains(&hop.peer) { theme.mark } else { theme.accent };
-            self.insert(hop.peer, Span::styled(number, theme.badge.patch(color)));
-            self.label(hop.peer);
+            let color = if holders.contains(&hop.id) { theme.mark } else { theme.accent };
+            self.insert(hop.id, Span::styled(number, theme.badge.patch(color)));
+            self.label(hop.id);
         }
         self.legend.push("1", theme.selected, "lookup path");
     }
@@ -214,9 +215,11 @@ impl Markers<'_> {
         let responded = Span::styled("●", theme.good);
         let count = self.dots.len();
         for peer in peers {
-            let node = demo.number(&peer).map(|index| &demo.nodes[index]);
+            let node = demo.index_of(&peer).map(|index| &demo.nodes[index]);
             let glyph = match node {
-                Some(node) if meaning.is_none() || node.life != Life::Alive || !node.is_honest_server() => {
+                Some(node)
+                    if meaning.is_none() || node.state != LifecycleState::Running || !node.is_honest_server() =>
+                {
                     demo_glyph(self.scene, node)
                 }
                 None if meaning.is_none() => Span::styled("×", theme.bad),
@@ -232,7 +235,7 @@ impl Markers<'_> {
     fn insert(&mut self, peer: PeerId, glyph: Span<'static>) -> &mut Dot {
         let Scene { state, demo, .. } = *self.scene;
         // Without a demo network or a crawl, only the Peers pane has rows to select.
-        let pane = if demo.exists() || state.crawls.last.is_some() { Pane::Nodes } else { Pane::Peers };
+        let pane = if demo.exists() || state.crawls.latest.is_some() { Pane::Nodes } else { Pane::Peers };
         let position = state.peers.position(&peer);
         self.dots.entry(position).or_insert_with(|| dot(peer, position, glyph, pane))
     }
@@ -240,7 +243,7 @@ impl Markers<'_> {
     /// Shows a node's name, and the node itself if it has no marker yet.
     fn label(&mut self, peer: PeerId) {
         let scene = self.scene;
-        let node = scene.demo.number(&peer).map(|index| &scene.demo.nodes[index]);
+        let node = scene.demo.index_of(&peer).map(|index| &scene.demo.nodes[index]);
         let glyph = node.map_or_else(|| Span::raw("○"), |node| demo_glyph(scene, node));
         self.insert(peer, glyph).label.get_or_insert_with(|| names::short(scene, &peer));
     }

@@ -20,8 +20,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{PeerId, Position, times},
-    state::{Buckets, Status, demo::Life, peers::MAX_SEARCHED},
+    dht::{PeerId, Position, pluralize},
+    state::{Buckets, PeerStatus, demo::LifecycleState, peers::MAX_FILTERED_PEERS},
 };
 
 /// The peers of a table up to this size are labeled with their names.
@@ -43,20 +43,20 @@ pub(in crate::view) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &S
     let mut highlights: BTreeMap<Position, Dot> = BTreeMap::new();
     for entry in state.buckets.iter().flat_map(|bucket| &bucket.entries) {
         let position = state.peers.position(&entry.peer);
-        let has_stopped = demo.count(Life::Dead) > 0 && scene.is_stopped(&entry.peer);
+        let has_stopped = demo.count(LifecycleState::Stopped) > 0 && scene.is_stopped(&entry.peer);
         let glyph = match (has_stopped, entry.connected) {
             (true, _) => Span::styled("×", theme.bad),
             (false, true) => Span::styled("●", theme.good),
             (false, false) => Span::raw("○"),
         };
-        let label = (state.buckets.entries() <= MAX_NAMED_ENTRIES).then(|| names::short(scene, &entry.peer));
+        let label = (state.buckets.entry_count() <= MAX_NAMED_ENTRIES).then(|| names::short(scene, &entry.peer));
         highlights.insert(position, Dot { label, ..dot(entry.peer, position, glyph, pane) });
     }
     highlights.insert(state.position, super::own_dot(scene));
 
     let crowd = if demo.exists() {
         Crowd::Demo { demo, center: state.position }
-    } else if state.peers.len() <= MAX_SEARCHED {
+    } else if state.peers.len() <= MAX_FILTERED_PEERS {
         Crowd::known(scene, &state.position)
     } else {
         Crowd::None
@@ -69,8 +69,8 @@ pub(in crate::view) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &S
         let mut labels = bucket_labels(&map, &map_box, &state.buckets, "known");
         if pane == Pane::Buckets {
             let first = (*map_box.cpls.start()).min(state.buckets.depth() - 1);
-            canvas.on_click(map_box.area, ClickTarget::Row(pane, Row::Bucket(first), None));
-            if ui.bucket(state).is_some_and(|cpl| map_box.cpls.contains(&cpl)) {
+            canvas.add_click_target(map_box.area, ClickTarget::Row(pane, Row::Bucket(first), None));
+            if ui.selected_bucket(state).is_some_and(|cpl| map_box.cpls.contains(&cpl)) {
                 labels.title[0].style = theme.selected;
                 labels.border = theme.strong;
             }
@@ -79,15 +79,15 @@ pub(in crate::view) fn draw_own_table(canvas: &mut Canvas, area: Rect, scene: &S
     }
 
     let mut legend = Legend::default().with("○", Style::new(), "in your table");
-    if state.buckets.connected() > 0 {
+    if state.buckets.connected_count() > 0 {
         legend.push("●", theme.good, "connected");
     }
-    if demo.count(Life::Dead) > 0 {
+    if demo.count(LifecycleState::Stopped) > 0 {
         legend.push("×", theme.bad, "stopped");
     }
     if demo.exists() {
         legend.push_either("·", theme.quiet, ["unknown to you (demo only)", "unknown to you"]);
-    } else if state.peers.len() > state.buckets.entries() {
+    } else if state.peers.len() > state.buckets.entry_count() {
         legend.push("·", theme.quiet, "other peer");
     }
     if has_shading {
@@ -105,7 +105,7 @@ pub(in crate::view) fn draw_remote_table(
     buckets: &Buckets,
 ) -> Legend {
     let Scene { state, demo, theme, .. } = *scene;
-    let center = Position::of_peer(owner);
+    let center = Position::from_peer(owner);
 
     let mut highlights: BTreeMap<Position, Dot> = BTreeMap::new();
     for entry in buckets.iter().flat_map(|bucket| &bucket.entries) {
@@ -115,7 +115,7 @@ pub(in crate::view) fn draw_remote_table(
                 continue;
             }
             None => Span::styled("?", theme.quiet),
-            Some(Status::Known) => Span::raw("○"),
+            Some(PeerStatus::Known) => Span::raw("○"),
             Some(status) => {
                 let label = StatusLabel::new(scene, status);
                 Span::styled(label.glyph, label.style)
@@ -161,13 +161,13 @@ fn bucket_labels(map: &Map, map_box: &MapBox, buckets: &Buckets, verb: &str) -> 
     let counts = if scene.hides_peer_counts() {
         Vec::new()
     } else if scene.demo.exists() {
-        let has_stopped_nodes = scene.demo.count(Life::Dead) > 0;
+        let has_stopped_nodes = scene.demo.count(LifecycleState::Stopped) > 0;
         let known = entries.filter(|entry| !has_stopped_nodes || !scene.is_stopped(&entry.peer)).count();
         // The owner of the table is in the innermost box, but not in its own table.
         let running = map.crowd.running(&map_box.cpls).saturating_sub(map_box.is_innermost().into());
         vec![format!("{known} of {running} {verb}"), format!("{known} of {running}"), known.to_string()]
     } else {
-        vec![times(entries.count(), "peer")]
+        vec![pluralize(entries.count(), "peer")]
     };
     BoxLabels { title, counts, border: if map_box.is_innermost() { theme.accent } else { theme.frame } }
 }

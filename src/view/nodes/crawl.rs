@@ -11,7 +11,7 @@ use crate::{
     view::{
         Scene,
         canvas::{Canvas, padded, split_top},
-        census::no_crawl,
+        census::no_crawl_message,
         columns::{Columns, title},
         line::{Part, part},
         list::Overflow,
@@ -21,8 +21,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{TAIL, Timestamp, approximately, duration},
-    state::crawl::{Crawl, CrawledPeer, PeerReach, crawl_title},
+    dht::{TAIL, Timestamp, count_to_f64, format_short_duration},
+    state::crawl::{Crawl, CrawledPeer, Reachability, format_crawl_title},
 };
 
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option<&Crawl>) {
@@ -46,10 +46,10 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: Option
 /// Says how to crawl, above the map of the peers that this node already knows.
 fn draw_known_peers(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let Scene { state, ui, theme, .. } = *scene;
-    let title = vec![part(0, "Network", theme.strong), center_part(scene, 1, ui.aim(state).as_ref())];
+    let title = vec![part(0, "Network", theme.strong), center_part(scene, 1, ui.sort_target(state).as_ref())];
     let inside = pane::draw(canvas, area, scene, Pane::Nodes, title);
 
-    let used = pane::draw_message(canvas, inside, Style::new(), no_crawl(scene));
+    let used = pane::draw_message(canvas, inside, Style::new(), no_crawl_message(scene));
     let (_, rest) = split_top(inside, used);
     if !state.peers.is_empty() && map::fits(rest) {
         let legend = map::draw_network(canvas, rest, scene);
@@ -67,32 +67,35 @@ fn draw_list(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl, craw
         pane::draw_no_match(canvas, area, scene, "node", Searched::All);
         return Overflow::default();
     }
-    let closest = crawl.closest(&crawl_list.to, state.session.k);
-    let window = pane::visible_rows(scene, Pane::Nodes, area, crawl_list.rows(ui.place_in(Pane::Nodes)));
+    let closest = crawl.closest(&crawl_list.origin, state.session.k);
+    let window = pane::visible_rows(scene, Pane::Nodes, area, crawl_list.rows(ui.anchor_for(Pane::Nodes)));
     let overflow = Overflow { hidden: Some(crawl_list.len() - window.rows.len()), ..window.overflow };
 
     let sort = ui.nodes.crawl_sort;
     let name_width = TAIL + if demo.exists() { 9 } else { 0 };
-    let width_if_tables_read = |width| if crawl.plan.has_tables { [width, width] } else { [0, 0] };
+    let width_if_tables_read = |width| if crawl.plan.read_tables { [width, width] } else { [0, 0] };
     let table_size = |crawled: &CrawledPeer| {
         let is_this_node = crawled.peer == state.session.peer;
-        crawled.table.as_ref().map(|table| table.len()).or(is_this_node.then(|| state.buckets.entries()))
+        crawled.table.as_ref().map(|table| table.len()).or(is_this_node.then(|| state.buckets.entry_count()))
     };
 
-    let row_style = |crawled: &&CrawledPeer| if crawled.reach.is_reached() { Style::new() } else { scene.theme.quiet };
+    let row_style =
+        |crawled: &&CrawledPeer| if crawled.reachability.is_reached() { Style::new() } else { scene.theme.quiet };
 
     Columns::<&CrawledPeer>::styled(row_style)
-        .text("peer", [name_width; 2], 0, |crawled, _| names::called(scene, &crawled.peer))
-        .text(title!(sort, CrawlColumn::Reach, "reached"), [13, 13], 1, |crawled, _| reach(scene, crawl, crawled))
-        .number(title!(sort, CrawlColumn::Near, "shared"), [7, 7], 3, |crawled, _| {
-            crawled.position.common_prefix(&crawl_list.to).to_string()
+        .text("peer", [name_width; 2], 0, |crawled, _| names::full_unmarked(scene, &crawled.peer))
+        .text(title!(sort, CrawlColumn::Reachability, "reached"), [13, 13], 1, |crawled, _| {
+            reach_label(scene, crawl, crawled)
+        })
+        .number(title!(sort, CrawlColumn::Distance, "shared"), [7, 7], 3, |crawled, _| {
+            crawled.position.common_prefix(&crawl_list.origin).to_string()
         })
         .number("rank", [4, 4], 6, |crawled, _| rank(&closest, &crawled.peer))
-        .number(title!(sort, CrawlColumn::Table, "table"), width_if_tables_read(7), 4, |crawled, _| {
+        .number(title!(sort, CrawlColumn::TableSize, "table"), width_if_tables_read(7), 4, |crawled, _| {
             table_size(crawled).map_or_else(|| "–".to_owned(), |size| size.to_string())
         })
-        .number(title!(sort, CrawlColumn::NamedBy, "known by"), width_if_tables_read(8), 5, |crawled, _| {
-            crawled.named_by.to_string()
+        .number(title!(sort, CrawlColumn::InDegree, "known by"), width_if_tables_read(8), 5, |crawled, _| {
+            crawled.in_degree.to_string()
         })
         .text(title!(sort, CrawlColumn::Agent, "agent"), [10, usize::MAX], 2, |crawled, _| agent(scene, crawl, crawled))
         .draw(canvas, area, scene, Pane::Nodes, window.rows);
@@ -103,8 +106,8 @@ fn draw_progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) 
     if area.height == 0 {
         return;
     }
-    let label = text::cut(&crawl_progress(crawl, scene.now), area.width.into()).into_owned();
-    let ratio = approximately(crawl.counts.done()) / approximately(crawl.counts.known.max(1));
+    let label = text::truncate(&format_crawl_progress(crawl, scene.now), area.width.into()).into_owned();
+    let ratio = count_to_f64(crawl.counts.completed()) / count_to_f64(crawl.counts.discovered.max(1));
     let gauge = LineGauge::default()
         .ratio(ratio.clamp(0.0, 1.0))
         .label(label)
@@ -117,56 +120,57 @@ fn draw_progress(canvas: &mut Canvas, area: Rect, scene: &Scene, crawl: &Crawl) 
 
 fn title(scene: &Scene, crawl: &Crawl, crawl_list: &CrawlList) -> Vec<Part> {
     let Scene { state, theme, ui, .. } = *scene;
-    let ended = crawl.finished.as_ref().map(|(at, _)| text::clock(*at));
+    let ended = crawl.finished.as_ref().map(|(at, _)| text::format_session_time(*at));
     let listed = (crawl_list.len() < crawl.peers.len()).then_some(crawl_list.len());
-    let started = text::clock(crawl.started);
+    let started = text::format_session_time(crawl.started_at);
     let mut title = vec![
-        part(0, crawl_title(&started, ended.as_deref(), listed, crawl.known()), theme.strong),
+        part(0, format_crawl_title(&started, ended.as_deref(), listed, crawl.discovered_count()), theme.strong),
         part(3, format!("{} reached", crawl.counts.reachable), theme.good),
     ];
     if crawl.counts.unreachable > 0 {
         title.push(part(4, format!("{} not reached", crawl.counts.unreachable), theme.bad));
     }
-    if crawl.finished.is_some() && crawl.waiting() > 0 {
-        title.push(part(4, format!("{} not asked", crawl.waiting()), theme.active));
+    if crawl.finished.is_some() && crawl.pending_count() > 0 {
+        title.push(part(4, format!("{} not asked", crawl.pending_count()), theme.active));
     }
-    title.push(center_part(scene, 5, ui.aim(state).as_ref()));
+    title.push(center_part(scene, 5, ui.sort_target(state).as_ref()));
     title
 }
 
 /// Returns why a peer was not reached, or else its agent.
 fn agent(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
-    let style = if crawled.reach.is_reached() { Style::new() } else { scene.theme.quiet };
+    let style = if crawled.reachability.is_reached() { Style::new() } else { scene.theme.quiet };
     match (&crawled.failure, crawled.agent) {
         (Some(failure), _) => Line::styled(failure.to_string(), scene.theme.bad),
-        (None, Some(agent)) => Line::styled(text::clean(crawl.agents.get(agent)).into_owned(), style),
+        (None, Some(agent)) => Line::styled(text::escape(crawl.agents.get(agent)).into_owned(), style),
         (None, None) => Line::default(),
     }
 }
 
 /// Returns whether a peer was reached, as a glyph and a word.
-pub(in crate::view) fn reach(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
+pub(in crate::view) fn reach_label(scene: &Scene, crawl: &Crawl, crawled: &CrawledPeer) -> Line<'static> {
     let theme = scene.theme;
-    let (glyph, word, style) = match crawled.reach {
+    let (glyph, word, style) = match crawled.reachability {
         _ if crawled.peer == scene.state.session.peer => ("@", "this node", theme.strong_accent),
-        _ if crawled.peer == crawl.me => ("@", "crawler", theme.strong),
-        PeerReach::Answered => ("●", "responded", theme.good),
-        PeerReach::Reached => ("◌", "no response", theme.active),
-        PeerReach::Unreached => ("×", "not reached", theme.bad),
-        PeerReach::Waiting => ("…", "not queried", theme.quiet),
+        _ if crawled.peer == crawl.local_peer => ("@", "crawler", theme.strong),
+        Reachability::Responded => ("●", "responded", theme.good),
+        Reachability::Unresponsive => ("◌", "no response", theme.active),
+        Reachability::Unreachable => ("×", "not reached", theme.bad),
+        Reachability::Pending => ("…", "not queried", theme.quiet),
     };
     Line::styled(format!("{glyph} {word}"), style)
 }
 
-pub(in crate::view) fn crawl_progress(crawl: &Crawl, now: Timestamp) -> String {
+pub(in crate::view) fn format_crawl_progress(crawl: &Crawl, now: Timestamp) -> String {
     let counts = crawl.counts;
-    let time_left =
-        crawl.time_left(now).map_or_else(String::new, |time_left| format!(" · about {} left", duration(time_left)));
+    let time_left = crawl
+        .time_left(now)
+        .map_or_else(String::new, |time_left| format!(" · about {} left", format_short_duration(time_left)));
     format!(
         "{} of {} asked · {} in progress · {} waiting · {} failed{time_left} ",
-        counts.done(),
-        counts.known,
-        counts.under_way,
+        counts.completed(),
+        counts.discovered,
+        counts.in_flight,
         counts.waiting(),
         counts.unreachable
     )

@@ -7,7 +7,7 @@ use ratatui::text::{Line, Span};
 use super::{Scene, are_stats_known};
 use crate::view::text;
 use kadscope_engine::{
-    dht::{PeerId, tail, times},
+    dht::{PeerId, pluralize, short_id},
     state::guests::Guest,
 };
 
@@ -24,7 +24,7 @@ pub(super) fn lines(scene: &Scene, width: usize, height: u16) -> Vec<Line<'stati
     }
 
     let mut guests: Vec<_> = scene.demo.guests.iter().collect();
-    guests.sort_by_key(|(_, guest)| (guest.is_gone, Reverse(guest.number)));
+    guests.sort_by_key(|(_, guest)| (guest.is_unreachable, Reverse(guest.arrival_rank)));
 
     let max_guests = usize::from(height / HEIGHT_DIVISOR).max(1);
     let omitted = guests.len().saturating_sub(max_guests);
@@ -41,8 +41,8 @@ fn guest_line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line
     let peer_agent = scene.state.peers.get(peer).and_then(|peer| peer.agent.as_deref());
     let agent = guest.agent.as_deref().or(peer_agent);
 
-    let mut parts = vec![tail(peer)];
-    if !scene.ui.presents {
+    let mut parts = vec![short_id(peer)];
+    if !scene.ui.is_presenting {
         if let Some(agent) = agent {
             parts.push(agent.to_owned());
         } else if are_stats_known(scene) {
@@ -53,17 +53,17 @@ fn guest_line(scene: &Scene, peer: &PeerId, guest: &Guest, width: usize) -> Line
     if guest.is_server == Some(false) {
         parts.push("not a server of this DHT".to_owned());
     }
-    if guest.is_gone {
+    if guest.is_unreachable {
         parts.push("unreachable".to_owned());
     } else if are_stats_known(scene) {
         parts.push(match guest.nodes.len() {
             0 => "not connected, possibly unreachable".to_owned(),
-            nodes => format!("connected to {}", times(nodes, "node")),
+            nodes => format!("connected to {}", pluralize(nodes, "node")),
         });
     }
 
     let details = format!(" {}", parts.join("  "));
-    let style = if guest.is_gone { scene.theme.quiet } else { scene.theme.active };
+    let style = if guest.is_unreachable { scene.theme.quiet } else { scene.theme.active };
     let details_width = width.saturating_sub(text::width("guest") + 1);
-    Line::from(vec![Span::styled(" guest", style), Span::raw(text::clean_cut(&details, details_width))])
+    Line::from(vec![Span::styled(" guest", style), Span::raw(text::escape_truncated(&details, details_width))])
 }

@@ -17,7 +17,7 @@ use crate::{
         xor::{self, Operand},
     },
 };
-use kadscope_engine::{dht::Mode, state::demo::Life};
+use kadscope_engine::{dht::Mode, state::demo::LifecycleState};
 
 /// In a demo network up to this size, every node may know all others, so that lookups have only one hop.
 const MAX_FULL_MESH_SIZE: usize = 64;
@@ -27,10 +27,10 @@ const SMALL_K: usize = 4;
 /// Draws a hint and the map, and returns the legend.
 pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Legend {
     let Scene { state, demo, ui, .. } = *scene;
-    let has_map = state.buckets.entries() > 0;
-    let hint = if demo.is_building() {
-        text::building(demo)
-    } else if ui.caption().is_some() || !demo.caption.is_empty() {
+    let has_map = state.buckets.entry_count() > 0;
+    let hint = if demo.is_starting() {
+        text::format_startup_progress(demo)
+    } else if ui.active_script().is_some() || !demo.caption.is_empty() {
         String::new()
     } else {
         hint(scene)
@@ -50,7 +50,7 @@ fn hint(scene: &Scene) -> String {
     let Scene { state, ui, .. } = *scene;
     let hint = if ui.is_replay() {
         "No queries yet. Press ) to jump to the next one."
-    } else if state.program.has_yet_to_respond() {
+    } else if state.program.is_awaiting_first_poll() {
         return "The program has not responded yet.".to_owned();
     } else if state.session.program.is_some() && !state.queries.is_empty() {
         "No new queries since kadscope attached."
@@ -63,9 +63,9 @@ fn hint(scene: &Scene) -> String {
     } else {
         "Type `put greeting hello`, then `get greeting`."
     };
-    match state.why_program_has_no_peers() {
-        Some(reason) if state.buckets.entries() == 0 && state.program.has_table => {
-            text::clean(&format!("{hint} {reason}.")).into_owned()
+    match state.explain_empty_program_table() {
+        Some(reason) if state.buckets.entry_count() == 0 && state.program.has_table => {
+            text::escape(&format!("{hint} {reason}.")).into_owned()
         }
         _ => hint.to_owned(),
     }
@@ -73,20 +73,20 @@ fn hint(scene: &Scene) -> String {
 
 fn is_full_mesh(scene: &Scene) -> bool {
     let Scene { state, demo, .. } = *scene;
-    let others = demo.count(Life::Alive).saturating_sub(1);
+    let others = demo.count(LifecycleState::Running).saturating_sub(1);
     (2..=MAX_FULL_MESH_SIZE).contains(&state.session.nodes)
         && state.session.k > SMALL_K
-        && demo.living().all(|(_, node)| node.table >= others)
+        && demo.running_nodes().all(|(_, node)| node.table_size >= others)
 }
 
 /// Draws the figure that the current caption of a script asks for, if there is one, and returns its legend.
 pub(in crate::view) fn draw_lesson_figure(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Option<Legend> {
-    if scene.demo.is_building() {
+    if scene.demo.is_starting() {
         return None;
     }
     match scene.ui.spotlight(scene.state)? {
         Spotlight::Keyspace if scene.demo.exists() => {
-            let key = scene.ui.caption().and_then(Script::upcoming_key)?;
+            let key = scene.ui.active_script().and_then(Script::upcoming_key)?;
             Some(lookup::keyspace::draw(canvas, area, scene, &key))
         }
         Spotlight::Xor => {
@@ -120,5 +120,5 @@ fn draw_xor_examples(canvas: &mut Canvas, area: Rect, scene: &Scene) {
         lines.extend(example);
         lines.push(Line::default());
     }
-    canvas.write(area, lines);
+    canvas.write_lines(area, lines);
 }

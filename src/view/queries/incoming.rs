@@ -19,8 +19,8 @@ use crate::{
     },
 };
 use kadscope_engine::{
-    dht::{Key, PeerId, Reply, RpcKind, name, shown_in, times},
-    state::{columns::COLUMN, records::Item, requests::ServedRequest},
+    dht::{Key, PeerId, Reply, RpcKind, name, pluralize, preview_value_with_limit},
+    state::{records::RecordIdentity, requests::ReceivedRequest, time_series::SAMPLE_INTERVAL},
 };
 
 /// How long a request stays in the list.
@@ -33,7 +33,7 @@ const MAX_CALM_REQUESTS: usize = 12;
 const MAX_TEXT_WIDTH: usize = 24;
 
 /// Returns the requests other than `FIND_NODE` that arrived within some time, newest first.
-fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a ServedRequest> {
+fn recent<'a>(scene: &Scene<'a>, within: Duration) -> impl Iterator<Item = &'a ReceivedRequest> {
     let now = scene.now;
     let requests = scene.state.requests.newest_first().take_while(move |request| now.since(request.at) < within);
     requests.filter(|request| request.kind != RpcKind::FindNode)
@@ -57,7 +57,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: usi
     if is_busy(scene) {
         let (row, rest) = split_top(area, 1);
         canvas.render_widget(line::truncate(rate_line(scene), padded(row).width.into()), padded(row));
-        canvas.on_click(row, ClickTarget::Pane(Pane::Requests));
+        canvas.add_click_target(row, ClickTarget::Pane(Pane::Requests));
         return rest;
     }
 
@@ -65,13 +65,13 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, max_rows: usi
     for request in recent(scene, LISTED_FOR).take(max_rows) {
         let (row, below) = split_top(rest, 1);
         canvas.render_widget(request_line(scene, request, padded(row).width.into()), padded(row));
-        canvas.on_click(row, ClickTarget::Row(Pane::Requests, Row::Request(request.number), None));
+        canvas.add_click_target(row, ClickTarget::Row(Pane::Requests, Row::Request(request.number), None));
         rest = below;
     }
     rest
 }
 
-fn request_line(scene: &Scene, request: &ServedRequest, width: usize) -> Line<'static> {
+fn request_line(scene: &Scene, request: &ReceivedRequest, width: usize) -> Line<'static> {
     let theme = scene.theme;
     let is_new = scene.now.since(request.at) < HIGHLIGHTED_FOR;
     let (arrow_style, style) =
@@ -79,7 +79,7 @@ fn request_line(scene: &Scene, request: &ServedRequest, width: usize) -> Line<'s
 
     let description = format!("{} {}", names::short(scene, &request.peer), describe(scene, request));
     let mut line = Line::from(vec![Span::styled("← ", arrow_style), Span::styled(description, style)]);
-    let age = text::ago(request.at, scene.now);
+    let age = text::format_ago(request.at, scene.now);
     if line.width() + 2 + age.len() <= width {
         line.push_span(Span::styled(format!("{age:>0$}", width - line.width()), theme.quiet));
     }
@@ -87,11 +87,11 @@ fn request_line(scene: &Scene, request: &ServedRequest, width: usize) -> Line<'s
 }
 
 /// Returns what a peer did, as the rest of a sentence that starts with its name.
-fn describe(scene: &Scene, request: &ServedRequest) -> String {
+fn describe(scene: &Scene, request: &ReceivedRequest) -> String {
     let key = request
         .key
         .as_ref()
-        .map_or_else(|| "a key".to_owned(), |key| text::clean_key(&name::spoken(key), MAX_TEXT_WIDTH));
+        .map_or_else(|| "a key".to_owned(), |key| text::escape_key(&name::display_key(key), MAX_TEXT_WIDTH));
     match (request.kind, request.reply) {
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Refused)) => format!("sent {key}, which was refused"),
         (RpcKind::PutValue | RpcKind::AddProvider, Some(Reply::Ignored)) => format!("sent {key}, which was ignored"),
@@ -103,34 +103,36 @@ fn describe(scene: &Scene, request: &ServedRequest) -> String {
         (RpcKind::AddProvider, _) => format!("announced that it provides {key}"),
         (RpcKind::GetValue, Some(Reply::Value)) => format!("fetched {key}"),
         (RpcKind::GetValue, Some(_)) => format!("requested {key}, not stored here"),
-        (RpcKind::GetProviders, Some(Reply::Providers(count))) => format!("got {} of {key}", times(count, "provider")),
+        (RpcKind::GetProviders, Some(Reply::Providers(count))) => {
+            format!("got {} of {key}", pluralize(count, "provider"))
+        }
         (RpcKind::GetProviders, _) => format!("requested providers of {key}"),
         (RpcKind::GetValue | RpcKind::FindNode, _) => format!("requested {key}"),
     }
 }
 
 /// Returns the value that a request stored, unless a later one has replaced it. Requests do not keep their values.
-fn stored_value(scene: &Scene, request: &ServedRequest, key: &Key) -> Option<String> {
+fn stored_value(scene: &Scene, request: &ReceivedRequest, key: &Key) -> Option<String> {
     /// The store reports a record just before or after the request that brought it.
     const MAX_SKEW: Duration = Duration::from_millis(100);
 
-    let record = scene.state.records.find(&Item::new(key.clone(), None))?;
-    let is_current = record.from() == Some(request.peer) && record.came()?.since(request.at) <= MAX_SKEW;
+    let record = scene.state.records.find(&RecordIdentity::new(key.clone(), None))?;
+    let is_current = record.sender() == Some(request.peer) && record.last_arrived_at()?.since(request.at) <= MAX_SKEW;
     let value = record.value.as_ref().filter(|_| is_current)?;
-    Some(text::clean(&shown_in(value, MAX_TEXT_WIDTH)).into_owned())
+    Some(text::escape(&preview_value_with_limit(value, MAX_TEXT_WIDTH)).into_owned())
 }
 
 /// Returns the rate of incoming requests during the last two intervals of the charts, in all and by kind.
 fn rate_line(scene: &Scene) -> Line<'static> {
     let Scene { state, theme, now, .. } = *scene;
     let mut counts = [0_u32; RpcKind::ALL.len()];
-    for pulse in state.requests.pulse.last(now, 2).flatten() {
-        for (count, served) in counts.iter_mut().zip(pulse.served) {
+    for pulse in state.requests.activity.recent(now, 2).flatten() {
+        for (count, served) in counts.iter_mut().zip(pulse.received) {
             *count = count.saturating_add(served);
         }
     }
     let elapsed = Duration::from_micros(now.0).as_secs_f64();
-    let interval = COLUMN.as_secs_f64();
+    let interval = SAMPLE_INTERVAL.as_secs_f64();
     let seconds = (interval + elapsed % interval).min(elapsed).max(1.0);
     let rate = |count: u32| format!("{:.0}", (f64::from(count) / seconds).ceil());
 

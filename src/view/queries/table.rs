@@ -30,33 +30,35 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let number_width = widest(&|query| query.id.to_string().len()).unwrap_or(0).clamp(2, 8);
     let kind_width = widest(&|query| query.kind.word().len()).unwrap_or(0).clamp(4, 9);
     let max_key_width = usize::from(area.width / 6).clamp(10, 40);
-    let key_width = widest(&|query| text::width(&text::clean(&query.target()))).unwrap_or(0).clamp(6, max_key_width);
+    let key_width =
+        widest(&|query| text::width(&text::escape(&query.format_target()))).unwrap_or(0).clamp(6, max_key_width);
 
     let columns = Columns::<QueryRow>::new()
         .text("", [1, 1], 0, |row, _| Line::from(glyph(scene, row.query)))
         .number("#", [number_width; 2], 4, |row, _| row.query.id.to_string())
         .text("kind", [kind_width; 2], 2, |row, _| row.query.kind.word())
-        .text("key", [key_width; 2], 3, |row, _| KeyText(row.query.target()))
-        .number("sent", [4, 4], 6, |row, _| row.query.counts(now).asked.to_string())
-        .number("responded", [9, 9], 7, |row, _| row.query.counts(now).answered.to_string())
-        .number("failed", [6, 6], 8, |row, _| row.query.counts(now).failed.to_string())
-        .number("time", [6, 6], 5, |row, _| text::duration(row.query.lasted(now)))
+        .text("key", [key_width; 2], 3, |row, _| KeyText(row.query.format_target()))
+        .number("sent", [4, 4], 6, |row, _| row.query.counts(now).requests.to_string())
+        .number("responded", [9, 9], 7, |row, _| row.query.counts(now).responses.to_string())
+        .number("failed", [6, 6], 8, |row, _| row.query.counts(now).failures.to_string())
+        .number("time", [6, 6], 5, |row, _| text::format_short_duration(row.query.elapsed(now)))
         .text("result", [if area.width >= 60 { 24 } else { 14 }, usize::MAX], 1, |row, _| {
             Text::raw(row.result.join("\n"))
         });
 
     let result_width = columns.width("result", area);
-    let followed = ui.followed(state).map(|query| query.id);
+    let followed = ui.followed_query(state).map(|query| query.id);
     let to_row = |(row, query): (Row, _)| {
         // Only one result takes as many lines as it needs.
         let max_lines = if followed.is_none_or(|id| row == Row::Query(id)) { usize::MAX } else { 1 };
-        (row, QueryRow { query, result: text::wrap_to(&labeled_outcome(scene, query), result_width, max_lines) })
+        (row, QueryRow { query, result: text::wrap_limited(&labeled_outcome(scene, query), result_width, max_lines) })
     };
-    let rows = ui.queries(ui.place_in(Pane::Queries), state);
+    let rows = ui.query_rows(ui.anchor_for(Pane::Queries), state);
     let size = (area.height.saturating_sub(1).into(), pane::clicked_line(scene, Pane::Queries));
-    let window = list::window(rows.above.map(to_row), rows.at.map(to_row), rows.below.map(to_row), size, |(_, row)| {
-        row.result.len()
-    });
+    let window =
+        list::window(rows.above.map(to_row), rows.current.map(to_row), rows.below.map(to_row), size, |(_, row)| {
+            row.result.len()
+        });
 
     if window.rows.is_empty() {
         pane::draw_no_match(canvas, area, scene, "query", Searched::All);
@@ -70,7 +72,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
 }
 
 fn labeled_outcome(scene: &Scene, query: &Query) -> String {
-    let breaks_rule = query.verdict.is_some() && !scene.state.broken_by(query).is_empty();
+    let breaks_rule = query.verdict.is_some() && !scene.state.visible_violations(query).is_empty();
     let violation = if breaks_rule { "breaks a rule · " } else { "" };
     let origin = if query.cause == Cause::Automatic && !query.kind.asks_each() { "automatic: " } else { "" };
     format!("{violation}{origin}{}", outcome(scene, query))

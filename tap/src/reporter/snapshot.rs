@@ -7,7 +7,7 @@ use libp2p::{
     kad::{self, store::RecordStore},
 };
 
-use super::{Reporter, identified_event, past::Announcement, provider_added_event, query_started_event};
+use super::{Reporter, history::Announcement, identified_event, provider_added_event, query_started_event};
 use crate::{
     Key, NodeEvent, RecordOrigin, SessionInfo, Via, convert_mode,
     reader::{Reader, Report},

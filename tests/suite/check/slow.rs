@@ -36,7 +36,7 @@ fn record_and_check(args: &str, commands: &[String]) -> usize {
     let mut output = Vec::new();
     let outcome = check::run(&default_config(vec![recording]), &mut output).expect("writing to a Vec cannot fail");
     let output = String::from_utf8(output).expect("the output should be UTF-8");
-    assert_eq!(outcome, Outcome::Kept, "{args}:\n{output}");
+    assert_eq!(outcome, Outcome::Passed, "{args}:\n{output}");
 
     // More than 90% of the commands must have been checked.
     let checked = output.lines().filter(|line| line.contains("follows the rules")).count();

@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
-use crate::common::churn::{Weather, rain};
+use crate::common::churn::{ChurnConfig, run_churn_test};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn acknowledged_values_are_found_despite_churn() {
-    let config = Weather {
-        nodes: 100,
-        churn: 120,
-        loss: 2,
+    let config = ChurnConfig {
+        node_count: 100,
+        churn_per_minute: 120,
+        loss_percent: 2,
         latency: Duration::from_millis(10),
-        length: Duration::from_secs(25),
+        duration: Duration::from_secs(25),
     };
 
-    let report = rain(config).await;
+    let report = run_churn_test(config).await;
 
-    report.must_be_clean();
+    report.assert_passed();
 }

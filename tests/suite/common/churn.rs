@@ -10,11 +10,11 @@ use std::{
 
 use kadscope_engine::{
     demo,
-    dht::{Event, Key, Kind, NodeEvent, PeerId, QueryId, Truth},
+    dht::{Event, GroundTruth, Key, Kind, NodeEvent, PeerId, QueryId},
     state::Query,
 };
 
-use super::{TIME_LIMIT, Watched, default_node_config, memory::resident};
+use super::{NodeHarness, TEST_TIMEOUT, default_node_config, memory::resident_memory_kb};
 
 const MAX_QUERY_DURATION: Duration = Duration::from_secs(90);
 const COMMAND_INTERVAL: Duration = Duration::from_secs(1);
@@ -26,66 +26,70 @@ const COMMANDS_PER_NODE: u64 = 10;
 const REPORT_INTERVALS: u32 = 20;
 
 /// The network conditions and the duration of a test.
-pub(crate) struct Weather {
-    pub(crate) nodes: usize,
+pub(crate) struct ChurnConfig {
+    pub(crate) node_count: usize,
     /// The number of nodes replaced per minute.
-    pub(crate) churn: u32,
+    pub(crate) churn_per_minute: u32,
     /// Packet loss in percent.
-    pub(crate) loss: u8,
+    pub(crate) loss_percent: u8,
     pub(crate) latency: Duration,
-    pub(crate) length: Duration,
+    pub(crate) duration: Duration,
 }
 
 /// The results of a test.
 #[derive(Default, Debug)]
-pub(crate) struct Account {
+pub(crate) struct ChurnReport {
     /// The number of values that at least one peer acknowledged.
-    pub(crate) stored: usize,
+    pub(crate) values_stored: usize,
     /// The number of successful lookups of acknowledged values.
-    pub(crate) found: usize,
+    pub(crate) values_found: usize,
     /// The number of failed lookups that the state of the network explains, by cause.
-    pub(crate) causes: BTreeMap<&'static str, usize>,
+    pub(crate) explained_misses: BTreeMap<&'static str, usize>,
     /// A description of each failed lookup that has no such explanation.
-    pub(crate) unexplained: Vec<String>,
+    pub(crate) unexplained_misses: Vec<String>,
     /// The number of queries that finished while another node was selected.
-    pub(crate) unseen: usize,
+    pub(crate) unobserved_queries: usize,
     /// The duration of the longest query.
-    pub(crate) longest: Duration,
+    pub(crate) longest_query: Duration,
     /// The average resource usage in each interval. Single samples would be too noisy, because the number of joining
     /// nodes and open connections varies.
-    pub(crate) cost: Vec<Cost>,
+    pub(crate) resource_usage: Vec<ResourceUsage>,
 }
 
 /// The resources that the demo network uses.
 #[derive(Clone, Copy, Default, Debug)]
-pub(crate) struct Cost {
+pub(crate) struct ResourceUsage {
     /// Resident memory in MB, or 0 if the system does not report it.
-    pub(crate) memory: usize,
+    pub(crate) memory_mb: usize,
     /// The number of connections, counted once at each end.
-    pub(crate) ends: usize,
+    pub(crate) connection_ends: usize,
 }
 
-impl Account {
+impl ChurnReport {
     /// Panics if a value was lost without a known cause, a query took too long, or nothing was tested.
-    pub(crate) fn must_be_clean(&self) {
-        assert!(self.unexplained.is_empty(), "values were lost without a known cause: {:#?}", self.unexplained);
-        assert!(self.longest < MAX_QUERY_DURATION, "a query ran for {:?}", self.longest);
-        assert!(self.stored > 0, "no value was stored: {self:?}");
-        assert!(self.found > 0, "no value was found: {self:?}");
+    pub(crate) fn assert_passed(&self) {
+        assert!(
+            self.unexplained_misses.is_empty(),
+            "values were lost without a known cause: {:#?}",
+            self.unexplained_misses
+        );
+        assert!(self.longest_query < MAX_QUERY_DURATION, "a query ran for {:?}", self.longest_query);
+        assert!(self.values_stored > 0, "no value was stored: {self:?}");
+        assert!(self.values_found > 0, "no value was found: {self:?}");
     }
 }
 
 /// Starts a demo network and runs commands in it under the given conditions.
-pub(crate) async fn rain(config: Weather) -> Account {
+pub(crate) async fn run_churn_test(config: ChurnConfig) -> ChurnReport {
     let demo_config =
-        demo::Config { latency: config.latency, ..demo::Config::new(config.nodes, 7, default_node_config()) };
-    let mut network = Watched::demo_with(demo_config).await;
-    network.type_line(&format!("churn {}", config.churn)).await;
-    network.type_line(&format!("loss {}", config.loss)).await;
+        demo::Config { latency: config.latency, ..demo::Config::new(config.node_count, 7, default_node_config()) };
+    let mut network = NodeHarness::start_demo_with_config(demo_config).await;
+    network.submit(&format!("churn {}", config.churn_per_minute)).await;
+    network.submit(&format!("loss {}", config.loss_percent)).await;
 
     let mut test = ChurnTest::new(network);
     let mut command_count = 0;
-    while !test.is_finished(config.length) {
+    while !test.is_finished(config.duration) {
         if test.running_queries.len() < MAX_CONCURRENT_QUERIES {
             command_count += 1;
             test.submit_command(command_count).await;
@@ -93,20 +97,20 @@ pub(crate) async fn rain(config: Weather) -> Account {
         test.process_events().await;
     }
 
-    test.into_report(config.length)
+    test.into_report(config.duration)
 }
 
 struct ChurnTest {
-    network: Watched,
+    network: NodeHarness,
     rng: fastrand::Rng,
     /// The running queries of the selected node.
     running_queries: HashMap<QueryId, RunningQuery>,
-    truths: HashMap<QueryId, Truth>,
+    truths: HashMap<QueryId, GroundTruth>,
     /// The running queries that have found a value.
     successful_queries: HashSet<QueryId>,
     /// The keys of acknowledged values.
     stored_keys: Vec<Key>,
-    report: Account,
+    report: ChurnReport,
     started_at: Instant,
     samples: Vec<UsageSample>,
 }
@@ -120,11 +124,11 @@ struct RunningQuery {
 struct UsageSample {
     /// The time since the start of the test.
     time: Duration,
-    usage: Cost,
+    usage: ResourceUsage,
 }
 
 impl ChurnTest {
-    fn new(network: Watched) -> Self {
+    fn new(network: NodeHarness) -> Self {
         Self {
             network,
             rng: fastrand::Rng::with_seed(7),
@@ -132,7 +136,7 @@ impl ChurnTest {
             truths: HashMap::new(),
             successful_queries: HashSet::new(),
             stored_keys: Vec::new(),
-            report: Account::default(),
+            report: ChurnReport::default(),
             started_at: Instant::now(),
             samples: Vec::new(),
         }
@@ -140,7 +144,7 @@ impl ChurnTest {
 
     fn is_finished(&self, duration: Duration) -> bool {
         // A busy machine may need extra time for the first successful lookup.
-        let limit = if self.report.found > 0 { duration } else { duration + TIME_LIMIT };
+        let limit = if self.report.values_found > 0 { duration } else { duration + TEST_TIMEOUT };
         self.started_at.elapsed() >= limit
     }
 
@@ -158,21 +162,21 @@ impl ChurnTest {
             Some(key) if command_number.is_multiple_of(2) => format!("get {key}"),
             _ => format!("put key{command_number} value"),
         };
-        self.network.type_line(&line).await;
+        self.network.submit(&line).await;
     }
 
     async fn wait_for_running_queries(&mut self) {
-        while !self.running_queries.is_empty() && self.report.longest < MAX_QUERY_DURATION {
+        while !self.running_queries.is_empty() && self.report.longest_query < MAX_QUERY_DURATION {
             self.process_events().await;
         }
     }
 
     async fn select_random_node(&mut self) {
-        self.report.unseen += self.running_queries.len();
+        self.report.unobserved_queries += self.running_queries.len();
         self.running_queries.clear();
         self.truths.clear();
         self.successful_queries.clear();
-        self.network.type_line("be random:1").await;
+        self.network.submit("be random:1").await;
     }
 
     /// Processes events until the next command is due.
@@ -184,7 +188,7 @@ impl ChurnTest {
 
         self.sample_usage();
         let longest_running = self.running_queries.values().map(|query| query.started_at.elapsed()).max();
-        self.report.longest = self.report.longest.max(longest_running.unwrap_or_default());
+        self.report.longest_query = self.report.longest_query.max(longest_running.unwrap_or_default());
     }
 
     fn on_event(&mut self, event: Event) {
@@ -205,14 +209,14 @@ impl ChurnTest {
 
     fn on_query_finished(&mut self, query_id: QueryId) {
         let Some(query) = self.running_queries.remove(&query_id) else { return };
-        self.report.longest = self.report.longest.max(query.started_at.elapsed());
+        self.report.longest_query = self.report.longest_query.max(query.started_at.elapsed());
 
         let truth = self.truths.remove(&query_id).unwrap_or_default();
         let found_value = self.successful_queries.remove(&query_id);
-        let was_acknowledged = self.network.state.queries.get(query_id).is_some_and(|put| !put.stored.is_empty());
+        let was_acknowledged = self.network.state.queries.get(query_id).is_some_and(|put| !put.stored_at.is_empty());
         match query.kind {
             Kind::Put if was_acknowledged => self.stored_keys.push(query.key),
-            Kind::Get if found_value => self.report.found += 1,
+            Kind::Get if found_value => self.report.values_found += 1,
             Kind::Get => self.record_miss(&query.key, &truth),
             // Unacknowledged puts and automatic queries do not count.
             _ => {}
@@ -220,7 +224,7 @@ impl ChurnTest {
     }
 
     /// Records that a stored value was not found, with the cause if the true state of the network reveals one.
-    fn record_miss(&mut self, key: &Key, truth: &Truth) {
+    fn record_miss(&mut self, key: &Key, truth: &GroundTruth) {
         let local_peer = self.network.state.session.peer;
         let holders: Vec<PeerId> = truth.holders.iter().copied().filter(|peer| *peer != local_peer).collect();
         let holder_ranks: Vec<usize> =
@@ -232,41 +236,42 @@ impl ChurnTest {
             "holders run, but none among the 20 closest that run now"
         } else {
             let query = self.network.state.queries.iter().find(|query| query.key == *key);
-            let result = query.and_then(Query::said).unwrap_or_default();
-            self.report.unexplained.push(format!("{key}: holders at ranks {holder_ranks:?}; {result}"));
+            let result = query.and_then(Query::format_result).unwrap_or_default();
+            self.report.unexplained_misses.push(format!("{key}: holders at ranks {holder_ranks:?}; {result}"));
             return;
         };
-        *self.report.causes.entry(cause).or_default() += 1;
+        *self.report.explained_misses.entry(cause).or_default() += 1;
     }
 
     fn sample_usage(&mut self) {
-        let connection_ends = self.network.demo.borrow().living().map(|(_, node)| node.connections).sum();
+        let connection_ends = self.network.demo.borrow().running_nodes().map(|(_, node)| node.connection_count).sum();
         self.samples.push(UsageSample {
             time: self.started_at.elapsed(),
-            usage: Cost { memory: resident() / 1024, ends: connection_ends },
+            usage: ResourceUsage { memory_mb: resident_memory_kb() / 1024, connection_ends },
         });
     }
 
     /// Returns the average usage in the interval before `end`. An interval too short for five samples is extended
     /// backwards.
-    fn average_usage(&self, end: Duration, interval: Duration) -> Cost {
+    fn average_usage(&self, end: Duration, interval: Duration) -> ResourceUsage {
         let min_interval = 5 * COMMAND_INTERVAL;
         let window = end.saturating_sub(interval.max(min_interval))..end;
-        let samples: Vec<Cost> =
+        let samples: Vec<ResourceUsage> =
             self.samples.iter().filter(|sample| window.contains(&sample.time)).map(|sample| sample.usage).collect();
         assert!(!samples.is_empty() || end < min_interval, "resource usage was not sampled before {end:?}");
 
         let count = samples.len().max(1);
-        Cost {
-            memory: samples.iter().map(|usage| usage.memory).sum::<usize>() / count,
-            ends: samples.iter().map(|usage| usage.ends).sum::<usize>() / count,
+        ResourceUsage {
+            memory_mb: samples.iter().map(|usage| usage.memory_mb).sum::<usize>() / count,
+            connection_ends: samples.iter().map(|usage| usage.connection_ends).sum::<usize>() / count,
         }
     }
 
-    fn into_report(mut self, duration: Duration) -> Account {
+    fn into_report(mut self, duration: Duration) -> ChurnReport {
         let interval = duration / REPORT_INTERVALS;
-        self.report.cost = (1..=REPORT_INTERVALS).map(|index| self.average_usage(interval * index, interval)).collect();
-        self.report.stored = self.stored_keys.len();
+        self.report.resource_usage =
+            (1..=REPORT_INTERVALS).map(|index| self.average_usage(interval * index, interval)).collect();
+        self.report.values_stored = self.stored_keys.len();
         self.report
     }
 }

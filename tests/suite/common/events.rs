@@ -13,14 +13,14 @@ const PEER_STRINGS: [&str; 8] =
     ["", "a", "b", "/ipfs/kad/1.0.0", "\"\\ ü漢𝄞", "\u{1b}[31m\u{202e}evil\u{200b}\r\n", "\0\u{9b}\u{e0001}", "7"];
 
 /// A generator of random events of type `E`.
-pub(crate) struct RandomEvents<E> {
+pub(crate) struct RandomEventGenerator<E> {
     /// The golden lines, grouped by event type.
     samples_by_type: Vec<Vec<Value>>,
     peers: Vec<String>,
     parse: fn(&[u8]) -> Option<E>,
 }
 
-impl<E> RandomEvents<E> {
+impl<E> RandomEventGenerator<E> {
     /// Creates a generator of the events that `parse` accepts. Keep `peers` short, so that many events refer to the
     /// same peer.
     pub(crate) fn new(peers: impl IntoIterator<Item = impl ToString>, parse: fn(&[u8]) -> Option<E>) -> Self {
@@ -39,7 +39,7 @@ impl<E> RandomEvents<E> {
 
     /// Returns an event of a random type. Each field is taken from a random sample of that type, and about half of all
     /// values are then randomized.
-    pub(crate) fn any(&self, rng: &mut Rng) -> E {
+    pub(crate) fn generate(&self, rng: &mut Rng) -> E {
         let samples = rng.choice(&self.samples_by_type).expect("there should be at least one event type");
         let mut event = rng.choice(samples).expect("every event type has a sample").clone();
 

@@ -3,12 +3,12 @@
 use std::fs;
 
 /// Returns the resident memory of this process in kB, or 0 on systems without `/proc`.
-pub(crate) fn resident() -> usize {
-    resident_of("self")
+pub(crate) fn resident_memory_kb() -> usize {
+    process_resident_memory_kb("self")
 }
 
 /// Returns the resident memory of the process `pid` in kB, or 0 if it cannot be read.
-pub(crate) fn resident_of(pid: &str) -> usize {
+pub(crate) fn process_resident_memory_kb(pid: &str) -> usize {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     status
         .lines()

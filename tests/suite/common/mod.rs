@@ -5,10 +5,10 @@
 pub(crate) mod assertions;
 pub(crate) mod churn;
 pub(crate) mod events;
-pub(crate) mod hand;
 pub(crate) mod memory;
 pub(crate) mod process;
-pub(crate) mod settled;
+pub(crate) mod scripted;
+pub(crate) mod static_network;
 pub(crate) mod terminal;
 
 use std::{
@@ -25,9 +25,9 @@ use kadscope_engine::{
     command::{Command, NameMatch, NodeCommand, parse},
     demo,
     dht::{Cause, Event, Key, Multiaddr, NodeEvent, PeerId, QueryId, SessionInfo, Timestamp},
-    node::{self, GivenCommand, Observer},
-    session::{self, Inbox, Session},
-    state::{DemoNetwork, State, find, notices::Tone},
+    node::{self, Observer, SubmittedCommand},
+    session::{self, CommandTarget, Session},
+    state::{DemoNetwork, State, notices::Tone, resolve_peer_name},
 };
 use libp2p::identity::Keypair;
 use socket2::{Domain, Socket, Type};
@@ -37,7 +37,7 @@ use tokio::{
 };
 
 /// The longest that a test waits for anything. It is generous because CI machines are slow.
-pub(crate) const TIME_LIMIT: Duration = Duration::from_secs(180);
+pub(crate) const TEST_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The number of commands that can be queued for a node or demo network.
 const INBOX_CAPACITY: usize = 16;
@@ -47,18 +47,18 @@ pub(crate) fn key(text: &str) -> Key {
 }
 
 /// Returns this operating system's error message for a missing file.
-pub(crate) fn no_such_file() -> String {
+pub(crate) fn file_not_found_message() -> String {
     const ENOENT: i32 = 2;
-    kadscope_engine::dht::in_words(&io::Error::from_raw_os_error(ENOENT))
+    kadscope_engine::dht::plain_error_message(&io::Error::from_raw_os_error(ENOENT))
 }
 
 /// Reports that a test was skipped. Writing to stderr directly bypasses the test runner's output capture.
-pub(crate) fn skip(reason: &str) {
+pub(crate) fn report_skipped(reason: &str) {
     let _ = writeln!(io::stderr(), "SKIPPED: {reason}");
 }
 
 /// Runs a command, and asserts that it has the expected status and that its result contains `expected`.
-pub(crate) async fn says(network: &mut Watched, line: &str, should_succeed: bool, expected: &str) {
+pub(crate) async fn assert_command_result(network: &mut NodeHarness, line: &str, should_succeed: bool, expected: &str) {
     if should_succeed {
         network.assert_succeeds(line, expected).await;
     } else {
@@ -67,7 +67,7 @@ pub(crate) async fn says(network: &mut Watched, line: &str, should_succeed: bool
 }
 
 /// Returns a peer ID that depends only on `number`.
-pub(crate) fn id(number: u16) -> PeerId {
+pub(crate) fn fixed_peer_id(number: u16) -> PeerId {
     // The IDs are cached because deriving a key is slow.
     static CACHE: Mutex<BTreeMap<u16, PeerId>> = Mutex::new(BTreeMap::new());
 
@@ -81,8 +81,8 @@ pub(crate) fn id(number: u16) -> PeerId {
 }
 
 /// Starts a session whose clock does not advance.
-pub(crate) fn start(config: session::Config) -> Session {
-    let Ok((session, ())) = session::start_with(config, Arc::new(Default::default), |_| Ok::<_, Infallible>(()));
+pub(crate) fn start_session(config: session::Config) -> Session {
+    let Ok((session, ())) = session::start(config, Arc::new(Default::default), |_| Ok::<_, Infallible>(()));
     session
 }
 
@@ -94,7 +94,7 @@ pub(crate) fn free_port() -> u16 {
 
 /// Returns a socket that is bound but does not listen, and its TCP port. The port refuses connections until the socket
 /// is dropped.
-pub(crate) fn refusing_port() -> (Socket, u16) {
+pub(crate) fn bind_refusing_port() -> (Socket, u16) {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("failed to create a socket");
     socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("failed to bind a port");
     let address = socket.local_addr().expect("the socket should have an address");
@@ -108,13 +108,13 @@ pub(crate) fn default_node_config() -> node::Config {
 }
 
 /// A running node or demo network, together with the events it has emitted and the state built from them.
-pub(crate) struct Watched {
+pub(crate) struct NodeHarness {
     /// The state of the selected node.
     pub(crate) state: State,
     pub(crate) events: Vec<Event>,
     /// The state of the demo network, or the default value for a single node.
     pub(crate) demo: watch::Receiver<DemoNetwork>,
-    inbox: Inbox,
+    inbox: CommandTarget,
     last_command_id: u64,
     event_rx: mpsc::UnboundedReceiver<Event>,
     started_at: Instant,
@@ -125,7 +125,7 @@ pub(crate) struct Watched {
 /// Forwards the events of the selected demo node to a channel.
 struct EventForwarder(mpsc::UnboundedSender<Event>);
 
-impl demo::Observers for EventForwarder {
+impl demo::ObserverFactory for EventForwarder {
     fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
         let event_tx = self.0.clone();
         Box::new(move |event| {
@@ -138,20 +138,20 @@ impl demo::Observers for EventForwarder {
     }
 }
 
-impl Watched {
+impl NodeHarness {
     /// Starts a demo network with n0 selected.
     pub(crate) async fn demo(node_count: usize, configure: impl FnOnce(&mut node::Config)) -> Self {
         let mut node_config = default_node_config();
         configure(&mut node_config);
-        Self::demo_with(demo::Config::new(node_count, 7, node_config)).await
+        Self::start_demo_with_config(demo::Config::new(node_count, 7, node_config)).await
     }
 
     /// Starts a demo network with the given configuration.
-    pub(crate) async fn demo_with(config: demo::Config) -> Self {
-        let (demo_tx, demo_rx) = watch::channel(DemoNetwork::of(config.nodes));
+    pub(crate) async fn start_demo_with_config(config: demo::Config) -> Self {
+        let (demo_tx, demo_rx) = watch::channel(DemoNetwork::new(config.node_count));
         let (command_tx, command_rx) = mpsc::channel(INBOX_CAPACITY);
         let (event_tx, event_rx) = mpsc::unbounded_channel();
-        let mut harness = Self::new(config.session(), Inbox::Demo(command_tx), event_rx, demo_rx);
+        let mut harness = Self::new(config.session_info(), CommandTarget::Demo(command_tx), event_rx, demo_rx);
 
         let observers = Box::new(EventForwarder(event_tx));
         tokio::spawn(async move {
@@ -163,19 +163,19 @@ impl Watched {
     }
 
     /// Starts a node that listens on loopback and knows no peers.
-    pub(crate) async fn lonely(configure: impl FnOnce(&mut node::Config)) -> Self {
+    pub(crate) async fn start_isolated(configure: impl FnOnce(&mut node::Config)) -> Self {
         let mut config = default_node_config();
         config.listen = vec!["/ip4/127.0.0.1/tcp/0".parse().expect("valid multiaddr")];
         configure(&mut config);
 
         let mut harness = Self::spawn_node(config);
-        harness.until(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
+        harness.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Listening { .. }))).await;
         harness
     }
 
     /// Starts a node that listens on the memory transport and knows no peers.
-    pub(crate) async fn in_memory(configure: impl FnOnce(&mut node::Config)) -> Self {
-        Self::lonely(|config| {
+    pub(crate) async fn start_in_memory(configure: impl FnOnce(&mut node::Config)) -> Self {
+        Self::start_isolated(|config| {
             config.listen = vec!["/memory/0".parse().expect("valid multiaddr")];
             configure(config);
         })
@@ -183,15 +183,15 @@ impl Watched {
     }
 
     /// Starts a node with the given peers in its routing table.
-    pub(crate) async fn knowing(peers: &[hand::ScriptedPeer]) -> Self {
+    pub(crate) async fn start_with_peers(peers: &[scripted::ScriptedPeer]) -> Self {
         let mut config = default_node_config();
         config.listen = vec!["/memory/0".parse().expect("valid multiaddr")];
-        config.table = Some(peers.iter().map(|peer| (peer.peer, peer.address.clone())).collect());
-        Self::node(config).await
+        config.initial_table = Some(peers.iter().map(|peer| (peer.peer, peer.address.clone())).collect());
+        Self::start_node(config).await
     }
 
     /// Starts a node with the given configuration, and waits until its routing table is filled.
-    pub(crate) async fn node(config: node::Config) -> Self {
+    pub(crate) async fn start_node(config: node::Config) -> Self {
         let mut harness = Self::spawn_node(config);
         harness.wait_for_routing_table().await;
         harness
@@ -201,7 +201,7 @@ impl Watched {
         let (command_tx, command_rx) = mpsc::channel(INBOX_CAPACITY);
         let (event_tx, event_rx) = mpsc::unbounded_channel();
         let (_, demo_rx) = watch::channel(DemoNetwork::default());
-        let harness = Self::new(config.session(), Inbox::Node(command_tx), event_rx, demo_rx);
+        let harness = Self::new(config.session_info(), CommandTarget::Node(command_tx), event_rx, demo_rx);
 
         let observer = move |event| {
             let _ = event_tx.send(event);
@@ -214,7 +214,7 @@ impl Watched {
 
     fn new(
         session: SessionInfo,
-        inbox: Inbox,
+        inbox: CommandTarget,
         event_rx: mpsc::UnboundedReceiver<Event>,
         demo: watch::Receiver<DemoNetwork>,
     ) -> Self {
@@ -236,19 +236,19 @@ impl Watched {
     }
 
     /// Returns the peers in the routing table.
-    pub(crate) fn table(&self) -> BTreeSet<PeerId> {
+    pub(crate) fn routing_table(&self) -> BTreeSet<PeerId> {
         self.state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer).collect()
     }
 
     /// Returns the first listen address, including the peer ID.
     pub(crate) fn address(&self) -> Multiaddr {
-        let address = self.state.listening.first().expect("the node should be listening").clone();
+        let address = self.state.listen_addresses.first().expect("the node should be listening").clone();
         address.with_p2p(self.state.session.peer).expect("a listen address should not contain another peer ID")
     }
 
     /// Runs a command to completion. Returns whether it succeeded, and the text of its result.
-    pub(crate) async fn line(&mut self, line: &str) -> (bool, String) {
-        self.type_line(line).await;
+    pub(crate) async fn run(&mut self, line: &str) -> (bool, String) {
+        self.submit(line).await;
 
         let is_acknowledgment = |event: &Event| {
             matches!(
@@ -256,24 +256,24 @@ impl Watched {
                 Event::CommandFinished { .. } | Event::Node(NodeEvent::QueryStarted { cause: Cause::Command(_), .. })
             )
         };
-        if let Event::Node(NodeEvent::QueryStarted { query, .. }) = self.until(is_acknowledgment).await {
+        if let Event::Node(NodeEvent::QueryStarted { query, .. }) = self.wait_for_event(is_acknowledgment).await {
             self.wait_for_query(query).await;
         }
 
         let notice = self.state.notices.last().expect("every command should add a notice");
-        (notice.what.tells() != Tone::Bad, notice.what.said())
+        (notice.kind.tone() != Tone::Problem, notice.kind.text())
     }
 
     /// Runs a command that must succeed, and returns the text of its result.
     pub(crate) async fn run_ok(&mut self, line: &str) -> String {
-        let (succeeded, result) = self.line(line).await;
+        let (succeeded, result) = self.run(line).await;
         assert!(succeeded, "`{line}` failed: {result}");
         result
     }
 
     /// Runs a command that must fail, and returns the text of its result.
     pub(crate) async fn run_err(&mut self, line: &str) -> String {
-        let (succeeded, result) = self.line(line).await;
+        let (succeeded, result) = self.run(line).await;
         assert!(!succeeded, "`{line}` should have failed: {result}");
         result
     }
@@ -291,10 +291,10 @@ impl Watched {
     }
 
     /// Parses and submits a command without waiting for its result.
-    pub(crate) async fn type_line(&mut self, line: &str) {
+    pub(crate) async fn submit(&mut self, line: &str) {
         let resolve_peer = |name: &str| match name.parse() {
             Ok(peer) => NameMatch::One(peer),
-            Err(_) => find(&self.state, &self.demo.borrow(), name),
+            Err(_) => resolve_peer_name(&self.state, &self.demo.borrow(), name),
         };
         let command = parse(line, &resolve_peer).expect("the command should be valid");
         self.dispatch(line.to_owned(), command).await;
@@ -307,9 +307,9 @@ impl Watched {
     }
 
     /// Starts inspecting another demo node, or stops if `peer` is `None`. Does not wait for the node's state.
-    pub(crate) async fn look_into(&self, peer: Option<PeerId>) {
-        let Inbox::Demo(inbox) = &self.inbox else { panic!("only demo nodes can be inspected") };
-        inbox.send(demo::DemoOrder::LookInto(peer)).await.expect("the demo network has stopped");
+    pub(crate) async fn inspect(&self, peer: Option<PeerId>) {
+        let CommandTarget::Demo(inbox) = &self.inbox else { panic!("only demo nodes can be inspected") };
+        inbox.send(demo::DemoOrder::Inspect(peer)).await.expect("the demo network has stopped");
     }
 
     async fn dispatch(&mut self, line: String, command: Command) {
@@ -317,17 +317,17 @@ impl Watched {
         let command_id = self.last_command_id;
 
         match (&self.inbox, command) {
-            (Inbox::Node(inbox), Command::Node(command)) => {
-                let order = node::NodeOrder::Perform(GivenCommand { n: command_id, line, command });
+            (CommandTarget::Node(inbox), Command::Node(command)) => {
+                let order = node::NodeMessage::RunCommand(SubmittedCommand { command_id, line, command });
                 let sent = inbox.send(order).await;
                 assert!(sent.is_ok(), "the node has stopped");
             }
-            (Inbox::Demo(inbox), Command::Node(command)) => {
-                let order = demo::DemoOrder::Node(GivenCommand { n: command_id, line, command });
+            (CommandTarget::Demo(inbox), Command::Node(command)) => {
+                let order = demo::DemoOrder::Node(SubmittedCommand { command_id, line, command });
                 inbox.send(order).await.expect("the demo network has stopped");
             }
-            (Inbox::Demo(inbox), Command::Demo(command)) => {
-                let order = demo::DemoOrder::Network { n: command_id, line, command };
+            (CommandTarget::Demo(inbox), Command::Demo(command)) => {
+                let order = demo::DemoOrder::Network { command_id, line, command };
                 inbox.send(order).await.expect("the demo network has stopped");
             }
             (_, command) => panic!("a single node cannot run {command}"),
@@ -335,9 +335,9 @@ impl Watched {
     }
 
     /// Processes events until one matches the predicate, and returns that event.
-    pub(crate) async fn until(&mut self, predicate: impl Fn(&Event) -> bool) -> Event {
+    pub(crate) async fn wait_for_event(&mut self, predicate: impl Fn(&Event) -> bool) -> Event {
         loop {
-            let received = timeout(TIME_LIMIT, self.event_rx.recv()).await.expect("timed out waiting for an event");
+            let received = timeout(TEST_TIMEOUT, self.event_rx.recv()).await.expect("timed out waiting for an event");
             let event = received.expect("the node has stopped");
             self.apply(&event);
             if predicate(&event) {
@@ -347,49 +347,49 @@ impl Watched {
     }
 
     /// Processes events until the state matches the predicate.
-    pub(crate) async fn until_state(&mut self, predicate: impl Fn(&State) -> bool) {
+    pub(crate) async fn wait_for_state(&mut self, predicate: impl Fn(&State) -> bool) {
         while !predicate(&self.state) {
-            self.until(|_| true).await;
+            self.wait_for_event(|_| true).await;
         }
     }
 
     /// Processes events until the routing table has at least `min_entries` peers.
-    pub(crate) async fn until_table(&mut self, min_entries: usize) {
-        self.until_state(|state| state.buckets.entries() >= min_entries).await;
+    pub(crate) async fn wait_for_table_size(&mut self, min_entries: usize) {
+        self.wait_for_state(|state| state.buckets.entry_count() >= min_entries).await;
     }
 
     /// Processes events until the selected node reports its routing table.
     pub(crate) async fn wait_for_routing_table(&mut self) {
-        self.until(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
+        self.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
     }
 
     /// Processes events until a query has finished, including the check that follows an unconfirmed store.
     async fn wait_for_query(&mut self, query_id: QueryId) {
         let is_finished =
             |event: &Event| matches!(event, Event::Node(NodeEvent::QueryFinished { query, .. }) if *query == query_id);
-        if let Event::Node(NodeEvent::QueryFinished { outcome, .. }) = self.until(is_finished).await
+        if let Event::Node(NodeEvent::QueryFinished { outcome, .. }) = self.wait_for_event(is_finished).await
             && !outcome.unconfirmed.is_empty()
         {
-            self.until(|event| matches!(event, Event::StoreChecked { .. } | Event::Copies { .. })).await;
+            self.wait_for_event(|event| matches!(event, Event::StoreChecked { .. } | Event::Copies { .. })).await;
         }
     }
 
     /// Waits until the state of the demo network matches the predicate. Does not process events.
-    pub(crate) async fn until_demo(&self, predicate: impl FnMut(&DemoNetwork) -> bool) {
+    pub(crate) async fn wait_for_demo(&self, predicate: impl FnMut(&DemoNetwork) -> bool) {
         let mut demo = self.demo.clone();
-        let result = timeout(TIME_LIMIT, demo.wait_for(predicate)).await;
+        let result = timeout(TEST_TIMEOUT, demo.wait_for(predicate)).await;
         result.expect("timed out waiting for the demo network").expect("the demo network has stopped");
     }
 
     /// Processes events for the given duration.
-    pub(crate) async fn wait(&mut self, duration: Duration) {
-        let _ = timeout(duration, self.until(|_| false)).await;
+    pub(crate) async fn process_events_for(&mut self, duration: Duration) {
+        let _ = timeout(duration, self.wait_for_event(|_| false)).await;
     }
 
     /// Processes events for the given duration, and returns `true` if no query started in that time.
     pub(crate) async fn starts_no_query_for(&mut self, duration: Duration) -> bool {
         let first_new = self.events.len();
-        self.wait(duration).await;
+        self.process_events_for(duration).await;
         !self.events[first_new..].iter().any(|event| matches!(event, Event::Node(NodeEvent::QueryStarted { .. })))
     }
 

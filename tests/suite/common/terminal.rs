@@ -10,7 +10,7 @@ use std::{
 
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
-use super::TIME_LIMIT;
+use super::TEST_TIMEOUT;
 
 const SCREEN_POLL_INTERVAL: Duration = Duration::from_millis(30);
 
@@ -59,7 +59,7 @@ impl Terminal {
     pub(crate) fn wait_until(&self, description: &str, predicate: impl Fn(&str) -> bool) {
         let start = Instant::now();
         while !predicate(&self.contents()) {
-            assert!(start.elapsed() < TIME_LIMIT, "timed out waiting for {description:?}:\n{}", self.contents());
+            assert!(start.elapsed() < TEST_TIMEOUT, "timed out waiting for {description:?}:\n{}", self.contents());
             thread::sleep(SCREEN_POLL_INTERVAL);
         }
     }
@@ -70,7 +70,7 @@ impl Terminal {
     }
 
     /// Types a line and presses Enter.
-    pub(crate) fn line(&mut self, line: &str) {
+    pub(crate) fn type_line(&mut self, line: &str) {
         self.press(line);
         self.press("\r");
     }

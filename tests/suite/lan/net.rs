@@ -12,7 +12,7 @@ use std::{
     thread,
 };
 
-use crate::common::TIME_LIMIT;
+use crate::common::TEST_TIMEOUT;
 
 pub(super) const KADSCOPE_BIN: &str = env!("CARGO_BIN_EXE_kadscope");
 
@@ -159,7 +159,7 @@ impl LineProcess {
     pub(super) fn wait_for_all(&self, texts: &[&str]) {
         let mut missing = texts.to_vec();
         while !missing.is_empty() {
-            let line = self.output.recv_timeout(TIME_LIMIT).unwrap_or_else(|_| panic!("waited for {missing:?}"));
+            let line = self.output.recv_timeout(TEST_TIMEOUT).unwrap_or_else(|_| panic!("waited for {missing:?}"));
             missing.retain(|text| !line.contains(text));
         }
     }
@@ -168,7 +168,7 @@ impl LineProcess {
     pub(super) fn wait_for(&self, text: &str) -> String {
         let mut last_line = String::new();
         while !last_line.contains(text) {
-            let line = self.output.recv_timeout(TIME_LIMIT);
+            let line = self.output.recv_timeout(TEST_TIMEOUT);
             last_line = line.unwrap_or_else(|_| panic!("waited for {text:?}; its last line was {last_line:?}"));
         }
         last_line

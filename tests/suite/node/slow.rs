@@ -28,13 +28,13 @@ fn query_rpcs(events: &[Event]) -> impl Iterator<Item = &Rpc> {
 async fn request_is_not_sent_if_dial_outlasts_lookup() {
     let node_config = node::Config::new(Keypair::generate_ed25519());
     let config = demo::Config { latency: Duration::from_millis(20), ..demo::Config::new(200, 7, node_config) };
-    let mut network = Watched::demo_with(config).await;
-    network.line("loss 10").await;
-    network.line("bootstrap").await;
+    let mut network = NodeHarness::start_demo_with_config(config).await;
+    network.run("loss 10").await;
+    network.run("bootstrap").await;
 
     // This is slow because kad waits 10 s for each response.
     while !peers_with_pending_requests(&network.events).is_empty() {
-        network.until(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
+        network.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Rpc(_)))).await;
     }
 
     let has_unsent_request = query_rpcs(&network.events).any(|rpc| rpc.phase == Phase::NotSent);

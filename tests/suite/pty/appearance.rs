@@ -4,7 +4,7 @@ use std::cell::Cell;
 
 use portable_pty::CommandBuilder;
 
-use super::{BEGIN_FRAME, END_FRAME, PROGRAM, Session, key, temp_dir, wait_until, write_file};
+use super::{BEGIN_FRAME, END_FRAME, PROGRAM, PtySession, key, temp_dir, wait_until, write_file};
 use crate::common::terminal::Terminal;
 
 /// Returns the parameters of every SGR sequence (`ESC [ … m`) that sets a color other than the default.
@@ -23,7 +23,7 @@ fn sets_color(parameters: &str) -> bool {
 }
 
 fn assert_has_colors(variables: &[(&str, &str)]) {
-    let session = Session::demo_with(&[], variables);
+    let session = PtySession::start_small_demo_with(&[], variables);
     let has_colors = || !color_sequences(&String::from_utf8_lossy(&session.bytes())).is_empty();
     wait_until(has_colors, || format!("the screen has no colors with {variables:?}"));
     session.quit();
@@ -31,12 +31,12 @@ fn assert_has_colors(variables: &[(&str, &str)]) {
 
 #[test]
 fn no_color_disables_all_colors() {
-    let mut session = Session::demo_with(&[], &[("NO_COLOR", "1")]);
+    let mut session = PtySession::start_small_demo_with(&[], &[("NO_COLOR", "1")]);
     session.run("put greeting hello", "acknowledged by");
     session.type_keys("\t?");
     session.wait_for("Esc close");
     session.type_keys(key::CTRL_L);
-    session.signal("TERM");
+    session.send_signal("TERM");
     let output = session.into_raw_output();
     assert_eq!(color_sequences(&output), Vec::<&str>::new());
 }
@@ -56,18 +56,18 @@ fn empty_no_color_keeps_colors() {
 #[test]
 fn non_utf8_locale_shows_only_ascii() {
     let arguments = ["demo", "60", "--k", "4", "--expert", "--seed", "1", "--latency", "10ms"];
-    let mut session = Session::start_with(&arguments, &[("LC_ALL", "C")]);
+    let mut session = PtySession::start_with_env(&arguments, &[("LC_ALL", "C")]);
     session.wait_for("Peers");
     session.run("put greeting grün", "acknowledged by 4 of 4");
     open_first_query(&mut session);
-    session.signal("TERM");
+    session.send_signal("TERM");
     let output = session.into_raw_output();
     assert_eq!(output.chars().find(|character| !character.is_ascii()), None);
 }
 
 #[test]
 fn ascii_option_replaces_symbols_but_not_text() {
-    let mut session = Session::demo_with(&["--ascii"], &[]);
+    let mut session = PtySession::start_small_demo_with(&["--ascii"], &[]);
     session.run("put 城市 grün", "put 城市: acknowledged by");
     open_first_query(&mut session);
     session.type_keys("get grün");
@@ -78,14 +78,14 @@ fn ascii_option_replaces_symbols_but_not_text() {
     session.terminate();
 }
 
-fn open_first_query(session: &mut Session) {
+fn open_first_query(session: &mut PtySession) {
     session.type_keys(&[key::F4, key::DOWN, key::ENTER].concat());
     session.wait_for("Query #");
 }
 
 #[test]
 fn every_frame_is_one_synchronized_update() {
-    let mut session = Session::demo();
+    let mut session = PtySession::start_small_demo();
     session.type_line("quit");
     let output = session.into_raw_output();
     let begun = output.matches(BEGIN_FRAME).count();

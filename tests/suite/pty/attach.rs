@@ -8,10 +8,10 @@ use std::{
 };
 
 use super::{
-    LOOPBACK_ONLY, PROGRAM, Session, assert_contains, assert_lacks, headless_command, key, path_in, read_file,
+    LOOPBACK_ONLY, PROGRAM, PtySession, assert_contains, assert_lacks, headless_command, key, path_in, read_file,
     send_signal, server::Server, temp_dir, unwrap_lines, wait_for_exit, wait_for_file_text, write_file,
 };
-use crate::common::skip;
+use crate::common::report_skipped;
 
 /// Prepares `kadscope attach --lines` for a node.
 fn attach_lines(server: &Server) -> Command {
@@ -45,7 +45,7 @@ fn windows_share_node_and_survive_its_restart() {
     let mut server = Server::start(&[]);
     let peer = Server::start(&["--peer", &server.address()]);
     let mut direct = server.attach();
-    let mut piped = Session::start(&["attach", "--", PROGRAM, "attach", "--lines", &server.socket()]);
+    let mut piped = PtySession::start(&["attach", "--", PROGRAM, "attach", "--lines", &server.socket()]);
     for window in [&direct, &piped] {
         window.wait_for(" LIVE ");
         window.wait_for("Peers · 1 known · 1 connected");
@@ -58,9 +58,9 @@ fn windows_share_node_and_survive_its_restart() {
     direct.run(&format!("record {}", server.path("saved")), " REC ");
 
     // A stopped window must not block the node or other windows.
-    direct.signal("STOP");
+    direct.send_signal("STOP");
     piped.run("get greeting", "found here and at 1 peer");
-    direct.signal("CONT");
+    direct.send_signal("CONT");
     direct.wait_for("found here and at 1 peer");
 
     server.stop();
@@ -92,7 +92,8 @@ fn windows_share_node_and_survive_its_restart() {
 fn space_restarts_command_that_ended() {
     let server = Server::start(&["--read-only"]);
     let script = write_file(&server.folder, "pipe", r#"echo $$ > pid; exec "$0" attach --lines "$1""#);
-    let mut window = Session::start(&["attach", "--", "sh", "-c", &format!(". {script}"), PROGRAM, &server.socket()]);
+    let mut window =
+        PtySession::start(&["attach", "--", "sh", "-c", &format!(". {script}"), PROGRAM, &server.socket()]);
     window.wait_for(" LIVE ");
     window.run("put greeting hello", "it runs with --read-only");
 
@@ -121,7 +122,7 @@ fn recording_is_followed_while_it_grows() {
     };
 
     let first = start_node("a.jsonl", "1", "put early 1");
-    let mut window = Session::start(&["attach", &path_in(&folder, "a.jsonl")]);
+    let mut window = PtySession::start(&["attach", &path_in(&folder, "a.jsonl")]);
     window.wait_for(" LIVE ");
     window.wait_for("early");
     send_line(&first, "get later");
@@ -135,7 +136,7 @@ fn recording_is_followed_while_it_grows() {
     fs::rename(path_in(&folder, "b.jsonl"), path_in(&folder, "a.jsonl")).expect("failed to rename the recording");
     window.wait_for("replaced");
     window.type_keys(key::CTRL_C);
-    window.end();
+    window.wait_for_end();
 
     for mut node in [first, second] {
         // Waiting closes the node's input, which ends it.
@@ -200,7 +201,8 @@ fn window_reports_that_its_recording_was_deleted() {
 #[test]
 fn missing_temporary_folder_is_named_with_its_variable() {
     let mut server = Server::start(&[]);
-    let (status, screen) = Session::start_with(&["attach", &server.socket()], &[("TMPDIR", "/nowhere")]).end();
+    let (status, screen) =
+        PtySession::start_with_env(&["attach", &server.socket()], &[("TMPDIR", "/nowhere")]).wait_for_end();
     let message = unwrap_lines(&screen);
     assert_contains(&message, "cannot keep its lines in /nowhere");
     assert_contains(&message, "TMPDIR");
@@ -225,7 +227,7 @@ fn login_banner_is_skipped() {
     let mut server = Server::start(&[]);
     // Like a login shell, the script also sets the terminal's title, which does not end with a line break.
     let script = r#"echo Welcome; echo; printf '\033]0;web\007'; exec "$0" attach --lines "$1""#;
-    let window = Session::start(&["attach", "--", "sh", "-c", script, PROGRAM, &server.socket()]);
+    let window = PtySession::start(&["attach", "--", "sh", "-c", script, PROGRAM, &server.socket()]);
     window.wait_for(" LIVE ");
     window.quit();
     server.stop();
@@ -238,7 +240,7 @@ fn last_output_of_failed_command_is_shown() {
         ("echo This account is closed.", "This account is closed."),
         ("exit 7", "exit status: 7"),
     ] {
-        let (status, screen) = Session::start(&["attach", "--", "sh", "-c", script]).end();
+        let (status, screen) = PtySession::start(&["attach", "--", "sh", "-c", script]).wait_for_end();
         assert_contains(&screen, expected);
         assert_eq!(status.exit_code(), 2, "{script}");
     }
@@ -343,6 +345,6 @@ fn owner_of_socket_is_named() {
             &String::from_utf8_lossy(&output.stderr),
             "this socket belongs to the user root, and only that user can open it",
         ),
-        Err(error) => skip(&format!("another user cannot run the program: {error}")),
+        Err(error) => report_skipped(&format!("another user cannot run the program: {error}")),
     }
 }

@@ -9,16 +9,16 @@ use std::{
 use serde_json::Value;
 
 use super::{
-    Session, assert_contains, assert_lacks, key, path_in, read_file, replay::open_at_end, temp_dir, wait_for_file_text,
-    wait_until,
+    PtySession, assert_contains, assert_lacks, key, path_in, read_file, replay::open_at_end, temp_dir,
+    wait_for_file_text, wait_until,
 };
 use crate::{
-    common::skip,
-    files::{null_device, pipe},
+    common::report_skipped,
+    files::{create_named_pipe, create_null_device},
 };
 
-fn demo_with_history(path: &Path) -> Session {
-    Session::demo_with(&[], &[("KADSCOPE_HISTORY", &path.display().to_string())])
+fn demo_with_history(path: &Path) -> PtySession {
+    PtySession::start_small_demo_with(&[], &[("KADSCOPE_HISTORY", &path.display().to_string())])
 }
 
 #[test]
@@ -31,7 +31,7 @@ fn history_of_killed_sessions_is_kept() {
         wait_for_file_text(&folder, "history", &format!("{line}\n"));
     }
     for session in &sessions {
-        session.signal("KILL");
+        session.send_signal("KILL");
     }
     assert_eq!(read_file(&folder, "history"), "get first\nget second\nget third\n");
 }
@@ -53,7 +53,7 @@ fn unreadable_history_is_reported_once_and_left_alone() {
 #[test]
 fn history_device_is_not_replaced() {
     let folder = temp_dir();
-    let Some(path) = null_device(folder.path()) else { return };
+    let Some(path) = create_null_device(folder.path()) else { return };
     let mut session = demo_with_history(&path);
     session.run("get a", "get a: not found");
     session.quit();
@@ -62,7 +62,7 @@ fn history_device_is_not_replaced() {
 
 #[test]
 fn log_is_written_to_given_file() {
-    let session = Session::demo_with(&["--log", "log"], &[]);
+    let session = PtySession::start_small_demo_with(&["--log", "log"], &[]);
     assert!(session.home.path().join("log").exists());
     session.quit();
 }
@@ -70,10 +70,10 @@ fn log_is_written_to_given_file() {
 #[test]
 fn full_log_leaves_screen_intact() {
     if !Path::new("/dev/full").exists() {
-        skip("there is no /dev/full here");
+        report_skipped("there is no /dev/full here");
         return;
     }
-    let session = Session::demo_with(&["--log", "/dev/full"], &[("KADSCOPE_LOG", "debug")]);
+    let session = PtySession::start_small_demo_with(&["--log", "/dev/full"], &[("KADSCOPE_LOG", "debug")]);
     session.wait_for("the log is incomplete: /dev/full: No space left on device");
     assert_lacks(&String::from_utf8_lossy(&session.bytes()), "tracing");
     session.terminate();
@@ -81,7 +81,7 @@ fn full_log_leaves_screen_intact() {
 
 #[test]
 fn explorer_does_not_write_files_to_own_terminal() {
-    let mut session = Session::demo_with(&["--log", "/dev/stderr"], &[("KADSCOPE_LOG", "debug")]);
+    let mut session = PtySession::start_small_demo_with(&["--log", "/dev/stderr"], &[("KADSCOPE_LOG", "debug")]);
     // An idle network logs nothing.
     session.run("get a", "the log is incomplete: /dev/stderr: the explorer uses this terminal");
     for (command, file) in [("record", "/dev/stdout"), ("export", "/dev/tty"), ("screen", "/dev/fd/2")] {
@@ -93,20 +93,20 @@ fn explorer_does_not_write_files_to_own_terminal() {
 
 #[test]
 fn pipe_without_reader_does_not_freeze_explorer() {
-    let mut session = Session::demo();
-    pipe(session.home.path());
+    let mut session = PtySession::start_small_demo();
+    create_named_pipe(session.home.path());
     for command in ["record", "export", "screen"] {
         session.type_line(&format!("{command} pipe"));
         session.wait_for(&format!("{command}: cannot write pipe: no program reads from this pipe"));
     }
-    session.signal("TERM");
-    let (status, _) = session.end();
+    session.send_signal("TERM");
+    let (status, _) = session.wait_for_end();
     assert_eq!(status.exit_code(), 128 + 15);
 }
 
 #[test]
 fn unsupported_formats_are_not_saved() {
-    let mut session = Session::demo();
+    let mut session = PtySession::start_small_demo();
     session.type_line("screen lookup.PNG");
     session.wait_for("lookup.PNG not saved: this format is not supported. Use a name that ends in .svg");
     session.run("export now.json.gz", "now.json.gz not saved");
@@ -120,7 +120,7 @@ fn unsupported_formats_are_not_saved() {
 fn explorer_and_replay_save_files() {
     const NARRATION: &str = "Stored on 11 peers and on this node";
 
-    let mut live = Session::demo();
+    let mut live = PtySession::start_small_demo();
     live.run("be n0", "n0 is already selected");
     live.run("record a.jsonl", "recording to a.jsonl");
     live.wait_for(" REC ");
@@ -158,7 +158,7 @@ fn explorer_and_replay_save_files() {
 
 #[test]
 fn failed_recording_is_reported_and_explorer_continues() {
-    let mut session = Session::demo_with(&["--record", "gone.jsonl"], &[]);
+    let mut session = PtySession::start_small_demo_with(&["--record", "gone.jsonl"], &[]);
     session.wait_for(" REC ");
     session.type_keys(key::F5);
     session.wait_for("Notices, newest first");

@@ -3,7 +3,7 @@
 use std::{fs, path::Path, thread};
 
 use super::{
-    PROGRAM, Session, assert_contains, headless_command, key,
+    PROGRAM, PtySession, assert_contains, headless_command, key,
     playback::{Invitation, ScriptState, advance, wait_for_invitation},
     unwrap_lines,
 };
@@ -58,8 +58,8 @@ fn right_answer<'a>(caption: &str, headless_output: &'a str, query_row: &'a str)
 /// Plays a lesson to its end, and checks that it judges every answer as the viewer deserves.
 ///
 /// Only a viewer who is always right needs `headless_output`.
-fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) -> Session {
-    let mut session = Session::start(&["learn", lesson, "--seed", seed, "--latency", "0"]);
+fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) -> PtySession {
+    let mut session = PtySession::start(&["learn", lesson, "--seed", seed, "--latency", "0"]);
     let mut feedback = Vec::new();
     let mut last_paused_query = String::new();
     loop {
@@ -90,14 +90,14 @@ fn play_to_end(lesson: &str, seed: &str, viewer: Viewer, headless_output: &str) 
 }
 
 /// Runs the suggested `kill`, and waits until the header counts fewer nodes, because the next answer depends on it.
-fn stop_nodes(session: &mut Session, state: &ScriptState) {
+fn stop_nodes(session: &mut PtySession, state: &ScriptState) {
     let before = session.contents();
     advance(session, state);
     session.wait_for_screen("the nodes to stop", |screen| screen.lines().next() != before.lines().next());
 }
 
 fn answer_quiz<'a>(
-    session: &mut Session,
+    session: &mut PtySession,
     state: &ScriptState,
     viewer: Viewer,
     right_answer: impl FnOnce() -> &'a str,
@@ -133,7 +133,7 @@ fn guess_page(screen: &str) -> Option<String> {
 /// Guesses the next step: the closest candidates are right, and the farthest are wrong.
 ///
 /// Returns `None` if the lookup has just ended, so that nothing is left to guess.
-fn guess(session: &mut Session, state: &ScriptState, viewer: Viewer) -> Option<Feedback> {
+fn guess(session: &mut PtySession, state: &ScriptState, viewer: Viewer) -> Option<Feedback> {
     session.type_keys(key::ENTER);
     session.wait_for_screen("the page of the guess", |screen| {
         guess_page(screen).is_some() || ScriptState::from_screen(screen).invitation != Some(Invitation::Guess)
@@ -158,7 +158,7 @@ fn guess(session: &mut Session, state: &ScriptState, viewer: Viewer) -> Option<F
 }
 
 /// Selects peers with `first_key` and then with `next_key`, and marks them until the guess is complete.
-fn mark_peers(session: &mut Session, first_key: &str, next_key: &str) -> Feedback {
+fn mark_peers(session: &mut PtySession, first_key: &str, next_key: &str) -> Feedback {
     let mut marked = 0;
     loop {
         session.type_line(if marked == 0 { first_key } else { next_key });

@@ -16,8 +16,8 @@ use ratatui::{
     style::{Color, Modifier},
 };
 
-use super::{PROGRAM, Session, size};
-use crate::{common::TIME_LIMIT, html::Lecture};
+use super::{PROGRAM, PtySession, pty_size};
+use crate::{common::TEST_TIMEOUT, html::Lecture};
 use animation::Animation;
 
 const F3: &str = "\x1bOR";
@@ -40,14 +40,15 @@ const FRAMES_PER_LOOKUP: u32 = 15;
 
 /// A demo network with a fixed seed in a terminal with all colors.
 struct Demo {
-    session: Session,
+    session: PtySession,
 }
 
 impl Demo {
     fn start(options: &str, columns: u16, rows: u16) -> Self {
         let command_line = format!("demo {options} --seed 7 --expert");
         let args: Vec<&str> = command_line.split(' ').collect();
-        let session = Session::start_in(size(rows, columns), PROGRAM, &args, &[("COLORTERM", "truecolor")]);
+        let session =
+            PtySession::start_with_size(pty_size(rows, columns), PROGRAM, &args, &[("COLORTERM", "truecolor")]);
         session.wait_for("in your table");
         thread::sleep(SETTLE_TIME);
         Self { session }
@@ -98,7 +99,7 @@ impl Demo {
     /// Runs the typed query, and adds evenly spaced frames until its result appears.
     fn film_lookup(&mut self, animation: &mut Animation, result: &str) {
         self.press("\r", "in flight");
-        let deadline = Instant::now() + TIME_LIMIT;
+        let deadline = Instant::now() + TEST_TIMEOUT;
         let mut frames = vec![self.screenshot()];
         while !self.session.shows(result) {
             assert!(Instant::now() < deadline, "no {result:?} in\n{}", self.session.contents());
@@ -112,7 +113,7 @@ impl Demo {
 
     fn quit(mut self) {
         self.session.type_keys("quit\r");
-        self.session.end();
+        self.session.wait_for_end();
     }
 }
 

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use super::{POLL_INTERVAL, Session, key, unwrap_lines};
+use super::{POLL_INTERVAL, PtySession, key, unwrap_lines};
 
 /// A key press without an effect for this long came too early, and may be repeated.
 const KEY_EFFECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -66,7 +66,7 @@ impl ScriptState {
 
 /// Waits until the script needs the viewer.
 #[track_caller]
-pub(super) fn wait_for_invitation(session: &Session) -> ScriptState {
+pub(super) fn wait_for_invitation(session: &PtySession) -> ScriptState {
     session.wait_for_value("the script to need a key", |screen| {
         let state = ScriptState::from_screen(screen);
         let is_ready = match state.invitation? {
@@ -79,7 +79,7 @@ pub(super) fn wait_for_invitation(session: &Session) -> ScriptState {
 
 /// Presses Enter and waits until the script has left `state`, because a second Enter could skip something.
 #[track_caller]
-pub(super) fn advance(session: &mut Session, state: &ScriptState) {
+pub(super) fn advance(session: &mut PtySession, state: &ScriptState) {
     session.type_keys(key::ENTER);
     session.wait_for_screen("the effect of Enter", |screen| ScriptState::from_screen(screen) != *state);
 }

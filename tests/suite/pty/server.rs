@@ -10,8 +10,8 @@ use std::{
 use tempfile::TempDir;
 
 use super::{
-    LOOPBACK_ONLY, PROGRAM, Session, headless_command, path_in, read_file, send_signal, temp_dir, wait_for_file_text,
-    wait_until,
+    LOOPBACK_ONLY, PROGRAM, PtySession, headless_command, path_in, read_file, send_signal, temp_dir,
+    wait_for_file_text, wait_until,
 };
 
 const STARTED_NOTICE: &str = "listening on";
@@ -105,13 +105,13 @@ impl Server {
     }
 
     /// Opens a window on the node's socket.
-    pub(super) fn attach(&self) -> Session {
+    pub(super) fn attach(&self) -> PtySession {
         self.attach_to("socket")
     }
 
     /// Opens a window on a socket or a recording in the node's folder.
-    pub(super) fn attach_to(&self, name: &str) -> Session {
-        let window = Session::start(&["attach", &self.path(name)]);
+    pub(super) fn attach_to(&self, name: &str) -> PtySession {
+        let window = PtySession::start(&["attach", &self.path(name)]);
         window.wait_for(" LIVE ");
         window
     }

@@ -9,10 +9,10 @@ use std::{
 use tempfile::TempDir;
 
 use super::{
-    LOOPBACK_ONLY, PROGRAM, Session, assert_contains, assert_lacks, headless_command, key, read_file, send_signal,
+    LOOPBACK_ONLY, PROGRAM, PtySession, assert_contains, assert_lacks, headless_command, key, read_file, send_signal,
     server::Server, temp_dir, wait_for_file_text, wait_until, write_file,
 };
-use crate::common::skip;
+use crate::common::report_skipped;
 
 const SESSION_EVENT: &str = r#""event":"session""#;
 const WITH_RECORDING_AND_LOG: [&str; 4] = ["--record", "rec", "--log", "log"];
@@ -91,24 +91,24 @@ fn rotated_records_are_written_again() {
 #[test]
 fn hangup_under_nohup_reopens_files() {
     let script = r#"trap '' HUP; exec "$0" serve --no-mdns --listen /ip4/127.0.0.1/tcp/0 --log log 2>notices"#;
-    let session = Session::start_program("sh", &["-c", script, PROGRAM], &[("KADSCOPE_LOG", "debug")]);
+    let session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[("KADSCOPE_LOG", "debug")]);
     wait_for_file_text(&session.home, "notices", "listening on");
     let log = session.home.path().join("log");
     for extension in ["0", "1"] {
         fs::rename(&log, log.with_extension(extension)).expect("failed to rename the log");
-        session.signal("HUP");
+        session.send_signal("HUP");
         wait_until(|| log.exists(), || read_file(&session.home, "notices"));
     }
-    session.signal("TERM");
+    session.send_signal("TERM");
     session.assert_succeeds();
 }
 
 #[test]
 fn hangup_ends_node_that_has_terminal() {
-    let session = Session::start(&[&["serve"][..], &LOOPBACK_ONLY].concat());
+    let session = PtySession::start(&[&["serve"][..], &LOOPBACK_ONLY].concat());
     session.wait_for("listening on");
-    session.signal("HUP");
-    let (status, screen) = session.end();
+    session.send_signal("HUP");
+    let (status, screen) = session.wait_for_end();
     assert!(status.success(), "{screen}");
     assert_contains(&screen, "stopped by SIGHUP");
 }
@@ -120,7 +120,7 @@ fn notices_use_time_zone_of_tz_and_report_unknown_one() {
     assert_contains(&notices, " +00:00 ");
 
     if !Path::new("/usr/share/zoneinfo/Asia/Kathmandu").exists() {
-        skip("this machine has no time zone files");
+        report_skipped("this machine has no time zone files");
         return;
     }
     let notices = startup_notices(&temp_dir(), "TZ", "Asia/Kathmandu");
@@ -172,7 +172,7 @@ fn moved_or_emptied_recording_continues_in_new_file() {
         assert_contains(&recordings, &format!(r#""line":"put {key} 1""#));
     }
     window.type_keys(key::CTRL_C);
-    window.end();
+    window.wait_for_end();
     server.stop();
     assert_lacks(&server.notices(), "recording stopped");
 }
@@ -337,7 +337,7 @@ fn assert_survives_disruptions(rounds: usize) {
     for mut window in windows {
         window.type_keys(key::CTRL_C);
         window.type_line("quit");
-        window.end();
+        window.wait_for_end();
     }
 }
 

@@ -8,8 +8,8 @@ use kadscope::terminal::{Screen as _, Tty};
 use portable_pty::{ExitStatus, PtyPair};
 
 use super::{
-    LEAVE_ALTERNATE_SCREEN, PROGRAM, SMALL_DEMO, Session, assert_contains, command, emulator, key, open_pty, path_in,
-    read_file, record_script, send_signal, size, temp_dir, wait_for_exit, wait_until,
+    LEAVE_ALTERNATE_SCREEN, PROGRAM, PtySession, SMALL_DEMO, assert_contains, emulator, key, open_pty, path_in,
+    pty_size, read_file, record_script, send_signal, temp_dir, terminal_command, wait_for_exit, wait_until,
 };
 
 /// Setting this variable makes `panicking_program` panic.
@@ -18,9 +18,9 @@ const PANIC_VARIABLE: &str = "KADSCOPE_TEST_TO_PANIC";
 /// Closes the terminal as soon as it shows `marker`, and returns the exit status.
 fn exit_on_close(program: &str, arguments: &[&str], marker: &str) -> ExitStatus {
     let home = temp_dir();
-    let size = size(30, 100);
+    let size = pty_size(30, 100);
     let PtyPair { master, slave } = open_pty(size);
-    let mut child = slave.spawn_command(command(program, arguments, &[], &home)).expect("failed to start");
+    let mut child = slave.spawn_command(terminal_command(program, arguments, &[], &home)).expect("failed to start");
     drop(slave);
 
     let mut reader = master.try_clone_reader().expect("failed to open the terminal for reading");
@@ -38,10 +38,10 @@ fn exit_on_close(program: &str, arguments: &[&str], marker: &str) -> ExitStatus 
 
 /// Sends a signal as soon as the terminal shows `marker`, and returns the exit status.
 fn exit_on_signal(signal: &str, arguments: &[&str], marker: &str) -> ExitStatus {
-    let session = Session::start(arguments);
+    let session = PtySession::start(arguments);
     session.wait_for(marker);
-    session.signal(signal);
-    let (status, screen) = session.end();
+    session.send_signal(signal);
+    let (status, screen) = session.wait_for_end();
     assert_contains(&screen, &format!("kadscope: stopped by SIG{signal}"));
     status
 }
@@ -96,12 +96,12 @@ fn closed_terminal_ends_program_that_ignores_hangup() {
 
 #[test]
 fn demo_prints_command_that_restarts_it() {
-    let mut session = Session::start(&["demo", "3"]);
+    let mut session = PtySession::start(&["demo", "3"]);
     session.wait_for("press Enter to run it");
     session.type_keys(key::CTRL_C);
     session.wait_for("again to quit");
     session.type_keys(key::CTRL_C);
-    let (_, screen) = session.end();
+    let (_, screen) = session.wait_for_end();
     assert_contains(&screen, "the same network again: kadscope demo 3 --k 4 --seed ");
 }
 
@@ -109,11 +109,11 @@ fn demo_prints_command_that_restarts_it() {
 fn control_z_suspends_program_started_by_shell() {
     // An inner script starts the program, and the shell stops and resumes both.
     let script = r#"set -m; sh -c '"$0" demo 12 --expert --seed 1; true' "$0"; echo the prompt; read line; fg"#;
-    let mut session = Session::start_program("sh", &["-c", script, PROGRAM], &[]);
+    let mut session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[]);
     session.wait_for("Peers");
     session.type_keys(key::CTRL_Z);
     session.wait_for("the prompt");
-    session.check_terminal_restored();
+    session.assert_terminal_restored();
     session.type_keys(key::ENTER);
     session.wait_for("Peers");
     session.quit();
@@ -123,7 +123,7 @@ fn control_z_suspends_program_started_by_shell() {
 fn control_z_without_shell_continues() {
     const ENTER_ALTERNATE_SCREEN: &str = "\x1b[?1049h";
 
-    let mut session = Session::demo();
+    let mut session = PtySession::start_small_demo();
     session.type_keys(key::CTRL_Z);
     wait_until(
         || String::from_utf8_lossy(&session.bytes()).matches(ENTER_ALTERNATE_SCREEN).count() == 2,
@@ -139,13 +139,13 @@ fn crash_restores_terminal() {
     let script =
         r#"ulimit -c 0; sh -c 'echo $$ >pid; exec "$0" demo 12 --expert' "$0"; code=$?; read line; exit $code"#;
     for (signal, number) in [("ABRT", 6), ("KILL", 9)] {
-        let mut session = Session::start_program("sh", &["-c", script, PROGRAM], &[]);
+        let mut session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[]);
         session.wait_for("Peers");
         let pid = read_file(&session.home, "pid").trim().parse().expect("the shell should have written the PID");
         send_signal(pid, signal);
-        session.check_terminal_restored();
+        session.assert_terminal_restored();
         session.type_keys(key::ENTER);
-        let (status, _) = session.end();
+        let (status, _) = session.wait_for_end();
         assert_eq!(status.exit_code(), 128 + number);
     }
 }
@@ -153,7 +153,7 @@ fn crash_restores_terminal() {
 #[test]
 fn program_killed_while_suspended_leaves_screen_alone() {
     let script = r#"set -m; "$0" demo 12 --expert; kill -9 %1; wait"#;
-    let mut session = Session::start_program("sh", &["-c", script, PROGRAM], &[]);
+    let mut session = PtySession::start_program("sh", &["-c", script, PROGRAM], &[]);
     session.wait_for("Peers");
     session.type_keys(key::CTRL_Z);
     assert_eq!(session.into_raw_output().matches(LEAVE_ALTERNATE_SCREEN).count(), 1);
@@ -176,9 +176,9 @@ fn panicking_program() {
 fn panic_is_printed_after_terminal_is_restored() {
     let test_program = env::current_exe().expect("failed to find the test program").display().to_string();
     let arguments = ["--exact", "pty::shutdown::panicking_program", "--nocapture", "--test-threads=1"];
-    let session = Session::start_program(&test_program, &arguments, &[(PANIC_VARIABLE, "1")]);
+    let session = PtySession::start_program(&test_program, &arguments, &[(PANIC_VARIABLE, "1")]);
     let output = std::sync::Arc::clone(&session.output);
-    let (status, screen) = session.end();
+    let (status, screen) = session.wait_for_end();
     assert_ne!(status.exit_code(), 0);
     assert_contains(&screen, "a bug in a task");
     assert_contains(&screen, "a bug in the loop");

@@ -3,13 +3,13 @@
 use std::{fs, net::TcpListener, os::unix::fs::PermissionsExt as _};
 
 use super::{
-    LOOPBACK_ONLY, PROGRAM, Session, assert_contains, headless_command, path_in, read_file, run_to_error, temp_dir,
+    LOOPBACK_ONLY, PROGRAM, PtySession, assert_contains, headless_command, path_in, read_file, run_to_error, temp_dir,
     write_file,
 };
 
 #[test]
 fn explorer_opens_real_node() {
-    let session = Session::start(&[&LOOPBACK_ONLY[..], &["--identity", "key"]].concat());
+    let session = PtySession::start(&[&LOOPBACK_ONLY[..], &["--identity", "key"]].concat());
     session.wait_for("Peers");
     assert!(session.home.path().join("key").exists());
     session.quit();
@@ -17,7 +17,7 @@ fn explorer_opens_real_node() {
 
 #[test]
 fn dumb_terminal_is_refused() {
-    let (status, screen) = Session::start_with(&["demo", "12"], &[("TERM", "dumb")]).end();
+    let (status, screen) = PtySession::start_with_env(&["demo", "12"], &[("TERM", "dumb")]).wait_for_end();
     assert_eq!(status.exit_code(), 2, "{screen}");
     assert_contains(&screen, "kadscope: TERM=dumb: this terminal can only print");
 }

@@ -1,7 +1,9 @@
 //! Worlds with a crawl, or with the copies of a key.
 
 use kadscope::ui::node_list::NodesView;
-use kadscope_engine::dht::{Copies, CopyKind, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, Crawled, HeldCopy};
+use kadscope_engine::dht::{
+    CopyKind, CopyReport, CrawlCounts, CrawlEnd, CrawlPlan, CrawlSummary, PeerCopy, VisitedPeer,
+};
 
 use super::*;
 
@@ -23,7 +25,7 @@ fn public_address(number: u16) -> Multiaddr {
 }
 
 /// Returns a crawl result for a peer. Some are unreachable, were not dialed, or did not respond.
-fn crawl_result(number: u16, has_tables: bool) -> Crawled {
+fn crawl_result(number: u16, has_tables: bool) -> VisitedPeer {
     let failure = match number % 12 {
         3 => Some(Failure::Refused),
         7 => Some(Failure::NotFollowed),
@@ -41,7 +43,7 @@ fn crawl_result(number: u16, has_tables: bool) -> Crawled {
         .filter(|other| *other != number && (other * 7 + number * 3).is_multiple_of(4))
         .map(id)
         .collect();
-    Crawled {
+    VisitedPeer {
         peer: id(number),
         address: if failure == Some(Failure::NotFollowed) { None } else { Some(public_address(number)) },
         is_reachable,
@@ -54,17 +56,17 @@ fn crawl_result(number: u16, has_tables: bool) -> Crawled {
 
 /// Returns a running crawl that has visited `peers` peers.
 fn crawling(mut world: World, start: f64, peers: u16, has_tables: bool) -> World {
-    world.apply(start, Event::CrawlStarted(CrawlPlan { has_tables, ..CrawlPlan::default() }));
+    world.apply(start, Event::CrawlStarted(CrawlPlan { read_tables: has_tables, ..CrawlPlan::default() }));
     for number in 1..peers {
         world.apply(start + f64::from(number) / 10.0, Event::Crawled(Box::new(crawl_result(number, has_tables))));
     }
     let unreachable = (1..peers).filter(|n| !crawl_result(*n, false).is_reachable).count();
     let done = usize::from(peers - 1);
     let counts = CrawlCounts {
-        known: usize::from(PEER_COUNT) - 1,
+        discovered: usize::from(PEER_COUNT) - 1,
         reachable: done - unreachable,
         unreachable,
-        under_way: (usize::from(PEER_COUNT) - 1 - done).min(8),
+        in_flight: (usize::from(PEER_COUNT) - 1 - done).min(8),
         requests: 3 * u64::from(peers),
     };
     world.apply(start + f64::from(peers) / 10.0, Event::Crawling(counts));
@@ -75,10 +77,14 @@ fn crawling(mut world: World, start: f64, peers: u16, has_tables: bool) -> World
 /// Returns a finished crawl.
 fn crawled(world: World, start: f64, peers: u16, has_tables: bool) -> World {
     let mut world = crawling(world, start, peers, has_tables);
-    let crawl = world.state.crawls.last.clone().expect("the crawl should have started");
-    let counts = CrawlCounts { under_way: 0, known: usize::from(peers) - 1, ..crawl.counts };
-    let summary =
-        CrawlSummary { counts, answered: crawl.answered().count(), took: Duration::from_secs(6), end: CrawlEnd::Done };
+    let crawl = world.state.crawls.latest.clone().expect("the crawl should have started");
+    let counts = CrawlCounts { in_flight: 0, discovered: usize::from(peers) - 1, ..crawl.counts };
+    let summary = CrawlSummary {
+        counts,
+        answered: crawl.responders().count(),
+        elapsed: Duration::from_secs(6),
+        end: CrawlEnd::Done,
+    };
     world.apply(start + 6.0, Event::CrawlFinished(summary));
     world
 }
@@ -89,15 +95,15 @@ pub(super) fn crawled_twice() -> World {
 }
 
 /// Adds one round of `copies` with 20 peers. `change` receives the rank of each peer, and can edit its copy.
-fn add_copies_round(world: &mut World, seconds: f64, query: u64, what: CopyKind, change: impl Fn(u16, &mut HeldCopy)) {
-    world.start_query(seconds, query, what.kind(), "greeting");
+fn add_copies_round(world: &mut World, seconds: f64, query: u64, what: CopyKind, change: impl Fn(u16, &mut PeerCopy)) {
+    world.start_query(seconds, query, what.query_kind(), "greeting");
     let target = Key::new("greeting").position();
     let mut closest: Vec<u16> = (1..PEER_COUNT).collect();
-    closest.sort_by_key(|number| Position::of_peer(&id(*number)).distance(&target));
+    closest.sort_by_key(|number| Position::from_peer(&id(*number)).distance(&target));
     let held = closest.iter().take(20).zip(0..).map(|(number, rank)| {
         let peer = id(*number);
         let time_to_live = Duration::from_secs(3_600 + u64::from(rank) * 777);
-        let mut copy = HeldCopy { has: true, ..HeldCopy::none(peer) };
+        let mut copy = PeerCopy { has_record: true, ..PeerCopy::empty(peer) };
         match what {
             CopyKind::Value => {
                 copy.value = Some(b"hello world".to_vec());
@@ -108,7 +114,7 @@ fn add_copies_round(world: &mut World, seconds: f64, query: u64, what: CopyKind,
         change(rank, &mut copy);
         copy
     });
-    let closest: Vec<HeldCopy> = held.collect();
+    let closest: Vec<PeerCopy> = held.collect();
     let unconfirmed = closest.iter().map(|copy| copy.peer).collect();
     let outcome = Outcome { unconfirmed, ..Outcome::default() };
     let ended =
@@ -118,12 +124,12 @@ fn add_copies_round(world: &mut World, seconds: f64, query: u64, what: CopyKind,
         CopyKind::Value => vec![],
         CopyKind::Provider => vec![(id(5), None), (id(9), Some(Failure::Refused))],
     };
-    let copies = Box::new(Copies { what, closest, here: false, providers });
+    let copies = Box::new(CopyReport { kind: what, closest, is_stored_locally: false, providers });
     world.apply(seconds + 0.4, Event::Copies { query: QueryId(query), key: Key::new("greeting"), copies });
 }
 
-fn clear_copy(copy: &mut HeldCopy, failure: Option<Failure>) {
-    copy.has = false;
+fn clear_copy(copy: &mut PeerCopy, failure: Option<Failure>) {
+    copy.has_record = false;
     copy.value = None;
     copy.expires_in = None;
     copy.failure = failure;
@@ -143,7 +149,7 @@ fn copies_page(mut world: World, rounds: u16) -> World {
             _ => {}
         });
     }
-    world.with_page(Page::Copies { key: Key::new("greeting"), what: CopyKind::Value })
+    world.with_page(Page::Copies { key: Key::new("greeting"), kind: CopyKind::Value })
 }
 
 /// Returns several finished rounds, and one that still waits for a response.
@@ -160,11 +166,11 @@ fn providers_page(mut world: World) -> World {
         13 => clear_copy(copy, Some(Failure::Refused)),
         _ => {}
     });
-    world.with_page(Page::Copies { key: Key::new("greeting"), what: CopyKind::Provider })
+    world.with_page(Page::Copies { key: Key::new("greeting"), kind: CopyKind::Provider })
 }
 
 pub(super) fn worlds() -> Vec<NamedWorld> {
-    let empty_page = Page::Copies { key: Key::new("greeting"), what: CopyKind::Value };
+    let empty_page = Page::Copies { key: Key::new("greeting"), kind: CopyKind::Value };
     vec![
         ("crawl-empty", real_network().with_pane(Pane::Nodes)),
         ("crawl-running", crawling(real_network(), 80.0, 30, true).with_pane(Pane::Nodes)),
@@ -188,7 +194,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("copies-providers", providers_page(real_network())),
         ("copies-replay", copies_page(real_network(), 3).in_replay()),
         ("copies-replay-empty", real_network().with_page(empty_page).in_replay()),
-        ("glossary-crawl", crawled_twice().with_page(Page::Words(Topic::Crawl))),
-        ("glossary-copies", copies_page(real_network(), 1).with_page(Page::Words(Topic::Copies))),
+        ("glossary-crawl", crawled_twice().with_page(Page::Glossary(Topic::Crawl))),
+        ("glossary-copies", copies_page(real_network(), 1).with_page(Page::Glossary(Topic::Copies))),
     ]
 }

@@ -1,6 +1,6 @@
 //! What the screens say about a value whose copies on other nodes have expired.
 
-use kadscope_engine::dht::{Copies, CopyKind, HeldCopy, RecordOrigin, StoredRecord};
+use kadscope_engine::dht::{CopyKind, CopyReport, PeerCopy, RecordOrigin, StoredRecord};
 
 use super::*;
 
@@ -17,10 +17,10 @@ fn expired_value(pane: Pane) -> World {
     let key = Key::new("greeting");
     let value = Some(b"hello".to_vec());
     let how = Some(RecordOrigin::Typed);
-    let own = StoredRecord { value, publisher: Some(id(0)), how, ..StoredRecord::of(key.clone(), 5) };
+    let own = StoredRecord { value, publisher: Some(id(0)), how, ..StoredRecord::new(key.clone(), 5) };
     world.start_query(68.0, 1, Kind::Put, "greeting");
     world.apply(68.0, NodeEvent::RecordStored(Box::new(own)));
-    world.demo.holds(0, Holding::Value, &key, true);
+    world.demo.set_holder(0, RecordKind::Value, &key, true);
     let closest = world.demo.closest(&key.position(), 4, Some(&id(0)));
     let closest: Vec<PeerId> = closest.into_iter().map(|number| world.demo.nodes[number].peer).collect();
     for phase in [ASKED, answered(vec![])] {
@@ -34,17 +34,17 @@ fn expired_value(pane: Pane) -> World {
     let held = |peer: &PeerId| {
         let value = Some(b"hello".to_vec());
         let expires_in = Some(Duration::from_secs(9));
-        HeldCopy { has: true, value, expires_in, ..HeldCopy::none(*peer) }
+        PeerCopy { has_record: true, value, expires_in, ..PeerCopy::empty(*peer) }
     };
     let closest = closest.iter().map(held).collect();
-    let copies = Box::new(Copies { what: CopyKind::Value, closest, here: true, providers: vec![] });
+    let copies = Box::new(CopyReport { kind: CopyKind::Value, closest, is_stored_locally: true, providers: vec![] });
     world.apply(78.1, Event::Copies { query: QueryId(2), key, copies });
     world.with_pane(pane)
 }
 
 #[test]
 fn expired_copies_are_shown_wherever_value_is() {
-    let page = Page::Copies { key: Key::new("greeting"), what: CopyKind::Value };
+    let page = Page::Copies { key: Key::new("greeting"), kind: CopyKind::Value };
     let record = expired_value(Pane::Records).state.records.iter().next().expect("the value should be stored").0;
     let worlds = vec![
         expired_value(Pane::Nodes),
@@ -66,7 +66,7 @@ fn expired_copies_are_shown_wherever_value_is() {
 #[test]
 fn network_trusts_true_holders_more_than_ttl() {
     let mut world = expired_value(Pane::Nodes);
-    world.demo.holds(7, Holding::Value, &Key::new("greeting"), true);
+    world.demo.set_holder(7, RecordKind::Value, &Key::new("greeting"), true);
     let screen = world.screen(160, 48);
     assert_shows(&screen, "held by you and 1 other");
     assert_hides(&screen, "expired");

@@ -14,8 +14,8 @@ fn stored_by_peer() -> World {
         value: Some(b"abc".to_vec()),
         publisher: Some(id(1)),
         from: Some(id(1)),
-        how: Some(RecordOrigin::of(Some(&id(1)), Some(&id(1)))),
-        ..StoredRecord::of(Key::new("123"), 3)
+        how: Some(RecordOrigin::from_sender(Some(&id(1)), Some(&id(1)))),
+        ..StoredRecord::new(Key::new("123"), 3)
     };
     let mut world = lan(1..=3);
     world.apply(88.0, NodeEvent::RecordStored(Box::new(record)));
@@ -43,8 +43,8 @@ fn requests_of_peers_are_listed_for_two_minutes() {
     world.receive(89.0, RpcKind::GetValue, id(2), Key::new("123"), Some(Reply::Value));
 
     let queries = queries_pane(&world);
-    assert_shows(&queries, &format!("← {} stored 123 = abc", tail(&id(1))));
-    assert_shows(&queries, &format!("← {} fetched 123", tail(&id(2))));
+    assert_shows(&queries, &format!("← {} stored 123 = abc", short_id(&id(1))));
+    assert_shows(&queries, &format!("← {} fetched 123", short_id(&id(2))));
 
     world.now = timestamp(210.0);
     assert_hides(&queries_pane(&world), "←");

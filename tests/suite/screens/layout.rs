@@ -21,7 +21,7 @@ fn three_lan_peers_and_their_buckets_are_visible() {
         let peers = frame.pane_text(Pane::Peers);
         let buckets = frame.pane_text(Pane::Buckets);
         for number in numbers {
-            assert_shows(line_with(&peers, &tail(&id(number))), &format!("192.168.1.{}", 10 + number));
+            assert_shows(line_with(&peers, &short_id(&id(number))), &format!("192.168.1.{}", 10 + number));
 
             let bucket = line_with(&buckets, &format!("#{} ", world.cpl(&id(number))));
             assert_shows(bucket, "●");

@@ -3,8 +3,8 @@
 use crossterm::event::KeyCode;
 use kadscope::{ui::action::Action, view::Colors};
 use kadscope_engine::{
-    dht::{StoreCheck, Truth},
-    state::lookup::Stage,
+    dht::{GroundTruth, StoreCheck},
+    state::lookup::PeerStage,
 };
 
 use super::{
@@ -49,9 +49,10 @@ pub(super) fn done() -> World {
 /// Returns the same put after three peers were asked what they actually hold.
 fn checked() -> World {
     let mut world = done();
-    let closest: Vec<PeerId> = lookup(&world).closest().map(|hop| hop.peer).collect();
-    let held = vec![(closest[3], StoreCheck::Same), (closest[5], StoreCheck::Other), (closest[7], StoreCheck::Nothing)];
-    world.apply(72.0, Event::StoreChecked { query: QUERY, held });
+    let closest: Vec<PeerId> = lookup(&world).closest_responders().map(|hop| hop.id).collect();
+    let held =
+        vec![(closest[3], StoreCheck::Same), (closest[5], StoreCheck::Different), (closest[7], StoreCheck::Missing)];
+    world.apply(72.0, Event::StoreChecked { query: QUERY, checks: held });
     world
 }
 
@@ -61,8 +62,8 @@ pub(super) fn scored() -> World {
     let mut world = demo_network(NODE_COUNT);
     let indices = world.demo.closest(&key.position(), 20, Some(&id(0)));
     let true_closest: Vec<PeerId> = indices.iter().map(|index| world.demo.nodes[*index].peer).collect();
-    world.demo.conditions.sides = 2;
-    world.demo.nodes[indices[4]].side = 1;
+    world.demo.conditions.partition_count = 2;
+    world.demo.nodes[indices[4]].partition = 1;
 
     let hidden = [number_of(&true_closest[4]), number_of(&true_closest[9])];
     let mut simulation = Simulation::start(world, Kind::Put, key, 12);
@@ -74,9 +75,9 @@ pub(super) fn scored() -> World {
     simulation.store(&holders, None);
     holders.push(id(0));
     for holder in &holders {
-        simulation.world.demo.holds(number_of(holder).into(), Holding::Value, &simulation.key, true);
+        simulation.world.demo.set_holder(number_of(holder).into(), RecordKind::Value, &simulation.key, true);
     }
-    let truth = Truth { closest: true_closest, holders: holders.into_iter().collect(), ..Truth::default() };
+    let truth = GroundTruth { closest: true_closest, holders: holders.into_iter().collect(), ..GroundTruth::default() };
     simulation.world.apply(simulation.seconds, Event::Truth { query: QUERY, truth });
     simulation.finish();
     simulation.into_page()
@@ -246,7 +247,7 @@ fn lookup_of_2000_peers_is_drawn() {
     }
     let world = simulation.into_page();
 
-    let known = lookup(&world).hops.len();
+    let known = lookup(&world).peers.len();
     assert!(known > 1_000, "{known}");
     assert_shows(&world.screen(160, 48), "↓ more");
 }
@@ -301,23 +302,23 @@ fn click_on_peer_in_diagram_opens_query_with_that_peer() {
     let peer = peer.expect("peers in the diagram should be clickable");
 
     world.perform(Action::Click(ClickTarget::Lookup(QUERY, Some(peer))));
-    assert_eq!(world.ui.page(), Some(&Page::Query(QUERY)));
-    assert_eq!(world.ui.page_row(), Some(Row::Peer(peer)));
+    assert_eq!(world.ui.top_page(), Some(&Page::Query(QUERY)));
+    assert_eq!(world.ui.selected_page_row(), Some(Row::Peer(peer)));
     world.perform(Action::Open);
-    assert_eq!(world.ui.page(), Some(&Page::Peer(peer)));
+    assert_eq!(world.ui.top_page(), Some(&Page::Peer(peer)));
 }
 
 #[test]
 fn highlighted_path_leads_through_referrer_to_selected_peer() {
     let mut world = paused().with_ui(|ui| ui.lookup_view = LookupView::Diagram);
-    let responders = lookup(&world).hops.values().filter(|hop| hop.stage == Stage::Answered);
-    let referrals: Vec<(PeerId, PeerId)> = responders.filter_map(|hop| Some((hop.source?, hop.peer))).collect();
+    let responders = lookup(&world).peers.values().filter(|hop| hop.stage == PeerStage::Responded);
+    let referrals: Vec<(PeerId, PeerId)> = responders.filter_map(|hop| Some((hop.referrer?, hop.id))).collect();
     let referrers: BTreeSet<PeerId> = referrals.iter().map(|(referrer, _)| *referrer).collect();
     assert!(referrers.len() > 1, "the test needs different paths: {referrals:?}");
 
     for (index, (referrer, peer)) in referrals.iter().enumerate() {
         // Without a selection, the path leads to the closest peer that responded.
-        world.ui.pages[0].row = if index == 0 { None } else { Some(Row::Peer(*peer)) };
+        world.ui.pages[0].selected_row = if index == 0 { None } else { Some(Row::Peer(*peer)) };
         let frame = world.draw(160, 48, &Theme::color());
         let is_path = |cell: &Cell| cell.fg == Colors::TERMINAL.accent() && "─╮╯┤┬┴┼├╰╭".contains(cell.symbol());
         let locate = |peer: &PeerId| frame.find_all(&format!("●{} ", world.name(peer)))[0];
@@ -339,15 +340,15 @@ fn highlighted_path_leads_through_referrer_to_selected_peer() {
 fn angle_brackets_sort_timeline() {
     let mut world = not_found();
     let hops = lookup(&world).clone();
-    let hop = |peer: &PeerId| hops.hop(peer).expect("the peer should be part of the lookup");
+    let hop = |peer: &PeerId| hops.peer(peer).expect("the peer should be part of the lookup");
     let queried = |world: &World| -> Vec<PeerId> {
-        timeline_peers(world).into_iter().filter(|peer| hop(peer).asked.is_some()).collect()
+        timeline_peers(world).into_iter().filter(|peer| hop(peer).requested_at.is_some()).collect()
     };
-    let duration = |peer: &PeerId| Some(hop(peer).ended?.since(hop(peer).asked?));
-    let mut by_distance: Vec<PeerId> = hops.hops.values().map(|hop| hop.peer).collect();
+    let duration = |peer: &PeerId| Some(hop(peer).completed_at?.since(hop(peer).requested_at?));
+    let mut by_distance: Vec<PeerId> = hops.peers.values().map(|hop| hop.id).collect();
 
     assert!(queried(&world).len() >= 20);
-    assert!(queried(&world).is_sorted_by_key(|peer| hop(peer).asked));
+    assert!(queried(&world).is_sorted_by_key(|peer| hop(peer).requested_at));
 
     world.press(KeyCode::Char('>'));
     assert_eq!(timeline_peers(&world), by_distance);
@@ -360,7 +361,7 @@ fn angle_brackets_sort_timeline() {
     assert!(queried(&world).iter().rev().is_sorted_by_key(duration));
 
     world.press(KeyCode::Char('>'));
-    assert!(queried(&world).is_sorted_by_key(|peer| hop(peer).asked));
+    assert!(queried(&world).is_sorted_by_key(|peer| hop(peer).requested_at));
 }
 
 #[test]
@@ -388,11 +389,11 @@ fn query_page_works_out_distance_of_selected_peer_from_key() {
     assert_hides(&world.screen(120, 40), "XOR");
 
     let target = lookup(&world).target;
-    let second = lookup(&world).hops.values().nth(1).expect("the lookup should know many peers").peer;
-    world.ui.pages[0].row = Some(Row::Peer(second));
+    let second = lookup(&world).peers.values().nth(1).expect("the lookup should know many peers").id;
+    world.ui.pages[0].selected_row = Some(Row::Peer(second));
     for (width, height) in [(80, 24), (120, 40)] {
         let screen = world.screen(width, height);
-        panes::assert_shows_xor(&screen, target, Position::of_peer(&second));
+        panes::assert_shows_xor(&screen, target, Position::from_peer(&second));
         assert_shows(&screen, "rank 2 of");
     }
 }

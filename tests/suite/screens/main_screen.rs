@@ -2,7 +2,7 @@
 
 use crossterm::event::KeyCode;
 use kadscope::view::Palette;
-use kadscope_engine::command::Drawing;
+use kadscope_engine::command::ScreenFormat;
 
 use super::{
     simulation::{QUERY, lookup},
@@ -19,7 +19,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
 }
 
 fn presented(world: World) -> World {
-    world.at_prompt().with_ui(|ui| ui.presents = true)
+    world.at_prompt().with_ui(|ui| ui.is_presenting = true)
 }
 
 fn three_running_queries() -> World {
@@ -56,7 +56,7 @@ fn semicolon_cycles_through_views_of_lookup() {
     const TIMELINE: &str = "├ Requests";
 
     let mut world = lookups::scored().at_prompt();
-    for view in [LookupView::Both, LookupView::Timeline, LookupView::Diagram, LookupView::Off] {
+    for view in [LookupView::Both, LookupView::Timeline, LookupView::Diagram, LookupView::Hidden] {
         assert_eq!(world.ui.lookup_view, view);
         for (width, height) in WINDOW_SIZES {
             let screen = world.screen(width, height);
@@ -74,7 +74,7 @@ fn semicolon_cycles_through_views_of_lookup() {
 #[test]
 fn next_peers_are_not_named_repeatedly() {
     let world = lookups::paused().at_prompt().with_ui(|ui| ui.lookup_view = LookupView::Diagram);
-    let next = world.name(&lookup(&world).next(world.now)[0]);
+    let next = world.name(&lookup(&world).next_peers(world.now)[0]);
     for (width, height) in WINDOW_SIZES {
         let queries = world.draw(width, height, &Theme::color()).pane_text(Pane::Queries);
         let mentions = queries.split(|c: char| !c.is_alphanumeric()).filter(|word| *word == next).count();
@@ -97,7 +97,7 @@ fn screen_is_animated_only_while_a_query_runs() {
     assert!(!is_animated(lookups::paused().at_prompt()));
     assert!(!is_animated(lookups::running().with_page(Page::Help { topic: None })), "no spinner is visible");
 
-    let stopped_replay = Replay { playing: false, ..Replay::default() };
+    let stopped_replay = PlaybackState { is_playing: false, ..PlaybackState::default() };
     assert!(!is_animated(lookups::running().with_ui(|ui| ui.replay = Some(stopped_replay))));
 }
 
@@ -117,14 +117,14 @@ fn result_of_put_counts_nodes_that_stopped_later() {
     let mut world = presented(lookups::scored());
     assert_shows(&world.screen(100, 30), "Stored on the 20 closest peers and on this node.");
 
-    let holders = world.state.queries.get(QUERY).expect("the query should have ended").stored.clone();
+    let holders = world.state.queries.get(QUERY).expect("the query should have ended").stored_at.clone();
     for (count, sentence) in [
         (1, "One of them has since stopped."),
         (2, "2 of them have since stopped."),
         (20, "All of them have since stopped."),
     ] {
         for peer in holders.iter().take(count) {
-            world.demo.set_life(simulation::number_of(peer).into(), Life::Dead);
+            world.demo.set_state(simulation::number_of(peer).into(), LifecycleState::Stopped);
         }
         assert_shows(&world.screen(100, 30), sentence);
     }
@@ -144,7 +144,8 @@ fn saved_picture_is_light_in_light_theme() {
     let world = presented(lookups::scored());
     for (name, is_light) in [("light", true), ("high-contrast-light", true), ("dark", false), ("terminal", false)] {
         let theme = Theme::new(&colors::built_in(name));
-        let picture = view::capture(&world.scene(&theme), Drawing::Svg { is_light: false, is_alone: false }, 100, 30);
+        let picture =
+            view::capture(&world.scene(&theme), ScreenFormat::Svg { is_light: false, diagram_only: false }, 100, 30);
         assert_eq!(picture.contains(Palette::LIGHT.background), is_light, "{name}");
     }
 }

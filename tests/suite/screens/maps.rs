@@ -66,8 +66,8 @@ fn two_peers_are_named_on_every_map() {
         for (width, height) in [(80, 24), (120, 36)] {
             let map = world.draw(width, height, &Theme::color()).pane_text(pane);
             assert_shows(&map, "@ you");
-            assert_shows(&map, &tail(&id(1)));
-            assert_shows(&map, &tail(&id(22)));
+            assert_shows(&map, &short_id(&id(1)));
+            assert_shows(&map, &short_id(&id(22)));
         }
     }
 }
@@ -75,7 +75,7 @@ fn two_peers_are_named_on_every_map() {
 #[test]
 fn map_of_crawl_tells_reached_from_unreached_peers() {
     let world = network_map(crawl::crawled_twice());
-    let crawl = world.state.crawls.last.clone().expect("the crawl should have finished");
+    let crawl = world.state.crawls.latest.clone().expect("the crawl should have finished");
     let frame = world.draw(100, 40, &Theme::color());
 
     let glyphs: Vec<String> = node_areas(&frame).values().map(|area| frame.text_in(*area)).collect();
@@ -92,9 +92,9 @@ fn large_network_is_shaded_and_keeps_nodes_that_matter() {
     world.start_query(70.0, 1, Kind::Put, "greeting");
     let holders = world.demo.closest(&key.position(), 20, Some(&id(0)));
     for index in &holders {
-        world.demo.holds(*index, Holding::Value, &key, true);
+        world.demo.set_holder(*index, RecordKind::Value, &key, true);
     }
-    let far_nodes = world.demo.count_beside(&world.state.position, 0);
+    let far_nodes = world.demo.count_running_with_cpl(&world.state.position, 0);
 
     for (width, height) in [(80, 24), (250, 70)] {
         let table = table_map(world.clone()).screen(width, height);
@@ -122,7 +122,7 @@ fn nodes_keep_their_places() {
     assert!(before.len() > 100, "{}", world.screen(120, 40));
 
     world.now = timestamp(200.0);
-    world.demo.set_life(30, Life::Dead);
+    world.demo.set_state(30, LifecycleState::Stopped);
     world = world.with_selection(Pane::Nodes, Row::Peer(id(31)));
     assert_eq!(places(&world), before);
 }
@@ -139,10 +139,10 @@ fn click_on_node_selects_it_and_enter_opens_it() {
             let target = frame.drawn.click_target_at(area.x, area.y).expect("the node should be clickable");
             world.perform(Action::Click(*target));
             assert_eq!(world.ui.selected.get(&world.ui.pane), Some(&Row::Peer(peer)));
-            assert_eq!(world.ui.page(), None);
+            assert_eq!(world.ui.top_page(), None);
 
             world.perform(Action::Open);
-            assert_eq!(world.ui.page(), Some(&Page::Peer(peer)));
+            assert_eq!(world.ui.top_page(), Some(&Page::Peer(peer)));
         }
     }
 }

@@ -6,7 +6,7 @@ use crossterm::event::{Event as TerminalEvent, KeyModifiers, MouseButton, MouseE
 use kadscope::{
     keymap,
     ui::{Sort, action::Effect, node_list::NodesView},
-    view::Drawn,
+    view::FrameInfo,
 };
 use ratatui::layout::Position as ScreenPosition;
 
@@ -21,7 +21,7 @@ struct Window {
     world: World,
     width: u16,
     height: u16,
-    drawn: Drawn,
+    drawn: FrameInfo,
 }
 
 impl Window {
@@ -33,10 +33,10 @@ impl Window {
     /// Applies mouse input, and draws the next frame. Returns the effect outside the UI.
     fn send(&mut self, kind: MouseEventKind, position: ScreenPosition) -> Option<Effect> {
         let mouse = MouseEvent { kind, column: position.x, row: position.y, modifiers: KeyModifiers::NONE };
-        let action = keymap::action(&TerminalEvent::Mouse(mouse), &self.world.ui, self.target_at(position))?;
+        let action = keymap::action_for_event(&TerminalEvent::Mouse(mouse), &self.world.ui, self.target_at(position))?;
         let effect = self.world.perform(action);
         self.drawn = self.world.drawn(self.width, self.height);
-        self.world.ui.scrolled_at_most(self.drawn.max_scroll);
+        self.world.ui.clamp_scroll(self.drawn.max_scroll);
         effect
     }
 
@@ -81,9 +81,9 @@ fn panes_and_pages() -> Vec<World> {
         busy().with_zoomed(Pane::Buckets),
         busy().with_page(Page::Notices),
         busy().with_page(Page::Notice(0)),
-        busy().with_page(Page::Peer(id(3))).with_ui(|ui| ui.pages[0].row = Some(Row::SwitchTo(id(3)))),
+        busy().with_page(Page::Peer(id(3))).with_ui(|ui| ui.pages[0].selected_row = Some(Row::SwitchTo(id(3)))),
         busy().with_page(Page::Help { topic: None }),
-        busy().with_page(Page::Words(Topic::Lookup)),
+        busy().with_page(Page::Glossary(Topic::Lookup)),
         lookups::running().with_pane(Pane::Peers),
         lookups::running(),
         lookups::done(),
@@ -111,7 +111,7 @@ fn check_clicks_on_rows(sizes: &[Size], stride: usize) {
                 }
 
                 let mut window = original.clone();
-                if world.ui.page_row() != row_of(target) {
+                if world.ui.selected_page_row() != row_of(target) {
                     assert_eq!(window.send(CLICK, position), None);
                     let row_under_mouse = window.target_at(position).and_then(row_of);
                     assert_eq!(row_under_mouse, row_of(target), "the row moved\n{}", window.screen());
@@ -120,7 +120,7 @@ fn check_clicks_on_rows(sizes: &[Size], stride: usize) {
 
                 let ui = &window.world.ui;
                 let has_opened = ui.pages.len() > world.ui.pages.len() || ui.open_bucket.is_some() || effect.is_some();
-                let is_empty_bucket = matches!(target, ClickTarget::Row(Pane::Buckets, ..)) && ui.remark.is_some();
+                let is_empty_bucket = matches!(target, ClickTarget::Row(Pane::Buckets, ..)) && ui.status.is_some();
                 assert!(has_opened || is_empty_bucket, "{target:?}\n{}", window.screen());
                 assert_eq!(ui.prompt.line(), TYPED_TEXT);
             }
@@ -186,7 +186,7 @@ fn clicked_completion_is_inserted() {
 
         window.send(CLICK, ScreenPosition::new(area.x + 3, area.y));
         assert_eq!(window.world.ui.prompt.line(), "provide");
-        assert_eq!(window.world.ui.page(), None);
+        assert_eq!(window.world.ui.top_page(), None);
     }
 }
 

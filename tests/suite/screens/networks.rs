@@ -2,7 +2,7 @@
 
 use kadscope::ui::{
     Sort,
-    node_list::{NodesView, SortKey},
+    node_list::{NodeColumn, NodesView},
 };
 use kadscope_engine::dht::NodeRoles;
 
@@ -20,28 +20,28 @@ fn value_stored_under(name: &str) -> World {
     for number in 0..200_u16 {
         let index = usize::from(number);
         let life = match number {
-            3..=9 => Life::Dead,
-            12 => Life::Silent,
-            199 => Life::Waiting,
-            _ => Life::Alive,
+            3..=9 => LifecycleState::Stopped,
+            12 => LifecycleState::Silent,
+            199 => LifecycleState::Waiting,
+            _ => LifecycleState::Running,
         };
-        world.demo.set_life(index, life);
+        world.demo.set_state(index, life);
         let node = &mut world.demo.nodes[index];
-        node.side = u32::from((20..30).contains(&number));
-        if life == Life::Alive {
-            node.table = 60 + index % 30;
-            node.connections = index % 7;
-            node.served = u64::from(number) * 3 % 11;
+        node.partition = u32::from((20..30).contains(&number));
+        if life == LifecycleState::Running {
+            node.table_size = 60 + index % 30;
+            node.connection_count = index % 7;
+            node.requests_served = u64::from(number) * 3 % 11;
         }
     }
     for number in world.demo.closest(&key.position(), 23, Some(&id(0))).into_iter().skip(3) {
-        world.demo.holds(number, Holding::Value, &key, true);
+        world.demo.set_holder(number, RecordKind::Value, &key, true);
     }
-    world.demo.holds(0, Holding::Value, &key, true);
+    world.demo.set_holder(0, RecordKind::Value, &key, true);
     world.demo.conditions.latency = Duration::from_millis(50);
-    world.demo.conditions.loss = 10;
-    world.demo.conditions.churn = 30;
-    world.demo.conditions.sides = 2;
+    world.demo.conditions.loss_percent = 10;
+    world.demo.conditions.churn_per_minute = 30;
+    world.demo.conditions.partition_count = 2;
     world.start_query(70.0, 1, Kind::Put, name);
     world.finish_query(70.1, 1, 23, 0);
     let nearest = world.demo.closest(&key.position(), 2, Some(&id(0)))[1];
@@ -57,7 +57,7 @@ fn before_first_query() -> World {
 fn filtered(filter: &str) -> World {
     value_stored().with_ui(|ui| {
         filter.clone_into(&mut ui.filter);
-        ui.nodes.sort = Some(Sort { by: SortKey::Served, is_reversed: true });
+        ui.nodes.sort = Some(Sort { column: NodeColumn::RequestsServed, is_reversed: true });
     })
 }
 
@@ -68,13 +68,13 @@ fn with_guests() -> World {
         let peer = id(300 + number);
         let address = multiaddr(&format!("/ip4/192.168.1.{}/tcp/4001", 20 + number));
         let guests = &mut world.demo.guests;
-        guests.met(0, peer, address.clone());
+        guests.on_connected(0, peer, address.clone());
         if number == 1 {
-            guests.parted(0, &peer);
-            guests.unreached(&peer);
+            guests.on_disconnected(0, &peer);
+            guests.on_dial_failed(&peer);
         }
         if number > 0 {
-            guests.identified(&peer, "js-libp2p/3.3.11".to_owned(), None, number != 4);
+            guests.on_identified(&peer, "js-libp2p/3.3.11".to_owned(), None, number != 4);
         }
         world.apply(80.0, Event::GuestJoined { peer, address });
     }
@@ -85,9 +85,9 @@ fn with_guests() -> World {
 fn building() -> World {
     let mut world = before_first_query();
     for index in 100..200 {
-        world.demo.set_life(index, Life::Waiting);
+        world.demo.set_state(index, LifecycleState::Waiting);
     }
-    world.demo.started = 100;
+    world.demo.started_count = 100;
     world
 }
 
@@ -128,16 +128,16 @@ fn header_shows_number_of_running_nodes() {
     assert_shows(&header(&world), "demo, 20 of 30 nodes up");
 
     for index in 20..30 {
-        world.demo.set_life(index, Life::Alive);
+        world.demo.set_state(index, LifecycleState::Running);
     }
     assert_shows(&header(&world), "demo, 30 nodes ·");
 
-    world.demo.set_life(3, Life::Dead);
+    world.demo.set_state(3, LifecycleState::Stopped);
     assert_shows(&header(&world), "demo, 29 of 30 nodes up");
 
     // A recording starts before it has listed its nodes.
-    world.demo = DemoNetwork::of(20);
-    world.demo.started = 20;
+    world.demo = DemoNetwork::new(20);
+    world.demo.started_count = 20;
     assert_shows(&header(&world), "demo, 20 nodes ·");
 }
 
@@ -158,7 +158,7 @@ fn header_shows_kademlia_parameters_and_log_shows_where_k_does_not_apply() {
 fn large_network_shows_nodes_around_selection() {
     let mut world = before_first_query().with_filter("n1");
     world.grow_demo_network(10_000);
-    world.ui.nodes.sort = Some(Sort { by: SortKey::Near, is_reversed: false });
+    world.ui.nodes.sort = Some(Sort { column: NodeColumn::Distance, is_reversed: false });
     let selected = Row::Peer(world.demo.nodes[1_500].peer);
 
     let screen = world.with_selection(Pane::Nodes, selected).screen(160, 48);

@@ -3,10 +3,10 @@
 use std::net::IpAddr;
 
 use kadscope_engine::{
-    command::{Known, NameMatch, parse},
+    command::{CompletionSources, NameMatch, parse},
     dht::{
-        Announcement, Ignored, Interface, LAN_PROTOCOL, MdnsReport, Mode, PROTOCOL, RemoteEntry, RemoteTable, Unusable,
-        Warning, buckets_of,
+        Announcement, IgnoredResponse, LAN_PROTOCOL, MdnsInterface, MdnsReport, Mode, PROTOCOL, RemoteEntry,
+        RemoteTable, UnusableReason, Warning, group_into_buckets,
     },
 };
 
@@ -32,7 +32,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("no-match", filtered("zzz")),
         ("error", mistyped_command()),
         ("help", busy().with_page(Page::Help { topic: None })),
-        ("help-at-prompt", busy().with_page(Page::Words(Topic::Screen))),
+        ("help-at-prompt", busy().with_page(Page::Glossary(Topic::Screen))),
         ("peer", busy().with_page(Page::Peer(id(1)))),
         ("query", busy().with_page(Page::Query(QueryId(2)))),
         ("notices", busy().with_page(Page::Notices)),
@@ -64,9 +64,9 @@ pub(super) fn lonely() -> World {
 
 /// Returns a demo network whose nodes are still starting.
 pub(super) fn building() -> World {
-    let mut world = World::new(SessionInfo { nodes: 1_000, ..SessionInfo::of(id(0)) });
-    world.demo = DemoNetwork::of(1_000);
-    world.demo.started = 119;
+    let mut world = World::new(SessionInfo { nodes: 1_000, ..SessionInfo::new(id(0)) });
+    world.demo = DemoNetwork::new(1_000);
+    world.demo.started_count = 119;
     world
 }
 
@@ -76,12 +76,12 @@ pub(super) fn demo_network(node_count: u16) -> World {
 }
 
 pub(super) fn demo_network_with_k(node_count: u16, k: usize) -> World {
-    let mut world = World::new(SessionInfo { nodes: node_count.into(), k, ..SessionInfo::of(id(0)) });
-    world.demo = DemoNetwork::of(node_count.into());
-    world.demo.started = node_count.into();
+    let mut world = World::new(SessionInfo { nodes: node_count.into(), k, ..SessionInfo::new(id(0)) });
+    world.demo = DemoNetwork::new(node_count.into());
+    world.demo.started_count = node_count.into();
     for number in 0..node_count {
         world.demo.push(id(number));
-        world.demo.set_life(number.into(), Life::Alive);
+        world.demo.set_state(number.into(), LifecycleState::Running);
     }
     world.apply(0.1, NodeEvent::Listening { address: memory_address(0) });
 
@@ -156,22 +156,29 @@ fn mdns_report() -> MdnsReport {
         peer: id(number.into()),
         from: host(number),
         ago: Duration::from_secs(if remaining_seconds == 0 { 120 } else { 3 }),
-        lapses_in: Duration::from_secs(remaining_seconds),
+        expires_in: Duration::from_secs(remaining_seconds),
         unusable,
     };
     MdnsReport {
-        interfaces: vec![Interface { address: host(0), prefix: 24, asked: 7, heard: 20, answered: 26, answers: 61 }],
+        interfaces: vec![MdnsInterface {
+            address: host(0),
+            prefix: 24,
+            local_queries: 7,
+            remote_queries: 20,
+            own_responses: 26,
+            peer_responses: 61,
+        }],
         announcements: vec![
             announcement(1, 357, None),
             announcement(2, 118, None),
             announcement(3, 3_190, None),
             announcement(4, 0, None),
-            announcement(7, 119, Some(Unusable::Loopback)),
+            announcement(7, 119, Some(UnusableReason::Loopback)),
         ],
         ignored: vec![
-            Ignored { from: host(7), peer: Some(id(7)), reason: Unusable::Loopback },
-            Ignored { from: host(8), peer: None, reason: Unusable::NoTxt },
-            Ignored { from: host(9), peer: Some(id(0)), reason: Unusable::Twin },
+            IgnoredResponse { from: host(7), peer: Some(id(7)), reason: UnusableReason::Loopback },
+            IgnoredResponse { from: host(8), peer: None, reason: UnusableReason::NoTxt },
+            IgnoredResponse { from: host(9), peer: Some(id(0)), reason: UnusableReason::DuplicateIdentity },
         ],
     }
 }
@@ -192,9 +199,9 @@ fn remote_table_read_twice() -> World {
             .map(|number| RemoteEntry { peer: id(number), addresses: vec![multiaddr(&format!("/memory/{number}"))] });
         Event::RemoteTable(Arc::new(RemoteTable {
             peer: owner,
-            buckets: buckets_of(&owner, entries),
+            buckets: group_into_buckets(&owner, entries),
             requests: 8,
-            took: Duration::from_micros(7_200),
+            elapsed: Duration::from_micros(7_200),
             is_exact: true,
             contradictions: 0,
             failure: None,
@@ -206,7 +213,7 @@ fn remote_table_read_twice() -> World {
     world.apply(70.0, reading(0..50));
     world.apply(79.0, Event::TrueTable { peer: owner, entries: true_entries });
     world.apply(80.0, reading(1..51));
-    world.with_page(Page::Table(owner))
+    world.with_page(Page::RoutingTable(owner))
 }
 
 /// Returns a node whose only peer is a Kubo node, which has just checked this node's routing table.
@@ -275,7 +282,7 @@ pub(super) fn completion_menu() -> World {
     let mut world = busy();
     world.ui.prompt.paste("p");
     for _ in 0..2 {
-        world.ui.prompt.complete(Known { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() });
+        world.ui.prompt.complete(CompletionSources { keys: &mut std::iter::empty(), peers: &mut std::iter::empty() });
     }
     world
 }
@@ -331,7 +338,7 @@ fn names_bucket_counts_and_results_are_never_truncated() {
     }
 
     assert_shows(&peer_selected().screen(40, 12), "● n15 ");
-    assert_shows(&lan([1]).screen(40, 12), &tail(&id(1)));
+    assert_shows(&lan([1]).screen(40, 12), &short_id(&id(1)));
     assert_shows(&busy().with_pane(Pane::Buckets).screen(40, 12), "15/20");
     assert_shows(&query_selected().screen(40, 12), "not found");
 }
@@ -357,7 +364,7 @@ fn long_list_shows_rows_around_selection() {
 
     let screen = world.with_selection(Pane::Peers, Row::Peer(neighbors[1])).screen(160, 48);
     for peer in &neighbors {
-        assert_shows(&screen, &tail(peer));
+        assert_shows(&screen, &short_id(peer));
     }
 }
 
@@ -378,7 +385,7 @@ fn cursor_is_where_next_character_goes() {
 fn reachable_node_with_seeded_key_is_warned() {
     let is_warned = |seeded: bool, address: &str| {
         let mut world = demo_network(10);
-        world.demo.seeded = seeded;
+        world.demo.has_user_seed = seeded;
         world.apply(1.0, NodeEvent::Listening { address: multiaddr(address) });
         world.screen(80, 24).contains("seeded keys: anyone can derive them")
     };
@@ -416,7 +423,7 @@ fn peer_page_works_out_xor_distance() {
         let screen = world.screen(80, 24);
         let cpl = world.cpl(&id(number));
 
-        assert_shows_xor(&screen, world.state.position, Position::of_peer(&id(number)));
+        assert_shows_xor(&screen, world.state.position, Position::from_peer(&id(number)));
         assert_shows(line_with(&screen, &format!("↑ {cpl} shared bit")), &format!("bucket #{cpl}"));
     }
 }

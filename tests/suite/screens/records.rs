@@ -15,21 +15,21 @@ fn received_record(key: &str, value: &str, sender: u16, ttl_seconds: u64) -> Sto
         publisher: sender,
         from: sender,
         expires_in: Some(Duration::from_secs(ttl_seconds)),
-        ..StoredRecord::of(Key::new(key), value.len())
+        ..StoredRecord::new(Key::new(key), value.len())
     }
 }
 
 fn add_record(world: &mut World, seconds: f64, record: StoredRecord) {
-    let how = Some(RecordOrigin::of(record.from.as_ref(), record.publisher.as_ref()));
+    let how = Some(RecordOrigin::from_sender(record.from.as_ref(), record.publisher.as_ref()));
     world.apply(seconds, NodeEvent::RecordStored(Box::new(StoredRecord { how, ..record })));
 }
 
 fn add_provider(world: &mut World, seconds: f64, content: &str, provider: u16) {
-    let key = Key::hash_of(content);
+    let key = Key::sha256_multihash(content);
     let peer = id(provider);
     let from = if provider == 0 { None } else { Some(peer) };
     let expires_in = from.map(|_| Duration::from_secs(120));
-    let how = Some(RecordOrigin::of(from.as_ref(), Some(&peer)));
+    let how = Some(RecordOrigin::from_sender(from.as_ref(), Some(&peer)));
     world.apply(seconds, NodeEvent::ProviderAdded(Box::new(StoredProvider { key, peer, expires_in, how, from })));
 }
 
@@ -57,7 +57,7 @@ fn with_records() -> World {
     add_record(&mut world, 60.0, received_record("short", "lived", 2, 20));
     add_record(&mut world, 89.5, refresh);
 
-    let song = Key::hash_of("song");
+    let song = Key::sha256_multihash("song");
     world.apply(81.0, NodeEvent::RecordExpired { key: Key::new("short"), why: Some(RemovalReason::Expired) });
     world.apply(82.0, NodeEvent::ProviderExpired { key: song, peer: id(5), why: Some(RemovalReason::Removed) });
     world.apply(84.0, NodeEvent::RecordRefused { key: Key::new("big"), from: id(6), failure: Failure::StoreFull });
@@ -130,7 +130,7 @@ fn with_changes() -> World {
 /// Returns the page of another demo node, with the state that it reports.
 fn other_node_page() -> World {
     let mut world = demo_network(30);
-    let mut other = State::new(SessionInfo { up: Some(Duration::from_secs(85)), ..SessionInfo::of(id(3)) });
+    let mut other = State::new(SessionInfo { up: Some(Duration::from_secs(85)), ..SessionInfo::new(id(3)) });
     for (at, event) in &with_requests().events {
         let at = *at;
         match event {
@@ -140,10 +140,10 @@ fn other_node_page() -> World {
             event => other.apply(event, at),
         };
     }
-    world.demo.inside = Some(Arc::new(other));
+    world.demo.inspected_state = Some(Arc::new(other));
     world.ui.pages = vec![Page::Peer(id(3)).into()];
     world.ui.focus = Focus::Pane;
-    world.ui.scrolled_at_most(0);
+    world.ui.clamp_scroll(0);
     world
 }
 
@@ -166,13 +166,13 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
         ("requests-empty", demo_network(30).with_pane(Pane::Requests)),
         ("requests-busy", with_requests().with_selection(Pane::Requests, Row::Request(50))),
         ("requests-replay", with_requests().with_pane(Pane::Requests).in_replay()),
-        ("changes", with_changes().with_page(Page::Changes(None))),
-        ("changes-none", demo_network(30).with_page(Page::Changes(Some(Duration::from_secs(300))))),
+        ("changes", with_changes().with_page(Page::RoutingChanges(None))),
+        ("changes-none", demo_network(30).with_page(Page::RoutingChanges(Some(Duration::from_secs(300))))),
         ("changes-below", with_changes().with_selection(Pane::Buckets, Row::Bucket(1))),
         ("other-node", other_node_page()),
         ("other-node-records", other_node_page().with_page(Page::Records(id(3)))),
-        ("glossary-records", with_records().with_page(Page::Words(Topic::Pane(Pane::Records)))),
-        ("glossary-requests", with_requests().with_page(Page::Words(Topic::Pane(Pane::Requests)))),
+        ("glossary-records", with_records().with_page(Page::Glossary(Topic::Pane(Pane::Records)))),
+        ("glossary-requests", with_requests().with_page(Page::Glossary(Topic::Pane(Pane::Requests)))),
     ]
 }
 
@@ -184,7 +184,7 @@ fn countdown_moves_every_five_seconds_until_last_minute() {
     assert_shows(&screen_at(&last_minute, 91.0), "0:51");
     assert_hides(&screen_at(&last_minute, 92.0), "0:51");
 
-    let record = StoredRecord { expires_in: Some(Duration::from_secs(120)), ..StoredRecord::of(Key::new("a"), 1) };
+    let record = StoredRecord { expires_in: Some(Duration::from_secs(120)), ..StoredRecord::new(Key::new("a"), 1) };
     let mut earlier = demo_network(30).with_pane(Pane::Records);
     earlier.apply(70.0, NodeEvent::RecordStored(Box::new(record)));
     assert_shows(&screen_at(&earlier, 92.0), "1:40");

@@ -8,7 +8,7 @@ use kadscope_engine::{
         Overview, Player,
         line::{Derived, Encoder},
     },
-    session::{IS_RECORDING, Past},
+    session::{ReplayModel, UNAVAILABLE_IN_REPLAY_MESSAGE},
 };
 
 use super::*;
@@ -30,13 +30,13 @@ fn session() -> World {
         exchange(&mut world, 80.0, 2, peer);
     }
     world.finish_query(80.5, 2, 3, 0);
-    world.apply(84.0, Event::Command { n: 3, line: "pause".to_owned() });
+    world.apply(84.0, Event::Command { command_id: 3, line: "pause".to_owned() });
     world.apply(84.0, Event::Paused);
     world.start_query(85.0, 4, Kind::Closest, "greeting");
     for peer in 1..=3 {
         exchange(&mut world, 86.0, 4, peer);
     }
-    world.apply(86.2, Event::Stepped { step: 1, asks: vec![id(1), id(2), id(3)] });
+    world.apply(86.2, Event::Stepped { step: 1, queried_peers: vec![id(1), id(2), id(3)] });
     world.apply(90.0, Event::Resumed);
     world.finish_query(90.5, 4, 3, 0);
     world.start_query(94.0, 5, Kind::Providers, "漢字");
@@ -48,7 +48,7 @@ fn write_recording(world: &World, to: &Path) {
     let mut file = Vec::new();
     let mut encoder = Encoder::default();
     let mut write = |at: Timestamp, event: &Event| {
-        file.extend_from_slice(encoder.lines(at, event, &Derived::Nothing));
+        file.extend_from_slice(encoder.encode(at, event, &Derived::Nothing));
     };
     let ((start, session), others) = world.events.split_first().expect("the first event should describe the session");
     write(*start, session);
@@ -64,9 +64,9 @@ fn write_recording(world: &World, to: &Path) {
 }
 
 /// Opens a recording, and waits until its background thread has read all of it.
-fn open_player(path: &Path) -> Player<Past> {
-    let player = Player::open(path, Past::default()).expect("the file should be a recording");
-    while !player.overview().is_whole {
+fn open_player(path: &Path) -> Player<ReplayModel> {
+    let player = Player::open(path, ReplayModel::default()).expect("the file should be a recording");
+    while !player.overview().is_complete {
         thread::yield_now();
     }
     player
@@ -80,29 +80,37 @@ fn replay_at(seconds: f64) -> World {
     write_recording(&SESSION, &path);
     let now = timestamp(seconds);
     let mut player = open_player(&path);
-    player.to_time(now);
+    player.seek_to_time(now);
 
-    let Overview { events, begin, end, is_whole, marks, mark, clocks } = player.overview();
-    let replay = Replay {
+    let Overview {
+        event_count: events,
+        start: begin,
+        end,
+        is_complete: is_whole,
+        marks,
+        micros_per_mark: mark,
+        clocks,
+    } = player.overview();
+    let replay = PlaybackState {
         now,
         begin,
         end,
-        event: player.place().0,
-        events,
-        playing: true,
+        event_index: player.position().0,
+        event_count: events,
+        is_playing: true,
         is_lecture: false,
-        place: None,
+        source_name: None,
         is_live: false,
         link: None,
-        speed: 0,
-        is_whole,
+        speed_exponent: 0,
+        is_fully_read: is_whole,
         marks: marks.into(),
-        mark,
-        clocks,
+        micros_per_mark: mark,
+        wall_clock_anchors: clocks,
     };
     World {
-        state: player.past().state().expect("a node should be selected").clone(),
-        demo: player.past().demo().clone(),
+        state: player.state().state().expect("a node should be selected").clone(),
+        demo: player.state().demo().clone(),
         ui: Ui { focus: Focus::Pane, replay: Some(replay), ..Ui::default() },
         now,
         events: Vec::new(),
@@ -110,23 +118,23 @@ fn replay_at(seconds: f64) -> World {
 }
 
 fn stopped_at(seconds: f64) -> World {
-    replay_at(seconds).with_ui(|ui| change_replay(ui, |replay| replay.playing = false))
+    replay_at(seconds).with_ui(|ui| change_replay(ui, |replay| replay.is_playing = false))
 }
 
-fn change_replay(ui: &mut Ui, change: impl FnOnce(&mut Replay)) {
+fn change_replay(ui: &mut Ui, change: impl FnOnce(&mut PlaybackState)) {
     change(ui.replay.as_mut().expect("a recording is played"));
 }
 
 /// Returns a replay at double speed, before the first query.
 fn playing() -> World {
-    replay_at(68.0).with_ui(|ui| change_replay(ui, |replay| replay.speed = 1))
+    replay_at(68.0).with_ui(|ui| change_replay(ui, |replay| replay.speed_exponent = 1))
 }
 
 /// Returns a replay that has stopped during the put, whose page is open.
 fn during_lookup() -> World {
     stopped_at(70.03).with_ui(|ui| {
         ui.pages = vec![Page::Query(QueryId(1)).into()];
-        change_replay(ui, |replay| replay.speed = -3);
+        change_replay(ui, |replay| replay.speed_exponent = -3);
     })
 }
 
@@ -139,7 +147,7 @@ fn paused() -> World {
 fn at_end() -> World {
     stopped_at(END_SECONDS).with_ui(|ui| {
         ui.focus = Focus::Prompt;
-        ui.remark = Some(StatusMessage::bad(IS_RECORDING));
+        ui.status = Some(StatusMessage::error(UNAVAILABLE_IN_REPLAY_MESSAGE));
     })
 }
 
@@ -148,9 +156,9 @@ fn still_reading() -> World {
     replay_at(62.0).with_ui(|ui| {
         change_replay(ui, |replay| {
             replay.end = timestamp(82.0);
-            replay.events = 2_000;
-            replay.is_whole = false;
-            let read = usize::try_from(82_000_000 / replay.mark).expect("few marks");
+            replay.event_count = 2_000;
+            replay.is_fully_read = false;
+            let read = usize::try_from(82_000_000 / replay.micros_per_mark).expect("few marks");
             replay.marks = replay.marks[..read].to_vec().into();
         });
     })

@@ -4,7 +4,7 @@ use kadscope::{
     ui::action::{Action, Effect},
     view::Colors,
 };
-use kadscope_engine::command::Figure;
+use kadscope_engine::command::ScriptVariable;
 
 use super::{
     simulation::{NODE_COUNT, Simulation},
@@ -21,7 +21,7 @@ pub(super) fn worlds() -> Vec<NamedWorld> {
 
 fn tour() -> World {
     let mut world = panes::demo_network_with_k(NODE_COUNT, 4);
-    world.ui.play(Script::tour(&world.state.position, 4));
+    world.ui.play_script(Script::tour(&world.state.position, 4));
     world
 }
 
@@ -57,15 +57,15 @@ fn each_quiz_hides_its_answer_in_all_panes() {
     let open = all_views(&world);
 
     let mut leaks = Vec::new();
-    for figure in Figure::ALL {
+    for figure in ScriptVariable::ALL {
         let giveaways: &[&str] = match figure {
-            Figure::Nodes => &["200 nodes", "200 running", "199 known"],
-            Figure::K => &["k 20", "16/20", "20 of 100 known", "20 closest"],
-            Figure::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
-            Figure::Peers => &["87 peers", "Table 87", "16/20"],
-            Figure::Far => &["of 100 known", "100 nodes", "nodes*"],
-            Figure::FarPeers => &["20/20+", "20 of 100 known"],
-            Figure::Asked => &["├ Requests"],
+            ScriptVariable::Nodes => &["200 nodes", "200 running", "199 known"],
+            ScriptVariable::K => &["k 20", "16/20", "20 of 100 known", "20 closest"],
+            ScriptVariable::Holders => &["stored on 20", "Stored on the 20", "held by you", "■"],
+            ScriptVariable::Peers => &["87 peers", "Table 87", "16/20"],
+            ScriptVariable::Far => &["of 100 known", "100 nodes", "nodes*"],
+            ScriptVariable::FarPeers => &["20/20+", "20 of 100 known"],
+            ScriptVariable::Asked => &["├ Requests"],
         };
         let quiz = format!("quiz {} How many?", figure.word());
         let asking = world.clone().with_script(&[&quiz]);
@@ -106,7 +106,7 @@ fn progress_bar_of_tour_moves_with_every_enter() {
     let mut progress = vec![filled_halves(&simulation.world)];
     let mut next_query = 2;
     while !simulation.world.screen(80, 24).contains("That was the tour.") {
-        for action in [Action::Accept, Action::Tick, Action::Tick, Action::Tick, Action::Tick] {
+        for action in [Action::AdvanceScript, Action::Tick, Action::Tick, Action::Tick, Action::Tick] {
             let line = command_after(&mut simulation.world, action).unwrap_or_default();
             let seconds = simulation.seconds;
             match line.split(' ').collect::<Vec<_>>()[..] {
@@ -164,7 +164,7 @@ fn show_directive_dims_other_panes() {
 #[test]
 fn no_steps_directive_runs_only_next_query_without_pausing() {
     let mut world = demo_network(10).with_script(&["#! no-steps", "get a", "get b"]);
-    assert_eq!(command_after(&mut world, Action::Accept).as_deref(), Some("get a"));
+    assert_eq!(command_after(&mut world, Action::AdvanceScript).as_deref(), Some("get a"));
 
     world.start_query(90.0, 1, Kind::Get, "a");
     world.finish_query(90.1, 1, 3, 0);
@@ -172,7 +172,7 @@ fn no_steps_directive_runs_only_next_query_without_pausing() {
         world.now = timestamp(seconds);
         assert_eq!(command_after(&mut world, Action::Tick), None);
     }
-    assert_eq!(command_after(&mut world, Action::Accept).as_deref(), Some("pause"));
+    assert_eq!(command_after(&mut world, Action::AdvanceScript).as_deref(), Some("pause"));
 }
 
 #[test]
@@ -183,11 +183,11 @@ fn slide_directive_shows_caption_until_enter() {
     assert_shows(&slide, "press Enter to continue");
     assert_hides(&slide, "Now fetch it.");
 
-    assert_eq!(command_after(&mut world, Action::Accept), None);
+    assert_eq!(command_after(&mut world, Action::AdvanceScript), None);
     let next = world.screen(80, 24);
     assert_hides(&next, "Read this first.");
     assert_shows(&next, "Now fetch it.");
-    assert_eq!(world.ui.script_line(), Some("get a"));
+    assert_eq!(world.ui.suggested_script_line(), Some("get a"));
 }
 
 #[test]
@@ -195,5 +195,5 @@ fn click_on_keyspace_figure_opens_no_page() {
     let mut world = tour();
     let target = *world.drawn(80, 24).click_target_at(50, 12).expect("the Queries pane should be clickable");
     world.perform(Action::Click(target));
-    assert_eq!(world.ui.page(), None);
+    assert_eq!(world.ui.top_page(), None);
 }

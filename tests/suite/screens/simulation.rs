@@ -51,7 +51,7 @@ impl Simulation {
     pub(super) fn start_query(&mut self, kind: Kind, key: Key, initial_peers: u16) {
         let known = (1..=initial_peers).map(id).collect();
         let started = NodeEvent::QueryStarted { query: QUERY, kind, key: key.clone(), cause: Cause::Command(1), known };
-        self.world.apply(self.seconds, Event::Command { n: 1, line: format!("{} {key}", kind.word()) });
+        self.world.apply(self.seconds, Event::Command { command_id: 1, line: format!("{} {key}", kind.word()) });
         self.world.apply(self.seconds, started);
         self.key = key;
     }
@@ -61,11 +61,11 @@ impl Simulation {
     }
 
     pub(super) fn closest_peers(&self) -> Vec<PeerId> {
-        lookup(&self.world).closest().map(|hop| hop.peer).collect()
+        lookup(&self.world).closest_responders().map(|hop| hop.id).collect()
     }
 
     pub(super) fn next_peers(&self) -> Vec<PeerId> {
-        lookup(&self.world).next(timestamp(self.seconds))
+        lookup(&self.world).next_peers(timestamp(self.seconds))
     }
 
     pub(super) fn wait(&mut self, seconds: f64) {
@@ -132,14 +132,14 @@ impl Simulation {
             for peer in &asks {
                 self.respond(*peer);
             }
-        } else if self.query().kind.stores() && self.query().stores == 0 {
+        } else if self.query().kind.stores() && self.query().store_requests == 0 {
             asks = self.closest_peers();
             self.store(&asks, None);
         } else {
             self.finish();
         }
         let step = self.world.state.paused.expect("queries should be paused") + 1;
-        self.world.apply(self.seconds, Event::Stepped { step, asks });
+        self.world.apply(self.seconds, Event::Stepped { step, queried_peers: asks });
     }
 
     /// Sends the value to peers. All acknowledge it, except for `failing`.
@@ -157,7 +157,7 @@ impl Simulation {
 
     pub(super) fn finish(&mut self) {
         self.wait(0.001);
-        let Query { asked, answered, failed, .. } = *self.query();
+        let Query { requests: asked, responses: answered, failures: failed, .. } = *self.query();
         let finished = NodeEvent::QueryFinished { query: QUERY, asked, answered, failed, outcome: Outcome::default() };
         self.world.apply(self.seconds, finished);
         self.world.now = timestamp(self.seconds + 20.0);

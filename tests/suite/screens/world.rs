@@ -6,14 +6,14 @@ use crossterm::event::{Event as TerminalEvent, KeyCode};
 use kadscope::{
     keymap,
     ui::action::{Action, Effect},
-    view::Drawn,
+    view::FrameInfo,
 };
 use ratatui::{layout::Position as ScreenPosition, text::Span};
 
 use super::*;
 
 /// Deriving a peer ID from a key pair is slow without optimizations, so all worlds share one list.
-static PEER_IDS: LazyLock<Vec<PeerId>> = LazyLock::new(|| (0..320).map(crate::common::id).collect());
+static PEER_IDS: LazyLock<Vec<PeerId>> = LazyLock::new(|| (0..320).map(crate::common::fixed_peer_id).collect());
 
 /// Everything that a screen is drawn from.
 #[derive(Clone)]
@@ -30,13 +30,13 @@ pub(super) struct Frame {
     pub(super) buffer: Buffer,
     /// The position of the cursor, unless it is hidden.
     pub(super) cursor: Option<ScreenPosition>,
-    pub(super) drawn: Drawn,
+    pub(super) drawn: FrameInfo,
 }
 
 impl World {
     /// Creates the world of a node that is not part of a demo network.
     pub(super) fn real(mdns: bool) -> Self {
-        Self::new(SessionInfo { mdns, ..SessionInfo::of(id(0)) })
+        Self::new(SessionInfo { mdns, ..SessionInfo::new(id(0)) })
     }
 
     pub(super) fn new(session: SessionInfo) -> Self {
@@ -64,7 +64,7 @@ impl World {
             cause: Cause::Command(number),
             known: (1..=3).map(id).collect(),
         };
-        self.apply(seconds, Event::Command { n: number, line: format!("{} {key}", kind.word()) });
+        self.apply(seconds, Event::Command { command_id: number, line: format!("{} {key}", kind.word()) });
         self.apply(seconds, started);
     }
 
@@ -106,17 +106,17 @@ impl World {
     pub(super) fn grow_demo_network(&mut self, total: usize) {
         for index in self.demo.nodes.len()..total {
             self.demo.push(PeerId::random());
-            self.demo.set_life(index, Life::Alive);
+            self.demo.set_state(index, LifecycleState::Running);
         }
     }
 
     /// Returns the number of leading bits that a peer shares with this node.
     pub(super) fn cpl(&self, peer: &PeerId) -> u16 {
-        self.state.position.common_prefix(&Position::of_peer(peer))
+        self.state.position.common_prefix(&Position::from_peer(peer))
     }
 
     pub(super) fn name(&self, peer: &PeerId) -> String {
-        self.demo.name(peer).unwrap_or_else(|| tail(peer))
+        self.demo.name(peer).unwrap_or_else(|| short_id(peer))
     }
 
     pub(super) fn with_ui(mut self, change: impl FnOnce(&mut Ui)) -> Self {
@@ -159,11 +159,11 @@ impl World {
     }
 
     pub(super) fn with_script(self, lines: &[&str]) -> Self {
-        self.with_ui(|ui| ui.play(Script::new(lines)))
+        self.with_ui(|ui| ui.play_script(Script::new(lines)))
     }
 
     pub(super) fn in_replay(self) -> Self {
-        self.with_ui(|ui| ui.replay = Some(Replay::default()))
+        self.with_ui(|ui| ui.replay = Some(PlaybackState::default()))
     }
 
     pub(super) fn perform(&mut self, action: Action) -> Option<Effect> {
@@ -171,7 +171,8 @@ impl World {
     }
 
     pub(super) fn press(&mut self, key: KeyCode) -> Option<Effect> {
-        let action = keymap::action(&TerminalEvent::Key(key.into()), &self.ui, None).expect("the key should be bound");
+        let action =
+            keymap::action_for_event(&TerminalEvent::Key(key.into()), &self.ui, None).expect("the key should be bound");
         self.perform(action)
     }
 
@@ -181,7 +182,7 @@ impl World {
 
     pub(super) fn draw(&self, width: u16, height: u16, theme: &Theme) -> Frame {
         let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a test backend does not fail");
-        let mut drawn = Drawn::default();
+        let mut drawn = FrameInfo::default();
         terminal.draw(|frame| drawn = view::draw(frame, &self.scene(theme))).expect("a test backend does not fail");
 
         let backend = terminal.backend();
@@ -189,7 +190,7 @@ impl World {
         Frame { buffer: backend.buffer().clone(), cursor, drawn }
     }
 
-    pub(super) fn drawn(&self, width: u16, height: u16) -> Drawn {
+    pub(super) fn drawn(&self, width: u16, height: u16) -> FrameInfo {
         self.draw(width, height, &Theme::color()).drawn
     }
 

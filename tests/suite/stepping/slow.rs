@@ -5,8 +5,13 @@ use super::*;
 /// Steps through a `put` or `provide`, waiting `delay` after each step, and asserts that the reported stores arrived.
 ///
 /// `delay` should be longer than kad's timeout for a single peer.
-async fn assert_survives_slow_stepping(command: NodeCommand, kind: RpcKind, fate: fn(usize) -> Fate, delay: Duration) {
-    let mut network = Network::start(100, fate, |_| {}).await;
+async fn assert_survives_slow_stepping(
+    command: NodeCommand,
+    kind: RpcKind,
+    fate: fn(usize) -> NodeCondition,
+    delay: Duration,
+) {
+    let mut network = StaticNetwork::start(100, fate, |_| {}).await;
     network.node.run_ok("pause").await;
     let query = start_query(&mut network.node, command).await;
 
@@ -14,14 +19,14 @@ async fn assert_survives_slow_stepping(command: NodeCommand, kind: RpcKind, fate
         let StepPeers { announced, queried } = step(&mut network.node, query).await;
         assert_eq!(announced, queried);
         assert!(queried.len() <= 20, "{} peers queried at once", queried.len());
-        network.node.wait(delay).await;
+        network.node.process_events_for(delay).await;
     }
 
     // Provider records are not acknowledged, so they may still be in flight.
     let query = network.node.state.queries.get(query).expect("the query has just ended").clone();
-    network.arrived(kind, &query.key, query.stored.len()).await;
-    assert_eq!(query.stored.len(), network.received(kind, &query.key), "{:?}", query.verdict);
-    assert!(!query.stored.is_empty(), "{:?}", query.verdict);
+    network.wait_for_requests(kind, &query.key, query.stored_at.len()).await;
+    assert_eq!(query.stored_at.len(), network.recipient_count(kind, &query.key), "{:?}", query.verdict);
+    assert!(!query.stored_at.is_empty(), "{:?}", query.verdict);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -53,12 +58,12 @@ async fn slowly_stepped_stores_survive_many_silent_peers() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn query_of_silent_peers_ends_within_ninety_seconds() {
-    let mut network = Network::start(30, |_| Fate::Silent, |_| {}).await;
+    let mut network = StaticNetwork::start(30, |_| NodeCondition::Silent, |_| {}).await;
     let output = network.node.run_err("put lost value").await;
     assert!(output.contains("No response "), "{output}");
 
     let query = network.node.state.queries.iter().next().expect("the query has just ended");
-    assert!(query.lasted(network.node.now()) < Duration::from_secs(90), "{output}");
+    assert!(query.elapsed(network.node.now()) < Duration::from_secs(90), "{output}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -67,31 +72,32 @@ async fn query_of_silent_peers_ends_within_ninety_seconds() {
 async fn query_with_several_phases_ends_within_ninety_seconds() {
     let mut silent_peers = Vec::new();
     for _ in 0..9 {
-        silent_peers.push(ScriptedPeer::start(|_, _| Answer::Unfinished(Vec::new())).await);
+        silent_peers.push(ScriptedPeer::start(|_, _| ScriptedResponse::Unfinished(Vec::new())).await);
     }
 
     // A bootstrap runs one lookup for the node's own ID, and one for each bucket farther away than the closest
     // non-empty one. An identity that shares four bits with one of the peers therefore causes at least five lookups.
     let has_close_peer = |local_id: &PeerId| {
-        let position = Position::of_peer(local_id);
-        silent_peers.iter().any(|silent| Position::of_peer(&silent.peer).common_prefix(&position) >= 4)
+        let position = Position::from_peer(local_id);
+        silent_peers.iter().any(|silent| Position::from_peer(&silent.peer).common_prefix(&position) >= 4)
     };
-    let (identity, _, address) =
-        iter::repeat_with(new_peer).find(|(_, local_id, _)| has_close_peer(local_id)).expect("the iterator is endless");
+    let (identity, _, address) = iter::repeat_with(random_identity)
+        .find(|(_, local_id, _)| has_close_peer(local_id))
+        .expect("the iterator is endless");
     let mut config = node::Config::new(identity);
     config.listen = vec![address];
-    config.table = Some(silent_peers.into_iter().map(|silent| (silent.peer, silent.address)).collect());
-    let mut node = Watched::node(config).await;
+    config.initial_table = Some(silent_peers.into_iter().map(|silent| (silent.peer, silent.address)).collect());
+    let mut node = NodeHarness::start_node(config).await;
 
     // Each lookup takes 30 s, because kad queries three peers at a time and waits 10 s for them.
     node.send_command(NodeCommand::Bootstrap).await;
-    node.wait(Duration::from_secs(55)).await;
-    node.until(is_query_finished).await;
+    node.process_events_for(Duration::from_secs(55)).await;
+    node.wait_for_event(is_query_finished).await;
 
     let query = node.state.queries.iter().next().expect("the query has just ended").clone();
-    let elapsed = query.lasted(node.now());
+    let elapsed = query.elapsed(node.now());
     let lookups = query.lookups.len();
-    let output = query.said().expect("the query has ended");
+    let output = query.format_result().expect("the query has ended");
     println!("{lookups} lookups in {elapsed:?}: {output}");
 
     assert!(lookups > 2, "the test needs several phases, but there were {lookups} lookups");
@@ -104,7 +110,7 @@ async fn query_with_several_phases_ends_within_ninety_seconds() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "waits for kad's real clock: cargo test -- --ignored slow::"]
 async fn step_does_not_wait_for_silent_peers() {
-    let mut network = Network::start(60, two_fifths_silent, |config| config.alpha = 10).await;
+    let mut network = StaticNetwork::start(60, two_fifths_silent, |config| config.alpha = 10).await;
     let node = &mut network.node;
     node.run_ok("pause").await;
     let query = start_query(node, NodeCommand::Closest { key: key("slow") }).await;
@@ -113,7 +119,7 @@ async fn step_does_not_wait_for_silent_peers() {
     let second = step(node, query).await.queried;
 
     let lookup = current_lookup(node, query).expect("a query has a lookup");
-    let is_pending = |peer: &PeerId| lookup.hop(peer).is_some_and(|hop| is_in_flight(hop.stage));
+    let is_pending = |peer: &PeerId| lookup.peer(peer).is_some_and(|hop| is_in_flight(hop.stage));
     assert!(first.iter().any(is_pending), "no silent peer was queried: {first:?}");
     assert!(!first.iter().all(is_pending), "the second step did not wait for any response: {first:?}");
     assert!(!second.is_empty(), "the second step queried no peers");

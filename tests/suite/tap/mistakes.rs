@@ -13,7 +13,7 @@ use futures::StreamExt as _;
 use kadscope_engine::{
     dht::{Change, NodeEvent, Obstacle, Position, RemovalReason, Verdict},
     recording::Player,
-    session::{Past, playback::Replay},
+    session::{ReplayModel, playback::PlaybackState},
 };
 use kadscope_tap::{Tap, short_id};
 use libp2p::{
@@ -32,7 +32,7 @@ use super::{
     },
     viewer::{OPEN_PEER_DETAILS, OPEN_QUERY_DETAILS, SocketClient, attach, spawn_swarm, swarm_with_identify},
 };
-use crate::common::refusing_port;
+use crate::common::bind_refusing_port;
 
 fn room_key() -> RecordKey {
     RecordKey::new(&"room")
@@ -48,17 +48,17 @@ async fn serving_swarm(socket: &Path) -> Swarm<Tap<MemoryStore>> {
     swarm
 }
 
-fn play_to_end(file: &Path) -> Player<Past> {
-    let mut player = Player::open(file, Past::default()).expect("failed to open the recording");
-    player.to_end();
+fn play_to_end(file: &Path) -> Player<ReplayModel> {
+    let mut player = Player::open(file, ReplayModel::default()).expect("failed to open the recording");
+    player.seek_to_end();
     player
 }
 
 /// Returns the verdict of the latest query in a recording that the program started itself.
 fn recorded_verdict(file: &Path) -> Verdict {
     let player = play_to_end(file);
-    let state = player.past().state().expect("the recording has no session");
-    let query = state.queries.iter().find(|query| query.is_commanded()).expect("the program started no query");
+    let state = player.state().state().expect("the recording has no session");
+    let query = state.queries.iter().find(|query| query.is_from_command()).expect("the program started no query");
     Verdict::clone(query.verdict.as_ref().expect("the query did not finish"))
 }
 
@@ -120,7 +120,7 @@ async fn server_of_another_dht_is_not_mistaken_for_a_client() {
 async fn peer_that_announces_only_loopback_is_diagnosed() {
     let dir = temp_dir();
     let file = dir.path().join("file");
-    let (_reserved_port, port) = refusing_port();
+    let (_reserved_port, port) = bind_refusing_port();
     let loopback_address = multiaddr(&format!("/ip4/127.0.0.1/tcp/{port}"));
 
     // The referrer knows a peer whose only address is on the loopback interface.
@@ -341,19 +341,23 @@ async fn wall_clock_times_are_correct_after_a_restart() {
     program.shut_down().await;
 
     let player = play_to_end(&file);
-    let state = player.past().state().expect("the recording has no session");
-    let end_time = state.time_of_day(player.end()).expect("the session has no start time");
+    let state = player.state().state().expect("the recording has no session");
+    let end_time = state.wall_clock_at(player.wait_for_end_time()).expect("the session has no start time");
     assert!((before_restart..SystemTime::now()).contains(&end_time), "the recording ends at {end_time:?}");
 
-    let replay = Replay { clocks: player.overview().clocks, end: player.end(), ..Replay::default() };
+    let replay = PlaybackState {
+        wall_clock_anchors: player.overview().clocks,
+        end: player.wait_for_end_time(),
+        ..PlaybackState::default()
+    };
     let minutes_into_recording = |time| {
         let time = humantime::parse_rfc3339(time).expect("invalid time");
-        replay.moment_at(time).map(|timestamp| timestamp.0 / MICROS_PER_MINUTE)
+        replay.timestamp_at(time).map(|timestamp| timestamp.0 / MICROS_PER_MINUTE)
     };
     assert_eq!(minutes_into_recording("2020-01-01T11:00:00Z"), None);
     assert_eq!(minutes_into_recording("2020-01-01T12:30:00Z"), Some(30));
     assert_eq!(minutes_into_recording("2020-01-02T12:00:00Z"), Some(60));
-    assert_eq!(replay.moment_at(end_time), Some(player.end()));
+    assert_eq!(replay.timestamp_at(end_time), Some(player.wait_for_end_time()));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -399,7 +403,7 @@ async fn recording_is_rotated_private_and_includes_query_summaries() {
 
 #[test]
 fn js_libp2p_adapter_reports_correct_counts() {
-    let Some(mut node_js) = crate::websocket::node_js() else { return };
+    let Some(mut node_js) = crate::websocket::node_js_command() else { return };
     let output = node_js.arg("five.mjs").output().expect("failed to run node");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 
@@ -407,18 +411,18 @@ fn js_libp2p_adapter_reports_correct_counts() {
     let file = dir.path().join("file");
     fs::write(&file, output.stdout).expect("failed to write the recording");
     let player = play_to_end(&file);
-    let queries: Vec<_> = player.past().state().expect("the recording has no session").queries.iter().collect();
+    let queries: Vec<_> = player.state().state().expect("the recording has no session").queries.iter().collect();
     let [correcting_get, get, put] = queries[..] else { panic!("expected three queries: {queries:?}") };
 
-    assert_eq!((put.asked, put.answered, put.failed), (7, 5, 2));
-    assert_eq!(put.stored.len(), 2, "{:?}", put.said());
-    assert_eq!(put.unstored, 1, "{:?}", put.said());
+    assert_eq!((put.requests, put.responses, put.failures), (7, 5, 2));
+    assert_eq!(put.stored_at.len(), 2, "{:?}", put.format_result());
+    assert_eq!(put.failed_stores, 1, "{:?}", put.format_result());
 
-    assert_eq!((get.asked, get.answered, get.failed), (4, 3, 1));
-    let get_result = get.said().expect("the get did not finish");
+    assert_eq!((get.requests, get.responses, get.failures), (4, 3, 1));
+    let get_result = get.format_result().expect("the get did not finish");
     assert!(get_result.contains("hello (found here and at 2 peers)"), "{get_result}");
 
-    assert_eq!((correcting_get.asked, correcting_get.answered, correcting_get.failed), (5, 4, 1));
-    assert_eq!(correcting_get.values.len(), 2, "{:?}", correcting_get.said());
-    assert_eq!(correcting_get.stored.len(), 1, "{:?}", correcting_get.said());
+    assert_eq!((correcting_get.requests, correcting_get.responses, correcting_get.failures), (5, 4, 1));
+    assert_eq!(correcting_get.values.len(), 2, "{:?}", correcting_get.format_result());
+    assert_eq!(correcting_get.stored_at.len(), 1, "{:?}", correcting_get.format_result());
 }

@@ -5,7 +5,7 @@ use std::{fs, mem, path::Path};
 use futures::StreamExt as _;
 use kadscope_engine::{
     dht::{Event, NodeEvent},
-    recording::line::{self, Read},
+    recording::line::{self, DecodedLine},
 };
 use kadscope_tap::Tap;
 use libp2p::{
@@ -23,7 +23,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::common::TIME_LIMIT;
+use crate::common::TEST_TIMEOUT;
 
 pub(super) type Kad = kad::Behaviour<MemoryStore>;
 
@@ -78,7 +78,7 @@ impl Program {
     pub(super) async fn query(&self, start: impl FnOnce(&mut Kad) -> kad::QueryId + Send + 'static) -> Vec<String> {
         let (reply, receiver) = oneshot::channel();
         self.commands.send(QueryCommand { start: Box::new(start), reply }).await.expect("the program has exited");
-        timeout(TIME_LIMIT, receiver).await.expect("the query timed out").expect("the program has exited")
+        timeout(TEST_TIMEOUT, receiver).await.expect("the query timed out").expect("the program has exited")
     }
 
     /// Puts the [`greeting_record`] with a quorum of one.
@@ -94,7 +94,10 @@ impl Program {
     /// Stops the program. Its recording is complete when this returns.
     pub(super) async fn shut_down(self) {
         drop(self.commands);
-        timeout(TIME_LIMIT, self.task).await.expect("the program did not exit in time").expect("the program panicked");
+        timeout(TEST_TIMEOUT, self.task)
+            .await
+            .expect("the program did not exit in time")
+            .expect("the program panicked");
     }
 }
 
@@ -170,7 +173,7 @@ pub(super) async fn listening_swarm_with_key<B: NetworkBehaviour>(
         .expect("failed to build the transport")
         .with_behaviour(|keypair| behaviour(keypair.public()))
         .expect("failed to build the behaviour")
-        .with_swarm_config(|config| config.with_idle_connection_timeout(TIME_LIMIT))
+        .with_swarm_config(|config| config.with_idle_connection_timeout(TEST_TIMEOUT))
         .build();
 
     swarm.listen_on(multiaddr("/ip4/127.0.0.1/tcp/0")).expect("failed to listen");
@@ -192,8 +195,8 @@ pub(super) fn temp_dir() -> TempDir {
 
 /// Parses one line of a tap's output, and panics if it is not a node event.
 pub(super) fn parse_event(text: &str) -> NodeEvent {
-    match line::read(text.as_bytes()) {
-        Ok(Read::Event(_, Event::Node(event))) => event,
+    match line::decode_line(text.as_bytes()) {
+        Ok(DecodedLine::Event(_, Event::Node(event))) => event,
         other => panic!("expected a node event, but {text} was read as {other:?}"),
     }
 }

@@ -18,7 +18,7 @@ use portable_pty::CommandBuilder;
 use tokio::task::JoinHandle;
 
 use super::support::{Program, kad_server, listening_swarm_with_key, parse_event};
-use crate::common::{TIME_LIMIT, terminal::Terminal};
+use crate::common::{TEST_TIMEOUT, terminal::Terminal};
 
 /// F2, Down and Enter, which open the details of a peer.
 pub(super) const OPEN_PEER_DETAILS: &str = "\x1bOQ\x1b[B\r";
@@ -44,7 +44,7 @@ pub(super) struct SocketClient {
 impl SocketClient {
     pub(super) fn connect(socket: &Path) -> Self {
         let stream = UnixStream::connect(socket).expect("failed to connect to the tap");
-        stream.set_read_timeout(Some(TIME_LIMIT)).expect("failed to set the read timeout");
+        stream.set_read_timeout(Some(TEST_TIMEOUT)).expect("failed to set the read timeout");
         Self { reader: BufReader::new(stream) }
     }
 

@@ -5,16 +5,16 @@
 
 use libp2p::multiaddr::Protocol;
 
-use super::{ArgumentReader, MIN_TAIL, invalid_address_message, node_number};
+use super::{ArgumentReader, MIN_PEER_SUFFIX_LEN, invalid_address_message, parse_node_index};
 use crate::{
     command::{
-        DialTarget, Meaning, NameMatch, ParseError,
+        DialTarget, Interpretation, NameMatch, ParseError,
         words::{Word, WordForm, Words},
     },
     dht::{
         Key, PeerId,
         name::{self, Name},
-        peer_of, printable,
+        peer_id_from_address, sanitize_input,
     },
 };
 
@@ -29,7 +29,7 @@ impl ArgumentReader<'_> {
         match parse_name(&word) {
             Some(name @ Name::Record(..)) => Ok(self.interpret_as(name)),
             Some(Name::Content(_) | Name::ContentOrPeer(_)) => {
-                self.interpretation = Some(Meaning::TextOfCid);
+                self.interpretation = Some(Interpretation::CidAsText);
                 self.literal_key(&word)
             }
             Some(Name::Peer(_)) | None => self.literal_record_key(&word),
@@ -69,7 +69,7 @@ impl ArgumentReader<'_> {
         let word = self.next_word("peer")?;
         match self.resolve_peer(word.unquoted()) {
             NameMatch::One(peer) => {
-                self.interpretation = Some(Meaning::Name(Name::Peer(peer)));
+                self.interpretation = Some(Interpretation::Name(Name::Peer(peer)));
                 Ok(peer)
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(word.unquoted(), count))),
@@ -80,14 +80,17 @@ impl ArgumentReader<'_> {
     /// Builds the error for a word that matches no peer, based on what the word looks like.
     fn unknown_peer(&self, word: &Word<'_>) -> ParseError {
         let text = word.unquoted();
-        if name::address(text).is_some() {
+        if name::parse_typed_address(text).is_some() {
             self.invalid(word, "contains no peer ID: add /p2p/ID at the end")
-        } else if node_number(text).is_some() {
-            self.error(word, format!("node {} does not exist here", printable(text)))
-        } else if text.chars().count() < MIN_TAIL {
-            self.invalid(word, format!("is too short: type at least the last {MIN_TAIL} characters of a peer ID"))
+        } else if parse_node_index(text).is_some() {
+            self.error(word, format!("node {} does not exist here", sanitize_input(text)))
+        } else if text.chars().count() < MIN_PEER_SUFFIX_LEN {
+            self.invalid(
+                word,
+                format!("is too short: type at least the last {MIN_PEER_SUFFIX_LEN} characters of a peer ID"),
+            )
         } else {
-            self.error(word, format!("no known peer ID ends in {}", printable(text)))
+            self.error(word, format!("no known peer ID ends in {}", sanitize_input(text)))
         }
     }
 
@@ -97,7 +100,7 @@ impl ArgumentReader<'_> {
         let text = word.unquoted();
 
         // An address that starts with `/p2p/` has no transport, so it only names a peer.
-        if let Some(address) = name::address(text)
+        if let Some(address) = name::parse_typed_address(text)
             && !matches!(address.iter().next(), Some(Protocol::P2p(_)))
         {
             return Ok(DialTarget::Address(address));
@@ -105,7 +108,7 @@ impl ArgumentReader<'_> {
 
         match self.resolve_peer(text) {
             NameMatch::One(peer) => {
-                self.interpretation = Some(Meaning::Name(Name::Peer(peer)));
+                self.interpretation = Some(Interpretation::Name(Name::Peer(peer)));
                 Ok(DialTarget::Peer(peer))
             }
             NameMatch::Many(count) => Err(self.error(&word, ambiguous_suffix_message(text, count))),
@@ -116,7 +119,7 @@ impl ArgumentReader<'_> {
     /// Records that the argument was interpreted as `name`, and returns the key of that name.
     fn interpret_as(&mut self, name: Name) -> Key {
         let key = name.key();
-        self.interpretation = Some(Meaning::Name(name));
+        self.interpretation = Some(Interpretation::Name(name));
         key
     }
 
@@ -137,7 +140,7 @@ impl ArgumentReader<'_> {
     ///
     /// A malformed CID is rejected: as text it would be a different key, and the lookup would find nothing.
     fn literal_content_key(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
-        if may_be_name(word) && name::is_damaged(word.raw) {
+        if may_be_name(word) && name::is_malformed_id(word.raw) {
             return Err(self.invalid(word, MALFORMED_ID));
         }
         self.literal_record_key(word)
@@ -149,9 +152,11 @@ impl ArgumentReader<'_> {
     fn literal_record_key(&mut self, word: &Word<'_>) -> Result<Key, ParseError> {
         if may_be_name(word) {
             if name::is_dns_name(word.raw) {
-                return Err(self.error(word, format!("the record of {} {UNSUPPORTED_DNS_NAME}", printable(word.raw))));
+                return Err(
+                    self.error(word, format!("the record of {} {UNSUPPORTED_DNS_NAME}", sanitize_input(word.raw)))
+                );
             }
-            if name::is_damaged_ipns(word.raw) {
+            if name::is_malformed_ipns_path(word.raw) {
                 return Err(self.invalid(word, MALFORMED_ID));
             }
         }
@@ -166,15 +171,15 @@ impl ArgumentReader<'_> {
 
         match (word.form, word.text.strip_prefix("0x")) {
             (WordForm::Hashed, _) => {
-                let key = Key::hash_of(&word.text);
-                self.interpretation = Some(Meaning::Hashed(key.clone()));
+                let key = Key::sha256_multihash(&word.text);
+                self.interpretation = Some(Interpretation::Hashed(key.clone()));
                 Ok(key)
             }
             (WordForm::Bare, Some("")) => Err(self.error(word, "the key is empty: hex digits must follow 0x")),
             (WordForm::Bare, Some(digits)) => self.decode_hex(word, digits).map(Key::new),
             (WordForm::Bare, None) => {
-                if name::is_nearly_one(&word.text) || node_number(&word.text).is_some() {
-                    self.interpretation.get_or_insert(Meaning::NearlyName);
+                if name::resembles_name(&word.text) || parse_node_index(&word.text).is_some() {
+                    self.interpretation.get_or_insert(Interpretation::ResemblesName);
                 }
                 Ok(Key::new(word.text.as_str()))
             }
@@ -184,9 +189,9 @@ impl ArgumentReader<'_> {
 
     /// Resolves a peer from any encoding of its ID, an address that ends in its ID, a node name, or a suffix of its ID.
     pub(super) fn resolve_peer(&self, text: &str) -> NameMatch {
-        let peer = Name::of(text)
+        let peer = Name::parse(text)
             .and_then(|name| name.peer())
-            .or_else(|| name::address(text).and_then(|address| peer_of(&address)));
+            .or_else(|| name::parse_typed_address(text).and_then(|address| peer_id_from_address(&address)));
         match peer {
             Some(peer) => NameMatch::One(peer),
             None => (self.find_peer)(text),
@@ -201,9 +206,9 @@ fn may_be_name(word: &Word<'_>) -> bool {
 
 /// Parses an unquoted word as a CID, a peer ID or the name of a record.
 fn parse_name(word: &Word<'_>) -> Option<Name> {
-    if may_be_name(word) { Name::of(word.raw) } else { None }
+    if may_be_name(word) { Name::parse(word.raw) } else { None }
 }
 
 pub(super) fn ambiguous_suffix_message(suffix: &str, count: usize) -> String {
-    format!("{count} peer IDs end in {}: type more characters", printable(suffix))
+    format!("{count} peer IDs end in {}: type more characters", sanitize_input(suffix))
 }

@@ -8,7 +8,7 @@ use crate::{
         DemoCommand, NodeCommand, ParseError, PlainKey,
         words::{WordForm, option_name},
     },
-    dht::{CopyKind, CrawlPlan, printable},
+    dht::{CopyKind, CrawlPlan, sanitize_input},
 };
 
 /// Upper bound for `crawl --parallel`. Few machines allow more open connections.
@@ -25,7 +25,7 @@ impl ArgumentReader<'_> {
     /// Parses the arguments of `copies`: an unquoted `off`, or a key with options before or after it.
     pub(in crate::command) fn copies(&mut self) -> Result<NodeCommand, ParseError> {
         if self.eat_flag("off") {
-            return Ok(NodeCommand::EndCopies);
+            return Ok(NodeCommand::StopCopies);
         }
 
         // `--providers` changes how the key is parsed, so it has to be found first.
@@ -35,7 +35,7 @@ impl ArgumentReader<'_> {
         let interval_before_key = self.copies_options()?;
         let key = if checks_providers { self.content_key()? } else { self.record_key()? };
         let interval = self.copies_options()?.or(interval_before_key);
-        Ok(NodeCommand::Copies { key, what: kind, every: interval })
+        Ok(NodeCommand::Copies { key, kind, interval })
     }
 
     /// Consumes consecutive options of `copies`, and returns the interval of the last `--every` among them.
@@ -73,13 +73,13 @@ impl ArgumentReader<'_> {
     /// Parses the arguments of `crawl`: `off`, or options in any order.
     pub(in crate::command) fn crawl(&mut self) -> Result<NodeCommand, ParseError> {
         if self.eat_flag("off") {
-            return Ok(NodeCommand::EndCrawl);
+            return Ok(NodeCommand::StopCrawl);
         }
 
         let mut plan = CrawlPlan::default();
         loop {
             if self.eat_flag("--tables") {
-                plan.has_tables = true;
+                plan.read_tables = true;
             } else if self.eat_flag("--parallel") {
                 plan.parallel = self.number_up_to(MAX_CRAWL_PARALLELISM)?;
             } else if self.eat_flag("--limit") {
@@ -93,15 +93,15 @@ impl ArgumentReader<'_> {
     /// Parses the arguments of `sybils`: `off`, or a plain-text key and an optional number of sybils.
     pub(in crate::command) fn sybils(&mut self) -> Result<DemoCommand, ParseError> {
         if self.eat_flag("off") {
-            return Ok(DemoCommand::EndSybils);
+            return Ok(DemoCommand::StopSybils);
         }
 
         let word = self.next_word("key")?;
-        match PlainKey::of(&word.text) {
+        match PlainKey::new(&word.text) {
             Some(key) if word.form != WordForm::Hashed => {
                 Ok(DemoCommand::Sybils { key, count: self.optional_count("nodes")? })
             }
-            _ => Err(self.error(&word, format!("{} {INVALID_SYBIL_KEY}", printable(word.raw)))),
+            _ => Err(self.error(&word, format!("{} {INVALID_SYBIL_KEY}", sanitize_input(word.raw)))),
         }
     }
 

@@ -8,7 +8,7 @@ use crate::command::{NameMatch, parse};
 #[test]
 fn command_names_are_unique() {
     let mut names = HashSet::new();
-    for name in COMMANDS.iter().flat_map(Spec::names) {
+    for name in COMMANDS.iter().flat_map(CommandSpec::names) {
         assert!(names.insert(name), "{name} is defined twice");
         assert!(name.len() <= MAX_NAME_LEN, "{name} is longer than MAX_NAME_LEN");
         assert_eq!(name, name.to_lowercase());
@@ -18,7 +18,7 @@ fn command_names_are_unique() {
 #[test]
 fn every_example_parses_as_its_command() {
     for spec in COMMANDS {
-        assert_eq!(hint(spec.example).map(|found| found.name), Some(spec.name));
+        assert_eq!(command_for_line(spec.example).map(|found| found.name), Some(spec.name));
         parse(spec.example, &|_| NameMatch::None).expect(spec.example);
     }
 }
@@ -35,7 +35,7 @@ fn hint_requires_complete_name() {
         ("puts a", None),
         ("", None),
     ] {
-        assert_eq!(hint(line).map(|spec| spec.name), name, "{line}");
+        assert_eq!(command_for_line(line).map(|spec| spec.name), name, "{line}");
     }
 }
 

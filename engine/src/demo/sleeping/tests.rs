@@ -6,9 +6,9 @@ use tokio::{sync::watch, time::timeout};
 use super::*;
 use crate::{
     command::{Command, NameMatch, parse},
-    demo::{Config, DemoOrder, Observers},
+    demo::{Config, DemoOrder, ObserverFactory},
     dht::{Failure, NodeEvent, SessionInfo, Timestamp},
-    node::{GivenCommand, Observer},
+    node::{Observer, SubmittedCommand},
     state::DemoNetwork,
 };
 
@@ -16,7 +16,7 @@ const TEST_TIMEOUT: Duration = Duration::from_secs(180);
 
 struct EventForwarder(mpsc::UnboundedSender<Event>);
 
-impl Observers for EventForwarder {
+impl ObserverFactory for EventForwarder {
     fn observer_of(&mut self, _: &SessionInfo) -> Box<dyn Observer> {
         let events = self.0.clone();
         Box::new(move |event| {
@@ -42,20 +42,23 @@ impl Fixture {
         let node =
             node::Config { k: 4, record_ttl: Duration::from_secs(3), ..node::Config::new(Keypair::generate_ed25519()) };
         let mut config = Config::new(nodes, 7, node);
-        config.node.policy.idle = Duration::from_secs(2);
+        config.node.policy.idle_timeout = Duration::from_secs(2);
 
         let (events_tx, events) = mpsc::unbounded_channel();
-        let (demo, _) = watch::channel(DemoNetwork::of(nodes));
+        let (demo, _) = watch::channel(DemoNetwork::new(nodes));
         let mut network = Network::new(&config, demo, Box::new(EventForwarder(events_tx)));
         network.build().await.expect("the network starts");
         Self { network, events, seen: Vec::new() }
     }
 
     async fn submit(&mut self, line: &str) {
-        let resolve_name = |name: &str| self.network.demo.borrow().node(name).map_or(NameMatch::None, NameMatch::One);
+        let resolve_name =
+            |name: &str| self.network.demo.borrow().peer_by_name(name).map_or(NameMatch::None, NameMatch::One);
         let order = match parse(line, &resolve_name) {
-            Ok(Command::Node(command)) => DemoOrder::Node(GivenCommand { n: 1, line: line.to_owned(), command }),
-            Ok(Command::Demo(command)) => DemoOrder::Network { n: 1, line: line.to_owned(), command },
+            Ok(Command::Node(command)) => {
+                DemoOrder::Node(SubmittedCommand { command_id: 1, line: line.to_owned(), command })
+            }
+            Ok(Command::Demo(command)) => DemoOrder::Network { command_id: 1, line: line.to_owned(), command },
             other => panic!("{other:?}"),
         };
         self.seen.clear();
@@ -135,7 +138,7 @@ async fn nodes_run_only_while_they_are_needed() {
 async fn routing_tables_with_newcomer_survive_sleep() {
     let mut fixture = Fixture::new(4).await;
     fixture.submit("spawn 1").await;
-    fixture.run_until(|fixture| fixture.network.demo.borrow().nodes.iter().all(|node| node.table == 4)).await;
+    fixture.run_until(|fixture| fixture.network.demo.borrow().nodes.iter().all(|node| node.table_size == 4)).await;
     fixture.run_until(|fixture| fixture.running_count() == 1).await;
 
     let newcomer = fixture.network.plan.peer(4);
@@ -153,7 +156,7 @@ async fn dial_that_cannot_arrive_wakes_no_node() {
 
     assert!(!fixture.network.supervisor.is_running(1), "the partitioned node woke up");
     assert!(!fixture.network.supervisor.is_running(2), "the silent node woke up");
-    let served: Vec<_> = fixture.network.demo.borrow().nodes.iter().map(|node| node.served).collect();
+    let served: Vec<_> = fixture.network.demo.borrow().nodes.iter().map(|node| node.requests_served).collect();
     assert_eq!(served, [0, 0, 0, 1]);
 }
 
@@ -176,7 +179,7 @@ async fn sleeping_nodes_become_unreachable_and_reachable_again() {
 
     fixture.submit("unreachable 90").await;
     let sleeper = (1..100).find(|index| !fixture.network.supervisor.is_running(*index)).expect("most nodes are asleep");
-    let displayed_size = fixture.network.demo.borrow().nodes[sleeper].table;
+    let displayed_size = fixture.network.demo.borrow().nodes[sleeper].table_size;
     assert_eq!(displayed_size, fixture.routing_table(sleeper).await.len());
     fixture.run_until(|fixture| fixture.running_count() == 1).await;
 

@@ -26,12 +26,12 @@ use super::{
     wire::{self, Codec, Request, Response},
 };
 use crate::{
-    dht::{Failure, IDENTIFY_TIMEOUT, Key, Multiaddr, PeerId, RpcKind, without_peer},
+    dht::{Failure, IDENTIFY_TIMEOUT, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
     node::{
         behaviour,
         link::PathEnd,
-        timing::within,
-        transport::{self, Connection, Shared},
+        timing::lenient_timeout,
+        transport::{self, Connection, SharedTransport},
     },
 };
 
@@ -46,11 +46,11 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The settings of a client.
 #[derive(Clone)]
-pub(in crate::node) struct Setup {
+pub(in crate::node) struct ClientConfig {
     /// A throw-away identity.
     pub(in crate::node) identity: Keypair,
     /// The main node's listen addresses, which determine the transports that are needed.
-    pub(in crate::node) listen: Vec<Multiaddr>,
+    pub(in crate::node) listen_addresses: Vec<Multiaddr>,
     /// The main node's link in a demo network.
     pub(in crate::node) link: Option<PathEnd>,
     pub(in crate::node) tls: Option<libp2p::websocket::tls::Config>,
@@ -59,12 +59,12 @@ pub(in crate::node) struct Setup {
     pub(in crate::node) lender: Lender,
     /// The transport is built on the first dial and shared by all clients with these settings, because building it
     /// involves keys, certificates and name servers.
-    pub(in crate::node) transport: Arc<OnceLock<Result<Shared<Connection>, Failure>>>,
+    pub(in crate::node) transport: Arc<OnceLock<Result<SharedTransport<Connection>, Failure>>>,
 }
 
 /// The peer to query, and its possible addresses.
 #[derive(Clone, Debug)]
-pub(in crate::node) struct Target {
+pub(in crate::node) struct QueryTarget {
     /// If this is `None`, any peer at the address is accepted.
     pub(in crate::node) peer: Option<PeerId>,
     pub(in crate::node) addresses: Vec<Multiaddr>,
@@ -72,7 +72,7 @@ pub(in crate::node) struct Target {
 
 /// The information that a peer sent through the identify protocol.
 #[derive(Clone, Debug)]
-pub(in crate::node) struct Identified {
+pub(in crate::node) struct IdentifyInfo {
     pub(in crate::node) agent: String,
     pub(in crate::node) protocols: Vec<String>,
 }
@@ -92,7 +92,7 @@ pub(in crate::node) struct Client {
     pub(in crate::node) address: Multiaddr,
     /// How long the dial and the handshake took, or `None` if the connection is borrowed.
     pub(in crate::node) connect_time: Option<Duration>,
-    identified: Option<Identified>,
+    wait_for_identify: Option<IdentifyInfo>,
     is_identify_pending: bool,
 }
 
@@ -124,8 +124,8 @@ impl Client {
     ///
     /// If the peer resets the connection, the client retries once and then falls back to the main node's connection.
     pub(in crate::node) async fn connect(
-        setup: &Setup,
-        target: &Target,
+        setup: &ClientConfig,
+        target: &QueryTarget,
         enable_ping: bool,
         timeout: Duration,
     ) -> Result<Self, Failure> {
@@ -133,7 +133,7 @@ impl Client {
             if attempt > 0 {
                 sleep(RETRY_DELAY).await;
             }
-            let result = within(timeout, Self::dial(setup, target, enable_ping)).await;
+            let result = lenient_timeout(timeout, Self::dial(setup, target, enable_ping)).await;
             match result.unwrap_or(Err(Failure::TimedOut)) {
                 Err(Failure::ClosedThere) => {}
                 result => return result,
@@ -148,15 +148,15 @@ impl Client {
             peer,
             address,
             connect_time: None,
-            identified,
+            wait_for_identify: identified,
             is_identify_pending: false,
         })
     }
 
-    async fn dial(setup: &Setup, target: &Target, enable_ping: bool) -> Result<Self, Failure> {
+    async fn dial(setup: &ClientConfig, target: &QueryTarget, enable_ping: bool) -> Result<Self, Failure> {
         let mut swarm = Box::new(build_swarm(setup, enable_ping)?);
         let started_at = Instant::now();
-        swarm.dial(target.dial_opts()).map_err(|error| reason::of_dial(&error))?;
+        swarm.dial(target.dial_opts()).map_err(|error| reason::from_dial_error(&error))?;
 
         loop {
             match swarm.select_next_some().await {
@@ -165,20 +165,20 @@ impl Client {
                         connection: ClientConnection::Owned(swarm),
                         peer: peer_id,
                         connect_time: Some(started_at.elapsed()),
-                        address: without_peer(endpoint.get_remote_address().clone()),
-                        identified: None,
+                        address: strip_peer_id(endpoint.get_remote_address().clone()),
+                        wait_for_identify: None,
                         is_identify_pending: true,
                     });
                 }
-                SwarmEvent::OutgoingConnectionError { error, .. } => return Err(reason::of_dial(&error)),
+                SwarmEvent::OutgoingConnectionError { error, .. } => return Err(reason::from_dial_error(&error)),
                 _ => {}
             }
         }
     }
 
     /// Sends a request and waits up to [`RESPONSE_TIMEOUT`] for the response.
-    pub(in crate::node) async fn ask(&mut self, kind: RpcKind, key: Key) -> Result<Response, Failure> {
-        within(RESPONSE_TIMEOUT, self.exchange(Request { kind, key })).await.unwrap_or(Err(Failure::TimedOut))
+    pub(in crate::node) async fn send_request(&mut self, kind: RpcKind, key: Key) -> Result<Response, Failure> {
+        lenient_timeout(RESPONSE_TIMEOUT, self.exchange(Request { kind, key })).await.unwrap_or(Err(Failure::TimedOut))
     }
 
     async fn exchange(&mut self, request: Request) -> Result<Response, Failure> {
@@ -198,13 +198,13 @@ impl Client {
     }
 
     /// Waits until identify has completed or failed, or the connection has closed.
-    pub(in crate::node) async fn identified(&mut self) -> Option<Identified> {
+    pub(in crate::node) async fn wait_for_identify(&mut self) -> Option<IdentifyInfo> {
         while self.is_identify_pending {
             if matches!(self.next_event().await, ClientEvent::Closed) {
                 break;
             }
         }
-        self.identified.clone()
+        self.wait_for_identify.clone()
     }
 
     /// Closes the connection gracefully, unless it is borrowed.
@@ -213,7 +213,7 @@ impl Client {
             && swarm.disconnect_peer_id(self.peer).is_ok()
         {
             let closed = async { while !matches!(self.next_event().await, ClientEvent::Closed) {} };
-            within(CLOSE_TIMEOUT, closed).await;
+            lenient_timeout(CLOSE_TIMEOUT, closed).await;
         }
     }
 
@@ -271,7 +271,7 @@ impl Client {
             },
             SwarmEvent::Behaviour(BehaviourEvent::Identify(identify::Event::Received { info, .. })) => {
                 let protocols = info.protocols.iter().map(ToString::to_string).collect();
-                self.identified = Some(Identified { agent: info.agent_version, protocols });
+                self.wait_for_identify = Some(IdentifyInfo { agent: info.agent_version, protocols });
                 self.is_identify_pending = false;
                 ClientEvent::Identified
             }
@@ -291,7 +291,7 @@ impl Client {
     }
 }
 
-impl Target {
+impl QueryTarget {
     fn dial_opts(&self) -> DialOpts {
         if let Some(peer) = self.peer {
             return DialOpts::peer_id(peer).addresses(self.addresses.clone()).build();
@@ -302,23 +302,23 @@ impl Target {
     }
 }
 
-impl Setup {
+impl ClientConfig {
     /// Returns the shared transport, building it on first use.
-    fn shared_transport(&self) -> Result<Shared<Connection>, Failure> {
+    fn shared_transport(&self) -> Result<SharedTransport<Connection>, Failure> {
         let transport = self.transport.get_or_init(|| {
-            transport::new(&self.identity, &self.listen, self.link.as_ref(), self.tls.as_ref())
-                .map(Shared::from)
-                .map_err(|error| reason::of_chain(&error))
+            transport::build(&self.identity, &self.listen_addresses, self.link.as_ref(), self.tls.as_ref())
+                .map(SharedTransport::from)
+                .map_err(|error| reason::from_error_chain(&error))
         });
         transport.clone()
     }
 }
 
-fn build_swarm(setup: &Setup, enable_ping: bool) -> Result<Swarm<Behaviour>, Failure> {
+fn build_swarm(setup: &ClientConfig, enable_ping: bool) -> Result<Swarm<Behaviour>, Failure> {
     let ping_config = ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT);
     let behaviour = Behaviour {
-        dht: wire::behaviour(&setup.protocol).map_err(|error| reason::of_chain(&error))?,
-        identify: identify::Behaviour::new(behaviour::introduction(&setup.identity)),
+        dht: wire::outbound_behaviour(&setup.protocol).map_err(|error| reason::from_error_chain(&error))?,
+        identify: identify::Behaviour::new(behaviour::identify_config(&setup.identity)),
         ping: enable_ping.then(|| ping::Behaviour::new(ping_config)).into(),
     };
 
@@ -331,6 +331,6 @@ fn classify_ping_error(error: &ping::Failure) -> Failure {
     match error {
         ping::Failure::Timeout => Failure::TimedOut,
         ping::Failure::Unsupported => Failure::NoProtocol,
-        ping::Failure::Other { error } => reason::of_chain(&**error),
+        ping::Failure::Other { error } => reason::from_error_chain(&**error),
     }
 }

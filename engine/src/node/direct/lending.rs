@@ -7,18 +7,18 @@ use libp2p::request_response::{self, OutboundRequestId};
 use tokio::sync::{mpsc, oneshot};
 
 use super::{
-    client::Identified,
+    client::IdentifyInfo,
     wire::{self, Request, Response},
 };
 use crate::{
-    dht::{Failure, Multiaddr, PeerId, without_peer},
+    dht::{Failure, Multiaddr, PeerId, strip_peer_id},
     node::Node,
 };
 
 /// What the node knows about a peer that it is connected to.
 pub(in crate::node) struct ConnectionInfo {
     pub(super) address: Multiaddr,
-    pub(super) identified: Option<Identified>,
+    pub(super) identified: Option<IdentifyInfo>,
 }
 
 type ResponseSender = oneshot::Sender<Result<Response, Failure>>;
@@ -34,14 +34,14 @@ pub(in crate::node) enum LoanRequest {
 /// The node's end of the channel, and the requests that it has sent on behalf of clients.
 pub(in crate::node) struct Loans {
     pub(in crate::node) lender: Lender,
-    pub(in crate::node) wanted: mpsc::UnboundedReceiver<(PeerId, LoanRequest)>,
+    pub(in crate::node) request_rx: mpsc::UnboundedReceiver<(PeerId, LoanRequest)>,
     in_flight: HashMap<OutboundRequestId, ResponseSender>,
 }
 
 impl Loans {
     pub(in crate::node) fn new() -> Self {
         let (tx, rx) = mpsc::unbounded_channel();
-        Self { lender: Lender(tx), wanted: rx, in_flight: HashMap::new() }
+        Self { lender: Lender(tx), request_rx: rx, in_flight: HashMap::new() }
     }
 
     /// Forwards a response or failure to the client that is waiting for it.
@@ -76,13 +76,13 @@ impl Lender {
 }
 
 impl Node {
-    pub(in crate::node) fn lend(&mut self, peer: PeerId, loan_request: LoanRequest) {
-        let Some(reached) = self.reached.get(&peer) else { return };
+    pub(in crate::node) fn on_loan_request(&mut self, peer: PeerId, loan_request: LoanRequest) {
+        let Some(reached) = self.connected_peers.get(&peer) else { return };
         let Some(behaviour) = self.swarm.behaviour_mut().lent.as_mut() else { return };
 
         match loan_request {
             LoanRequest::Connection(reply_tx) => {
-                let address = without_peer(reached.address.clone());
+                let address = strip_peer_id(reached.address.clone());
                 let _ = reply_tx.send(ConnectionInfo { address, identified: reached.identified.clone() });
             }
             LoanRequest::Send(request, reply_tx) => {

@@ -8,18 +8,18 @@ use tokio::{
 };
 
 use super::{
-    client::{Client, LatencySamples, Setup, Target},
-    reading::TableReader,
+    client::{Client, ClientConfig, LatencySamples, QueryTarget},
+    table_reader::TableReader,
     wire,
 };
 use crate::{
     command::DirectQuery,
     dht::{
-        ASKED_OF_A_KEY, AddressScope, Answer, Detail, Direction, Event, Failure, Key, KeyReport, NodeEvent, PeerId,
-        Phase, Pinged, ProgramTraits, ROUND_TRIPS, RemoteEntry, RemoteTable, Rpc, RpcKind, StoreCheck, buckets_of,
-        verdict::Code,
+        AddressScope, AgentQuirks, CommandReply, Direction, Event, Failure, KEY_REPORT_REQUESTS, Key, KeyReport,
+        NodeEvent, PING_ROUND_TRIPS, PeerId, Phase, PingReport, RemoteEntry, RemoteTable, ReplyDetail, Rpc, RpcKind,
+        StoreCheck, group_into_buckets, verdict::OutcomeCode,
     },
-    node::timing::within,
+    node::timing::lenient_timeout,
 };
 
 /// The timeout for connecting, across all addresses. The transport dials several at once, each with its own timeout.
@@ -33,14 +33,14 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Sends requests to one peer, and emits an event for each message and result.
 pub(in crate::node) struct Requester {
-    pub(super) setup: Setup,
-    pub(super) target: Target,
+    pub(super) setup: ClientConfig,
+    pub(super) target: QueryTarget,
     pub(super) event_tx: mpsc::UnboundedSender<Event>,
 }
 
 impl Requester {
     /// Connects and runs `query`. If the peer is unreachable, emits a report that contains only the failure.
-    pub(super) async fn run(&self, query: DirectQuery) -> Answer {
+    pub(super) async fn run(&self, query: DirectQuery) -> CommandReply {
         let started_at = Instant::now();
         let enable_ping = query == DirectQuery::Ping;
         let client = match Client::connect(&self.setup, &self.target, enable_ping, CONNECT_TIMEOUT).await {
@@ -72,24 +72,28 @@ impl Requester {
     }
 
     /// Returns the widest scope of the peer's addresses. A DNS name could resolve to anything, so it counts as public.
-    pub(in crate::node) fn reach(&self) -> AddressScope {
-        let scopes =
-            self.target.addresses.iter().map(|address| AddressScope::of(address).unwrap_or(AddressScope::Public));
+    pub(in crate::node) fn address_scope(&self) -> AddressScope {
+        let scopes = self
+            .target
+            .addresses
+            .iter()
+            .map(|address| AddressScope::from_address(address).unwrap_or(AddressScope::Public));
         scopes.max().unwrap_or(AddressScope::Public)
     }
 
     /// Checks whether the peer holds `expected` under `key`.
     pub(super) async fn check_value(&self, key: &Key, expected: &[u8]) -> StoreCheck {
-        let Some(Ok(response)) = within(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await else {
+        let Some(Ok(response)) = lenient_timeout(CHECK_TIMEOUT, self.connect_and_request(RpcKind::GetValue, key)).await
+        else {
             return StoreCheck::Unknown;
         };
         if response.key != key.bytes() {
-            return StoreCheck::Nothing;
+            return StoreCheck::Missing;
         }
         match response.value {
             Some((value, _)) if value == expected => StoreCheck::Same,
-            Some(_) => StoreCheck::Other,
-            None => StoreCheck::Nothing,
+            Some(_) => StoreCheck::Different,
+            None => StoreCheck::Missing,
         }
     }
 
@@ -97,10 +101,10 @@ impl Requester {
         Client::connect(&self.setup, &self.target, false, CONNECT_TIMEOUT).await
     }
 
-    async fn ping(&self, mut client: Client) -> Answer {
-        let LatencySamples { identify_time, round_trips, failure } = client.measure_latency(ROUND_TRIPS).await;
+    async fn ping(&self, mut client: Client) -> CommandReply {
+        let LatencySamples { identify_time, round_trips, failure } = client.measure_latency(PING_ROUND_TRIPS).await;
         let has_responded = failure.is_none() || !round_trips.is_empty();
-        let report = Box::new(Pinged {
+        let report = Box::new(PingReport {
             peer: Some(client.peer),
             connect: client.connect_time,
             identify: identify_time,
@@ -108,16 +112,16 @@ impl Requester {
             failure,
         });
 
-        let answer = report_answer(&report, has_responded, report.failure.clone(), Detail::Responded(client.peer));
+        let answer = report_answer(&report, has_responded, report.failure.clone(), ReplyDetail::Responded(client.peer));
         self.emit(Event::Pinged(report));
         answer
     }
 
     /// Requests the value of `key`, and then its providers.
-    async fn query_key(&self, mut client: Client, key: Key) -> Answer {
+    async fn query_key(&self, mut client: Client, key: Key) -> CommandReply {
         let started_at = Instant::now();
-        let mut report = Box::new(KeyReport::of(client.peer, key.clone()));
-        for kind in ASKED_OF_A_KEY {
+        let mut report = Box::new(KeyReport::new(client.peer, key.clone()));
+        for kind in KEY_REPORT_REQUESTS {
             match self.request(&mut client, kind, key.clone()).await {
                 Ok(response) => merge_response(&mut report, response),
                 Err(failure) => {
@@ -126,16 +130,16 @@ impl Requester {
                 }
             }
         }
-        report.took = started_at.elapsed();
+        report.elapsed = started_at.elapsed();
 
         let answer =
-            report_answer(&report, report.has_answer(), report.failure.clone(), Detail::Responded(report.peer));
+            report_answer(&report, report.has_response(), report.failure.clone(), ReplyDetail::Responded(report.peer));
         self.emit(Event::KeyReport(report));
         answer
     }
 
     /// Reads the peer's routing table, reconnecting at most once if the peer closes the connection.
-    async fn read_table(&self, mut client: Client) -> Answer {
+    async fn read_table(&self, mut client: Client) -> CommandReply {
         let started_at = Instant::now();
         let deadline = started_at + TABLE_TIMEOUT;
         let peer = client.peer;
@@ -166,15 +170,16 @@ impl Requester {
             reader.entries().iter().map(|(peer, addresses)| RemoteEntry { peer: *peer, addresses: addresses.clone() });
         let table = RemoteTable {
             peer,
-            buckets: buckets_of(&peer, entries),
+            buckets: group_into_buckets(&peer, entries),
             requests: reader.request_count(),
-            took: started_at.elapsed(),
+            elapsed: started_at.elapsed(),
             is_exact: reader.is_exact(),
             contradictions: u32::try_from(reader.contradictions()).unwrap_or(u32::MAX),
             failure,
         };
 
-        let answer = report_answer(&table, table.failure.is_none(), table.failure.clone(), Detail::TableRead(peer));
+        let answer =
+            report_answer(&table, table.failure.is_none(), table.failure.clone(), ReplyDetail::TableRead(peer));
         self.emit(Event::RemoteTable(Arc::new(table)));
         answer
     }
@@ -186,13 +191,13 @@ impl Requester {
     /// Sends a request, and emits one event for the request and another for its outcome.
     async fn request(&self, client: &mut Client, kind: RpcKind, key: Key) -> Result<wire::Response, Failure> {
         self.emit_rpc(client.peer, kind, &key, Phase::Asked { after_dial: false });
-        let mut result = client.ask(kind, key.clone()).await;
+        let mut result = client.send_request(kind, key.clone()).await;
         self.emit_rpc(client.peer, kind, &key, outcome_phase(&result));
 
         // py-libp2p echoes the TTL that it originally received, but does not enforce it.
         if let Ok(wire::Response { value: Some((_, expires_in @ Some(_))), .. }) = &mut result {
-            let identified = within(AGENT_TIMEOUT, client.identified()).await.flatten();
-            if identified.is_some_and(|info| ProgramTraits::of(&info.agent).ignores_ttl) {
+            let identified = lenient_timeout(AGENT_TIMEOUT, client.wait_for_identify()).await.flatten();
+            if identified.is_some_and(|info| AgentQuirks::from_agent(&info.agent).ignores_ttl) {
                 *expires_in = None;
             }
         }
@@ -231,9 +236,14 @@ fn outcome_phase(result: &Result<wire::Response, Failure>) -> Phase {
 }
 
 /// Converts the report of a direct query into the result of its command.
-fn report_answer(report: &impl ToString, has_responded: bool, failure: Option<Failure>, detail: Detail) -> Answer {
-    let code = if has_responded { Code::Ok } else { Code::NoAnswer };
-    Answer { code, text: report.to_string(), failure, detail: Some(detail) }
+fn report_answer(
+    report: &impl ToString,
+    has_responded: bool,
+    failure: Option<Failure>,
+    detail: ReplyDetail,
+) -> CommandReply {
+    let code = if has_responded { OutcomeCode::Ok } else { OutcomeCode::NoResponse };
+    CommandReply { code, text: report.to_string(), failure, detail: Some(detail) }
 }
 
 /// Merges a response into `report`, ignoring a value that belongs to a different key.
@@ -261,16 +271,16 @@ pub(super) fn failure_report(
     let event = match query {
         DirectQuery::Ping => {
             let report =
-                Pinged { peer, connect: None, identify: None, round_trips: Vec::new(), failure: Some(failure) };
+                PingReport { peer, connect: None, identify: None, round_trips: Vec::new(), failure: Some(failure) };
             Event::Pinged(Box::new(report))
         }
         DirectQuery::Key(key) => Event::KeyReport(Box::new(KeyReport {
-            took,
-            unanswered: ASKED_OF_A_KEY.to_vec(),
+            elapsed: took,
+            unanswered: KEY_REPORT_REQUESTS.to_vec(),
             failure: Some(failure),
-            ..KeyReport::of(peer?, key.clone())
+            ..KeyReport::new(peer?, key.clone())
         })),
-        DirectQuery::Table => Event::RemoteTable(Arc::new(RemoteTable::unread(peer?, took, failure))),
+        DirectQuery::Table => Event::RemoteTable(Arc::new(RemoteTable::failed(peer?, took, failure))),
     };
     Some(event)
 }

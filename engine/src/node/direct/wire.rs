@@ -12,8 +12,8 @@ use libp2p::{
 use prost::Message as _;
 
 use crate::{
-    dht::{Failure, Key, Multiaddr, PeerId, RpcKind, without_peer},
-    node::{discovery::MAX_ADDRESSES, message_size::MAX_READ},
+    dht::{Failure, Key, Multiaddr, PeerId, RpcKind, strip_peer_id},
+    node::{discovery::MAX_REPORTED_ADDRESSES, message_size::MAX_RESPONSE_SIZE},
 };
 
 #[derive(Clone, Debug)]
@@ -111,9 +111,9 @@ fn decode_peer(peer: Peer) -> Option<ReturnedPeer> {
         .addresses
         .into_iter()
         .filter_map(|bytes| Multiaddr::try_from(bytes).ok())
-        .map(without_peer)
+        .map(strip_peer_id)
         .filter(|address| !address.is_empty())
-        .take(MAX_ADDRESSES)
+        .take(MAX_REPORTED_ADDRESSES)
         .collect();
     Some((id, addresses))
 }
@@ -122,7 +122,7 @@ fn decode_peer(peer: Peer) -> Option<ReturnedPeer> {
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns a behaviour that sends Kademlia requests, but does not accept any.
-pub(in crate::node) fn behaviour(protocol: &str) -> io::Result<request_response::Behaviour<Codec>> {
+pub(in crate::node) fn outbound_behaviour(protocol: &str) -> io::Result<request_response::Behaviour<Codec>> {
     let protocol = StreamProtocol::try_from_owned(protocol.to_owned()).map_err(io::Error::other)?;
     let config = request_response::Config::default().with_request_timeout(REQUEST_TIMEOUT);
     Ok(request_response::Behaviour::with_codec(Codec, [(protocol, ProtocolSupport::Outbound)], config))
@@ -137,7 +137,7 @@ pub(super) fn request_outcome(
         OutboundFailure::Timeout => Failure::TimedOut,
         OutboundFailure::ConnectionClosed => Failure::ClosedThere,
         OutboundFailure::UnsupportedProtocols => Failure::NoProtocol,
-        OutboundFailure::Io(error) => reason::of_chain(&error),
+        OutboundFailure::Io(error) => reason::from_error_chain(&error),
     };
     match event {
         Event::Message { message: request_response::Message::Response { request_id, response }, .. } => {
@@ -191,7 +191,7 @@ impl request_response::Codec for Codec {
     }
 }
 
-/// Reads the varint that precedes a message. Fails if it is longer than four bytes or exceeds [`MAX_READ`].
+/// Reads the varint that precedes a message. Fails if it is longer than four bytes or exceeds [`MAX_RESPONSE_SIZE`].
 async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usize> {
     let mut length = 0_usize;
     let mut byte = [0_u8];
@@ -199,7 +199,7 @@ async fn read_length_prefix(io: &mut (impl AsyncRead + Unpin)) -> io::Result<usi
         io.read_exact(&mut byte).await?;
         length |= usize::from(byte[0] & 0x7f) << (7 * index);
         let is_last = byte[0] < 0x80;
-        if is_last && length <= MAX_READ {
+        if is_last && length <= MAX_RESPONSE_SIZE {
             return Ok(length);
         }
     }

@@ -19,7 +19,7 @@ use libp2p::{
 use super::{Handler, Kademlia, RequestId};
 use crate::{
     dht::{Key, Phase, RpcKind},
-    node::discovery::MAX_ADDRESSES,
+    node::discovery::MAX_REPORTED_ADDRESSES,
 };
 
 /// Addresses of the peers that a lookup returned.
@@ -47,7 +47,7 @@ impl Kademlia {
         for peer in peers {
             let addresses = learned.entry(peer.node_id).or_default();
             for address in &peer.multiaddrs {
-                if addresses.len() < MAX_ADDRESSES && !addresses.contains(address) {
+                if addresses.len() < MAX_REPORTED_ADDRESSES && !addresses.contains(address) {
                     addresses.push(address.clone());
                 }
             }

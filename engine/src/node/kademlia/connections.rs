@@ -87,14 +87,14 @@ impl Kademlia {
     }
 
     /// Resends all outstanding requests on the newest connection to `peer`, which has lost its older connections.
-    pub(in crate::node) fn replace_older(&mut self, peer: PeerId) {
+    pub(in crate::node) fn resend_on_newest_connection(&mut self, peer: PeerId) {
         self.resend_requests(peer, |request| !request.connections.is_empty());
     }
 
     /// Resends the requests to `peer` that match `is_lost`, unless they were already sent on its newest connection.
     fn resend_requests(&mut self, peer: PeerId, is_lost: impl Fn(&InFlightRequest) -> bool) {
         let Some(newest) = self.connections.newest(&peer) else { return };
-        let awaited = self.tap.wanted_from(peer);
+        let awaited = self.tap.awaited_requests(peer);
         let lost: Vec<RequestId> = self
             .requests
             .iter()
@@ -121,7 +121,7 @@ impl Kademlia {
             return ToSwarm::NotifyHandler { peer_id: peer, handler: NotifyHandler::Any, event };
         };
 
-        if let Some((query, kind, _)) = kadscope_tap::outbound(&event)
+        if let Some((query, kind, _)) = kadscope_tap::outbound_request(&event)
             && kind != RpcKind::AddProvider
         {
             if let Some(request) = self.requests.get_mut(&RequestId { query, peer, kind }) {
@@ -140,7 +140,7 @@ impl Kademlia {
     /// that the connection is about to close. Events of any other kind are always passed on.
     pub(super) fn accept_handler_event(&mut self, peer: PeerId, connection: ConnectionId, event: &FromHandler) -> bool {
         // An error does not say what kind of request it belongs to.
-        let Some((query, kind)) = kadscope_tap::response_in(event) else { return true };
+        let Some((query, kind)) = kadscope_tap::inbound_response(event) else { return true };
 
         let source = ResponseSource { query, peer, connection };
         if let Some(&duplicate_kind) = self.connections.expected_duplicates.get(&source)
@@ -150,7 +150,7 @@ impl Kademlia {
             return false;
         }
 
-        let Some(kind) = kind.or_else(|| self.tap.presently_open(query, peer)) else { return true };
+        let Some(kind) = kind.or_else(|| self.tap.pending_request_kind(query, peer)) else { return true };
         let Some(request) = self.requests.get_mut(&RequestId { query, peer, kind }) else { return true };
         if let FromHandler::QueryError { error, .. } = event {
             if reason::is_closing(error) {

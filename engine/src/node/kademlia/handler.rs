@@ -20,7 +20,7 @@ use libp2p::swarm::{
 };
 use tokio::time::{Sleep, sleep};
 
-use crate::node::message_size::MAX_REQUEST;
+use crate::node::message_size::MAX_REQUEST_SIZE;
 
 /// A record with less time left than this is sent as already expired, which kad encodes as one second. The margin is
 /// longer than one second because the message may not be sent right away.
@@ -62,7 +62,7 @@ impl ConnectionHandler for Handler {
     fn listen_protocol(&self) -> SubstreamProtocol<Self::InboundProtocol, ()> {
         self.inner.listen_protocol().map_upgrade(|mut upgrade| {
             if let Either::Left(protocol) = &mut upgrade {
-                protocol.set_max_packet_size(MAX_REQUEST);
+                protocol.set_max_packet_size(MAX_REQUEST_SIZE);
             }
             upgrade
         })

@@ -14,7 +14,7 @@ use libp2p::{
 };
 
 use super::Kademlia;
-use crate::dht::without_peer;
+use crate::dht::strip_peer_id;
 
 /// The maximum number of unreachable peers to track.
 const MAX_LOST_PEERS: usize = 200;
@@ -43,7 +43,7 @@ impl MovedPeers {
 
         let lost = self.lost.entry(peer).or_default();
         for (address, _) in attempts {
-            let address = without_peer(address.clone());
+            let address = strip_peer_id(address.clone());
             lost.candidates.retain(|candidate| *candidate != address);
             if !lost.failed.contains(&address) {
                 lost.failed.push(address);
@@ -69,7 +69,7 @@ impl MovedPeers {
             .multiaddrs
             .iter()
             .cloned()
-            .map(without_peer)
+            .map(strip_peer_id)
             .filter(|address| !lost.failed.contains(address) && !lost.candidates.contains(address))
             .take(remaining)
             .collect();

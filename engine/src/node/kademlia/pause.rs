@@ -110,7 +110,7 @@ impl Kademlia {
     ///
     /// Each step is taken once all peers contacted by the previous one have responded or failed. The first step waits
     /// for at most [`STEP_TIMEOUT`].
-    pub(in crate::node) fn ask_for_steps(&mut self, count: u64) {
+    pub(in crate::node) fn schedule_steps(&mut self, count: u64) {
         self.pause.steps_remaining = self.pause.steps_remaining.saturating_add(count);
     }
 
@@ -192,7 +192,7 @@ impl Kademlia {
         }
         self.pause.first_step_timeout = (self.pause.steps_remaining == 0).then(|| Box::pin(sleep(STEP_TIMEOUT)));
         self.pause.steps_taken += 1;
-        self.emit(Event::Stepped { step: self.pause.steps_taken, asks: contacted });
+        self.emit(Event::Stepped { step: self.pause.steps_taken, contacted });
         true
     }
 

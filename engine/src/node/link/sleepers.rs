@@ -75,7 +75,7 @@ impl Sleepers {
 
 impl Paths {
     /// Allows the nodes on the given memory ports to sleep. When one is dialed, its index is sent to `wake_tx`.
-    pub fn let_sleep(&self, ports: Range<u64>, wake_tx: mpsc::UnboundedSender<usize>) {
+    pub fn enable_sleep(&self, ports: Range<u64>, wake_tx: mpsc::UnboundedSender<usize>) {
         // A network only settles once, so this is never called twice.
         let _ = self.shared.sleepers.set(Sleepers { ports, wake_tx, states: Mutex::default() });
     }
@@ -97,7 +97,7 @@ impl Paths {
 
     /// Holds back new dials to a node that may be about to sleep. Returns `false` and does nothing if a dial is in
     /// progress.
-    pub fn hold_dials(&self, node_index: usize) -> bool {
+    pub fn try_hold_dials(&self, node_index: usize) -> bool {
         let Some(sleepers) = self.shared.sleepers.get() else { return false };
         let mut states = sleepers.states.lock();
         let is_idle = matches!(states.get(&node_index), Some(WakeState::Dialable { active_dials: 0 }));
@@ -108,7 +108,7 @@ impl Paths {
     }
 
     /// Records that a node has fallen asleep. If any dials were held back in the meantime, the node is woken again.
-    pub fn fell_asleep(&self, node_index: usize) {
+    pub fn mark_asleep(&self, node_index: usize) {
         let Some(sleepers) = self.shared.sleepers.get() else { return };
         let mut states = sleepers.states.lock();
         if matches!(states.get(&node_index), Some(WakeState::InTransition(waiters)) if !waiters.is_empty()) {

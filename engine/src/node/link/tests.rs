@@ -44,7 +44,7 @@ impl TestNode {
     }
 
     fn with_address(paths: &Paths, address: Multiaddr) -> Self {
-        Self::with_end(paths.end(&address), address)
+        Self::with_end(paths.register_node(&address), address)
     }
 
     fn with_end(end: PathEnd, address: Multiaddr) -> Self {
@@ -331,7 +331,7 @@ async fn close_follows_data_but_not_across_partition() {
     paths.partition([&address]);
     drop((local, alice));
     assert!(stays_silent(&mut remote).await);
-    let _restarted = paths.end(&address);
+    let _restarted = paths.register_node(&address);
 
     paths.heal();
     assert_eq!(read(&mut remote).await, b"");

@@ -8,7 +8,7 @@ use hickory_proto::{
     rr::{Name, RData, Record},
 };
 
-use crate::dht::{Multiaddr, PeerId, Unusable, peer_of, without_peer};
+use crate::dht::{Multiaddr, PeerId, UnusableReason, peer_id_from_address, strip_peer_id};
 
 /// The DNS-SD service name of libp2p.
 pub(super) const SERVICE_NAME: &str = "_p2p._udp.local.";
@@ -23,7 +23,7 @@ pub(super) enum Packet {
     /// A response that announces these peers.
     Response(Vec<PeerRecord>),
     /// A message that is meant for libp2p but cannot be used.
-    Ignored(Unusable),
+    Ignored(UnusableReason),
 }
 
 /// The announcement of one peer, collected from all TXT records of a response.
@@ -45,7 +45,7 @@ struct TxtAddress<'a> {
 /// Parses a message, or returns `None` if it does not concern libp2p.
 pub(super) fn parse(bytes: &[u8]) -> Option<Packet> {
     let Ok(message) = Message::from_vec(bytes) else {
-        return mentions_libp2p(bytes).then_some(Packet::Ignored(Unusable::Garbled));
+        return mentions_libp2p(bytes).then_some(Packet::Ignored(UnusableReason::Malformed));
     };
 
     let service = Name::from_ascii(SERVICE_NAME).ok()?;
@@ -65,9 +65,9 @@ pub(super) fn parse(bytes: &[u8]) -> Option<Packet> {
     if !peers.is_empty() {
         Some(Packet::Response(peers))
     } else if !addresses.is_empty() {
-        Some(Packet::Ignored(Unusable::NoPeer))
+        Some(Packet::Ignored(UnusableReason::NoPeer))
     } else if records.iter().any(|record| record.name == service) {
-        Some(Packet::Ignored(Unusable::NoTxt))
+        Some(Packet::Ignored(UnusableReason::NoTxt))
     } else {
         None
     }
@@ -108,7 +108,7 @@ fn txt_addresses(record: &Record) -> Vec<TxtAddress<'_>> {
 
 fn parse_address(text: &[u8]) -> Option<(PeerId, Multiaddr)> {
     let address: Multiaddr = std::str::from_utf8(text).ok()?.parse().ok()?;
-    Some((peer_of(&address)?, without_peer(address)))
+    Some((peer_id_from_address(&address)?, strip_peer_id(address)))
 }
 
 /// Returns whether a malformed message was probably meant for libp2p. Other programs use the same port.
@@ -178,11 +178,17 @@ mod tests {
     #[test]
     fn unusable_response_has_reason() {
         let ignored = |reason| Some(Packet::Ignored(reason));
-        assert_eq!(parse_response(&[ptr_record()], &[]), ignored(Unusable::NoTxt));
-        assert_eq!(parse_response(&[ptr_record()], &[txt_record(&["id=7".to_owned()], 120)]), ignored(Unusable::NoTxt));
+        assert_eq!(parse_response(&[ptr_record()], &[]), ignored(UnusableReason::NoTxt));
+        assert_eq!(
+            parse_response(&[ptr_record()], &[txt_record(&["id=7".to_owned()], 120)]),
+            ignored(UnusableReason::NoTxt)
+        );
         let without_peer_id = ["dnsaddr=/ip4/10.0.0.2/tcp/4001".to_owned(), "dnsaddr=nonsense".to_owned()];
-        assert_eq!(parse_response(&[ptr_record()], &[txt_record(&without_peer_id, 120)]), ignored(Unusable::NoPeer));
-        assert_eq!(parse(b"\x00\x00\x84\x00\xff\xff_p2p"), ignored(Unusable::Garbled));
+        assert_eq!(
+            parse_response(&[ptr_record()], &[txt_record(&without_peer_id, 120)]),
+            ignored(UnusableReason::NoPeer)
+        );
+        assert_eq!(parse(b"\x00\x00\x84\x00\xff\xff_p2p"), ignored(UnusableReason::Malformed));
     }
 
     #[test]

@@ -12,7 +12,7 @@ use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::{sync::mpsc, time::sleep};
 
 use super::packet::{self, Packet};
-use crate::dht::in_words;
+use crate::dht::plain_error_message;
 
 /// The mDNS multicast group (RFC 6762, section 3).
 const MULTICAST_GROUP: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
@@ -100,7 +100,7 @@ impl SocketTask {
                     Err(error) => {
                         // The watcher would return the same error forever.
                         is_watching = false;
-                        Some(SocketEvent::ListenFailed { network: None, reason: in_words(&error) })
+                        Some(SocketEvent::ListenFailed { network: None, reason: plain_error_message(&error) })
                     }
                 },
                 received = self.socket.recv_from(&mut buffer) => {
@@ -140,7 +140,7 @@ impl SocketTask {
         match SockRef::from(&self.socket).join_multicast_v4(&MULTICAST_GROUP, &network.addr()) {
             // `AddrInUse` only means that the group was already joined through another address of this interface.
             Err(error) if error.kind() != io::ErrorKind::AddrInUse => {
-                SocketEvent::ListenFailed { network: Some(network), reason: in_words(&error) }
+                SocketEvent::ListenFailed { network: Some(network), reason: plain_error_message(&error) }
             }
             _ => SocketEvent::InterfaceUp(network),
         }

@@ -29,7 +29,7 @@ impl Harness {
     async fn new() -> Self {
         let (socket_tx, socket_rx) = mpsc::channel(8);
         let mut mdns = Mdns::from_receiver(peer(LOCAL_PEER), socket_rx);
-        mdns.listens(vec![multiaddr("/ip4/10.0.0.1/tcp/4001")]);
+        mdns.set_listen_addresses(vec![multiaddr("/ip4/10.0.0.1/tcp/4001")]);
         let mut harness = Self { mdns, socket_tx };
         for network in ["10.0.0.1/24", "192.168.7.1/16"] {
             harness.send(SocketEvent::InterfaceUp(network.parse().expect("valid network"))).await;
@@ -47,7 +47,7 @@ impl Harness {
     }
 
     async fn report(&mut self) -> MdnsReport {
-        match self.mdns.next().await {
+        match self.mdns.next_event().await {
             MdnsEvent::Report(report) => report,
             other => panic!("expected a report, got {other:?}"),
         }
@@ -60,7 +60,7 @@ async fn announced_peer_expires_and_is_forgotten_later() {
     let start = Instant::now();
     let address = "/ip4/10.0.0.9/tcp/4001";
     harness.announce(NEIGHBOR_IP, record(7, &[address], 120)).await;
-    let MdnsEvent::Discovered(peer_id, addresses) = harness.mdns.next().await else {
+    let MdnsEvent::Discovered(peer_id, addresses) = harness.mdns.next_event().await else {
         panic!("expected a `Discovered` event")
     };
     assert_eq!(peer_id, peer(7));
@@ -71,15 +71,15 @@ async fn announced_peer_expires_and_is_forgotten_later() {
     assert_eq!(announcements[0].from, std::net::IpAddr::V4(NEIGHBOR_IP));
     assert_eq!(announcements[0].unusable, None);
     assert_eq!(announcements[0].ago, REPORT_DELAY);
-    assert_eq!(announcements[0].lapses_in, Duration::from_secs(119));
+    assert_eq!(announcements[0].expires_in, Duration::from_secs(119));
 
     tokio::time::sleep(Duration::from_secs(59)).await;
     harness.announce(NEIGHBOR_IP, record(7, &[address], 120)).await;
     assert_eq!(harness.report().await.announcements.len(), 1, "a renewed announcement is reported once");
-    let MdnsEvent::Expired(peer_id) = harness.mdns.next().await else { panic!("expected an `Expired` event") };
+    let MdnsEvent::Expired(peer_id) = harness.mdns.next_event().await else { panic!("expected an `Expired` event") };
     assert_eq!(peer_id, peer(7));
     assert_eq!(start.elapsed().as_secs(), 180);
-    let MdnsEvent::Forgotten(peer_id) = harness.mdns.next().await else { panic!("expected a `Forgotten` event") };
+    let MdnsEvent::Forgotten(peer_id) = harness.mdns.next_event().await else { panic!("expected a `Forgotten` event") };
     assert_eq!(peer_id, peer(7));
     assert_eq!(start.elapsed().as_secs(), 240);
     assert!(harness.mdns.peers.is_empty());
@@ -90,23 +90,23 @@ async fn goodbye_expires_peer_until_it_returns() {
     let mut harness = Harness::new().await;
     let address = "/ip4/10.0.0.9/tcp/4001";
     harness.announce(NEIGHBOR_IP, record(7, &[address], 120)).await;
-    let event = harness.mdns.next().await;
+    let event = harness.mdns.next_event().await;
     assert!(matches!(&event, MdnsEvent::Discovered(..)), "{event:?}");
 
     harness.announce(NEIGHBOR_IP, record(7, &[address, "/ip4/10.0.0.9/tcp/4002"], 0)).await;
-    let event = harness.mdns.next().await;
+    let event = harness.mdns.next_event().await;
     assert!(matches!(&event, MdnsEvent::Expired(peer_id) if *peer_id == peer(7)), "{event:?}");
     let start = Instant::now();
     assert_eq!(harness.report().await.announcements.len(), 1);
 
     harness.announce(NEIGHBOR_IP, record(7, &[address], 0)).await;
     assert!(harness.report().await.announcements.is_empty(), "a repeated goodbye is not reported");
-    let event = harness.mdns.next().await;
+    let event = harness.mdns.next_event().await;
     assert!(matches!(&event, MdnsEvent::Forgotten(peer_id) if *peer_id == peer(7)), "{event:?}");
-    assert_eq!(start.elapsed(), LAPSED_FOR, "a repeated goodbye does not restart the minute");
+    assert_eq!(start.elapsed(), MDNS_GRACE_PERIOD, "a repeated goodbye does not restart the minute");
 
     harness.announce(NEIGHBOR_IP, record(7, &[address], 120)).await;
-    let event = harness.mdns.next().await;
+    let event = harness.mdns.next_event().await;
     assert!(
         matches!(&event, MdnsEvent::Discovered(peer_id, addresses) if *peer_id == peer(7) && addresses.len() == 1),
         "{event:?}"
@@ -117,14 +117,14 @@ async fn goodbye_expires_peer_until_it_returns() {
 async fn newest_addresses_are_kept_and_reported_once() {
     let mut harness = Harness::new().await;
     let with_port = |port: usize| format!("/ip4/10.0.0.9/tcp/{port}");
-    let many: Vec<String> = (0..MAX_ADDRESSES + 9).map(|port| with_port(4000 + port)).collect();
+    let many: Vec<String> = (0..MAX_REPORTED_ADDRESSES + 9).map(|port| with_port(4000 + port)).collect();
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     for round in 0..3 {
         harness.announce(NEIGHBOR_IP, record(7, &many, 120)).await;
         if round == 0 {
-            let event = harness.mdns.next().await;
+            let event = harness.mdns.next_event().await;
             assert!(
-                matches!(&event, MdnsEvent::Discovered(_, addresses) if addresses.len() == MAX_ADDRESSES),
+                matches!(&event, MdnsEvent::Discovered(_, addresses) if addresses.len() == MAX_REPORTED_ADDRESSES),
                 "{event:?}"
             );
         }
@@ -132,10 +132,10 @@ async fn newest_addresses_are_kept_and_reported_once() {
     }
     let restarted = with_port(5000);
     harness.announce(NEIGHBOR_IP, record(7, &[&restarted], 120)).await;
-    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next().await else {
+    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next_event().await else {
         panic!("expected a `Discovered` event")
     };
-    assert_eq!(addresses.len(), MAX_ADDRESSES);
+    assert_eq!(addresses.len(), MAX_REPORTED_ADDRESSES);
     assert_eq!(addresses[0].to_string(), restarted.clone());
     for pause in [100, 30] {
         tokio::time::sleep(Duration::from_secs(pause)).await;
@@ -150,21 +150,21 @@ async fn newest_addresses_are_kept_and_reported_once() {
 async fn unreachable_peer_is_reported_with_reason() {
     let mut harness = Harness::new().await;
     for (number, address, reason) in [
-        (1, "/ip4/127.0.0.1/tcp/4001", Unusable::Loopback),
-        (2, "/ip4/10.0.0.9/udp/4001/quic-v1/webtransport", Unusable::NotSpoken),
+        (1, "/ip4/127.0.0.1/tcp/4001", UnusableReason::Loopback),
+        (2, "/ip4/10.0.0.9/udp/4001/quic-v1/webtransport", UnusableReason::UnsupportedTransport),
     ] {
         harness.announce(NEIGHBOR_IP, record(number, &[address], 120)).await;
-        let MdnsEvent::Discovered(peer_id, addresses) = harness.mdns.next().await else {
+        let MdnsEvent::Discovered(peer_id, addresses) = harness.mdns.next_event().await else {
             panic!("expected a `Discovered` event")
         };
         assert_eq!(peer_id, peer(number));
         assert_eq!(addresses, Vec::new());
         let report = harness.report().await;
         assert_eq!(report.announcements[0].unusable, Some(reason));
-        assert_eq!(report.ignored, [Ignored { from: NEIGHBOR_IP.into(), peer: Some(peer(number)), reason }]);
+        assert_eq!(report.ignored, [IgnoredResponse { from: NEIGHBOR_IP.into(), peer: Some(peer(number)), reason }]);
     }
     harness.announce(LOCAL_IP, record(3, &["/ip4/127.0.0.1/tcp/4002"], 120)).await;
-    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next().await else {
+    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next_event().await else {
         panic!("expected a `Discovered` event")
     };
     assert_eq!(addresses, [multiaddr("/ip4/127.0.0.1/tcp/4002")], "loopback addresses of this machine are usable");
@@ -174,7 +174,7 @@ async fn unreachable_peer_is_reported_with_reason() {
 async fn unspecified_address_is_replaced_by_the_senders() {
     let mut harness = Harness::new().await;
     harness.announce(NEIGHBOR_IP, record(7, &["/ip4/0.0.0.0/tcp/8000"], 120)).await;
-    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next().await else {
+    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next_event().await else {
         panic!("expected a `Discovered` event")
     };
     assert_eq!(addresses, [multiaddr("/ip4/10.0.0.9/tcp/8000")]);
@@ -203,7 +203,7 @@ async fn senders_own_addresses_come_first() {
     let other = "/ip4/172.17.0.1/tcp/4001";
     let own = "/ip4/10.0.0.9/tcp/4001";
     harness.announce(NEIGHBOR_IP, record(7, &["/ip4/127.0.0.1/tcp/4001", other, own], 120)).await;
-    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next().await else {
+    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next_event().await else {
         panic!("expected a `Discovered` event")
     };
     assert_eq!(addresses, [multiaddr(own), multiaddr(other)]);
@@ -214,7 +214,7 @@ async fn duplicate_identity_is_told_apart_from_own_response() {
     let mut harness = Harness::new().await;
     harness.announce(LOCAL_IP, record(LOCAL_PEER, &["/ip4/10.0.0.1/tcp/4001"], 360)).await;
     let report = harness.report().await;
-    assert_eq!(report.interfaces[0].answered, 1);
+    assert_eq!(report.interfaces[0].own_responses, 1);
     assert_eq!(report.ignored.len(), 0);
 
     harness.announce(NEIGHBOR_IP, record(LOCAL_PEER, &["/ip4/10.0.0.1/tcp/4001"], 360)).await;
@@ -223,11 +223,15 @@ async fn duplicate_identity_is_told_apart_from_own_response() {
         harness.announce(sender, record(LOCAL_PEER, &[address], 360)).await;
         if sender == LOCAL_IP {
             assert!(
-                matches!(harness.mdns.next().await, MdnsEvent::DuplicateIdentity(LOCAL_IP)),
+                matches!(harness.mdns.next_event().await, MdnsEvent::DuplicateIdentity(LOCAL_IP)),
                 "a twin is reported once"
             );
         }
-        let duplicate = Ignored { from: sender.into(), peer: Some(peer(LOCAL_PEER)), reason: Unusable::Twin };
+        let duplicate = IgnoredResponse {
+            from: sender.into(),
+            peer: Some(peer(LOCAL_PEER)),
+            reason: UnusableReason::DuplicateIdentity,
+        };
         assert_eq!(harness.report().await.ignored, [duplicate]);
     }
 }
@@ -236,15 +240,15 @@ async fn duplicate_identity_is_told_apart_from_own_response() {
 async fn peer_at_new_port_keeps_both_addresses() {
     let mut harness = Harness::new().await;
     harness.announce(NEIGHBOR_IP, record(7, &["/ip4/10.0.0.9/tcp/4001"], 120)).await;
-    let event = harness.mdns.next().await;
+    let event = harness.mdns.next_event().await;
     assert!(matches!(&event, MdnsEvent::Discovered(..)), "{event:?}");
 
     harness.announce(NEIGHBOR_IP, record(7, &["/ip4/10.0.0.9/tcp/4002"], 120)).await;
-    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next().await else {
+    let MdnsEvent::Discovered(_, addresses) = harness.mdns.next_event().await else {
         panic!("expected a `Discovered` event")
     };
     assert_eq!(addresses.len(), 2);
-    let moved = Ignored { from: NEIGHBOR_IP.into(), peer: Some(peer(7)), reason: Unusable::OtherPort };
+    let moved = IgnoredResponse { from: NEIGHBOR_IP.into(), peer: Some(peer(7)), reason: UnusableReason::OtherPort };
     assert_eq!(harness.report().await.ignored, [moved]);
 }
 
@@ -255,11 +259,18 @@ async fn messages_are_counted_per_interface() {
     for sender in [LOCAL_IP, NEIGHBOR_IP, NEIGHBOR_IP, other_network_ip] {
         harness.send(SocketEvent::Packet(sender, Packet::Query)).await;
     }
-    harness.send(SocketEvent::Packet(other_network_ip, Packet::Ignored(Unusable::NoTxt))).await;
+    harness.send(SocketEvent::Packet(other_network_ip, Packet::Ignored(UnusableReason::NoTxt))).await;
     let report = harness.report().await;
-    let counts = report.interfaces.iter().map(|stats| (stats.asked, stats.heard, stats.answers)).collect::<Vec<_>>();
+    let counts = report
+        .interfaces
+        .iter()
+        .map(|stats| (stats.local_queries, stats.remote_queries, stats.peer_responses))
+        .collect::<Vec<_>>();
     assert_eq!(counts, [(1, 2, 0), (0, 1, 0)]);
-    assert_eq!(report.ignored, [Ignored { from: other_network_ip.into(), peer: None, reason: Unusable::NoTxt }]);
+    assert_eq!(
+        report.ignored,
+        [IgnoredResponse { from: other_network_ip.into(), peer: None, reason: UnusableReason::NoTxt }]
+    );
 
     harness.send(SocketEvent::InterfaceDown(LOCAL_IP)).await;
     assert_eq!(harness.report().await.interfaces.len(), 1);
@@ -276,7 +287,9 @@ async fn flood_of_announcements_is_bounded() {
         let ttl = Duration::from_secs(u64::from(u32::MAX));
         let record = PeerRecord { peer: invented(number), addresses: vec![multiaddr("/ip4/127.0.0.1/tcp/1")], ttl };
         harness.mdns.on_socket_event(SocketEvent::Packet(NEIGHBOR_IP, Packet::Response(vec![record])));
-        harness.mdns.on_socket_event(SocketEvent::Packet(u32::from(number).into(), Packet::Ignored(Unusable::Garbled)));
+        harness
+            .mdns
+            .on_socket_event(SocketEvent::Packet(u32::from(number).into(), Packet::Ignored(UnusableReason::Malformed)));
     }
     assert_eq!(harness.mdns.peers.len(), MAX_PEERS);
     assert_eq!(harness.mdns.ignored.len(), MAX_IGNORED);

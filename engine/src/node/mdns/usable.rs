@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use libp2p::multiaddr::Protocol;
 
 use crate::{
-    dht::{Multiaddr, Unusable, Way},
+    dht::{Multiaddr, UnusableReason, Way},
     node::transport,
 };
 
@@ -16,18 +16,18 @@ pub(super) fn usable_addresses(
     announced: &[Multiaddr],
     sender: Ipv4Addr,
     is_sender_local: bool,
-) -> Result<Vec<Multiaddr>, Unusable> {
-    let mut addresses = transport::placed(announced, sender.into());
+) -> Result<Vec<Multiaddr>, UnusableReason> {
+    let mut addresses = transport::resolve_unspecified(announced, sender.into());
     if !is_sender_local {
         addresses.retain(|address| !transport::is_loopback(address));
     }
     if addresses.is_empty() {
-        return Err(Unusable::Loopback);
+        return Err(UnusableReason::Loopback);
     }
 
-    addresses.retain(|address| Way::of(address) == Way::Spoken);
+    addresses.retain(|address| Way::from_address(address) == Way::Spoken);
     if addresses.is_empty() {
-        return Err(Unusable::NotSpoken);
+        return Err(UnusableReason::UnsupportedTransport);
     }
 
     addresses.sort_by_key(|address| address.iter().next() != Some(Protocol::Ip4(sender)));

@@ -33,9 +33,9 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::{Connection, Transport, ip_of};
+use super::{Connection, Transport, ip_address};
 use crate::{
-    dht::{Failure, peer_of, without_peer},
+    dht::{Failure, peer_id_from_address, strip_peer_id},
     node::interfaces,
 };
 
@@ -154,9 +154,9 @@ impl libp2p::Transport for DialPolicy {
     }
 
     fn dial(&mut self, address: Multiaddr, opts: DialOpts) -> Result<Self::Dial, TransportError<io::Error>> {
-        let is_here = ip_of(&address).is_some_and(interfaces::has_address);
-        let expected_peer = peer_of(&address);
-        let bare_address = without_peer(address.clone());
+        let is_here = ip_address(&address).is_some_and(interfaces::has_address);
+        let expected_peer = peer_id_from_address(&address);
+        let bare_address = strip_peer_id(address.clone());
         if let Some(expected) = expected_peer
             && let Some(found) = self.known_wrong_peer(expected, &bare_address)
         {
@@ -232,5 +232,5 @@ async fn dial_with_retries<D: Future<Output = io::Result<Connection>>>(
 }
 
 fn is_out_of_files(error: &io::Error) -> bool {
-    matches!(reason::of_chain(error), Failure::OpenFiles(_))
+    matches!(reason::from_error_chain(error), Failure::OpenFiles(_))
 }

@@ -14,21 +14,21 @@ use libp2p::{
 };
 use parking_lot::Mutex;
 
-pub(in crate::node) struct Shared<C>(Arc<Mutex<Boxed<C>>>);
+pub(in crate::node) struct SharedTransport<C>(Arc<Mutex<Boxed<C>>>);
 
-impl<C> From<Boxed<C>> for Shared<C> {
+impl<C> From<Boxed<C>> for SharedTransport<C> {
     fn from(transport: Boxed<C>) -> Self {
         Self(Arc::new(Mutex::new(transport)))
     }
 }
 
-impl<C> Clone for Shared<C> {
+impl<C> Clone for SharedTransport<C> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))
     }
 }
 
-impl<C: 'static> libp2p::Transport for Shared<C> {
+impl<C: 'static> libp2p::Transport for SharedTransport<C> {
     type Output = <Boxed<C> as libp2p::Transport>::Output;
     type Error = io::Error;
     type ListenerUpgrade = <Boxed<C> as libp2p::Transport>::ListenerUpgrade;

@@ -10,7 +10,7 @@ use serde::{
 use serde_json::{Map, Value};
 use serde_path_to_error::{Segment, Track};
 
-use super::{LineFault, VERSION, mend};
+use super::{DecodeError, VERSION, repair};
 use crate::dht::{Event, NodeEvent, Position, Timestamp, field};
 
 /// Lines with more fields than this are not repaired, because a repair may decode the line once per field. No event has
@@ -19,12 +19,12 @@ const MAX_REPAIRABLE_FIELDS: usize = 64;
 
 /// The result of decoding a line.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Read {
+pub enum DecodedLine {
     Event(Timestamp, Event),
     /// The start of a session that was written in a newer version of the format, with the number of that version.
     NewerVersion(Timestamp, Event, u64),
     /// An event from which one invalid field was dropped, with the error in that field.
-    Partial(Timestamp, Event, LineFault),
+    Partial(Timestamp, Event, DecodeError),
     /// A line that contains only derived data.
     Derived,
     /// An event that this version does not know, with its name.
@@ -58,13 +58,13 @@ struct Placed<'a> {
 
 /// A failure to decode a line as it is.
 struct StrictError {
-    fault: LineFault,
+    fault: DecodeError,
     /// The top-level field in which deserialization failed, if it is known.
     field: Option<String>,
 }
 
-impl From<LineFault> for StrictError {
-    fn from(fault: LineFault) -> Self {
+impl From<DecodeError> for StrictError {
+    fn from(fault: DecodeError) -> Self {
         Self { fault, field: None }
     }
 }
@@ -75,13 +75,13 @@ impl From<LineFault> for StrictError {
 ///
 /// # Errors
 /// Returns an error if the line cannot be decoded even after an attempt to repair it.
-pub fn read(line: &[u8]) -> Result<Read, LineFault> {
+pub fn decode_line(line: &[u8]) -> Result<DecodedLine, DecodeError> {
     decode_strict(line).or_else(|error| decode_lenient(line, error.fault))
 }
 
 /// Tries increasingly invasive repairs on a line that failed to decode with `original_fault`.
-fn decode_lenient(line: &[u8], original_fault: LineFault) -> Result<Read, LineFault> {
-    let Some(fields) = mend::parse_lenient(line).filter(|fields| fields.len() <= MAX_REPAIRABLE_FIELDS) else {
+fn decode_lenient(line: &[u8], original_fault: DecodeError) -> Result<DecodedLine, DecodeError> {
+    let Some(fields) = repair::parse_lenient(line).filter(|fields| fields.len() <= MAX_REPAIRABLE_FIELDS) else {
         return Err(original_fault);
     };
     let fault = match decode_fields(&fields) {
@@ -89,7 +89,7 @@ fn decode_lenient(line: &[u8], original_fault: LineFault) -> Result<Read, LineFa
         Err(error) => error.fault,
     };
 
-    let fields = mend::unquote_scalars(fields);
+    let fields = repair::unquote_scalars(fields);
     let failed_field = match decode_fields(&fields) {
         Ok(decoded) => return Ok(decoded),
         Err(error) => error.field,
@@ -102,32 +102,32 @@ fn decode_lenient(line: &[u8], original_fault: LineFault) -> Result<Read, LineFa
         None => fields.keys().collect(),
     };
     for name in suspects {
-        if let Some(remaining) = mend::without_field(&fields, name)
-            && let Ok(Read::Event(at, event)) = decode_fields(&remaining)
+        if let Some(remaining) = repair::without_field(&fields, name)
+            && let Ok(DecodedLine::Event(at, event)) = decode_fields(&remaining)
         {
-            return Ok(Read::Partial(at, event, fault));
+            return Ok(DecodedLine::Partial(at, event, fault));
         }
     }
 
     // Any column in `fault` refers to the repaired line, which the user never sees.
-    Err(if matches!(fault, LineFault::MissingField(_)) { fault } else { original_fault })
+    Err(if matches!(fault, DecodeError::MissingField(_)) { fault } else { original_fault })
 }
 
-fn decode_fields(fields: &Map<String, Value>) -> Result<Read, StrictError> {
+fn decode_fields(fields: &Map<String, Value>) -> Result<DecodedLine, StrictError> {
     decode_strict(Value::Object(fields.clone()).to_string().as_bytes())
 }
 
 /// Decodes a line without repairing it.
-fn decode_strict(line: &[u8]) -> Result<Read, StrictError> {
-    let line = str::from_utf8(line).map_err(|_| LineFault::NotUtf8)?;
+fn decode_strict(line: &[u8]) -> Result<DecodedLine, StrictError> {
+    let line = str::from_utf8(line).map_err(|_| DecodeError::NotUtf8)?;
     let Head { seconds, event: name, version, query, step, position } = from_json(line)?;
 
-    let at = timestamp_from_secs(seconds.ok_or_else(|| LineFault::missing_field("t"))?);
+    let at = timestamp_from_secs(seconds.ok_or_else(|| DecodeError::missing_field("t"))?);
     if name.is_empty() {
-        return Err(LineFault::missing_field("event").into());
+        return Err(DecodeError::missing_field("event").into());
     }
     if name == "command_finished" && (query.is_some() || step.is_some()) {
-        return Ok(Read::Derived);
+        return Ok(DecodedLine::Derived);
     }
 
     let position = match &*name {
@@ -140,27 +140,31 @@ fn decode_strict(line: &[u8]) -> Result<Read, StrictError> {
         register_position(line, position)?;
     }
     if name == "position" {
-        return if position.is_some() { Ok(Read::Derived) } else { Err(LineFault::missing_field("position").into()) };
+        return if position.is_some() {
+            Ok(DecodedLine::Derived)
+        } else {
+            Err(DecodeError::missing_field("position").into())
+        };
     }
 
     let Some(event) = decode_event(&name, line)? else {
-        return Ok(Read::Unknown(name.into_owned()));
+        return Ok(DecodedLine::Unknown(name.into_owned()));
     };
     let event = match (event, position) {
         (Event::Node(NodeEvent::QueryStarted { query, kind, key, cause, known }), Some(position)) => {
-            Event::Node(NodeEvent::QueryStarted { query, kind, key: key.placed_at(position), cause, known })
+            Event::Node(NodeEvent::QueryStarted { query, kind, key: key.with_position(position), cause, known })
         }
         (event, _) => event,
     };
 
     match version.as_u64() {
-        Some(version) if version > VERSION => Ok(Read::NewerVersion(at, event, version)),
-        _ => Ok(Read::Event(at, event)),
+        Some(version) if version > VERSION => Ok(DecodedLine::NewerVersion(at, event, version)),
+        _ => Ok(DecodedLine::Event(at, event)),
     }
 }
 
-fn from_json<'de, T: Deserialize<'de>>(line: &'de str) -> Result<T, LineFault> {
-    serde_json::from_str(line).map_err(|error| LineFault::from_json_error(&error, line, None))
+fn from_json<'de, T: Deserialize<'de>>(line: &'de str) -> Result<T, DecodeError> {
+    serde_json::from_str(line).map_err(|error| DecodeError::from_json_error(&error, line, None))
 }
 
 /// Converts the `t` field of a line into a timestamp.
@@ -169,19 +173,19 @@ pub(in crate::recording) fn timestamp_from_secs(seconds: f64) -> Timestamp {
     Timestamp((seconds * 1e6).round() as u64)
 }
 
-fn parse_position(value: &Value) -> Result<Position, LineFault> {
-    value.as_str().and_then(Position::of_hex).ok_or_else(|| LineFault::InvalidField {
+fn parse_position(value: &Value) -> Result<Position, DecodeError> {
+    value.as_str().and_then(Position::from_hex).ok_or_else(|| DecodeError::InvalidField {
         field: "position".to_owned(),
-        reason: format!("{} is not a text of 2 to 64 hex digits", field::shown(&value.to_string())),
+        reason: format!("{} is not a text of 2 to 64 hex digits", field::excerpt(&value.to_string())),
     })
 }
 
 /// Registers `position` as the position of the peer that `line` names.
-fn register_position(line: &str, position: &Position) -> Result<(), LineFault> {
+fn register_position(line: &str, position: &Position) -> Result<(), DecodeError> {
     let Placed { peer } = from_json(line)?;
-    field::place(&peer, position).map_err(|reason| LineFault::InvalidField {
+    field::register_position(&peer, position).map_err(|reason| DecodeError::InvalidField {
         field: "peer".to_owned(),
-        reason: format!("{} is {reason}", field::shown(&peer)),
+        reason: format!("{} is {reason}", field::excerpt(&peer)),
     })
 }
 
@@ -198,7 +202,7 @@ fn decode_variant<'de, E: Deserialize<'de>>(name: &str, line: &'de str) -> Resul
     let mut json = serde_json::Deserializer::from_str(line);
     deserialize_variant(name, &mut json).map_err(|error| {
         let field = find_failed_field::<E>(name, line);
-        StrictError { fault: LineFault::from_json_error(&error, line, field.as_deref()), field }
+        StrictError { fault: DecodeError::from_json_error(&error, line, field.as_deref()), field }
     })
 }
 

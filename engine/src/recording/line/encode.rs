@@ -5,7 +5,7 @@ use serde::Serialize;
 
 use super::{Derived, FinishedQuery};
 use crate::dht::{
-    Change, ChangeCause, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field, verdict::Code,
+    Change, ChangeCause, Event, Key, Kind, NodeEvent, Outcome, PeerId, QueryId, Timestamp, field, verdict::OutcomeCode,
 };
 
 /// Encodes events as lines, reusing a single buffer.
@@ -20,7 +20,7 @@ struct CommandFinished<'a> {
     #[serde(rename = "n")]
     command_id: u64,
     ok: bool,
-    outcome: Code,
+    outcome: OutcomeCode,
     verdict: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     query: Option<QueryId>,
@@ -35,7 +35,7 @@ struct QueryFinished<'a> {
     kind: Kind,
     key: &'a Key,
     ok: bool,
-    outcome: Code,
+    outcome: OutcomeCode,
     asked: u32,
     answered: u32,
     failed: u32,
@@ -60,11 +60,11 @@ struct RoutingChanged<'a> {
 
 impl Encoder {
     /// Encodes an event as a line. If the event completes a command, a second line with its result follows.
-    pub fn lines(&mut self, at: Timestamp, event: &Event, derived: &Derived) -> &[u8] {
+    pub fn encode(&mut self, at: Timestamp, event: &Event, derived: &Derived) -> &[u8] {
         self.buffer.clear();
         self.write_event(at, event, derived);
         if let Some(line) = CommandFinished::from_event(event, derived) {
-            self.buffer.fields(at, "command_finished", &line);
+            self.buffer.push_fields(at, "command_finished", &line);
         }
         self.buffer.bytes()
     }
@@ -79,7 +79,7 @@ impl Encoder {
                     query: *query,
                     kind: summary.kind,
                     key: &summary.key,
-                    ok: summary.outcome == Code::Ok,
+                    ok: summary.outcome == OutcomeCode::Ok,
                     outcome: summary.outcome,
                     asked: *asked,
                     answered: *answered,
@@ -87,7 +87,7 @@ impl Encoder {
                     result: outcome,
                     summary,
                 };
-                self.buffer.fields(at, "query_finished", &line);
+                self.buffer.push_fields(at, "query_finished", &line);
             }
             (Event::Node(NodeEvent::RoutingChanged(routing)), Derived::Connected(connected)) => {
                 let line = RoutingChanged {
@@ -97,10 +97,10 @@ impl Encoder {
                     change: &routing.change,
                     cause: routing.cause.as_ref(),
                 };
-                self.buffer.fields(at, "routing_changed", &line);
+                self.buffer.push_fields(at, "routing_changed", &line);
             }
-            (Event::Node(event), _) => self.buffer.node_event(at, event),
-            (event, _) => self.buffer.event(at, event),
+            (Event::Node(event), _) => self.buffer.push_node_event(at, event),
+            (event, _) => self.buffer.push_event(at, event),
         }
     }
 }
@@ -117,17 +117,17 @@ impl<'a> CommandFinished<'a> {
                 | Event::Copies { query, .. },
                 Derived::Query(summary),
             ) => Some(Self {
-                command_id: summary.command?,
-                ok: summary.outcome == Code::Ok,
+                command_id: summary.command_id?,
+                ok: summary.outcome == OutcomeCode::Ok,
                 outcome: summary.outcome,
                 verdict: &summary.verdict,
                 query: Some(*query),
                 step: None,
             }),
-            (Event::Stepped { step, .. }, Derived::Step { command, verdict }) => Some(Self {
+            (Event::Stepped { step, .. }, Derived::Step { command_id: command, verdict }) => Some(Self {
                 command_id: *command,
                 ok: true,
-                outcome: Code::Ok,
+                outcome: OutcomeCode::Ok,
                 verdict,
                 query: None,
                 step: Some(*step),

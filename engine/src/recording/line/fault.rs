@@ -2,11 +2,11 @@
 
 use serde_json::{Map, Value};
 
-use crate::dht::field::shown;
+use crate::dht::field::excerpt;
 
 /// An error that prevents a line from being decoded.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum LineFault {
+pub enum DecodeError {
     #[error("not UTF-8 text; save the file as UTF-8")]
     NotUtf8,
     /// The line is not a JSON object, or a field has the wrong type.
@@ -23,7 +23,7 @@ pub enum LineFault {
     InvalidField { field: String, reason: String },
 }
 
-impl LineFault {
+impl DecodeError {
     pub(super) fn missing_field(name: &str) -> Self {
         Self::MissingField(name.to_owned())
     }
@@ -74,7 +74,7 @@ fn field_containing(text: &str, line: &str, column: usize, failed_field: Option<
 /// Returns `true` if `value` contains, at any depth, a string that error messages display as `text`.
 fn contains_string(value: &Value, text: &str) -> bool {
     match value {
-        Value::String(string) => shown(string) == text,
+        Value::String(string) => excerpt(string) == text,
         Value::Array(items) => items.iter().any(|item| contains_string(item, text)),
         Value::Object(fields) => fields.values().any(|field| contains_string(field, text)),
         _ => false,

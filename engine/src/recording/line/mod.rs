@@ -16,14 +16,14 @@
 mod decode;
 mod encode;
 mod fault;
-mod mend;
+mod repair;
 #[cfg(test)]
 mod tests;
 
 pub(super) use decode::timestamp_from_secs;
-pub use decode::{Read, read};
+pub use decode::{DecodedLine, decode_line};
 pub use encode::Encoder;
-pub use fault::LineFault;
+pub use fault::DecodeError;
 pub use kadscope_tap::VERSION;
 
 use std::time::Duration;
@@ -33,7 +33,7 @@ use serde::Serialize;
 use crate::dht::{
     Key, Kind, PeerId,
     field::{self, is_default, millis},
-    verdict::Code,
+    verdict::OutcomeCode,
 };
 
 /// The data that the state derives from an event when it applies it.
@@ -48,7 +48,7 @@ pub enum Derived {
     /// The event is the last step of a `step` command.
     Step {
         /// The ID of the command.
-        command: u64,
+        command_id: u64,
         /// The result of the command, as a sentence.
         verdict: String,
     },
@@ -63,11 +63,11 @@ pub struct FinishedQuery {
     pub key: Key,
     /// The ID of the command that started the query.
     #[serde(skip)]
-    pub command: Option<u64>,
+    pub command_id: Option<u64>,
     #[serde(skip)]
-    pub outcome: Code,
+    pub outcome: OutcomeCode,
     #[serde(rename = "ms", with = "millis")]
-    pub lasted: Duration,
+    pub duration: Duration,
     /// The result, as a sentence.
     pub verdict: String,
     /// The highest zero-based hop that was queried, plus one.

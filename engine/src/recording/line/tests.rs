@@ -9,19 +9,20 @@ use std::{
 use fastrand::Rng;
 use proptest::{prelude::*, test_runner::RngSeed};
 
-mod every;
 #[path = "../../../../tests/suite/common/events.rs"]
 mod random;
+mod samples;
 
 use super::*;
 use crate::dht::{
-    Answer, Direction, Event, Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp, Warning, verdict::Code,
+    CommandReply, Direction, Event, Failure, NodeEvent, Phase, QueryId, Rpc, RpcKind, Timestamp, Warning,
+    verdict::OutcomeCode,
 };
-use random::RandomEvents;
+use random::RandomEventGenerator;
 
-static RANDOM_EVENTS: LazyLock<RandomEvents<Event>> = LazyLock::new(|| {
-    RandomEvents::new((1..9).map(every::peer), |line| match read(line) {
-        Ok(Read::Event(_, event)) => Some(event),
+static RANDOM_EVENTS: LazyLock<RandomEventGenerator<Event>> = LazyLock::new(|| {
+    RandomEventGenerator::new((1..9).map(samples::peer), |line| match decode_line(line) {
+        Ok(DecodedLine::Event(_, event)) => Some(event),
         _ => None,
     })
 });
@@ -35,22 +36,22 @@ const GOLDEN_PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/golden/
 /// The interval between the timestamps of consecutive events in the golden file.
 const GOLDEN_INTERVAL_MICROS: u64 = 250_131;
 
-fn read_str(line: &str) -> Result<Read, LineFault> {
-    read(line.as_bytes())
+fn read_str(line: &str) -> Result<DecodedLine, DecodeError> {
+    decode_line(line.as_bytes())
 }
 
 /// Encodes every sample event. Messages for users are replaced with `…`, because their wording may change.
 fn encode_all_events() -> String {
     let mut encoder = Encoder::default();
     let mut written = String::new();
-    for (index, (event, derived)) in (0..).zip(every::events()) {
-        let lines = encoder.lines(Timestamp(index * GOLDEN_INTERVAL_MICROS), &event, &derived);
+    for (index, (event, derived)) in (0..).zip(samples::sample_events()) {
+        let lines = encoder.encode(Timestamp(index * GOLDEN_INTERVAL_MICROS), &event, &derived);
         written.push_str(std::str::from_utf8(lines).expect("valid UTF-8"));
     }
 
     let mut sentences: Vec<_> = Failure::samples().iter().map(ToString::to_string).collect();
     sentences.extend(Warning::samples().iter().map(ToString::to_string));
-    sentences.push(every::refused().text);
+    sentences.push(samples::refused_result().text);
     for sentence in sentences.iter().filter(|sentence| *sentence != FREE_TEXT) {
         written = written.replace(&serde_json::to_string(sentence).expect("a string can be serialized"), "\"…\"");
     }
@@ -78,19 +79,19 @@ fn events_are_written_as_golden_lines() {
 fn golden_lines_are_read_as_their_events() {
     let golden = fs::read_to_string(GOLDEN_PATH).expect("the file exists");
     let mut decoded =
-        golden.lines().map(|line| read_str(line).expect(line)).filter(|decoded| *decoded != Read::Derived);
+        golden.lines().map(|line| read_str(line).expect(line)).filter(|decoded| *decoded != DecodedLine::Derived);
 
-    for (index, (event, _)) in (0..).zip(every::events()) {
+    for (index, (event, _)) in (0..).zip(samples::sample_events()) {
         let event = match event {
             Event::Notice { warning } if warning != Warning::Recorded(FREE_TEXT.to_owned()) => {
                 Event::Notice { warning: Warning::Recorded("…".to_owned()) }
             }
-            Event::CommandFinished { n, answer: Answer { failure: Some(_), .. } } => {
-                Event::CommandFinished { n, answer: Answer::failed("…") }
+            Event::CommandFinished { command_id: n, answer: CommandReply { failure: Some(_), .. } } => {
+                Event::CommandFinished { command_id: n, answer: CommandReply::failed("…") }
             }
             event => event,
         };
-        assert_eq!(decoded.next(), Some(Read::Event(Timestamp(index * GOLDEN_INTERVAL_MICROS), event)));
+        assert_eq!(decoded.next(), Some(DecodedLine::Event(Timestamp(index * GOLDEN_INTERVAL_MICROS), event)));
     }
     assert_eq!(decoded.next(), None);
 }
@@ -105,29 +106,29 @@ proptest! {
         for _ in 0..100 {
             let at = Timestamp(rng.u64(..) >> rng.u32(14..64));
             // A random event may combine fields that kadscope never writes together. One round trip normalizes it.
-            let arbitrary = RANDOM_EVENTS.any(&mut rng);
-            let normalized = read(encoder.lines(at, &arbitrary, &Derived::Nothing));
-            let Ok(Read::Event(_, event)) = &normalized else {
+            let arbitrary = RANDOM_EVENTS.generate(&mut rng);
+            let normalized = decode_line(encoder.encode(at, &arbitrary, &Derived::Nothing));
+            let Ok(DecodedLine::Event(_, event)) = &normalized else {
                 return Err(TestCaseError::fail(format!("{normalized:?}")));
             };
 
-            let line = encoder.lines(at, event, &Derived::Nothing);
-            prop_assert_eq!(&read(line), &normalized);
+            let line = encoder.encode(at, event, &Derived::Nothing);
+            prop_assert_eq!(&decode_line(line), &normalized);
             let text = std::str::from_utf8(line).expect("valid UTF-8");
-            prop_assert!(!text.trim_end().contains(crate::dht::is_hostile), "{text}");
+            prop_assert!(!text.trim_end().contains(crate::dht::is_unsafe_char), "{text}");
         }
     }
 
     #[test]
     fn arbitrary_input_does_not_panic(line: Vec<u8>, text in "\\{\"t\":[-0-9.e]{1,9},\"event\":\"[a-z_]{4,16}\"(,\"[a-z]{1,8}\":(-?[0-9]{1,30}|\"[^\"]{0,9}\"|\\[\\]|null)){0,4}\\}") {
-        let _ = read(&line);
+        let _ = decode_line(&line);
         let _ = read_str(&text);
     }
 }
 
 #[test]
 fn line_has_documented_format() {
-    let peer = every::peer(2);
+    let peer = samples::peer(2);
     let event = Event::Node(NodeEvent::Rpc(Rpc {
         direction: Direction::Out,
         kind: RpcKind::GetValue,
@@ -139,7 +140,7 @@ fn line_has_documented_format() {
         reply: None,
     }));
     let mut encoder = Encoder::default();
-    let line = encoder.lines(Timestamp(12_000_345), &event, &Derived::Nothing);
+    let line = encoder.encode(Timestamp(12_000_345), &event, &Derived::Nothing);
     let expected = format!(
         r#"{{"t":12.000345,"event":"rpc","direction":"out","kind":"GET_VALUE","phase":"answered","peer":"{peer}","key":{{"text":"greeting"}},"query":7,"closer":["{peer}"]}}"#
     );
@@ -149,15 +150,15 @@ fn line_has_documented_format() {
 #[test]
 fn unknown_parts_are_skipped() {
     let notice = |text: &str| {
-        Ok(Read::Event(Timestamp(1_500_000), Event::Notice { warning: Warning::Recorded(text.to_owned()) }))
+        Ok(DecodedLine::Event(Timestamp(1_500_000), Event::Notice { warning: Warning::Recorded(text.to_owned()) }))
     };
     assert_eq!(read_str(r#"{"new":{"a":[1,{}]},"event":"notice","text":"a","t":1.5,"x":null}"#), notice("a"));
-    assert_eq!(read_str(r#"{"t":1.5,"event":"moonrise","peer":"x"}"#), Ok(Read::Unknown("moonrise".to_owned())));
+    assert_eq!(read_str(r#"{"t":1.5,"event":"moonrise","peer":"x"}"#), Ok(DecodedLine::Unknown("moonrise".to_owned())));
 
     let newer = read_str(
         r#"{"t":0,"event":"session","version":9,"peer":"12D3KooWDpJ7As7BWAwRMfu1VU2WCqNjvq387JEYKDBj4kx6nXTN","protocol":"/p","k":20,"alpha":3,"mode":"server","nodes":0}"#,
     );
-    assert!(matches!(newer, Ok(Read::NewerVersion(_, Event::Node(NodeEvent::Session(_)), 9))), "{newer:?}");
+    assert!(matches!(newer, Ok(DecodedLine::NewerVersion(_, Event::Node(NodeEvent::Session(_)), 9))), "{newer:?}");
 }
 
 #[test]
@@ -182,18 +183,18 @@ fn errors_in_line_are_described() {
 /// `phase`, which is checked after all fields have been read.
 #[test]
 fn invalid_field_is_found_with_and_without_error_path() {
-    let peer = every::peer(2);
+    let peer = samples::peer(2);
     let read_rpc = |fields: &str| {
         read_str(&format!(r#"{{"t":1,"event":"rpc","direction":"out","kind":"GET_VALUE","peer":"{peer}",{fields}}}"#))
     };
-    let invalid = |field: &str, reason: &str| LineFault::InvalidField { field: field.into(), reason: reason.into() };
-    let Ok(Read::Event(at, event)) = read_rpc(r#""phase":"answered""#) else { panic!("the line is valid") };
+    let invalid = |field: &str, reason: &str| DecodeError::InvalidField { field: field.into(), reason: reason.into() };
+    let Ok(DecodedLine::Event(at, event)) = read_rpc(r#""phase":"answered""#) else { panic!("the line is valid") };
 
-    let expected = Read::Partial(at, event.clone(), invalid("closer", " is not a peer ID"));
+    let expected = DecodedLine::Partial(at, event.clone(), invalid("closer", " is not a peer ID"));
     assert_eq!(read_rpc(r#""phase":"answered","closer":[""]"#), Ok(expected));
 
     let result = read_rpc(r#""phase":"answered","count":"x""#);
-    assert!(matches!(&result, Ok(Read::Partial(_, partial, _)) if *partial == event), "{result:?}");
+    assert!(matches!(&result, Ok(DecodedLine::Partial(_, partial, _)) if *partial == event), "{result:?}");
 
     assert_eq!(read_rpc(r#""phase":"x""#), Err(invalid("phase", "x is not a phase of a message")));
 }
@@ -202,7 +203,7 @@ fn invalid_field_is_found_with_and_without_error_path() {
 fn warnings_and_failed_dials_have_unique_codes() {
     let mut encoder = Encoder::default();
     let mut to_json = |event: &Event| -> serde_json::Value {
-        serde_json::from_slice(encoder.lines(Timestamp(0), event, &Derived::Nothing)).expect("valid JSON")
+        serde_json::from_slice(encoder.encode(Timestamp(0), event, &Derived::Nothing)).expect("valid JSON")
     };
 
     let mut codes = BTreeSet::new();
@@ -216,20 +217,25 @@ fn warnings_and_failed_dials_have_unique_codes() {
     let failures: BTreeSet<_> = Failure::samples().iter().map(Failure::code).collect();
     assert_eq!(failures.len(), Failure::samples().len());
 
-    let line = to_json(&Event::CommandFinished { n: 1, answer: every::refused() });
+    let line = to_json(&Event::CommandFinished { command_id: 1, answer: samples::refused_result() });
     assert_eq!(line["outcome"], "failed", "{line}");
     assert_eq!(line["failure"], "refused", "{line}");
 }
 
 #[test]
 fn contradictory_outcome_is_ignored() {
-    for (outcome, ok, code) in
-        [("ok", false, Code::Failed), ("refused", true, Code::Ok), ("refused", false, Code::Refused)]
-    {
+    for (outcome, ok, code) in [
+        ("ok", false, OutcomeCode::Failed),
+        ("refused", true, OutcomeCode::Ok),
+        ("refused", false, OutcomeCode::Refused),
+    ] {
         let line =
             format!(r#"{{"t":0,"event":"command_finished","n":1,"ok":{ok},"outcome":"{outcome}","verdict":"said"}}"#);
-        let answer = Answer::new(code, "said");
-        assert_eq!(read_str(&line), Ok(Read::Event(Timestamp(0), Event::CommandFinished { n: 1, answer })));
+        let answer = CommandReply::new(code, "said");
+        assert_eq!(
+            read_str(&line),
+            Ok(DecodedLine::Event(Timestamp(0), Event::CommandFinished { command_id: 1, answer }))
+        );
     }
 }
 
@@ -251,8 +257,8 @@ fn manual_lists_every_field() {
 
     let mut written: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     let mut encoder = Encoder::default();
-    for (event, derived) in every::events() {
-        for line in encoder.lines(Timestamp(0), &event, &derived).split_inclusive(|byte| *byte == b'\n') {
+    for (event, derived) in samples::sample_events() {
+        for line in encoder.encode(Timestamp(0), &event, &derived).split_inclusive(|byte| *byte == b'\n') {
             let line: serde_json::Value = serde_json::from_slice(line).expect("valid JSON");
             let fields = written.entry(line["event"].as_str().expect("a name").to_owned()).or_default();
             collect_field_names(&line, fields);

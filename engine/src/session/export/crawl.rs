@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 
 use super::{peer_id_string, peer_id_strings, to_seconds};
 use crate::{
-    dht::{CopyMark, Failure, PeerId, is_hostile, tail},
+    dht::{CopyStatus, Failure, PeerId, is_unsafe_char, short_id},
     state::{
         DemoNetwork, State,
-        copies::{CopyRounds, Round, RoundMarks},
-        crawl::{Crawl, CrawledPeer, PeerReach},
+        copies::{CopyRounds, RoundResult, RoundSummary},
+        crawl::{Crawl, CrawledPeer, Reachability},
     },
 };
 
@@ -24,13 +24,13 @@ const CELL_SEPARATORS: [char; 6] = [',', ';', ':', '|', ' ', '"'];
 
 /// Returns the last crawl, or null if there was none.
 pub(super) fn crawl_json(state: &State, demo: &DemoNetwork) -> Value {
-    let Some(crawl) = state.crawls.last.as_deref() else { return Value::Null };
+    let Some(crawl) = state.crawls.latest.as_deref() else { return Value::Null };
     let finished = crawl.finished.as_ref();
     json!({
-        "started": to_seconds(crawl.started),
+        "started": to_seconds(crawl.started_at),
         "finished": finished.map(|(at, _)| to_seconds(*at)),
         "outcome": finished.map(|(_, summary)| summary.end),
-        "tables": crawl.plan.has_tables,
+        "tables": crawl.plan.read_tables,
         "requests": crawl.counts.requests,
         "peers": crawl.peers.iter().map(|peer| crawled_peer_json(crawl, peer, demo)).collect::<Vec<_>>(),
         "came": crawl.changes.as_ref().map(|[joined, _]| peer_id_strings(joined)),
@@ -51,50 +51,50 @@ fn crawled_peer_json(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -
         "agent": crawled.agent.map(|agent| crawl.agents.get(agent)),
         "protocols": protocols(crawl, crawled),
         "table": table,
-        "known_by": crawl.plan.has_tables.then_some(crawled.named_by),
+        "known_by": crawl.plan.read_tables.then_some(crawled.in_degree),
         "failure": crawled.failure.as_ref().map(|failure| failure.code()),
     })
 }
 
 /// Returns which peers hold each key, with full details for the last round and a summary of every round.
 pub(super) fn copies_json(state: &State) -> Vec<Value> {
-    let details_json = |round: &Round| {
+    let details_json = |round: &RoundResult| {
         json!({
             "at": to_seconds(round.at),
             "query": round.query,
-            "here": round.copies.here,
+            "here": round.copies.is_stored_locally,
             "closest": round.copies.closest.iter().map(|copy| json!({
                 "peer": peer_id_string(&copy.peer),
-                "has": copy.has,
+                "has": copy.has_record,
                 "expires_in": copy.expires_in.map(|remaining| remaining.as_secs_f64()),
                 "providers": peer_id_strings(&copy.providers),
                 "failure": copy.failure.as_ref().map(Failure::code),
             })).collect::<Vec<_>>(),
         })
     };
-    let summary_json = |round: &RoundMarks| {
-        let mark_json = |(peer, mark): &(PeerId, CopyMark)| json!({ "peer": peer_id_string(peer), "mark": mark });
+    let summary_json = |round: &RoundSummary| {
+        let mark_json = |(peer, mark): &(PeerId, CopyStatus)| json!({ "peer": peer_id_string(peer), "mark": mark });
         json!({
             "at": to_seconds(round.at),
-            "held": round.held,
-            "answering": round.answering,
+            "held": round.holder_count,
+            "answering": round.responder_count,
             "closest": round.iter().map(mark_json).collect::<Vec<_>>(),
         })
     };
     let key_json = |rounds: &CopyRounds| {
         json!({
             "key": rounds.key,
-            "what": rounds.what,
-            "last": details_json(&rounds.last),
-            "rounds": rounds.marks.iter().map(summary_json).collect::<Vec<_>>(),
+            "what": rounds.kind,
+            "last": details_json(&rounds.latest),
+            "rounds": rounds.summaries.iter().map(summary_json).collect::<Vec<_>>(),
         })
     };
-    state.copies.iter().map(key_json).collect()
+    state.copy_history.iter().map(key_json).collect()
 }
 
 /// Returns a word for whether the peer was reached, or "walker" for the node that ran the crawl.
 fn reach_label(crawl: &Crawl, crawled: &CrawledPeer) -> &'static str {
-    if crawled.peer == crawl.me { "walker" } else { crawled.reach.word() }
+    if crawled.peer == crawl.local_peer { "walker" } else { crawled.reachability.word() }
 }
 
 fn protocols<'a>(crawl: &'a Crawl, crawled: &CrawledPeer) -> Vec<&'a str> {
@@ -117,7 +117,7 @@ fn csv_row(crawl: &Crawl, crawled: &CrawledPeer, demo: &DemoNetwork) -> [String;
         crawled.agent.map(|agent| crawl.agents.get(agent).to_owned()).unwrap_or_default(),
         protocols(crawl, crawled).join(" "),
         crawled.table.as_ref().map(|table| table.len().to_string()).unwrap_or_default(),
-        if crawl.plan.has_tables { crawled.named_by.to_string() } else { String::new() },
+        if crawl.plan.read_tables { crawled.in_degree.to_string() } else { String::new() },
         crawled.failure.as_ref().map(|failure| failure.code().to_owned()).unwrap_or_default(),
     ]
 }
@@ -146,8 +146,8 @@ fn escape_formulas(field: &str) -> String {
         if may_start_cell && FORMULA_PREFIXES.contains(&c) {
             escaped.push('\'');
         }
-        escaped.push(if is_hostile(c) { char::REPLACEMENT_CHARACTER } else { c });
-        may_start_cell = CELL_SEPARATORS.contains(&c) || is_hostile(c);
+        escaped.push(if is_unsafe_char(c) { char::REPLACEMENT_CHARACTER } else { c });
+        may_start_cell = CELL_SEPARATORS.contains(&c) || is_unsafe_char(c);
     }
     escaped
 }
@@ -156,8 +156,8 @@ fn escape_formulas(field: &str) -> String {
 pub(super) fn format_dot(crawl: &Crawl, demo: &DemoNetwork) -> String {
     let mut graph = "digraph {\n".to_owned();
     for (index, crawled) in crawl.peers.iter().enumerate() {
-        let name = demo.name(&crawled.peer).unwrap_or_else(|| tail(&crawled.peer));
-        let style = if crawled.reach == PeerReach::Unreached { ", style=dashed" } else { "" };
+        let name = demo.name(&crawled.peer).unwrap_or_else(|| short_id(&crawled.peer));
+        let style = if crawled.reachability == Reachability::Unreachable { ", style=dashed" } else { "" };
         let _ = writeln!(graph, "  p{index} [label=\"{name}\", tooltip=\"{}\"{style}];", crawled.peer);
     }
     for (index, crawled) in crawl.peers.iter().enumerate() {

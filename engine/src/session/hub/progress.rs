@@ -4,30 +4,33 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use tokio::sync::mpsc;
 
-use super::turns::KeyQueue;
+use super::key_queue::KeyQueue;
 use crate::{
     command::NodeCommand,
-    dht::{Answer, Cause, Detail, Event, Key, Kind, Multiaddr, NodeEvent, PeerId, QueryId, Warning, verdict::Code},
-    node::LARGE,
+    dht::{
+        Cause, CommandReply, Event, Key, Kind, Multiaddr, NodeEvent, PeerId, QueryId, ReplyDetail, Warning,
+        verdict::OutcomeCode,
+    },
+    node::LARGE_VALUE_THRESHOLD,
     recording::line::{Derived, FinishedQuery},
-    state::{Lookup, Query, State, Status, notices::What},
+    state::{Lookup, PeerStatus, Query, State, notices::NoticeKind},
 };
 
 /// The result of a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct CommandOutcome {
-    pub n: u64,
-    pub code: Code,
-    pub what: What,
+    pub command_id: u64,
+    pub code: OutcomeCode,
+    pub notice: NoticeKind,
     pub values: Vec<Vec<u8>>,
     /// The peers that `closest`, `providers` or `table` returned, with their addresses.
     pub peers: Vec<(PeerId, Vec<Multiaddr>)>,
 }
 
 impl CommandOutcome {
-    fn from_answer(command_id: u64, answer: &Answer) -> Self {
-        let what = What::Answered(answer.clone());
-        Self { n: command_id, code: answer.code, what, values: Vec::new(), peers: Vec::new() }
+    fn from_answer(command_id: u64, answer: &CommandReply) -> Self {
+        let what = NoticeKind::CommandResult(answer.clone());
+        Self { command_id, code: answer.code, notice: what, values: Vec::new(), peers: Vec::new() }
     }
 }
 
@@ -96,7 +99,7 @@ impl CommandTracker {
         match command {
             NodeCommand::Put { key, value, in_region } => {
                 self.pending_put = Some(PendingPut { command_id, key: key.clone() });
-                if value.len() > LARGE {
+                if value.len() > LARGE_VALUE_THRESHOLD {
                     self.pending_work.insert((command_id, PendingWork::ReadBack));
                 }
                 if *in_region {
@@ -115,7 +118,7 @@ impl CommandTracker {
         match event {
             Event::Node(NodeEvent::RoutingChanged(change)) => {
                 let peer = state.peers.get(&change.peer);
-                return Derived::Connected(peer.is_some_and(|peer| peer.status == Status::Connected));
+                return Derived::Connected(peer.is_some_and(|peer| peer.status == PeerStatus::Connected));
             }
             Event::Notice { warning } => {
                 if let Some(sender) = &self.warnings_tx {
@@ -123,7 +126,7 @@ impl CommandTracker {
                     let _ = sender.send(warning.clone());
                 }
             }
-            Event::CommandFinished { n: command_id, answer } => self.on_command_finished(*command_id, answer, state),
+            Event::CommandFinished { command_id, answer } => self.on_command_finished(*command_id, answer, state),
             Event::Node(NodeEvent::QueryStarted { query, cause: Cause::Command(command_id), .. }) => {
                 self.command_ids.insert(*query, *command_id);
                 self.pending_put.take_if(|put| put.command_id == *command_id);
@@ -143,7 +146,9 @@ impl CommandTracker {
                     return self.on_query_result(query, event, state);
                 }
             }
-            Event::Stepped { step, asks } => return self.on_step(*step, &state.asked_in(*step, asks), state),
+            Event::Stepped { step, queried_peers: asks } => {
+                return self.on_step(*step, &state.user_query_recipients(*step, asks), state);
+            }
             Event::Paused => self.queue.on_paused(),
             Event::Resumed => self.on_resumed(),
             Event::Looking { .. } => self.queue.flush(),
@@ -153,14 +158,14 @@ impl CommandTracker {
         Derived::Nothing
     }
 
-    fn on_command_finished(&mut self, command_id: u64, answer: &Answer, state: &State) {
+    fn on_command_finished(&mut self, command_id: u64, answer: &CommandReply, state: &State) {
         // A command that ends this way has made no steps and stored nothing.
         self.pending_steps.retain(|steps| steps.command_id != command_id);
         self.cancel_pending_work(command_id);
         self.pending_put.take_if(|put| put.command_id == command_id);
 
         let mut outcome = CommandOutcome::from_answer(command_id, answer);
-        if let Some(Detail::TableRead(peer)) = &answer.detail {
+        if let Some(ReplyDetail::TableRead(peer)) = &answer.detail {
             outcome.peers = remote_table_entries(peer, state);
         }
         self.emit_outcome(outcome);
@@ -169,7 +174,7 @@ impl CommandTracker {
     fn on_resumed(&mut self) {
         self.queue.on_resumed();
         for steps in std::mem::take(&mut self.pending_steps) {
-            let answer = Answer::ok("resumed before all steps were made");
+            let answer = CommandReply::ok("resumed before all steps were made");
             self.emit_outcome(CommandOutcome::from_answer(steps.command_id, &answer));
         }
     }
@@ -178,17 +183,23 @@ impl CommandTracker {
     fn on_step(&mut self, step: u64, asked: &[PeerId], state: &State) -> Derived {
         let Some(steps) = self.pending_steps.front_mut() else { return Derived::Nothing };
         steps.remaining = steps.remaining.saturating_sub(1);
-        if steps.remaining > 0 && state.queries.in_flight() > 0 {
+        if steps.remaining > 0 && state.queries.running_count() > 0 {
             return Derived::Nothing;
         }
         let command_id = steps.command_id;
         self.pending_steps.pop_front();
 
-        let what = What::Stepped { step, asked: asked.len() };
-        let verdict = what.said();
+        let what = NoticeKind::Stepped { step, request_count: asked.len() };
+        let verdict = what.text();
         let peers = asked.iter().map(|peer| (*peer, Vec::new())).collect();
-        self.emit_outcome(CommandOutcome { n: command_id, code: Code::Ok, what, values: Vec::new(), peers });
-        Derived::Step { command: command_id, verdict }
+        self.emit_outcome(CommandOutcome {
+            command_id,
+            code: OutcomeCode::Ok,
+            notice: what,
+            values: Vec::new(),
+            peers,
+        });
+        Derived::Step { command_id, verdict }
     }
 
     /// Handles the end of a query, or of work that follows it.
@@ -202,30 +213,30 @@ impl CommandTracker {
             }
         }
 
-        let code = query.verdict.as_ref().map_or(Code::Failed, |verdict| verdict.code);
-        let what = query.ended();
-        let verdict = what.as_ref().map(What::said).unwrap_or_default();
+        let code = query.verdict.as_ref().map_or(OutcomeCode::Failed, |verdict| verdict.code);
+        let what = query.result_notice();
+        let verdict = what.as_ref().map(NoticeKind::text).unwrap_or_default();
         let values: Vec<_> = query.values.iter().map(|(value, _)| value.clone()).collect();
         if let Some(command_id) = finished_command
             && let Some(what) = what
         {
             let peers = found_peers(query, state);
-            self.emit_outcome(CommandOutcome { n: command_id, code, what, values: values.clone(), peers });
+            self.emit_outcome(CommandOutcome { command_id, code, notice: what, values: values.clone(), peers });
         }
 
         Derived::Query(Box::new(FinishedQuery {
             kind: query.kind,
             key: query.key.clone(),
-            command: finished_command,
+            command_id: finished_command,
             outcome: code,
             verdict,
             rounds: query.lookups.iter().map(Lookup::rounds).max().unwrap_or(0),
-            lasted: query.finished.unwrap_or(query.started).since(query.started),
-            stored: query.stored.iter().copied().collect(),
+            duration: query.finished.unwrap_or(query.started).since(query.started),
+            stored: query.stored_at.iter().copied().collect(),
             values,
             providers: query.providers.iter().copied().collect(),
-            more_providers: query.more_providers,
-            without_address: query.without_address,
+            more_providers: query.dropped_providers,
+            without_address: query.providers_without_address,
         }))
     }
 
@@ -260,7 +271,7 @@ impl CommandTracker {
 
     /// Releases the next command on the same key, then reports the outcome.
     fn emit_outcome(&mut self, outcome: CommandOutcome) {
-        self.queue.on_finished(outcome.n);
+        self.queue.on_finished(outcome.command_id);
         self.emit(Progress::Ended(Box::new(outcome)));
     }
 
@@ -277,7 +288,7 @@ fn found_peers(query: &Query, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
     let with_addresses = |peer: &PeerId| {
         let addresses = match state.peers.get(peer) {
             Some(known) => known.addresses.clone(),
-            None if *peer == state.session.peer => state.listening.clone(),
+            None if *peer == state.session.peer => state.listen_addresses.clone(),
             None => Vec::new(),
         };
         (*peer, addresses)
@@ -292,6 +303,6 @@ fn found_peers(query: &Query, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
 
 /// Returns the entries of a peer's routing table, as last read.
 fn remote_table_entries(peer: &PeerId, state: &State) -> Vec<(PeerId, Vec<Multiaddr>)> {
-    let entries = state.tables.of(peer).into_iter().flat_map(|read| read.table.entries());
+    let entries = state.remote_tables.get(peer).into_iter().flat_map(|read| read.table.entries());
     entries.map(|entry| (entry.peer, entry.addresses.clone())).collect()
 }

@@ -7,7 +7,7 @@ use std::{collections::VecDeque, time::Duration};
 
 use crate::{
     dht::{Event, NodeEvent, PeerId, Phase, Rpc, Timestamp},
-    recording::{TapeEntry, line::Derived},
+    recording::{RecordingEntry, line::Derived},
 };
 
 /// How long events are retained.
@@ -36,7 +36,7 @@ struct Segment {
     snapshot_bytes: usize,
     peer: PeerId,
     /// The events after the snapshot, in chunks of [`EVENTS_PER_CHUNK`].
-    chunks: Vec<Vec<TapeEntry>>,
+    chunks: Vec<Vec<RecordingEntry>>,
     event_bytes: usize,
 }
 
@@ -81,7 +81,7 @@ impl RecentEvents {
         let Some(segment) = self.segments.back_mut() else { return };
         segment.event_bytes += estimate_size(&event);
 
-        let entry = TapeEntry::Event { peer, at, event, derived };
+        let entry = RecordingEntry::Event { peer, at, event, derived };
         match segment.chunks.last_mut() {
             Some(chunk) if chunk.len() < EVENTS_PER_CHUNK => chunk.push(entry),
             _ => {
@@ -95,7 +95,7 @@ impl RecentEvents {
     /// Returns the snapshot of the segment that contains `time`, followed by all later events.
     ///
     /// Starts at the oldest segment if `time` is no longer retained.
-    pub(super) fn since(&self, time: Timestamp) -> Vec<TapeEntry> {
+    pub(super) fn since(&self, time: Timestamp) -> Vec<RecordingEntry> {
         let first_index = self.segments.iter().rposition(|segment| segment.start <= time).unwrap_or(0);
         let Some(first) = self.segments.get(first_index) else { return Vec::new() };
 
@@ -114,8 +114,8 @@ pub(super) fn snapshot_entries(
     peer: PeerId,
     at: Timestamp,
     events: impl IntoIterator<Item = Event>,
-) -> impl Iterator<Item = TapeEntry> {
-    events.into_iter().map(move |event| TapeEntry::Event { peer, at, event, derived: Derived::Nothing })
+) -> impl Iterator<Item = RecordingEntry> {
+    events.into_iter().map(move |event| RecordingEntry::Event { peer, at, event, derived: Derived::Nothing })
 }
 
 /// Returns the approximate size of an event in bytes.
@@ -134,7 +134,7 @@ fn estimate_size(event: &Event) -> usize {
             // The estimate includes the derived data.
             ITEM_BYTES * (4 + 2 * outcome.closest.len() + outcome.unconfirmed.len())
         }
-        Event::StoreChecked { held, .. } => ITEM_BYTES * held.len(),
+        Event::StoreChecked { checks: held, .. } => ITEM_BYTES * held.len(),
         Event::Node(NodeEvent::RecordFound { value, .. }) => value.len(),
         Event::Truth { truth, .. } => ITEM_BYTES * (truth.closest.len() + truth.holders.len() + truth.guests.len()),
         Event::Mdns(report) => {
@@ -155,7 +155,7 @@ fn estimate_size(event: &Event) -> usize {
         Event::Command { line, .. } => line.len(),
         _ => ITEM_BYTES,
     };
-    size_of::<TapeEntry>() + heap_bytes
+    size_of::<RecordingEntry>() + heap_bytes
 }
 
 #[cfg(test)]
@@ -174,15 +174,15 @@ mod tests {
             if recent.needs_new_segment(at) {
                 recent.start_segment(peer, at, vec![Event::Paused]);
             }
-            recent.push(peer, at, Event::Command { n: second, line: line.to_owned() }, Derived::Nothing);
+            recent.push(peer, at, Event::Command { command_id: second, line: line.to_owned() }, Derived::Nothing);
         }
     }
 
-    fn command_ids(entries: &[TapeEntry]) -> Vec<u64> {
+    fn command_ids(entries: &[RecordingEntry]) -> Vec<u64> {
         entries
             .iter()
             .filter_map(|entry| match entry {
-                TapeEntry::Event { event: Event::Command { n: command_id, .. }, .. } => Some(*command_id),
+                RecordingEntry::Event { event: Event::Command { command_id, .. }, .. } => Some(*command_id),
                 _ => None,
             })
             .collect()
@@ -195,7 +195,7 @@ mod tests {
 
         push_commands(&mut recent, 0..1_000, "get a");
         let entries = recent.since(Timestamp(0));
-        assert!(matches!(entries[0], TapeEntry::Event { event: Event::Paused, .. }));
+        assert!(matches!(entries[0], RecordingEntry::Event { event: Event::Paused, .. }));
 
         let retained = command_ids(&entries);
         let oldest = retained[0];
@@ -211,7 +211,7 @@ mod tests {
     #[test]
     fn large_snapshot_does_not_start_more_segments() {
         let peer = test_peer();
-        let large_snapshot = || vec![Event::Command { n: 0, line: "x".repeat(MAX_BYTES) }];
+        let large_snapshot = || vec![Event::Command { command_id: 0, line: "x".repeat(MAX_BYTES) }];
         let mut recent = RecentEvents::default();
         let mut segments_started = 0;
 

@@ -11,21 +11,21 @@ use std::{
 use parking_lot::MutexGuard;
 
 use super::{
-    super::program::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},
-    Beginning, Event, Hub, Out, STALL_TIMEOUT, Subscribers, Tape, TapeEntry, WriteError,
+    super::file_commands::{NOT_RECORDING_MESSAGE, already_recording_message, recording_result, write_error_message},
+    Event, Hub, Preamble, RecordingEntry, RecordingOutput, RecordingWriter, STALL_TIMEOUT, Subscribers, WriteError,
     recent::snapshot_entries,
     snapshot,
 };
 use crate::{
     dht::{NodeRoles, Timestamp, Warning},
-    recording::{RecordedFile, damaged},
+    recording::{RecordingFile, damaged_tail_path},
     state::State,
 };
 
 /// The settings of a recording that starts with the session.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct RecordTo {
-    pub file: PathBuf,
+pub struct RecordingOptions {
+    pub path: PathBuf,
     /// Limit on the combined size of the file and its rotated predecessor, `FILE.1`.
     pub max_bytes: Option<u64>,
 }
@@ -33,7 +33,7 @@ pub struct RecordTo {
 /// A recording in progress.
 pub(super) struct Recording {
     pub(super) path: PathBuf,
-    pub(super) tape: Tape,
+    pub(super) tape: RecordingWriter,
 }
 
 impl Hub {
@@ -42,7 +42,7 @@ impl Hub {
         let (subscribers, beginning) = self.lock_with_beginning(Some(self.now().before(period)));
         // Encoding is slow, and must not block new events.
         drop(subscribers);
-        beginning.text()
+        beginning.into_text()
     }
 
     /// Starts to append events to a file.
@@ -53,19 +53,19 @@ impl Hub {
     ///
     /// # Errors
     /// Returns a message that explains why the recording cannot be started.
-    pub fn record(&self, path: &Path, period: Option<Duration>, max_bytes: Option<u64>) -> Result<(), String> {
+    pub fn start_recording(&self, path: &Path, period: Option<Duration>, max_bytes: Option<u64>) -> Result<(), String> {
         // The previous recording may still be writing to the same file.
         let closing_recording = self.subscribers().closing_recording.take();
         if let Some(thread) = closing_recording {
             let _ = thread.join();
         }
-        if let Some(current_path) = self.recording() {
+        if let Some(current_path) = self.recording_path() {
             return Err(already_recording_message(&current_path));
         }
 
         // Opening a pipe blocks until it has a reader, so the file is opened before the lock is taken.
         let describe_error = |error: io::Error| write_error_message("record", path, &error);
-        let file = RecordedFile::open(path, max_bytes).map_err(describe_error)?;
+        let file = RecordingFile::open(path, max_bytes).map_err(describe_error)?;
         let on_error = {
             let hub = self.clone();
             let path = path.to_owned();
@@ -74,7 +74,7 @@ impl Hub {
 
         let since = period.map(|period| self.now().before(period));
         let (mut subscribers, beginning) = self.lock_with_beginning(since);
-        let tape = Tape::new(Out::File(file), beginning, on_error).map_err(describe_error)?;
+        let tape = RecordingWriter::new(RecordingOutput::File(file), beginning, on_error).map_err(describe_error)?;
         subscribers.recording = Some(Recording { path: path.to_owned(), tape });
         Ok(())
     }
@@ -82,12 +82,12 @@ impl Hub {
     fn on_write_error(&self, path: &Path, error: WriteError) {
         let file = path.display().to_string();
         match error {
-            WriteError::NeedsSnapshot(since) => self.renew_recording(since),
+            WriteError::NeedsSnapshot(since) => self.rotate_recording(since),
             WriteError::Damaged(bytes) => {
-                let moved_to = damaged(path).display().to_string();
-                self.say(Event::Notice { warning: Warning::DamagedEnd { file, bytes, moved_to } });
+                let moved_to = damaged_tail_path(path).display().to_string();
+                self.emit(Event::Notice { warning: Warning::DamagedEnd { file, bytes, moved_to } });
             }
-            WriteError::NoLocks => self.say(Event::Notice { warning: Warning::NoLocks { file } }),
+            WriteError::NoLocks => self.emit(Event::Notice { warning: Warning::NoLocks { file } }),
             WriteError::Overflow(lines) => self.on_events_lost(path, Warning::LinesLost { lines, file }),
             WriteError::ReaderClosed => self.on_events_lost(path, Warning::NoReader { file }),
             WriteError::FileDeleted => self.on_events_lost(path, Warning::FileDeleted { file }),
@@ -107,13 +107,13 @@ impl Hub {
         }
         drop(subscribers);
 
-        self.say(Event::Notice { warning });
+        self.emit(Event::Notice { warning });
     }
 
     /// Continues the recording in a new file if the current one was moved or truncated, or is full.
     ///
     /// The new file begins with the retained events after `since`, or else with a snapshot of the current state.
-    pub fn renew_recording(&self, since: Option<Timestamp>) {
+    pub fn rotate_recording(&self, since: Option<Timestamp>) {
         if self.subscribers().recording.is_none() {
             return;
         }
@@ -123,14 +123,14 @@ impl Hub {
             && let Some(recording) = &subscribers.recording
         {
             // If the writer is too busy to accept the snapshot, it requests another one.
-            recording.tape.write(TapeEntry::Snapshot(beginning));
+            recording.tape.write(RecordingEntry::Snapshot(beginning));
         }
     }
 
     /// Locks the subscribers, and collects the retained events after `since` or else a snapshot of the current state.
     ///
     /// No event is emitted while the returned guard is held.
-    fn lock_with_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Beginning) {
+    fn lock_with_beginning(&self, since: Option<Timestamp>) -> (MutexGuard<'_, Subscribers>, Preamble) {
         // As in `deliver`, the state must be locked before the subscribers.
         let node = self.observed_node();
         let observed = node.as_ref().map(|node| (node.peer, node.state.borrow()));
@@ -155,14 +155,14 @@ impl Hub {
         if **demo.roles() != NodeRoles::default() {
             events.push(Event::NodeRoles(Arc::clone(demo.roles())));
         }
-        for (peer, guest) in demo.guests.iter().filter(|(_, guest)| !guest.is_gone) {
+        for (peer, guest) in demo.guests.iter().filter(|(_, guest)| !guest.is_unreachable) {
             events.push(Event::GuestJoined { peer: *peer, address: guest.address.clone() });
         }
         events
     }
 
     /// Returns the path of the recording in progress, if any.
-    pub fn recording(&self) -> Option<PathBuf> {
+    pub fn recording_path(&self) -> Option<PathBuf> {
         self.subscribers().recording.as_ref().map(|recording| recording.path.clone())
     }
 

@@ -6,8 +6,8 @@ use super::*;
 use crate::{
     command::{Command, NodeCommand},
     dht::{Cause, Key, Kind, Outcome, QueryId, SessionInfo},
-    node::LARGE,
-    session::{Commands, Inbox},
+    node::LARGE_VALUE_THRESHOLD,
+    session::{CommandSender, CommandTarget},
 };
 
 /// A writer whose clones share one buffer.
@@ -26,11 +26,11 @@ impl io::Write for SharedBuffer {
 }
 
 fn new_hub() -> Hub {
-    Hub::of_nothing(Arc::new(Timestamp::default))
+    Hub::without_network(Arc::new(Timestamp::default))
 }
 
 fn new_state(peer: PeerId) -> watch::Sender<Arc<State>> {
-    watch::Sender::new(Arc::new(State::new(SessionInfo::of(peer))))
+    watch::Sender::new(Arc::new(State::new(SessionInfo::new(peer))))
 }
 
 #[test]
@@ -41,9 +41,9 @@ fn json_output_and_recording_end_with_same_event() {
     let output = SharedBuffer::default();
     let peer = PeerId::random();
     let state = new_state(peer);
-    hub.write_lines(output.clone(), |error| panic!("{error:?}")).expect("the writer starts");
-    hub.record(&path, None, None).expect("the recording starts");
-    hub.deliver(peer, &state, Event::Node(NodeEvent::Session(SessionInfo::of(peer))));
+    hub.start_json_output(output.clone(), |error| panic!("{error:?}")).expect("the writer starts");
+    hub.start_recording(&path, None, None).expect("the recording starts");
+    hub.deliver(peer, &state, Event::Node(NodeEvent::Session(SessionInfo::new(peer))));
 
     // Another thread keeps emitting events while the hub finishes.
     let should_stop = AtomicBool::new(false);
@@ -65,7 +65,7 @@ fn json_output_and_recording_end_with_same_event() {
         first_event_sent.wait();
         let report = hub.finish(Duration::from_secs(60));
         should_stop.store(true, Relaxed);
-        assert_eq!(report, Finish { is_printed: true, missing: None });
+        assert_eq!(report, ShutdownReport { is_output_complete: true, recording_warning: None });
     });
 
     let printed = output.0.lock().clone();
@@ -79,12 +79,12 @@ fn json_output_and_recording_end_with_same_event() {
 fn refused_command_gets_no_id() {
     let (orders_tx, mut orders_rx) = mpsc::channel(1);
     let hub = new_hub();
-    let mut commands = Commands::new(Inbox::Node(orders_tx), hub.clone());
+    let mut commands = CommandSender::new(CommandTarget::Node(orders_tx), hub.clone());
     // Subscribe as a script would.
-    let _progress = hub.progress();
+    let _progress = hub.subscribe_progress();
     let pending_ids =
         || -> Vec<_> { hub.subscribers().tracker.pending_steps.iter().map(|steps| steps.command_id).collect() };
-    let mut submit_step = || commands.give("step".to_owned(), Command::Node(NodeCommand::Step { steps: 1 }));
+    let mut submit_step = || commands.submit("step".to_owned(), Command::Node(NodeCommand::Step { steps: 1 }));
 
     assert_eq!(submit_step(), Ok(1));
     assert_eq!(submit_step(), Err("the node is busy and did not run this command: step".to_owned()));
@@ -101,7 +101,8 @@ fn refused_command_gets_no_id() {
 fn put_finishes_after_its_last_event() {
     const COMMAND_ID: u64 = 7;
 
-    let large_put = NodeCommand::Put { key: Key::new("k"), value: vec![0; LARGE + 1], in_region: false };
+    let large_put =
+        NodeCommand::Put { key: Key::new("k"), value: vec![0; LARGE_VALUE_THRESHOLD + 1], in_region: false };
     let small_put = NodeCommand::Put { key: Key::new("k"), value: vec![0], in_region: false };
     let query = QueryId(1);
     let finished = |outcome| Event::Node(NodeEvent::QueryFinished { query, asked: 1, answered: 1, failed: 0, outcome });
@@ -109,7 +110,7 @@ fn put_finishes_after_its_last_event() {
     let unconfirmed = || finished(Outcome { unconfirmed: vec![PeerId::random()], ..Outcome::default() });
     let unseen = || finished(Outcome { unseen: true, ..Outcome::default() });
     let read_back = || Event::ReadBack { query, holders: 1 };
-    let checked = || Event::StoreChecked { query, held: Vec::new() };
+    let checked = || Event::StoreChecked { query, checks: Vec::new() };
 
     for (command, events) in [
         (&small_put, vec![confirmed()]),
@@ -123,7 +124,7 @@ fn put_finishes_after_its_last_event() {
         let hub = new_hub();
         let peer = PeerId::random();
         let state = new_state(peer);
-        let mut progress = hub.progress();
+        let mut progress = hub.subscribe_progress();
         hub.subscribers().tracker.track(COMMAND_ID, command);
 
         let cause = Cause::Command(COMMAND_ID);
@@ -135,7 +136,8 @@ fn put_finishes_after_its_last_event() {
         for (index, event) in events.into_iter().enumerate() {
             assert!(progress.try_recv().is_err(), "unexpected progress before event {index}");
             hub.deliver(peer, &state, event);
-            let is_finished = matches!(progress.try_recv(), Ok(Progress::Ended(outcome)) if outcome.n == COMMAND_ID);
+            let is_finished =
+                matches!(progress.try_recv(), Ok(Progress::Ended(outcome)) if outcome.command_id == COMMAND_ID);
             assert_eq!(is_finished, index == last_index, "after event {index}");
         }
     }
@@ -147,12 +149,13 @@ fn command_starts_only_when_node_reports_it() {
     let peer = PeerId::random();
     let state = new_state(peer);
     let (orders_tx, _orders_rx) = mpsc::channel(1);
-    let mut commands = Commands::new(Inbox::Node(orders_tx), hub.clone());
-    assert!(commands.has_last_command_begun(), "there is no command to wait for");
+    let mut commands = CommandSender::new(CommandTarget::Node(orders_tx), hub.clone());
+    assert!(commands.has_last_command_started(), "there is no command to wait for");
 
-    let command_id = commands.give("pause".to_owned(), Command::Node(NodeCommand::Pause)).expect("the inbox has room");
-    assert!(!commands.has_last_command_begun());
+    let command_id =
+        commands.submit("pause".to_owned(), Command::Node(NodeCommand::Pause)).expect("the inbox has room");
+    assert!(!commands.has_last_command_started());
 
-    hub.deliver(peer, &state, Event::Command { n: command_id, line: "pause".to_owned() });
-    assert!(commands.has_last_command_begun());
+    hub.deliver(peer, &state, Event::Command { command_id, line: "pause".to_owned() });
+    assert!(commands.has_last_command_started());
 }

@@ -15,12 +15,12 @@ use parking_lot::Mutex;
 
 #[cfg(unix)]
 use super::instances::{format_attach_commands, other_instances};
-use super::{Place, ViewerId, write_line};
+use super::{AttachTarget, ViewerId, write_line};
 use crate::{
-    dht::{Event, NodeEvent, cut, system, visible},
+    dht::{Event, NodeEvent, describe_io_error, escape_unsafe_chars, truncate_chars},
     recording::{
-        Unreadable,
-        line::{self, Read},
+        OpenError,
+        line::{self, DecodedLine},
     },
 };
 
@@ -64,14 +64,14 @@ impl ChildProcess {
 
         // Another process may have inherited the pipe and keep it open, so the thread cannot be joined.
         wait_briefly_until(|| self.stderr_reader.is_finished());
-        let last_error_line = visible(self.last_error_line.lock().trim());
+        let last_error_line = escape_unsafe_chars(self.last_error_line.lock().trim());
         if !last_error_line.is_empty() {
             return last_error_line;
         }
 
         match status {
             Ok(status) => status.to_string(),
-            Err(error) => system(&error),
+            Err(error) => describe_io_error(&error),
         }
     }
 }
@@ -94,10 +94,10 @@ fn wait_briefly_until(mut condition: impl FnMut() -> bool) {
 
 impl Connection {
     /// Connects, sends the viewer's ID if there is one, and waits for the first event.
-    pub(super) fn open(place: &Place, viewer_id: Option<&ViewerId>) -> Result<Self, Unreadable> {
+    pub(super) fn open(place: &AttachTarget, viewer_id: Option<&ViewerId>) -> Result<Self, OpenError> {
         let mut connection = match place {
-            Place::Socket(path) => connect_socket(path)?,
-            Place::Command(command_line) => spawn_child(command_line)?,
+            AttachTarget::Socket(path) => connect_socket(path)?,
+            AttachTarget::Command(command_line) => spawn_child(command_line)?,
         };
         if let Some(viewer_id) = viewer_id
             && let Some(writer) = &mut connection.writer
@@ -125,7 +125,7 @@ impl Connection {
     }
 
     /// Skips any banner, and reads the first event into `first_line`.
-    fn read_first_event(&mut self) -> Result<(), Unreadable> {
+    fn read_first_event(&mut self) -> Result<(), OpenError> {
         let mut last_banner_line = String::new();
         let mut remaining_bytes = MAX_BANNER_BYTES;
         loop {
@@ -136,7 +136,7 @@ impl Connection {
                 let reason = self.close();
                 let message =
                     if last_banner_line.is_empty() { reason } else { format!("{reason}: {last_banner_line}") };
-                return Err(Unreadable::Silent(message));
+                return Err(OpenError::ClosedBeforeFirstLine(message));
             }
 
             // A shell may have printed an escape sequence that sets the terminal title, with no newline after it.
@@ -144,21 +144,21 @@ impl Connection {
                 self.first_line.drain(..start);
             }
 
-            match line::read(&self.first_line) {
-                Ok(Read::Event(_, Event::Node(NodeEvent::Session(session)))) => {
+            match line::decode_line(&self.first_line) {
+                Ok(DecodedLine::Event(_, Event::Node(NodeEvent::Session(session)))) => {
                     self.host_program = session.program;
                     return Ok(());
                 }
                 Ok(_) => return Ok(()),
                 Err(error) if self.first_line.trim_ascii_start().starts_with(b"{") => {
-                    return Err(Unreadable::Other(error));
+                    return Err(OpenError::InvalidFirstLine(error));
                 }
                 // A line that does not look like JSON is part of the banner.
                 Err(_) => {
                     remaining_bytes -= length as u64;
                     let text = String::from_utf8_lossy(&self.first_line);
                     if !text.trim().is_empty() {
-                        last_banner_line = cut(&visible(text.trim()), MAX_QUOTED_BANNER_CHARS);
+                        last_banner_line = truncate_chars(&escape_unsafe_chars(text.trim()), MAX_QUOTED_BANNER_CHARS);
                     }
                 }
             }
@@ -176,7 +176,7 @@ impl Connection {
 }
 
 #[cfg(unix)]
-fn connect_socket(path: &Path) -> Result<Connection, Unreadable> {
+fn connect_socket(path: &Path) -> Result<Connection, OpenError> {
     let stream = std::os::unix::net::UnixStream::connect(path).map_err(|error| diagnose_connect_error(path, error))?;
     let writer = stream.try_clone()?;
     Ok(Connection::new(stream, writer, None))
@@ -189,17 +189,17 @@ fn connect_socket(_: &Path) -> Result<Connection, Unreadable> {
 
 /// Returns the most helpful explanation of a failure to connect to a socket.
 #[cfg(unix)]
-fn diagnose_connect_error(path: &Path, error: io::Error) -> Unreadable {
+fn diagnose_connect_error(path: &Path, error: io::Error) -> OpenError {
     let others = other_instances(path);
     if !others.is_empty() {
-        return Unreadable::OtherInstances(format_attach_commands(&others));
+        return OpenError::OtherInstances(format_attach_commands(&others));
     }
     if error.kind() == io::ErrorKind::PermissionDenied
         && let Some(owner) = owner_name(path)
     {
-        return Unreadable::OfOtherUser(owner);
+        return OpenError::OwnedByOtherUser(owner);
     }
-    Unreadable::NotConnected(error)
+    OpenError::NotConnected(error)
 }
 
 /// Returns the name of the user who owns `path` or, if it is not accessible, its nearest accessible ancestor.
@@ -225,15 +225,15 @@ fn owner_name(path: &Path) -> Option<String> {
     Some(uid)
 }
 
-fn spawn_child(command_line: &[String]) -> Result<Connection, Unreadable> {
-    let (program, arguments) = command_line.split_first().ok_or(Unreadable::Empty)?;
+fn spawn_child(command_line: &[String]) -> Result<Connection, OpenError> {
+    let (program, arguments) = command_line.split_first().ok_or(OpenError::Empty)?;
     let mut child = Command::new(program)
         .args(arguments)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .map_err(Unreadable::NotConnected)?;
+        .map_err(OpenError::NotConnected)?;
 
     let missing_pipe = || io::Error::other("no pipes");
     let stdin = child.stdin.take().ok_or_else(missing_pipe)?;

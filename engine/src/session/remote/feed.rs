@@ -11,9 +11,9 @@ use humantime::format_duration;
 
 use super::connection::EventReader;
 use crate::{
-    dht::{Answer, Event, Warning},
+    dht::{CommandReply, Event, Warning},
     recording::{
-        Continuation, Seam, Spool, Unreadable,
+        Continuation, LineStitcher, OpenError, Spool,
         line::{Derived, Encoder},
     },
 };
@@ -23,13 +23,13 @@ const MAX_SPOOL_BYTES: u64 = 4 << 30;
 
 /// Writes events to a spool file, and skips those that a new connection repeats.
 pub(super) struct Feed {
-    seam: Seam,
+    seam: LineStitcher,
     spool: Spool,
 }
 
 impl Feed {
-    pub(super) fn new() -> Result<Self, Unreadable> {
-        Ok(Self { seam: Seam::default(), spool: Spool::new()? })
+    pub(super) fn new() -> Result<Self, OpenError> {
+        Ok(Self { seam: LineStitcher::default(), spool: Spool::new()? })
     }
 
     pub(super) fn file(&self) -> Arc<File> {
@@ -37,22 +37,22 @@ impl Feed {
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.spool.written() >= MAX_SPOOL_BYTES
+        self.spool.bytes_written() >= MAX_SPOOL_BYTES
     }
 
     /// Handles the first line of a new connection, and adds a notice that says whether events were missed.
     pub(super) fn on_connected(&mut self, first_line: &[u8]) -> io::Result<()> {
-        let continuation = self.seam.join(first_line);
+        let continuation = self.seam.on_connect(first_line);
         match continuation {
             Continuation::First | Continuation::Restarted => {}
-            Continuation::Whole => self.info("connected again; nothing is missing")?,
+            Continuation::Contiguous => self.info("connected again; nothing is missing")?,
             Continuation::Gap(gap) => {
                 let gap = format_duration(Duration::from_secs(gap.as_secs().max(1)));
                 self.warn(format!("connected again; {gap} are missing"))?;
             }
         }
 
-        if self.seam.is_new(first_line) {
+        if self.seam.accept_line(first_line) {
             self.spool.write_all(first_line)?;
         }
 
@@ -76,7 +76,7 @@ impl Feed {
             if !is_complete {
                 return self.spool.write_all(&batch);
             }
-            if self.seam.is_new(&line) {
+            if self.seam.accept_line(&line) {
                 batch.extend_from_slice(&line);
             }
 
@@ -96,11 +96,11 @@ impl Feed {
 
     /// Adds an informational notice to the timeline.
     pub(super) fn info(&mut self, message: &str) -> io::Result<()> {
-        self.write_local_event(&Event::CommandFinished { n: 0, answer: Answer::ok(message) })
+        self.write_local_event(&Event::CommandFinished { command_id: 0, answer: CommandReply::ok(message) })
     }
 
     /// Writes an event of this process, with the timestamp of the node's latest event.
     fn write_local_event(&mut self, event: &Event) -> io::Result<()> {
-        self.spool.write_all(Encoder::default().lines(self.seam.latest(), event, &Derived::Nothing))
+        self.spool.write_all(Encoder::default().encode(self.seam.latest(), event, &Derived::Nothing))
     }
 }

@@ -19,7 +19,7 @@ pub fn other_instances(path: &Path) -> Vec<PathBuf> {
 #[cfg(unix)]
 pub(in crate::session) fn other_recordings(path: &Path) -> Vec<PathBuf> {
     find_instance_paths(path, |candidate| {
-        candidate.is_file() && File::open(candidate).is_ok_and(|file| files::lock(&file).is_err())
+        candidate.is_file() && File::open(candidate).is_ok_and(|file| files::try_lock(&file).is_err())
     })
 }
 

@@ -6,7 +6,7 @@ use libp2p::identity::Keypair;
 
 use super::*;
 use crate::dht::{
-    Cause, CopyKind, Direction, Event, HeldCopy, NodeEvent, Outcome, Phase, QueryId, Rpc, RpcKind, SessionInfo,
+    Cause, CopyKind, Direction, Event, NodeEvent, Outcome, PeerCopy, Phase, QueryId, Rpc, RpcKind, SessionInfo,
 };
 
 fn peer(seed: u8) -> PeerId {
@@ -22,7 +22,7 @@ fn new_node() -> State {
     State::new(SessionInfo {
         record_ttl: Duration::from_secs(20),
         republish: Duration::from_secs(3_600),
-        ..SessionInfo::of(peer(0))
+        ..SessionInfo::new(peer(0))
     })
 }
 
@@ -72,23 +72,23 @@ fn run_copies(state: &mut State, id: u64, seconds: u64, holders: &[(u8, u64)]) -
     finish_query(state, id, seconds);
 
     let copy_at = |seed| match holders.iter().find(|(holder, _)| *holder == seed) {
-        Some(&(_, ttl_secs)) => HeldCopy {
-            has: true,
+        Some(&(_, ttl_secs)) => PeerCopy {
+            has_record: true,
             value: Some(b"v".to_vec()),
             expires_in: Some(Duration::from_secs(ttl_secs)),
-            ..HeldCopy::none(peer(seed))
+            ..PeerCopy::empty(peer(seed))
         },
-        None => HeldCopy::none(peer(seed)),
+        None => PeerCopy::empty(peer(seed)),
     };
     let closest = (1..=4).map(copy_at).collect();
-    let copies = Box::new(Copies { what: CopyKind::Value, closest, here: false, providers: vec![] });
+    let copies = Box::new(CopyReport { kind: CopyKind::Value, closest, is_stored_locally: false, providers: vec![] });
     let query = QueryId(id);
     state.apply(&Event::Copies { query, key: Key::new("a"), copies }, at(seconds));
-    state.queries.get(query).and_then(Query::said).expect("the query has finished")
+    state.queries.get(query).and_then(Query::format_result).expect("the query has finished")
 }
 
 fn expiry_message(state: &State, seconds: u64) -> Option<String> {
-    state.known_copies(&Key::new("a")).expired(at(seconds))
+    state.known_copies(&Key::new("a")).describe_expired(at(seconds))
 }
 
 #[test]

@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use super::{Crawl, PeerReach};
+use super::{Crawl, Reachability};
 use crate::{
-    dht::{Distance, Failure, Position, approximately, entries, times},
-    state::most_frequent,
+    dht::{Distance, Failure, Position, count_to_f64, format_entry_count, pluralize},
+    state::rank_by_count,
 };
 
-pub const NO_CRAWL: &str = "No crawl yet. `crawl` visits every peer it can reach, starting from the routing \
+pub const NO_CRAWL_MESSAGE: &str = "No crawl yet. `crawl` visits every peer it can reach, starting from the routing \
  table. It shows which programs run, and which peers are unreachable. `crawl --tables` also reads every routing \
  table.";
-pub const PARTIAL: &str = "Incomplete crawl: everything here covers only a part of the network.";
+pub const PARTIAL_CRAWL_MESSAGE: &str = "Incomplete crawl: everything here covers only a part of the network.";
 
 /// The longest prefix for which the density is measured.
 const MAX_PREFIX_LEN: u16 = 24;
@@ -22,8 +22,8 @@ const SAMPLE_SIZE: usize = 20;
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Census {
     pub reached: usize,
-    pub unreached: usize,
-    pub waiting: usize,
+    pub unreachable: usize,
+    pub pending: usize,
     /// The number of peers per implementation, most frequent first.
     pub agents: Vec<(String, usize)>,
     /// The number of peers per implementation and version, most frequent first.
@@ -36,67 +36,67 @@ pub struct Census {
     /// expected from a uniform distribution. The list is empty unless the crawl ran to completion.
     pub density: Vec<(u16, usize, f64)>,
     /// The network size, estimated from the distances of the closest peers, or `None` if there are too few peers.
-    pub estimate: Option<f64>,
+    pub estimated_size: Option<f64>,
     /// The total number of entries in the routing tables that were read, and how many of them are unreachable.
-    pub entries: [usize; 2],
+    pub entry_counts: [usize; 2],
     /// The number of routing tables that were read.
-    pub tables: usize,
+    pub table_count: usize,
 }
 
 impl Census {
     /// Computes the statistics of a crawl. The density is measured around `center`.
-    pub fn of(crawl: &Crawl, center: &Position) -> Self {
-        let mut census = Self { waiting: crawl.waiting(), ..Self::default() };
+    pub fn from_crawl(crawl: &Crawl, center: &Position) -> Self {
+        let mut census = Self { pending: crawl.pending_count(), ..Self::default() };
         let mut agent_counts = BTreeMap::<Option<u32>, usize>::new();
         let mut protocol_set_counts = BTreeMap::<u32, usize>::new();
         let mut failure_counts = BTreeMap::<&Failure, usize>::new();
         let mut total_entries = 0;
         let mut dead_entries = 0;
 
-        for entry in crawl.peers.iter().filter(|entry| entry.peer != crawl.me) {
-            match entry.reach {
-                PeerReach::Answered | PeerReach::Reached => {
+        for entry in crawl.peers.iter().filter(|entry| entry.peer != crawl.local_peer) {
+            match entry.reachability {
+                Reachability::Responded | Reachability::Unresponsive => {
                     census.reached += 1;
                     *agent_counts.entry(entry.agent).or_default() += 1;
                     if let Some(set) = entry.protocols {
                         *protocol_set_counts.entry(set).or_default() += 1;
                     }
                 }
-                PeerReach::Unreached => {
-                    census.unreached += 1;
-                    dead_entries += entry.named_by as usize;
+                Reachability::Unreachable => {
+                    census.unreachable += 1;
+                    dead_entries += entry.in_degree as usize;
                 }
                 // The crawl's own count is used for these, because it includes peers that are not listed.
-                PeerReach::Waiting => {}
+                Reachability::Pending => {}
             }
             if let Some(failure) = &entry.failure {
                 *failure_counts.entry(failure).or_default() += 1;
             }
             if let Some(table) = &entry.table {
-                census.tables += 1;
+                census.table_count += 1;
                 total_entries += table.len();
             }
         }
-        census.entries = [total_entries, dead_entries];
+        census.entry_counts = [total_entries, dead_entries];
 
         let agents = agent_counts
             .iter()
             .map(|(agent, &count)| (agent.map_or("(not reported)", |index| crawl.agents.get(index)), count));
-        census.versions = most_frequent(agents.clone().map(|(agent, count)| (agent.to_owned(), count)));
-        census.agents = most_frequent(agents.map(|(agent, count)| (strip_version(agent), count)));
+        census.versions = rank_by_count(agents.clone().map(|(agent, count)| (agent.to_owned(), count)));
+        census.agents = rank_by_count(agents.map(|(agent, count)| (strip_version(agent), count)));
 
         let protocols = protocol_set_counts.into_iter().flat_map(|(set, count)| {
             crawl.protocols.get(set).split('\n').map(move |protocol| (protocol.to_owned(), count))
         });
-        census.protocols = most_frequent(protocols);
-        census.failures = most_frequent(failure_counts.into_iter().map(|(failure, count)| (failure.clone(), count)));
+        census.protocols = rank_by_count(protocols);
+        census.failures = rank_by_count(failure_counts.into_iter().map(|(failure, count)| (failure.clone(), count)));
 
         // A partial crawl is biased by the route that it took, so it says nothing about density or size.
-        if crawl.is_whole() {
-            let reached = crawl.peers.iter().filter(|entry| entry.reach.is_reached());
+        if crawl.is_complete() {
+            let reached = crawl.peers.iter().filter(|entry| entry.reachability.is_reached());
             let distances: Vec<Distance> = reached.map(|entry| entry.position.distance(center)).collect();
             census.density = measure_density(&distances);
-            census.estimate = estimate_network_size(distances.iter().map(Distance::share).collect());
+            census.estimated_size = estimate_network_size(distances.iter().map(Distance::as_fraction).collect());
         }
         census
     }
@@ -110,7 +110,7 @@ fn measure_density(distances: &[Distance]) -> Vec<(u16, usize, f64)> {
         counts_by_cpl[usize::from(cpl)] += 1;
     }
 
-    let total = approximately(distances.len());
+    let total = count_to_f64(distances.len());
     (0..=MAX_PREFIX_LEN)
         .filter_map(|prefix_len| {
             let observed: usize = counts_by_cpl[usize::from(prefix_len)..].iter().sum();
@@ -150,17 +150,17 @@ fn strip_version(agent: &str) -> String {
     }
 }
 
-pub fn estimated_size(size: f64) -> String {
+pub fn format_size_estimate(size: f64) -> String {
     format!(
         "about {size:.0} peers, ± 25 %, estimated from the distance of the {SAMPLE_SIZE} closest peers to this node"
     )
 }
 
-pub fn census_tables(table_count: usize, total_entries: usize, dead_entries: usize) -> String {
+pub fn format_table_summary(table_count: usize, total_entries: usize, dead_entries: usize) -> String {
     format!(
         "{} read: {}, {dead_entries} of them for peers that were not reached",
-        times(table_count, "table"),
-        entries(total_entries)
+        pluralize(table_count, "table"),
+        format_entry_count(total_entries)
     )
 }
 
@@ -187,10 +187,11 @@ mod tests {
     #[test]
     fn network_size_is_estimated_from_closest_peers() {
         for size in [100, 1_000, 10_000] {
-            let center = Position::of(b"here");
+            let center = Position::from_preimage(b"here");
             let estimates: Vec<f64> = (0..20)
                 .map(|_| {
-                    let distances = (0..size).map(|_| Position::of_peer(&PeerId::random()).distance(&center).share());
+                    let distances =
+                        (0..size).map(|_| Position::from_peer(&PeerId::random()).distance(&center).as_fraction());
                     estimate_network_size(distances.collect()).expect("the network is larger than the sample")
                 })
                 .collect();

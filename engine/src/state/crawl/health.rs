@@ -1,6 +1,6 @@
 //! Measures the quality of the routing tables in a crawled network.
 
-use super::{Crawl, PeerReach};
+use super::{Crawl, Reachability};
 use crate::dht::Position;
 
 /// A peer that responded to the crawl.
@@ -15,10 +15,10 @@ impl Crawl {
     /// Describes how many nodes know their `k` closest peers, and how many routing table entries are unreachable.
     ///
     /// Returns `None` unless the crawl ran to completion and read routing tables.
-    pub fn health(&self, k: usize) -> Option<String> {
+    pub fn describe_health(&self, k: usize) -> Option<String> {
         let mut responders: Vec<Responder> = (0..)
             .zip(&self.peers)
-            .filter(|(_, entry)| entry.reach == PeerReach::Answered && entry.peer != self.me)
+            .filter(|(_, entry)| entry.reachability == Reachability::Responded && entry.peer != self.local_peer)
             .map(|(index, entry)| Responder { position: entry.position, index })
             .collect();
         responders.sort_unstable_by_key(|responder| *responder.position.bytes());
@@ -35,10 +35,12 @@ impl Crawl {
                 complete_tables += 1;
             }
             total_entries += table.len();
-            dead_entries +=
-                table.iter().filter(|&&index| self.peers[index as usize].reach == PeerReach::Unreached).count();
+            dead_entries += table
+                .iter()
+                .filter(|&&index| self.peers[index as usize].reachability == Reachability::Unreachable)
+                .count();
         }
-        if !self.is_whole() || total_entries == 0 || k == 0 {
+        if !self.is_complete() || total_entries == 0 || k == 0 {
             return None;
         }
 
@@ -78,8 +80,9 @@ mod tests {
 
     #[test]
     fn closest_neighbors_agree_with_exhaustive_search() {
-        let mut responders: Vec<_> =
-            (0..90_u32).map(|index| Responder { position: Position::of(&index.to_be_bytes()), index }).collect();
+        let mut responders: Vec<_> = (0..90_u32)
+            .map(|index| Responder { position: Position::from_preimage(&index.to_be_bytes()), index })
+            .collect();
         responders.sort_unstable_by_key(|responder| *responder.position.bytes());
 
         for (slot, center) in responders.iter().enumerate() {

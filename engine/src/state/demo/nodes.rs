@@ -15,12 +15,12 @@ const CHUNK_LEN: usize = 256;
 
 /// The demo nodes, addressed by node index.
 #[derive(Clone, Debug, Default)]
-pub struct Nodes {
+pub struct DemoNodes {
     /// Every chunk except the last one is full.
     chunks: Vec<Arc<Vec<DemoNode>>>,
 }
 
-impl Nodes {
+impl DemoNodes {
     pub(super) fn push(&mut self, node: DemoNode) {
         if self.chunks.last().is_none_or(|chunk| chunk.len() == CHUNK_LEN) {
             self.chunks.push(Arc::new(Vec::with_capacity(CHUNK_LEN)));
@@ -54,7 +54,7 @@ impl Nodes {
     }
 }
 
-impl Index<usize> for Nodes {
+impl Index<usize> for DemoNodes {
     type Output = DemoNode;
 
     fn index(&self, index: usize) -> &DemoNode {
@@ -62,7 +62,7 @@ impl Index<usize> for Nodes {
     }
 }
 
-impl IndexMut<usize> for Nodes {
+impl IndexMut<usize> for DemoNodes {
     fn index_mut(&mut self, index: usize) -> &mut DemoNode {
         &mut Arc::make_mut(&mut self.chunks[index / CHUNK_LEN])[index % CHUNK_LEN]
     }

@@ -1,11 +1,11 @@
 //! Explains a lookup's choice of peers for its next step.
 
-use super::{Hop, HopEnd, Lookup, Stage};
+use super::{Lookup, LookupEnd, LookupPeer, PeerStage};
 use crate::dht::Timestamp;
 
 /// The reason for a lookup's next step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Rule {
+pub enum StepReason {
     /// No peer has been queried yet, so the lookup starts with the closest peers in the routing table.
     Start,
     /// The last responses contained closer peers.
@@ -17,28 +17,28 @@ pub enum Rule {
     /// None of the peers queried in the last step responded. The field is the number of those peers.
     NoneResponded(usize),
     /// The lookup has ended.
-    Over(HopEnd),
+    Finished(LookupEnd),
 }
 
 impl Lookup {
     /// Returns the reason for the next step.
-    pub fn rule(&self, now: Timestamp) -> Rule {
-        if let Some(end) = self.end.or_else(|| self.ends(now)) {
-            return Rule::Over(end);
+    pub fn step_reason(&self, now: Timestamp) -> StepReason {
+        if let Some(end) = self.end_reason.or_else(|| self.end_condition(now)) {
+            return StepReason::Finished(end);
         }
 
-        let last_queried: Vec<&Hop> =
-            self.hops.values().filter(|peer| peer.step == self.steps.last && peer.step > 0).collect();
+        let last_queried: Vec<&LookupPeer> =
+            self.peers.values().filter(|peer| peer.step == self.steps.last && peer.step > 0).collect();
         if last_queried.is_empty() {
-            Rule::Start
-        } else if last_queried.iter().all(|peer| peer.stage != Stage::Answered) {
-            Rule::NoneResponded(last_queried.len())
+            StepReason::Start
+        } else if last_queried.iter().all(|peer| peer.stage != PeerStage::Responded) {
+            StepReason::NoneResponded(last_queried.len())
         } else if self.is_stalled() {
-            Rule::Stalled
+            StepReason::Stalled
         } else if last_queried.iter().any(|peer| peer.found_closer) {
-            Rule::CloserFound
+            StepReason::CloserFound
         } else {
-            Rule::NoneCloser
+            StepReason::NoneCloser
         }
     }
 }

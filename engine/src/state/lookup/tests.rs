@@ -11,7 +11,7 @@ use crate::{
 /// Returns random peers, closest to the key first.
 fn sorted_peers(key: &Key, count: usize) -> Vec<PeerId> {
     let mut peers: Vec<PeerId> = (0..count).map(|_| PeerId::random()).collect();
-    peers.sort_by_key(|peer| Position::of_peer(peer).distance(&key.position()));
+    peers.sort_by_key(|peer| Position::from_peer(peer).distance(&key.position()));
     peers
 }
 
@@ -36,8 +36,8 @@ impl Fixture {
     }
 
     #[track_caller]
-    fn entry(&self, peer: PeerId) -> &Hop {
-        self.lookup.hop(&peer).expect("the lookup should know the peer")
+    fn entry(&self, peer: PeerId) -> &LookupPeer {
+        self.lookup.peer(&peer).expect("the lookup should know the peer")
     }
 
     fn apply(&mut self, rpc: &Rpc, now: Timestamp) {
@@ -46,7 +46,7 @@ impl Fixture {
 
     /// Queries the next peers, and returns them.
     fn query_next(&mut self, now: Timestamp) -> Vec<PeerId> {
-        let next = self.lookup.next(now);
+        let next = self.lookup.next_peers(now);
         for peer in &next {
             self.send_request(*peer, now);
         }
@@ -82,14 +82,14 @@ fn closest_peers_are_queried_alpha_at_a_time() {
     let peers = sorted_peers(&key(), 10);
     let mut fixture = Fixture::new(&peers, 20, 3);
     assert_eq!(fixture.query_next(at(1)), peers[..3]);
-    assert!(fixture.lookup.next(at(1)).is_empty());
+    assert!(fixture.lookup.next_peers(at(1)).is_empty());
 
     fixture.fail(peers[1], at(1));
     assert_eq!(fixture.query_next(at(1)), peers[3..4]);
 
     fixture.respond(peers[0], &[], at(1));
-    assert_eq!(fixture.lookup.next(at(1)), peers[4..5]);
-    assert_eq!(fixture.lookup.ends(at(1)), None);
+    assert_eq!(fixture.lookup.next_peers(at(1)), peers[4..5]);
+    assert_eq!(fixture.lookup.end_condition(at(1)), None);
 }
 
 #[test]
@@ -97,23 +97,23 @@ fn closer_peer_is_queried_first_and_keeps_referrer() {
     let peers = sorted_peers(&key(), 6);
     let mut fixture = Fixture::new(&peers[2..], 20, 1);
     fixture.query_next(at(1));
-    let local_id = fixture.peers.me();
+    let local_id = fixture.peers.local_peer();
     fixture.respond(peers[2], &[peers[1], peers[3], peers[0], local_id], at(2));
     assert_eq!(fixture.query_next(at(2)), peers[..1]);
 
     fixture.respond(peers[0], &[peers[1]], at(3));
 
-    assert_eq!(fixture.entry(peers[0]).source, Some(peers[2]));
-    assert_eq!(fixture.entry(peers[0]).hop, 1);
-    assert_eq!(fixture.entry(peers[0]).added, 0);
-    assert_eq!(fixture.entry(peers[1]).source, Some(peers[2]), "the first referrer should be kept");
-    assert_eq!(fixture.entry(peers[2]).named, 4);
-    assert_eq!(fixture.entry(peers[2]).added, 2);
-    assert_eq!(fixture.entry(peers[3]).source, None, "a peer from the routing table should get no referrer");
-    assert_eq!(fixture.entry(peers[3]).hop, 0);
-    assert!(fixture.lookup.hop(&local_id).is_none(), "this node does not query itself");
+    assert_eq!(fixture.entry(peers[0]).referrer, Some(peers[2]));
+    assert_eq!(fixture.entry(peers[0]).depth, 1);
+    assert_eq!(fixture.entry(peers[0]).new_peer_count, 0);
+    assert_eq!(fixture.entry(peers[1]).referrer, Some(peers[2]), "the first referrer should be kept");
+    assert_eq!(fixture.entry(peers[2]).returned_peer_count, 4);
+    assert_eq!(fixture.entry(peers[2]).new_peer_count, 2);
+    assert_eq!(fixture.entry(peers[3]).referrer, None, "a peer from the routing table should get no referrer");
+    assert_eq!(fixture.entry(peers[3]).depth, 0);
+    assert!(fixture.lookup.peer(&local_id).is_none(), "this node does not query itself");
     assert_eq!(fixture.lookup.rounds(), 2);
-    assert_eq!(fixture.lookup.known().collect::<Vec<_>>(), peers[2..]);
+    assert_eq!(fixture.lookup.initial_peers().collect::<Vec<_>>(), peers[2..]);
 }
 
 #[test]
@@ -125,15 +125,15 @@ fn lookup_ends_when_closest_working_peers_have_responded() {
     fixture.fail(peers[0], at(1));
     for index in [1, 2, 4, 5] {
         fixture.respond(peers[index], &[], at(1));
-        assert_eq!(fixture.lookup.ends(at(1)), None, "a closer peer has not responded");
+        assert_eq!(fixture.lookup.end_condition(at(1)), None, "a closer peer has not responded");
     }
     fixture.respond(peers[3], &[], at(2));
-    assert_eq!(fixture.lookup.ends(at(2)), Some(HopEnd::ClosestAnswered));
-    assert!(fixture.lookup.next(at(2)).is_empty());
-    assert_eq!(fixture.lookup.closest().map(|entry| entry.peer).collect::<Vec<_>>(), peers[1..4]);
+    assert_eq!(fixture.lookup.end_condition(at(2)), Some(LookupEnd::ClosestResponded));
+    assert!(fixture.lookup.next_peers(at(2)).is_empty());
+    assert_eq!(fixture.lookup.closest_responders().map(|entry| entry.id).collect::<Vec<_>>(), peers[1..4]);
 
     fixture.lookup.finish(at(2));
-    assert_eq!(fixture.lookup.end, Some(HopEnd::ClosestAnswered));
+    assert_eq!(fixture.lookup.end_reason, Some(LookupEnd::ClosestResponded));
     assert_eq!(fixture.lookup.ended, Some(at(2)));
 
     fixture.lookup.time_out(at(9));
@@ -142,26 +142,26 @@ fn lookup_ends_when_closest_working_peers_have_responded() {
 
 #[test]
 fn unresponsive_peer_is_skipped_after_ten_seconds() {
-    assert_eq!(Fixture::new(&[], 20, 3).lookup.ends(at(0)), Some(HopEnd::NoPeersLeft));
+    assert_eq!(Fixture::new(&[], 20, 3).lookup.end_condition(at(0)), Some(LookupEnd::NoPeersLeft));
 
     let peers = sorted_peers(&key(), 5);
     let mut fixture = Fixture::new(&peers, 20, 3);
     fixture.query_next(at(1));
-    assert_eq!(fixture.lookup.waiting_at(at(10)), 3);
-    assert!(fixture.lookup.next(at(10)).is_empty());
-    assert_eq!(fixture.lookup.waiting_at(at(11)), 0);
+    assert_eq!(fixture.lookup.pending_requests(at(10)), 3);
+    assert!(fixture.lookup.next_peers(at(10)).is_empty());
+    assert_eq!(fixture.lookup.pending_requests(at(11)), 0);
     assert_eq!(fixture.query_next(at(11)), peers[3..]);
 
     fixture.respond(peers[3], &[], at(12));
-    assert_eq!(fixture.lookup.ends(at(12)), None);
+    assert_eq!(fixture.lookup.end_condition(at(12)), None);
 
     fixture.fail(peers[4], at(12));
-    assert_eq!(fixture.lookup.ends(at(12)), Some(HopEnd::NoPeersLeft));
+    assert_eq!(fixture.lookup.end_condition(at(12)), Some(LookupEnd::NoPeersLeft));
 
     fixture.respond(peers[0], &[], at(13));
     assert_eq!(
-        fixture.lookup.hop(&peers[0]).map(|entry| entry.stage),
-        Some(Stage::Answered),
+        fixture.lookup.peer(&peers[0]).map(|entry| entry.stage),
+        Some(PeerStage::Responded),
         "a late response is still counted"
     );
 }
@@ -172,11 +172,11 @@ fn unfinished_lookup_ends_as_timed_out() {
     let mut fixture = Fixture::new(&peers, 20, 3);
     fixture.query_next(at(1));
     fixture.lookup.time_out(at(61));
-    assert_eq!(fixture.lookup.end, Some(HopEnd::OutOfTime));
+    assert_eq!(fixture.lookup.end_reason, Some(LookupEnd::TimedOut));
 
     let mut stopped = Fixture::new(&peers, 20, 3);
     stopped.lookup.finish(at(1));
-    assert_eq!(stopped.lookup.end, Some(HopEnd::OutOfTime), "a peer was left to query");
+    assert_eq!(stopped.lookup.end_reason, Some(LookupEnd::TimedOut), "a peer was left to query");
 }
 
 #[test]
@@ -191,14 +191,14 @@ fn lookup_stalls_after_alpha_responses_without_progress() {
     }
     assert!(fixture.lookup.is_stalled());
     assert_eq!(fixture.lookup.stalls, [at(1)]);
-    assert_eq!(fixture.lookup.waiting_at(at(1)), 2);
+    assert_eq!(fixture.lookup.pending_requests(at(1)), 2);
 
     let queried = fixture.query_next(at(2));
-    assert_eq!(queried.len(), 8, "up to max(k, α) may be waiting: {}", fixture.lookup.waiting_at(at(2)));
+    assert_eq!(queried.len(), 8, "up to max(k, α) may be waiting: {}", fixture.lookup.pending_requests(at(2)));
 
     fixture.respond(queried[0], &[peers[0]], at(3));
     assert!(!fixture.lookup.is_stalled());
-    assert!(fixture.lookup.next(at(3)).is_empty(), "the limit is α again, and more requests are open");
+    assert!(fixture.lookup.next_peers(at(3)).is_empty(), "the limit is α again, and more requests are open");
     assert_eq!(fixture.lookup.stalls.len(), 1);
 }
 
@@ -220,16 +220,16 @@ fn found_peers_are_bounded_and_trimmed_at_end() {
     fixture.query_next(at(1));
     let flood: Vec<PeerId> = (0..3_000).map(|_| PeerId::random()).collect();
     fixture.respond(initial_peers[0], &flood, at(1));
-    assert_eq!(fixture.lookup.hops.len(), MAX_TRACKED_PEERS);
+    assert_eq!(fixture.lookup.peers.len(), MAX_TRACKED_PEERS);
     assert_eq!(fixture.lookup.dropped, 3_001 - MAX_TRACKED_PEERS);
-    assert_eq!(fixture.entry(initial_peers[0]).odd, [Oddity::TooMany(3_000)]);
+    assert_eq!(fixture.entry(initial_peers[0]).anomalies, [ResponseAnomaly::TooManyPeers(3_000)]);
 
-    let nearest: Vec<PeerId> = fixture.lookup.hops.values().take(10).map(|entry| entry.peer).collect();
+    let nearest: Vec<PeerId> = fixture.lookup.peers.values().take(10).map(|entry| entry.id).collect();
     fixture.lookup.finish(at(2));
-    assert_eq!(fixture.lookup.hops.len(), MAX_UNQUERIED_AFTER_END + 1, "queried peers are kept");
+    assert_eq!(fixture.lookup.peers.len(), MAX_UNQUERIED_AFTER_END + 1, "queried peers are kept");
     assert_eq!(fixture.lookup.dropped, 3_001 - MAX_UNQUERIED_AFTER_END - 1);
-    assert!(nearest.iter().all(|peer| fixture.lookup.hop(peer).is_some()), "the closest peers are kept");
-    assert!(flood.iter().filter(|peer| fixture.lookup.hop(peer).is_some()).count() <= MAX_UNQUERIED_AFTER_END + 1);
+    assert!(nearest.iter().all(|peer| fixture.lookup.peer(peer).is_some()), "the closest peers are kept");
+    assert!(flood.iter().filter(|peer| fixture.lookup.peer(peer).is_some()).count() <= MAX_UNQUERIED_AFTER_END + 1);
 }
 
 #[test]
@@ -272,22 +272,22 @@ fn requests_are_numbered_by_step_or_hop() {
 fn each_step_has_a_reason() {
     let peers = sorted_peers(&key(), 12);
     let mut fixture = Fixture::new(&peers[6..], 4, 2);
-    assert_eq!(fixture.lookup.rule(at(1)), Rule::Start);
+    assert_eq!(fixture.lookup.step_reason(at(1)), StepReason::Start);
 
     fixture.query_next(at(1));
     fixture.respond(peers[6], &peers[3..6], at(1));
     fixture.respond(peers[7], &[], at(1));
-    assert_eq!(fixture.lookup.rule(at(1)), Rule::CloserFound);
+    assert_eq!(fixture.lookup.step_reason(at(1)), StepReason::CloserFound);
     assert_eq!(fixture.query_next(at(1)), peers[3..5]);
 
     fixture.fail(peers[3], at(1));
     fixture.fail(peers[4], at(1));
-    assert_eq!(fixture.lookup.rule(at(1)), Rule::NoneResponded(2));
+    assert_eq!(fixture.lookup.step_reason(at(1)), StepReason::NoneResponded(2));
     assert_eq!(fixture.query_next(at(1)), [peers[5], peers[8]]);
 
     fixture.respond(peers[5], &[], at(1));
     fixture.respond(peers[8], &[], at(1));
-    assert_eq!(fixture.lookup.rule(at(1)), Rule::Over(HopEnd::ClosestAnswered));
+    assert_eq!(fixture.lookup.step_reason(at(1)), StepReason::Finished(LookupEnd::ClosestResponded));
 }
 
 #[test]
@@ -295,17 +295,20 @@ fn anomalous_response_is_flagged_but_harmless() {
     let peers = sorted_peers(&key(), 3);
     let mut fixture = Fixture::new(&peers, 20, 3);
     fixture.query_next(at(1));
-    let local_id = fixture.peers.me();
+    let local_id = fixture.peers.local_peer();
     let phase = Phase::Answered { closer: vec![peers[0], local_id, peers[0]], unroutable: 2 };
     fixture.apply(&rpc(RpcKind::FindNode, peers[0], phase), at(1));
     let entry = fixture.entry(peers[0]);
-    assert_eq!(entry.odd, [Oddity::Itself, Oddity::Us, Oddity::Unroutable(2)]);
-    assert_eq!(entry.added, 0);
+    assert_eq!(
+        entry.anomalies,
+        [ResponseAnomaly::ContainsSender, ResponseAnomaly::ContainsLocalNode, ResponseAnomaly::UnroutablePeers(2)]
+    );
+    assert_eq!(entry.new_peer_count, 0);
 
     // Results from peers that were never queried are ignored.
     fixture.respond(PeerId::random(), &[peers[0]], at(1));
     fixture.fail(PeerId::random(), at(1));
-    assert_eq!(fixture.lookup.hops.len(), 3);
+    assert_eq!(fixture.lookup.peers.len(), 3);
 }
 
 #[test]
@@ -315,10 +318,10 @@ fn response_with_many_providers_is_not_anomalous() {
     fixture.apply(&rpc(RpcKind::GetProviders, initial_peers[0], Phase::Asked { after_dial: false }), at(0));
     let mut returned: Vec<PeerId> = (0..20).map(|_| PeerId::random()).collect();
     // This node and the sender are both providers.
-    returned.extend([fixture.peers.me(), initial_peers[0]]);
+    returned.extend([fixture.peers.local_peer(), initial_peers[0]]);
     let phase = Phase::Answered { closer: returned, unroutable: 0 };
     fixture.apply(&rpc(RpcKind::GetProviders, initial_peers[0], phase), at(1));
-    assert_eq!(fixture.lookup.hop(&initial_peers[0]).map(|entry| &entry.odd[..]), Some(&[][..]));
+    assert_eq!(fixture.lookup.peer(&initial_peers[0]).map(|entry| &entry.anomalies[..]), Some(&[][..]));
 }
 
 #[test]
@@ -329,11 +332,11 @@ fn failure_after_end_is_not_a_late_response() {
     fixture.lookup.time_out(at(1));
     fixture.apply(&late_rpc(RpcKind::FindNode, initial_peers[0], Phase::Failed { failure: Failure::TimedOut }), at(10));
     let entry = fixture.entry(initial_peers[0]);
-    assert_eq!(entry.stage, Stage::Failed);
+    assert_eq!(entry.stage, PeerStage::Failed);
     assert_eq!(entry.failure, Some(Failure::TimedOut));
-    assert_eq!(fixture.lookup.failed_late(), 1);
-    assert_eq!(fixture.lookup.late(), 0);
-    assert_eq!(fixture.lookup.silent_at(at(20)), 0);
+    assert_eq!(fixture.lookup.late_failures(), 1);
+    assert_eq!(fixture.lookup.late_responses(), 0);
+    assert_eq!(fixture.lookup.timed_out_requests(at(20)), 0);
 }
 
 #[test]
@@ -345,10 +348,10 @@ fn late_response_is_marked_and_changes_nothing() {
     let phase = Phase::Answered { closer: vec![PeerId::random()], unroutable: 0 };
     fixture.apply(&late_rpc(RpcKind::FindNode, peers[0], phase), at(3));
     let entry = fixture.entry(peers[0]);
-    assert!(entry.late);
-    assert_eq!(entry.stage, Stage::Asked);
-    assert_eq!(entry.ended, Some(at(3)));
-    assert_eq!(fixture.lookup.hops.len(), 3);
+    assert!(entry.is_late);
+    assert_eq!(entry.stage, PeerStage::Requested);
+    assert_eq!(entry.completed_at, Some(at(3)));
+    assert_eq!(fixture.lookup.peers.len(), 3);
 }
 
 #[test]
@@ -361,18 +364,18 @@ fn store_results_are_kept_apart_from_responses() {
     }
 
     fixture.apply(&rpc(RpcKind::PutValue, peers[0], Phase::Dialing), at(2));
-    assert_eq!(fixture.entry(peers[0]).store, Some(Storing::Asked));
+    assert_eq!(fixture.entry(peers[0]).store_status, Some(StoreStatus::Pending));
 
     fixture.apply(&rpc(RpcKind::PutValue, peers[0], Phase::Answered { closer: vec![], unroutable: 0 }), at(2));
     fixture.apply(&rpc(RpcKind::PutValue, peers[1], Phase::Failed { failure: Failure::Reset }), at(2));
     fixture.apply(&rpc(RpcKind::AddProvider, peers[2], Phase::Asked { after_dial: false }), at(2));
-    let results: Vec<_> = fixture.lookup.hops.values().map(|entry| (entry.stage, entry.store)).collect();
-    let stored = (Stage::Answered, Some(Storing::Done));
-    let failed = (Stage::Answered, Some(Storing::Failed));
+    let results: Vec<_> = fixture.lookup.peers.values().map(|entry| (entry.stage, entry.store_status)).collect();
+    let stored = (PeerStage::Responded, Some(StoreStatus::Done));
+    let failed = (PeerStage::Responded, Some(StoreStatus::Failed));
     assert_eq!(results, [stored, failed, stored]);
 
     fixture.apply(&rpc(RpcKind::AddProvider, peers[2], Phase::NotSent), at(2));
-    assert_eq!(fixture.entry(peers[2]).store, Some(Storing::NotSent));
+    assert_eq!(fixture.entry(peers[2]).store_status, Some(StoreStatus::NotSent));
 }
 
 #[test]
@@ -395,9 +398,11 @@ fn bootstrap_keeps_its_last_lookups() {
     let keys: Vec<String> = query.lookups.iter().map(|lookup| lookup.key.to_string()).collect();
     let expected: Vec<String> = (6..30).map(|index| index.to_string()).collect();
     assert_eq!(keys, expected);
-    assert!(query.lookups.iter().all(|lookup| lookup.hop(&peer).is_some_and(|entry| entry.stage == Stage::Answered)));
-    assert!(query.lookups.iter().rev().skip(1).all(|lookup| lookup.end == Some(HopEnd::NoPeersLeft)));
-    assert_eq!(query.lookup().and_then(|lookup| lookup.end), None, "the last lookup is still running");
+    assert!(
+        query.lookups.iter().all(|lookup| lookup.peer(&peer).is_some_and(|entry| entry.stage == PeerStage::Responded))
+    );
+    assert!(query.lookups.iter().rev().skip(1).all(|lookup| lookup.end_reason == Some(LookupEnd::NoPeersLeft)));
+    assert_eq!(query.lookup().and_then(|lookup| lookup.end_reason), None, "the last lookup is still running");
 
     let totals = RequestTotals { requests: 30, responses: 30, failures: 0 };
     queries.on_finished(id, totals, Outcome::default(), &PeerId::random(), at(31));
@@ -425,7 +430,7 @@ fn lookup_requests_are_counted_apart_from_stores() {
         apply_and_count(rpc(RpcKind::FindNode, peer, response()), at(1));
     }
     let counts = apply_and_count(rpc(RpcKind::FindNode, peers[3], Phase::Failed { failure: Failure::Closed }), at(1));
-    let expected = LookupCounts { asked: 6, answered: 3, failed: 1, open: 2, ..LookupCounts::default() };
+    let expected = LookupCounts { requests: 6, responses: 3, failures: 1, pending: 2, ..LookupCounts::default() };
     assert_eq!(counts, expected);
 
     for &peer in &peers[..3] {
@@ -439,6 +444,6 @@ fn lookup_requests_are_counted_apart_from_stores() {
     assert_eq!(counts, expected, "a late acknowledgment should not count as a lookup response");
 
     let counts = apply_and_count(late_rpc(RpcKind::FindNode, peers[4], response()), at(11));
-    let expected = LookupCounts { silent: 1, open: 1, late: 1, ..expected };
+    let expected = LookupCounts { timed_out: 1, pending: 1, late_responses: 1, ..expected };
     assert_eq!(counts, expected, "the other pending request should have timed out");
 }

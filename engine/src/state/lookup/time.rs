@@ -2,8 +2,8 @@
 
 use std::{cmp::Reverse, fmt, time::Duration};
 
-use super::{HopEnd, Lookup, Stage, hop::PEER_TIMEOUT};
-use crate::dht::{PeerId, Timestamp, duration, peers};
+use super::{Lookup, LookupEnd, PeerStage, peer::PEER_TIMEOUT};
+use crate::dht::{PeerId, Timestamp, format_peer_count, format_short_duration};
 
 /// Limit on the unresponsive peers examined. This is more than a lookup can wait for in its 60 seconds.
 const MAX_UNRESPONSIVE_PEERS: usize = 200;
@@ -39,34 +39,34 @@ pub struct TimeBreakdown {
     /// The time spent waiting only for peers that never responded.
     pub wasted: Duration,
     /// The peers that delayed the lookup and never responded, longest wait first.
-    pub silent: Vec<PeerId>,
+    pub unresponsive_peers: Vec<PeerId>,
 }
 
 impl Lookup {
     /// Returns how the lookup spent its time, or `None` if it is still running. Periods without a pending request are
     /// not counted.
-    pub fn time_spent(&self) -> Option<TimeBreakdown> {
+    pub fn time_breakdown(&self) -> Option<TimeBreakdown> {
         let ended_at = self.ended?;
-        let is_complete = self.end == Some(HopEnd::ClosestAnswered);
+        let is_complete = self.end_reason == Some(LookupEnd::ClosestResponded);
         let final_wait = self.final_wait(ended_at);
 
         // `useful` covers the same requests as `responses`, but includes their dials.
         let mut responses = Vec::new();
         let mut useful = Vec::new();
         let mut unanswered = Vec::new();
-        for peer in self.hops.values() {
-            let Some(requested_at) = peer.asked else { continue };
-            let end = peer.ended.unwrap_or(ended_at).min(ended_at);
+        for peer in self.peers.values() {
+            let Some(requested_at) = peer.requested_at else { continue };
+            let end = peer.completed_at.unwrap_or(ended_at).min(ended_at);
             let was_unneeded =
-                is_complete && peer.stage != Stage::Failed && ended_at.since(requested_at) < PEER_TIMEOUT / 2;
+                is_complete && peer.stage != PeerStage::Failed && ended_at.since(requested_at) < PEER_TIMEOUT / 2;
 
-            if peer.stage == Stage::Answered {
-                let sent_at = peer.sent.unwrap_or(requested_at);
+            if peer.stage == PeerStage::Responded {
+                let sent_at = peer.sent_at.unwrap_or(requested_at);
                 responses.extend(Interval { start: sent_at, end }.excluding(final_wait));
                 useful.extend(Interval { start: requested_at, end }.excluding(final_wait));
             } else if !was_unneeded {
                 let wait = Interval { start: requested_at, end: end.min(requested_at.after(PEER_TIMEOUT)) };
-                unanswered.push((peer.peer, wait));
+                unanswered.push((peer.id, wait));
             }
         }
         let response_time = union_duration(responses);
@@ -84,27 +84,27 @@ impl Lookup {
             responses: response_time,
             connecting: useful_time.saturating_sub(response_time),
             wasted: total_time.saturating_sub(useful_time),
-            silent: peer_ids,
+            unresponsive_peers: peer_ids,
         })
     }
 
     /// Returns the period after the last response of the closest peers in which the lookup still waited for an even
     /// closer peer. Requests in this period are not useful, because they are sent only as a result of that wait.
     fn final_wait(&self, ended_at: Timestamp) -> Interval {
-        let start = self.closest().filter_map(|peer| peer.ended).max().unwrap_or(ended_at);
-        if self.end != Some(HopEnd::ClosestAnswered) {
+        let start = self.closest_responders().filter_map(|peer| peer.completed_at).max().unwrap_or(ended_at);
+        if self.end_reason != Some(LookupEnd::ClosestResponded) {
             return Interval { start, end: start };
         }
 
-        let farthest_result = self.closest().last().map(|peer| peer.peer);
+        let farthest_result = self.closest_responders().last().map(|peer| peer.id);
         let gave_up_at = self
-            .hops
+            .peers
             .values()
-            .take_while(|peer| Some(peer.peer) != farthest_result)
-            .filter(|peer| peer.stage != Stage::Answered)
+            .take_while(|peer| Some(peer.id) != farthest_result)
+            .filter(|peer| peer.stage != PeerStage::Responded)
             .filter_map(|peer| {
-                let deadline = peer.asked?.after(PEER_TIMEOUT);
-                Some(peer.ended.unwrap_or(ended_at).min(deadline))
+                let deadline = peer.requested_at?.after(PEER_TIMEOUT);
+                Some(peer.completed_at.unwrap_or(ended_at).min(deadline))
             })
             .max();
         Interval { start, end: gave_up_at.unwrap_or(start) }
@@ -128,11 +128,16 @@ fn union_duration(intervals: impl IntoIterator<Item = Interval>) -> Duration {
 
 impl fmt::Display for TimeBreakdown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: ", duration(self.wasted + self.responses + self.connecting))?;
-        if !self.silent.is_empty() {
-            let unresponsive = peers(self.silent.len());
-            write!(f, "{} waiting for {unresponsive} that did not respond, ", duration(self.wasted))?;
+        write!(f, "{}: ", format_short_duration(self.wasted + self.responses + self.connecting))?;
+        if !self.unresponsive_peers.is_empty() {
+            let unresponsive = format_peer_count(self.unresponsive_peers.len());
+            write!(f, "{} waiting for {unresponsive} that did not respond, ", format_short_duration(self.wasted))?;
         }
-        write!(f, "{} for responses, {} connecting", duration(self.responses), duration(self.connecting))
+        write!(
+            f,
+            "{} for responses, {} connecting",
+            format_short_duration(self.responses),
+            format_short_duration(self.connecting)
+        )
     }
 }

@@ -4,26 +4,26 @@ use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 use super::{Classification, SortKey};
 use crate::{
-    dht::{Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via, Way, without_peer},
-    state::{DemoNetwork, columns::Columns, filter::occurs},
+    dht::{Direction, Failure, Multiaddr, PeerId, Position, Timestamp, Via, Way, strip_peer_id},
+    state::{DemoNetwork, filter::matches_filter, time_series::TimeSeries},
 };
 
 /// The limit on addresses per peer. No honest node has more addresses that are worth dialing.
 const MAX_ADDRESSES: usize = 16;
 
 /// Returns the label of a discovery source for display. It differs from the tap's code only for the demo network.
-pub fn via_word(via: Via) -> &'static str {
+pub fn source_label(via: Via) -> &'static str {
     if via == Via::SameProcess { "demo" } else { via.word() }
 }
 
 kadscope_tap::enum_with_words! {
     /// The connection status of a peer.
-    pub enum Status(word) {
+    pub enum PeerStatus(word) {
         Connected = "connected",
         /// The peer is not connected, which is normal for an entry of the routing table.
         Known = "known",
         /// The last attempt to dial the peer failed.
-        Gone = "gone",
+        Unreachable = "gone",
     }
 }
 
@@ -45,16 +45,16 @@ pub(super) enum Role {
 pub struct Peer {
     pub id: PeerId,
     /// The ID in base58, cached because it is often searched and displayed.
-    pub text: String,
+    pub base58_id: String,
     /// The position in the keyspace, cached because every lookup needs it.
     pub position: Position,
     /// The common prefix length with the local node.
     pub cpl: u16,
-    pub status: Status,
+    pub status: PeerStatus,
     /// All sources from which the peer was discovered.
-    pub via: BTreeSet<Via>,
+    pub sources: BTreeSet<Via>,
     /// Whether the peer's mDNS announcement has expired.
-    pub lapsed: bool,
+    pub is_mdns_expired: bool,
     /// The addresses to dial, most promising first.
     pub addresses: Vec<Multiaddr>,
     /// The agent version from the identify message.
@@ -62,88 +62,88 @@ pub struct Peer {
     /// The supported protocols. The list is empty until the peer is identified.
     pub protocols: Vec<String>,
     /// Whether the peer serves this DHT, or `None` if that is not known yet.
-    pub server: Option<bool>,
+    pub is_server: Option<bool>,
     /// Whether the peer serves only another DHT.
-    pub stranger: bool,
+    pub is_foreign_server: bool,
     /// The latest round-trip time.
     pub rtt: Option<Duration>,
     /// The longest round-trip time in each five-second interval.
-    pub times: Columns<Duration>,
+    pub rtt_history: TimeSeries<Duration>,
     /// The direction of the latest connection.
     pub direction: Option<Direction>,
     /// The remote address of the latest connection, if that connection was inbound.
-    pub came_from: Option<Multiaddr>,
+    pub inbound_address: Option<Multiaddr>,
     /// When the current or latest connection was opened.
-    pub connected: Option<Timestamp>,
+    pub connected_at: Option<Timestamp>,
     /// When the latest identify message arrived.
-    pub identified: Option<Timestamp>,
+    pub identified_at: Option<Timestamp>,
     /// When the peer last failed to respond to a ping.
-    pub unanswered: Option<Timestamp>,
+    pub ping_failed_at: Option<Timestamp>,
     /// When the peer last sent anything, or `None` if it is only known from referrals.
-    pub seen: Option<Timestamp>,
+    pub last_seen: Option<Timestamp>,
     /// When the peer was discovered.
-    pub since: Timestamp,
+    pub discovered_at: Timestamp,
     /// Why the last dial failed or the last connection closed.
-    pub failure: Option<Failure>,
+    pub last_failure: Option<Failure>,
     /// When the peer became unreachable after having been reachable.
-    pub lost: Option<Timestamp>,
+    pub lost_at: Option<Timestamp>,
 }
 
 impl Peer {
     /// Creates a peer of which only the ID is known.
     pub(super) fn new(id: PeerId, local_position: &Position, now: Timestamp) -> Self {
-        let position = Position::of_peer(&id);
+        let position = Position::from_peer(&id);
         Self {
             id,
-            text: id.to_base58(),
+            base58_id: id.to_base58(),
             position,
             cpl: local_position.common_prefix(&position),
-            status: Status::Known,
-            via: BTreeSet::new(),
-            lapsed: false,
+            status: PeerStatus::Known,
+            sources: BTreeSet::new(),
+            is_mdns_expired: false,
             addresses: Vec::new(),
             agent: None,
             protocols: Vec::new(),
-            server: None,
-            stranger: false,
+            is_server: None,
+            is_foreign_server: false,
             rtt: None,
-            times: Columns::default(),
+            rtt_history: TimeSeries::default(),
             direction: None,
-            came_from: None,
-            connected: None,
-            identified: None,
-            unanswered: None,
-            seen: None,
-            since: now,
-            failure: None,
-            lost: None,
+            inbound_address: None,
+            connected_at: None,
+            identified_at: None,
+            ping_failed_at: None,
+            last_seen: None,
+            discovered_at: now,
+            last_failure: None,
+            lost_at: None,
         }
     }
 
     pub(super) fn sort_key(&self) -> SortKey {
-        let is_announced = self.via.contains(&Via::Mdns) && !self.lapsed;
+        let is_announced = self.sources.contains(&Via::Mdns) && !self.is_mdns_expired;
         SortKey { status: self.status, is_announced: Reverse(is_announced), cpl: Reverse(self.cpl), id: self.id }
     }
 
     pub(super) fn classify(&self) -> Classification {
-        let role = match self.server {
+        let role = match self.is_server {
             None => Role::Unknown,
             Some(true) => Role::Server,
-            Some(false) if self.stranger => Role::ForeignServer,
+            Some(false) if self.is_foreign_server => Role::ForeignServer,
             Some(false) => Role::Client,
         };
         Classification { sort_key: self.sort_key(), role }
     }
 
     pub(super) fn set_source_if_unknown(&mut self, via: Via) {
-        if self.via.is_empty() {
-            self.via.insert(via);
+        if self.sources.is_empty() {
+            self.sources.insert(via);
         }
     }
 
     /// Appends the addresses that are new, after stripping any trailing peer ID.
     pub(super) fn add_addresses(&mut self, addresses: Vec<Multiaddr>) {
-        for address in addresses.into_iter().map(without_peer) {
+        for address in addresses.into_iter().map(strip_peer_id) {
             if self.addresses.len() < MAX_ADDRESSES && !self.addresses.contains(&address) {
                 self.addresses.push(address);
             }
@@ -152,15 +152,15 @@ impl Peer {
 
     /// Moves an address at which the peer was reached to the front of the list.
     pub(super) fn prefer_address(&mut self, address: Multiaddr) {
-        let address = without_peer(address);
+        let address = strip_peer_id(address);
         self.addresses.retain(|other| *other != address);
         self.addresses.insert(0, address);
         self.addresses.truncate(MAX_ADDRESSES);
     }
 
     /// Returns whether the peer connected from an IP address that it does not advertise, which suggests NAT.
-    pub(in crate::state) fn is_behind_router(&self) -> bool {
-        let Some(host) = self.came_from.as_ref().and_then(|address| address.iter().next()) else { return false };
+    pub(in crate::state) fn is_behind_nat(&self) -> bool {
+        let Some(host) = self.inbound_address.as_ref().and_then(|address| address.iter().next()) else { return false };
         let is_ip = host.tag().starts_with("ip");
         let is_advertised = self.addresses.iter().any(|address| address.iter().next().as_ref() == Some(&host));
         is_ip && !self.addresses.is_empty() && !is_advertised
@@ -168,37 +168,37 @@ impl Peer {
 
     /// Returns whether the peer is connected but has sent nothing since it failed to respond to a ping.
     pub fn is_silent(&self) -> bool {
-        let Some(ping_failed_at) = self.unanswered else { return false };
-        self.status == Status::Connected && self.seen.is_none_or(|last_seen| last_seen < ping_failed_at)
+        let Some(ping_failed_at) = self.ping_failed_at else { return false };
+        self.status == PeerStatus::Connected && self.last_seen.is_none_or(|last_seen| last_seen < ping_failed_at)
     }
 
     /// Returns the first Kademlia protocol that the peer supports.
-    pub fn kademlia(&self) -> Option<&str> {
+    pub fn kademlia_protocol(&self) -> Option<&str> {
         self.protocols.iter().map(String::as_str).find(|protocol| is_kademlia(protocol))
     }
 
     /// Returns the transport of the peer's first address if kadscope can dial none of its addresses.
-    pub fn only_by(&self) -> Option<Way> {
-        if self.addresses.iter().any(|address| Way::of(address) == Way::Spoken) {
+    pub fn unsupported_transport(&self) -> Option<Way> {
+        if self.addresses.iter().any(|address| Way::from_address(address) == Way::Spoken) {
             return None;
         }
-        self.addresses.first().map(Way::of)
+        self.addresses.first().map(Way::from_address)
     }
 
     /// Returns whether `filter` matches the peer's node name, ID, status, agent or discovery source.
-    pub fn matches(&self, filter: &str, demo: &DemoNetwork) -> bool {
-        let mut source_labels = self.via.iter().flat_map(|via| [via.word(), via_word(*via)]);
+    pub fn matches_filter(&self, filter: &str, demo: &DemoNetwork) -> bool {
+        let mut source_labels = self.sources.iter().flat_map(|via| [via.word(), source_label(*via)]);
         filter.is_empty()
-            || demo.name(&self.id).is_some_and(|name| occurs(filter, &name))
-            || occurs(filter, &self.text)
-            || occurs(filter, self.status.word())
-            || self.agent.as_ref().is_some_and(|agent| occurs(filter, agent))
+            || demo.name(&self.id).is_some_and(|name| matches_filter(filter, &name))
+            || matches_filter(filter, &self.base58_id)
+            || matches_filter(filter, self.status.word())
+            || self.agent.as_ref().is_some_and(|agent| matches_filter(filter, agent))
             || source_labels.any(|label| label.eq_ignore_ascii_case(filter))
     }
 
     /// Returns the most informative discovery source. mDNS ranks highest.
-    pub fn first_via(&self) -> Option<Via> {
-        self.via.first().copied()
+    pub fn primary_source(&self) -> Option<Via> {
+        self.sources.first().copied()
     }
 }
 
@@ -226,17 +226,17 @@ mod tests {
     #[test]
     fn connected_peer_is_silent_after_unanswered_ping() {
         let at = |seconds| Timestamp::from(Duration::from_secs(seconds));
-        let mut peer = Peer::new(PeerId::random(), &Position::of(b"us"), at(0));
-        peer.status = Status::Connected;
-        peer.seen = Some(at(1));
-        peer.unanswered = Some(at(20));
+        let mut peer = Peer::new(PeerId::random(), &Position::from_preimage(b"us"), at(0));
+        peer.status = PeerStatus::Connected;
+        peer.last_seen = Some(at(1));
+        peer.ping_failed_at = Some(at(20));
         assert!(peer.is_silent());
 
-        peer.seen = Some(at(21));
+        peer.last_seen = Some(at(21));
         assert!(!peer.is_silent(), "the peer has responded since");
 
-        peer.unanswered = Some(at(40));
-        peer.status = Status::Known;
+        peer.ping_failed_at = Some(at(40));
+        peer.status = PeerStatus::Known;
         assert!(!peer.is_silent(), "a disconnected peer is not awaited");
     }
 }

@@ -25,7 +25,7 @@ fn value(key: &str, sender: Option<u8>, publisher: Option<u8>, expires_in: Optio
         value: Some(b"hello".to_vec()),
         publisher,
         expires_in,
-        how: Some(RecordOrigin::of(sender.as_ref(), publisher.as_ref())),
+        how: Some(RecordOrigin::from_sender(sender.as_ref(), publisher.as_ref())),
         from: sender,
     }
 }
@@ -36,82 +36,82 @@ fn provider(key: &str, seed: u8, origin: RecordOrigin) -> StoredProvider {
 }
 
 fn keys(records: &Records) -> Vec<String> {
-    records.iter().map(|(_, record)| record.item.key.to_string()).collect()
+    records.iter().map(|(_, record)| record.identity.key.to_string()).collect()
 }
 
-fn newest(records: &Records) -> &KeptRecord {
+fn newest(records: &Records) -> &RecordEntry {
     records.iter().next().expect("the store has a record").1
 }
 
 #[test]
 fn record_is_renewed_expires_and_is_dropped() {
     let mut records = Records::default();
-    records.stored(&value("a", Some(1), Some(1), TTL), at(10));
+    records.on_value_stored(&value("a", Some(1), Some(1), TTL), at(10));
     let (id, _) = records.iter().next().expect("the record is listed");
     let record = records.get(id).expect("the record has this ID");
-    assert_eq!(record.how(), RecordOrigin::Put);
-    assert_eq!(record.expires, Some(at(30)));
-    assert_eq!(record.times, 1);
-    assert!(record.is_lit(at(11)));
-    assert!(!record.is_lit(at(12)));
+    assert_eq!(record.origin(), RecordOrigin::Put);
+    assert_eq!(record.expires_at, Some(at(30)));
+    assert_eq!(record.arrival_count, 1);
+    assert!(record.is_highlighted(at(11)));
+    assert!(!record.is_highlighted(at(12)));
     assert!(!record.is_expired(at(29)));
 
-    records.stored(&value("a", Some(2), Some(1), TTL), at(18));
+    records.on_value_stored(&value("a", Some(2), Some(1), TTL), at(18));
     let record = records.get(id).expect("a renewed record keeps its ID");
-    assert_eq!(record.how(), RecordOrigin::Replicated);
-    assert_eq!(record.expires, Some(at(38)));
-    assert_eq!(record.times, 2);
-    assert_eq!(record.since, Some(at(10)));
-    assert!(record.is_lit(at(19)));
+    assert_eq!(record.origin(), RecordOrigin::Replicated);
+    assert_eq!(record.expires_at, Some(at(38)));
+    assert_eq!(record.arrival_count, 2);
+    assert_eq!(record.first_arrived_at, Some(at(10)));
+    assert!(record.is_highlighted(at(19)));
     let arrival = |seconds, origin, sender| RecordArrival {
         at: at(seconds),
-        how: origin,
-        from: Some(peer(sender)),
-        was_seen: true,
+        origin,
+        sender: Some(peer(sender)),
+        is_observed: true,
     };
-    assert_eq!(record.comings, [arrival(10, RecordOrigin::Put, 1), arrival(18, RecordOrigin::Replicated, 2)]);
+    assert_eq!(record.arrivals, [arrival(10, RecordOrigin::Put, 1), arrival(18, RecordOrigin::Replicated, 2)]);
     assert!(record.is_expired(at(38)), "a record expires by the local clock, even though kad drops it later");
 
-    records.expired(&Key::new("a"), None, Some(RemovalReason::Expired), at(45));
+    records.on_removed(&Key::new("a"), None, Some(RemovalReason::Expired), at(45));
     assert!(records.is_empty());
-    assert_eq!(records.past(id).and_then(|removed| removed.why), Some(RemovalReason::Expired));
-    assert_eq!(records.just_gone(at(104)).count(), 1);
-    assert_eq!(records.just_gone(at(105)).count(), 0);
+    assert_eq!(records.get_removed(id).and_then(|removed| removed.reason), Some(RemovalReason::Expired));
+    assert_eq!(records.recently_removed(at(104)).count(), 1);
+    assert_eq!(records.recently_removed(at(105)).count(), 0);
 
-    records.expired(&Key::new("a"), None, None, at(50));
-    assert_eq!(records.gone.len(), 1, "a removed record is listed once");
+    records.on_removed(&Key::new("a"), None, None, at(50));
+    assert_eq!(records.removed.len(), 1, "a removed record is listed once");
 }
 
 #[test]
 fn snapshot_lists_records_once_with_their_history() {
     let mut records = Records::default();
-    records.stored(&value("a", None, Some(0), None), at(1));
-    records.provider_added(&provider("b", 3, RecordOrigin::Put), at(2));
-    records.provider_added(&provider("b", 4, RecordOrigin::Put), at(3));
+    records.on_value_stored(&value("a", None, Some(0), None), at(1));
+    records.on_provider_added(&provider("b", 3, RecordOrigin::Put), at(2));
+    records.on_provider_added(&provider("b", 4, RecordOrigin::Put), at(3));
     assert_eq!(keys(&records), ["b", "b", "a"]);
     assert_eq!(records.counts(), [1, 2]);
 
     // The user selects another node and returns an hour later.
-    records.left();
-    records.looked_at();
+    records.stop_following();
+    records.begin_snapshot();
     let held = StoredRecord { how: Some(RecordOrigin::Held), ..value("a", None, Some(0), None) };
-    records.stored(&held, at(3_600));
-    records.provider_added(&provider("b", 4, RecordOrigin::Held), at(3_600));
-    records.provider_added(&provider("c", 4, RecordOrigin::Held), at(3_600));
+    records.on_value_stored(&held, at(3_600));
+    records.on_provider_added(&provider("b", 4, RecordOrigin::Held), at(3_600));
+    records.on_provider_added(&provider("c", 4, RecordOrigin::Held), at(3_600));
     assert_eq!(keys(&records), ["c", "b", "a"]);
     assert_eq!(records.counts(), [1, 2]);
-    records.snapshot_ends(at(3_600));
+    records.finish_snapshot(at(3_600));
 
-    let known = records.value_of(&Key::new("a")).expect("the value is listed");
-    assert_eq!(known.how(), RecordOrigin::Typed);
-    assert_eq!(known.times, 1);
-    assert_eq!(known.since, Some(at(1)));
+    let known = records.find_value(&Key::new("a")).expect("the value is listed");
+    assert_eq!(known.origin(), RecordOrigin::Typed);
+    assert_eq!(known.arrival_count, 1);
+    assert_eq!(known.first_arrived_at, Some(at(1)));
 
-    let new = records.find(&Item::new(Key::new("c"), Some(peer(4)))).expect("the provider record is listed");
-    assert_eq!(new.how(), RecordOrigin::Put);
-    assert_eq!(new.times, 0);
-    assert_eq!(new.came(), None, "a record in the first snapshot is not highlighted");
-    assert!(records.gone.is_empty(), "removals in an unobserved period are not listed");
+    let new = records.find(&RecordIdentity::new(Key::new("c"), Some(peer(4)))).expect("the provider record is listed");
+    assert_eq!(new.origin(), RecordOrigin::Put);
+    assert_eq!(new.arrival_count, 0);
+    assert_eq!(new.last_arrived_at(), None, "a record in the first snapshot is not highlighted");
+    assert!(records.removed.is_empty(), "removals in an unobserved period are not listed");
 }
 
 #[test]
@@ -119,15 +119,15 @@ fn record_history_is_bounded() {
     let mut records = Records::default();
     for second in 0..100 {
         let now = at(second);
-        records.stored(&value("a", Some(1), None, TTL), now);
+        records.on_value_stored(&value("a", Some(1), None, TTL), now);
         records.refused(&Key::new("x"), second % 2 == 0, peer(2), &Failure::StoreFull, now);
-        records.stored(&value(&second.to_string(), Some(1), None, TTL), now);
-        records.expired(&Key::new(second.to_string()), None, None, now);
+        records.on_value_stored(&value(&second.to_string(), Some(1), None, TTL), now);
+        records.on_removed(&Key::new(second.to_string()), None, None, now);
     }
 
-    assert_eq!(newest(&records).times, 100);
-    assert_eq!(newest(&records).comings.len(), 8);
-    assert_eq!(records.gone.len(), 32);
+    assert_eq!(newest(&records).arrival_count, 100);
+    assert_eq!(newest(&records).arrivals.len(), 8);
+    assert_eq!(records.removed.len(), 32);
     assert_eq!(records.refused.len(), 32);
 }
 
@@ -137,32 +137,40 @@ fn next_resend_is_predicted() {
     assert_ne!(local_peer, peer(1));
     let mut records = Records::default();
     let mut store = |report: StoredRecord, now| {
-        records.stored(&report, now);
+        records.on_value_stored(&report, now);
         newest(&records).clone()
     };
     let own = store(value("a", None, Some(0), None), at(101));
     let replica = store(value("b", Some(1), Some(1), TTL), at(103));
     let short_lived = store(value("c", Some(1), Some(1), Some(Duration::from_secs(5))), at(104));
 
-    let session = SessionInfo { republish: Duration::from_secs(8), ..SessionInfo::of(local_peer) };
-    let mut schedule = Stores::since(at(100));
-    assert_eq!(schedule.again(&own, &session, at(105)), Again::At(at(108)));
-    assert_eq!(schedule.again(&own, &session, at(118)), Again::At(at(124)), "runs are counted from the start");
-    assert_eq!(schedule.again(&replica, &session, at(105)), Again::At(at(116)), "a fresh replica is skipped once");
-    assert_eq!(schedule.again(&short_lived, &session, at(105)), Again::Never);
+    let session = SessionInfo { republish: Duration::from_secs(8), ..SessionInfo::new(local_peer) };
+    let mut schedule = ResendSchedule::new(at(100));
+    assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(108)));
+    assert_eq!(
+        schedule.next_resend(&own, &session, at(118)),
+        NextResend::At(at(124)),
+        "runs are counted from the start"
+    );
+    assert_eq!(
+        schedule.next_resend(&replica, &session, at(105)),
+        NextResend::At(at(116)),
+        "a fresh replica is skipped once"
+    );
+    assert_eq!(schedule.next_resend(&short_lived, &session, at(105)), NextResend::Never);
 
     // An observed run shifts the schedule, and the replica is no longer fresh.
-    schedule.began(Kind::Republish, at(109));
-    assert_eq!(schedule.again(&own, &session, at(110)), Again::At(at(117)));
-    assert_eq!(schedule.again(&replica, &session, at(110)), Again::At(at(117)));
+    schedule.on_query_started(Kind::Republish, at(109));
+    assert_eq!(schedule.next_resend(&own, &session, at(110)), NextResend::At(at(117)));
+    assert_eq!(schedule.next_resend(&replica, &session, at(110)), NextResend::At(at(117)));
 
-    let session = SessionInfo { republish: Duration::from_secs(22 * 3_600), ..SessionInfo::of(local_peer) };
-    let schedule = Stores::since(at(100));
-    assert_eq!(schedule.again(&own, &session, at(105)), Again::At(at(100 + 22 * 3_600)));
+    let session = SessionInfo { republish: Duration::from_secs(22 * 3_600), ..SessionInfo::new(local_peer) };
+    let schedule = ResendSchedule::new(at(100));
+    assert_eq!(schedule.next_resend(&own, &session, at(105)), NextResend::At(at(100 + 22 * 3_600)));
 
     let mut providers = Records::default();
-    providers.provider_added(&provider("k", 1, RecordOrigin::Put), at(100));
-    assert_eq!(schedule.again(newest(&providers), &session, at(105)), Again::Never);
+    providers.on_provider_added(&provider("k", 1, RecordOrigin::Put), at(100));
+    assert_eq!(schedule.next_resend(newest(&providers), &session, at(105)), NextResend::Never);
 }
 
 #[test]
@@ -175,13 +183,13 @@ fn followed_snapshots_reveal_renewed_and_removed_records() {
     };
     // Applies a snapshot, and returns the numbers of highlighted and of removed records.
     let mut snapshot = |reports: &[StoredRecord], now| {
-        records.looked_at();
+        records.begin_snapshot();
         for report in reports {
-            records.stored(report, now);
+            records.on_value_stored(report, now);
         }
-        records.snapshot_ends(now);
-        let highlighted = records.iter().filter(|(_, record)| record.is_lit(now)).count();
-        (highlighted, records.just_gone(now).count())
+        records.finish_snapshot(now);
+        let highlighted = records.iter().filter(|(_, record)| record.is_highlighted(now)).count();
+        (highlighted, records.recently_removed(now).count())
     };
     assert_eq!(snapshot(&[held(20)], at(10)), (0, 0), "the first snapshot marks no changes");
     assert_eq!(snapshot(&[held(19)], at(11)), (0, 0));

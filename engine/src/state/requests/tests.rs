@@ -25,23 +25,23 @@ fn connecting_and_waiting_are_timed_separately() {
     let mut log = RequestLog::default();
     let peer = PeerId::random();
     let outbound = |phase| rpc(Direction::Out, RpcKind::GetValue, phase, peer);
-    log.note(&outbound(Phase::Dialing), at(100));
-    log.note(&outbound(Phase::Asked { after_dial: true }), at(140));
-    log.note(&outbound(answered()), at(150));
-    log.note(&outbound(REQUEST_SENT), at(200));
-    log.note(&outbound(answered()), at(203));
-    log.note(&outbound(REQUEST_SENT), at(300));
-    log.note(&outbound(Phase::Failed { failure: Failure::TimedOut }), at(400));
+    log.record(&outbound(Phase::Dialing), at(100));
+    log.record(&outbound(Phase::Asked { after_dial: true }), at(140));
+    log.record(&outbound(answered()), at(150));
+    log.record(&outbound(REQUEST_SENT), at(200));
+    log.record(&outbound(answered()), at(203));
+    log.record(&outbound(REQUEST_SENT), at(300));
+    log.record(&outbound(Phase::Failed { failure: Failure::TimedOut }), at(400));
     // This response arrives after the timeout, so it is not timed.
-    log.note(&outbound(answered()), at(500));
+    log.record(&outbound(answered()), at(500));
 
     let ms = Duration::from_millis;
     let expected =
         [RequestTiming { connect: Some(ms(40)), request: ms(10) }, RequestTiming { connect: None, request: ms(3) }];
-    assert_eq!(log.took(RpcKind::GetValue).collect::<Vec<_>>(), expected);
-    assert_eq!(log.sent(), 3);
-    assert_eq!(log.failed(), 1);
-    assert_eq!(log.served(), 0);
+    assert_eq!(log.timings(RpcKind::GetValue).collect::<Vec<_>>(), expected);
+    assert_eq!(log.sent_count(), 3);
+    assert_eq!(log.failed_count(), 1);
+    assert_eq!(log.received_count(), 0);
     assert_eq!(log.failures().collect::<Vec<_>>(), [("timed_out", 1)]);
 
     let round_trips = log.round_trips(RpcKind::GetValue);
@@ -59,12 +59,12 @@ fn failed_dials_count_as_attempts_but_not_as_requests() {
     let failed = || Phase::Failed { failure: Failure::Refused };
     for kind in [RpcKind::FindNode, RpcKind::AddProvider] {
         for phase in [Phase::Dialing, failed(), Phase::Dialing, REQUEST_SENT, failed(), REQUEST_SENT, failed()] {
-            log.note(&rpc(Direction::Out, kind, phase, peer), at(0));
+            log.record(&rpc(Direction::Out, kind, phase, peer), at(0));
         }
         assert_eq!(log.total(Direction::Out, kind), 2);
         assert_eq!(log.attempts(kind), 3);
     }
-    assert_eq!(log.failed(), 6);
+    assert_eq!(log.failed_count(), 6);
 }
 
 #[test]
@@ -76,22 +76,22 @@ fn merged_snapshot_lists_each_request_once() {
 
     // While another node is selected, the log sees no requests.
     for (millis, peer) in (0..).zip(&peers[..40]) {
-        node.note(&request_from(*peer), at(millis));
+        node.record(&request_from(*peer), at(millis));
     }
-    log.merge_snapshot(&node.with_time(|then| at(40).since(*then)), at(40));
-    assert_eq!(log.served(), 40);
+    log.merge_snapshot(&node.map_time(|then| at(40).since(*then)), at(40));
+    assert_eq!(log.received_count(), 40);
     assert_eq!(log.newest_first().len(), 32);
 
     for (millis, peer) in (40..).zip(&peers[40..60]) {
-        node.note(&request_from(*peer), at(millis));
-        log.note(&request_from(*peer), at(millis));
+        node.record(&request_from(*peer), at(millis));
+        log.record(&request_from(*peer), at(millis));
     }
 
     // Another node is selected again, so the next snapshot overlaps with the log.
     for (millis, peer) in (60..).zip(&peers[60..70]) {
-        node.note(&request_from(*peer), at(millis));
+        node.record(&request_from(*peer), at(millis));
     }
-    log.merge_snapshot(&node.with_time(|then| at(70).since(*then)), at(70));
+    log.merge_snapshot(&node.map_time(|then| at(70).since(*then)), at(70));
 
     let listed: Vec<PeerId> = log.newest_first().rev().map(|request| request.peer).collect();
     assert_eq!(listed, peers[8..70], "each request is listed exactly once");
@@ -106,17 +106,17 @@ fn request_log_is_bounded() {
     let peers: Vec<PeerId> = (0..50).map(|_| PeerId::random()).collect();
     let requests = RpcKind::ALL.into_iter().cycle().zip(peers.into_iter().cycle());
     for (millis, (kind, peer)) in (0..1_000_000).zip(requests) {
-        log.note(&rpc(Direction::In, kind, REQUEST_SENT, peer), at(millis));
+        log.record(&rpc(Direction::In, kind, REQUEST_SENT, peer), at(millis));
         // The outbound requests never get a response.
-        log.note(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at(millis));
+        log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at(millis));
     }
 
-    assert_eq!(log.served(), 1_000_000);
+    assert_eq!(log.received_count(), 1_000_000);
     assert_eq!(log.newest_first().len(), MAX_LISTED);
     assert!(log.pending.len() <= MAX_PENDING, "{} requests are pending", log.pending.len());
-    assert_eq!(log.top_askers(3).iter().map(|(_, count)| *count).collect::<Vec<_>>(), [20, 20, 20]);
-    let activity = log.pulse.last(at(999_999), 1).flatten().next().expect("the last interval has requests");
-    assert_eq!(activity.served.iter().sum::<u32>(), 5_000);
+    assert_eq!(log.top_senders(3).iter().map(|(_, count)| *count).collect::<Vec<_>>(), [20, 20, 20]);
+    let activity = log.activity.recent(at(999_999), 1).flatten().next().expect("the last interval has requests");
+    assert_eq!(activity.received.iter().sum::<u32>(), 5_000);
 }
 
 proptest! {
@@ -140,14 +140,14 @@ proptest! {
         let peer = PeerId::random();
         let mut now = 0;
         for duration in &millis {
-            log.note(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at(now));
+            log.record(&rpc(Direction::Out, RpcKind::FindNode, REQUEST_SENT, peer), at(now));
             now += duration;
-            log.note(&rpc(Direction::Out, RpcKind::FindNode, answered(), peer), at(now));
+            log.record(&rpc(Direction::Out, RpcKind::FindNode, answered(), peer), at(now));
         }
 
         let evicted = millis.len().saturating_sub(MAX_SAMPLES);
         let expected: Vec<_> = millis[evicted..].iter().copied().map(Duration::from_millis).collect();
-        let actual: Vec<_> = log.took(RpcKind::FindNode).map(|timing| timing.request).collect();
+        let actual: Vec<_> = log.timings(RpcKind::FindNode).map(|timing| timing.request).collect();
         prop_assert_eq!(actual, expected);
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{append_sentence, failures::describe_undialable_peer};
 use crate::{
-    dht::{Kind, RegionStored, Verdict, duration, tail, tails, times},
+    dht::{Kind, RegionPutSummary, Verdict, format_short_duration, list_short_ids, pluralize, short_id},
     state::{Query, State, program::ExpiryReport},
 };
 
@@ -27,8 +27,8 @@ pub(super) fn append_causes(verdict: &mut Verdict, query: &Query, state: &State)
 }
 
 fn describe_region_store(query: &Query) -> Option<String> {
-    let RegionStored { bits, found, acknowledged } = query.region?;
-    let region = format!("the region ({})", times(bits.into(), "equal bit"));
+    let RegionPutSummary { bits, found, acknowledged } = query.region?;
+    let region = format!("the region ({})", pluralize(bits.into(), "equal bit"));
     if found == 0 {
         return Some(format!("No other peer was found in {region}"));
     }
@@ -44,22 +44,22 @@ fn describe_stale_entries(query: &Query, state: &State) -> Option<String> {
         return None;
     }
 
-    let client_count = query.hops().filter(|peer| peer.is_client()).count();
-    let stale_count = (query.failed as usize).saturating_sub(client_count);
+    let client_count = query.lookup_peers().filter(|peer| peer.is_client()).count();
+    let stale_count = (query.failures as usize).saturating_sub(client_count);
     (stale_count > 0)
-        .then(|| format!("{stale_count} of {} requests went to nodes that are stopped or unreachable", query.asked))
+        .then(|| format!("{stale_count} of {} requests went to nodes that are stopped or unreachable", query.requests))
 }
 
 /// Names a peer that could not be reached because it announces only loopback addresses, or is behind a router.
 fn describe_unreachable_peer(query: &Query, state: &State) -> Option<String> {
-    for peer in query.hops().filter(|peer| peer.failure.is_some() && !peer.is_client()) {
-        if let Some(advice) = state.loopback_only(&peer.peer) {
-            return Some(format!("{} {advice}", tail(&peer.peer)));
+    for peer in query.lookup_peers().filter(|peer| peer.failure.is_some() && !peer.is_client()) {
+        if let Some(advice) = state.loopback_only_advice(&peer.id) {
+            return Some(format!("{} {advice}", short_id(&peer.id)));
         }
     }
 
     // If there was only one request, the result itself already mentions the router.
-    if query.asked > 1 { describe_undialable_peer(query, state) } else { None }
+    if query.requests > 1 { describe_undialable_peer(query, state) } else { None }
 }
 
 fn describe_delay(query: &Query, state: &State) -> Option<String> {
@@ -68,12 +68,12 @@ fn describe_delay(query: &Query, state: &State) -> Option<String> {
         return None;
     }
 
-    let breakdown = query.lookup()?.time_spent()?;
+    let breakdown = query.lookup()?.time_breakdown()?;
     if breakdown.wasted < NOTICEABLE_DELAY {
         return None;
     }
-    let unresponsive = tails(&breakdown.silent, MAX_LISTED_PEERS, 0);
-    Some(format!("{}, because {unresponsive} did not respond", duration(elapsed)))
+    let unresponsive = list_short_ids(&breakdown.unresponsive_peers, MAX_LISTED_PEERS, 0);
+    Some(format!("{}, because {unresponsive} did not respond", format_short_duration(elapsed)))
 }
 
 /// Describes when a tapped program's own copy expired, if its `get` found nothing.
@@ -85,11 +85,11 @@ fn describe_expired_copy(query: &Query, state: &State) -> Option<String> {
     let finished_at = query.finished?;
     let ExpiryReport { reported_at, ago } = match state.program.expired_copies.get(&query.key) {
         Some(report) => *report,
-        None => ExpiryReport { reported_at: state.records.expiry_of(&query.key)?, ago: Duration::ZERO },
+        None => ExpiryReport { reported_at: state.records.value_expiry(&query.key)?, ago: Duration::ZERO },
     };
     // The report can come before or after the end of the query. `since` saturates, so one of the two terms is zero.
     let age = (ago + finished_at.since(reported_at)).checked_sub(reported_at.since(finished_at))?;
 
-    let adverb = if query.is_past() { "before" } else { "ago" };
-    Some(format!("This node's copy expired {} {adverb}", duration(age)))
+    let adverb = if query.finished_before_attach() { "before" } else { "ago" };
+    Some(format!("This node's copy expired {} {adverb}", format_short_duration(age)))
 }

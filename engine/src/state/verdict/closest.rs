@@ -5,29 +5,29 @@ use super::{
     success,
 };
 use crate::{
-    dht::{Verdict, clause},
+    dht::{Verdict, to_clause},
     state::{
-        Query, State, Status,
-        lookup::{Hop, Stage},
+        PeerStatus, Query, State,
+        lookup::{LookupPeer, PeerStage},
         peers::Peer,
     },
 };
 
 pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
-    if query.answered == 0 {
+    if query.responses == 0 {
         return explain_no_response(query, state).into_verdict("no answer");
     }
 
     // Some programs do not report the closest peers in the outcome.
     let found_count = if query.outcome.closest.is_empty() {
-        query.lookup().map_or(0, |lookup| lookup.closest().count())
+        query.lookup().map_or(0, |lookup| lookup.closest_responders().count())
     } else {
         query.outcome.closest.len()
     };
     success(format!(
         "{found_count} found, {} of {} queried peers responded{}{}{}",
-        query.answered,
-        query.asked,
+        query.responses,
+        query.requests,
         FailureSummary::from_query(query).format_suffix(),
         timeout_suffix(query),
         target_peer_suffix(query, state)
@@ -36,13 +36,14 @@ pub(super) fn closest_verdict(query: &Query, state: &State) -> Verdict {
 
 /// Describes whether the target peer itself was found. The text is empty if the target is a key or this node.
 fn target_peer_suffix(query: &Query, state: &State) -> String {
-    let Some(peer_id) = query.peer.filter(|peer| *peer != state.session.peer) else { return String::new() };
+    let Some(peer_id) = query.target_peer.filter(|peer| *peer != state.session.peer) else { return String::new() };
     let peer = state.peers.get(&peer_id);
-    let lookup_entry = query.lookup().and_then(|lookup| lookup.hop(&peer_id));
+    let lookup_entry = query.lookup().and_then(|lookup| lookup.peer(&peer_id));
 
-    let is_connected = peer.is_some_and(|peer| peer.status == Status::Connected);
-    let is_client = peer.is_some_and(|peer| peer.server == Some(false)) || lookup_entry.is_some_and(Hop::is_client);
-    let has_responded = lookup_entry.is_some_and(|entry| entry.stage == Stage::Answered);
+    let is_connected = peer.is_some_and(|peer| peer.status == PeerStatus::Connected);
+    let is_client =
+        peer.is_some_and(|peer| peer.is_server == Some(false)) || lookup_entry.is_some_and(LookupPeer::is_client);
+    let has_responded = lookup_entry.is_some_and(|entry| entry.stage == PeerStage::Responded);
     let location = peer.map(address_suffix).unwrap_or_default();
 
     if !has_responded && is_client && (is_connected || lookup_entry.is_some()) {
@@ -52,7 +53,7 @@ fn target_peer_suffix(query: &Query, state: &State) -> String {
     }
     match lookup_entry {
         Some(entry) if !has_responded => {
-            let reason = entry.failure.as_ref().map(|failure| format!(" ({})", clause(&failure.to_string())));
+            let reason = entry.failure.as_ref().map(|failure| format!(" ({})", to_clause(&failure.to_string())));
             format!(". The peer itself is known, but did not respond{}", reason.unwrap_or_default())
         }
         None if !is_connected => ". The peer itself was not found: no peer returned it".to_owned(),

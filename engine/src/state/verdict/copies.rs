@@ -4,7 +4,10 @@ use std::{collections::BTreeMap, fmt::Write as _};
 
 use super::{by_count, failures::explain_no_response, is_invalid_record, success};
 use crate::{
-    dht::{Copies, CopyKind, Failure, PeerId, SignedValue, Verdict, Way, tails, times, value_in_words, verdict::Code},
+    dht::{
+        CopyKind, CopyReport, Failure, PeerId, SignedValue, Verdict, Way, describe_record_value, list_short_ids,
+        pluralize, verdict::OutcomeCode,
+    },
     state::{Query, State},
 };
 
@@ -14,21 +17,25 @@ const MAX_LISTED_PEERS: usize = 3;
 /// Returns the verdict on a `copies` query, which is preliminary while the closest peers are still being checked.
 pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
     let Some(copies) = &query.copies else {
-        if query.is_being_checked() {
+        if query.has_pending_checks() {
             return success(format!("querying each of the {} closest peers", query.outcome.unconfirmed.len()));
         }
         return explain_no_response(query, state).into_verdict("no answer");
     };
 
-    let best_value = copies.best_value(&query.key, query.started_at);
-    let code = if copies.held() > 0 {
-        if best_value.is_some_and(|value| is_invalid_record(query, value)) { Code::Invalid } else { Code::Ok }
-    } else if copies.here {
-        Code::KeptHere
-    } else if copies.answering() == 0 {
-        Code::NoAnswer
+    let best_value = copies.best_value(&query.key, query.wall_clock_start);
+    let code = if copies.holder_count() > 0 {
+        if best_value.is_some_and(|value| is_invalid_record(query, value)) {
+            OutcomeCode::Invalid
+        } else {
+            OutcomeCode::Ok
+        }
+    } else if copies.is_stored_locally {
+        OutcomeCode::StoredLocallyOnly
+    } else if copies.response_count() == 0 {
+        OutcomeCode::NoResponse
     } else {
-        Code::NotFound
+        OutcomeCode::NotFound
     };
 
     let mut text = format_holder_count(copies);
@@ -44,13 +51,14 @@ pub(super) fn copies_verdict(query: &Query, state: &State) -> Verdict {
 
 /// Describes the copies that had expired by the time the last peer responded, if any.
 fn describe_expired_copies(query: &Query, state: &State) -> Option<String> {
-    let rounds = state.copies.of(&query.key, CopyKind::Value).filter(|rounds| rounds.last.query == query.id)?;
-    state.known_copies(&query.key).expired(rounds.last.at)
+    let rounds =
+        state.copy_history.get(&query.key, CopyKind::Value).filter(|rounds| rounds.latest.query == query.id)?;
+    state.known_copies(&query.key).describe_expired(rounds.latest.at)
 }
 
 /// Describes how many of the closest peers hold the value, or know a provider.
-fn format_holder_count(copies: &Copies) -> String {
-    let responder_count = copies.answering();
+fn format_holder_count(copies: &CopyReport) -> String {
+    let responder_count = copies.response_count();
     if responder_count == 0 {
         return format!("none of the {} closest responded", copies.closest.len());
     }
@@ -58,15 +66,15 @@ fn format_holder_count(copies: &Copies) -> String {
     let has_failures = copies.closest.iter().any(|copy| copy.failure.is_some());
     let qualifier = if has_failures { " that responded" } else { "" };
     let of_closest = format!("of the {responder_count} closest{qualifier}");
-    let providers = times(copies.named_providers(), "provider");
+    let providers = pluralize(copies.distinct_provider_count(), "provider");
 
-    match (copies.what, copies.held()) {
+    match (copies.kind, copies.holder_count()) {
         (CopyKind::Value, 0) => format!("held by none {of_closest}"),
         (CopyKind::Value, count) => format!("held by {count} {of_closest}"),
         (CopyKind::Provider, 0) => format!("none {of_closest} knows a provider"),
         (CopyKind::Provider, 1) => format!("1 {of_closest} knows {providers}"),
-        (CopyKind::Provider, count) if copies.knowing_all() < count => {
-            let complete_count = copies.knowing_all();
+        (CopyKind::Provider, count) if copies.peers_with_all_providers() < count => {
+            let complete_count = copies.peers_with_all_providers();
             let verb = by_count(complete_count, "knows", "know");
             format!("{count} {of_closest} know at least one of {providers}, {complete_count} {verb} all")
         }
@@ -104,14 +112,14 @@ impl ProviderReachability {
 }
 
 /// Appends the number of providers that could not be dialed, grouped by reason.
-fn append_provider_reachability(text: &mut String, copies: &Copies) {
+fn append_provider_reachability(text: &mut String, copies: &CopyReport) {
     let mut counts: BTreeMap<ProviderReachability, usize> = BTreeMap::new();
     for failure in copies.providers.iter().filter_map(|(_, failure)| failure.as_ref()) {
         *counts.entry(ProviderReachability::from_failure(failure)).or_default() += 1;
     }
     let Some(first) = counts.keys().next() else { return };
 
-    let known_count = copies.named_providers();
+    let known_count = copies.distinct_provider_count();
     let dialed_count = copies.providers.len();
     let groups: Vec<String> =
         counts.iter().map(|(reason, count)| format!("{count} {}", reason.description())).collect();
@@ -125,18 +133,18 @@ fn append_provider_reachability(text: &mut String, copies: &Copies) {
 }
 
 /// Appends what this node holds, if anything.
-fn append_local_copy(text: &mut String, query: &Query, copies: &Copies, best_value: Option<&[u8]>, state: &State) {
-    if !copies.here {
+fn append_local_copy(text: &mut String, query: &Query, copies: &CopyReport, best_value: Option<&[u8]>, state: &State) {
+    if !copies.is_stored_locally {
         return;
     }
 
-    let local_value = state.records.value_of(&query.key).and_then(|record| record.value.as_deref());
-    match (copies.what, local_value, best_value) {
+    let local_value = state.records.find_value(&query.key).and_then(|record| record.value.as_deref());
+    match (copies.kind, local_value, best_value) {
         (CopyKind::Value, Some(local_value), Some(best_value)) if local_value != best_value => {
-            let local_value = value_in_words(&query.key, local_value, query.started_at);
+            let local_value = describe_record_value(&query.key, local_value, query.wall_clock_start);
             let _ = write!(text, "; this node has another value: {local_value}");
-            if let Some(signed) = SignedValue::of(&query.key, best_value) {
-                let _ = write!(text, "; the peers' value: {}", signed.in_words(query.started_at));
+            if let Some(signed) = SignedValue::decode(&query.key, best_value) {
+                let _ = write!(text, "; the peers' value: {}", signed.describe(query.wall_clock_start));
             }
         }
         (CopyKind::Value, ..) => text.push_str("; this node has it"),
@@ -145,13 +153,15 @@ fn append_local_copy(text: &mut String, query: &Query, copies: &Copies, best_val
 }
 
 /// Appends the peers that hold a value other than the best one. Holders of signed records are grouped by record.
-fn append_differing_values(text: &mut String, query: &Query, copies: &Copies, best_value: Option<&[u8]>) {
+fn append_differing_values(text: &mut String, query: &Query, copies: &CopyReport, best_value: Option<&[u8]>) {
     let mut signed_holders: BTreeMap<String, Vec<PeerId>> = BTreeMap::new();
     let mut unsigned_holders = Vec::new();
     for copy in &copies.closest {
         let Some(value) = copy.value.as_deref().filter(|value| Some(*value) != best_value) else { continue };
-        match SignedValue::of(&query.key, value) {
-            Some(signed) => signed_holders.entry(signed.in_short(query.started_at)).or_default().push(copy.peer),
+        match SignedValue::decode(&query.key, value) {
+            Some(signed) => {
+                signed_holders.entry(signed.describe_briefly(query.wall_clock_start)).or_default().push(copy.peer)
+            }
             None => unsigned_holders.push(copy.peer),
         }
     }
@@ -163,24 +173,24 @@ fn append_differing_values(text: &mut String, query: &Query, copies: &Copies, be
 }
 
 /// Appends the peers that hold nothing, and those that did not respond.
-fn append_peers_without_copy(text: &mut String, query: &Query, copies: &Copies) {
-    let started_later = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.later.contains(peer));
+fn append_peers_without_copy(text: &mut String, query: &Query, copies: &CopyReport) {
+    let started_later = |peer: &PeerId| query.truth.as_ref().is_some_and(|truth| truth.late_joiners.contains(peer));
     let (newcomers, others): (Vec<PeerId>, Vec<PeerId>) = copies
         .closest
         .iter()
-        .filter(|copy| !copy.has && copy.failure.is_none())
+        .filter(|copy| !copy.has_record && copy.failure.is_none())
         .map(|copy| copy.peer)
         .partition(started_later);
 
-    if copies.held() > 0 {
-        match copies.what {
+    if copies.holder_count() > 0 {
+        match copies.kind {
             CopyKind::Value => append_group(text, &others, "does not have it", "do not have it"),
             CopyKind::Provider => append_group(text, &others, "does not know any", "do not know any"),
         }
     }
     append_group(text, &newcomers, "started after it was stored", "started after it was stored");
 
-    if copies.answering() > 0 {
+    if copies.response_count() > 0 {
         let unresponsive: Vec<PeerId> =
             copies.closest.iter().filter(|copy| copy.failure.is_some()).map(|copy| copy.peer).collect();
         append_group(text, &unresponsive, "did not respond", "did not respond");
@@ -190,6 +200,11 @@ fn append_peers_without_copy(text: &mut String, query: &Query, copies: &Copies) 
 /// Appends a list of peers and the predicate that describes them, unless the list is empty.
 fn append_group(text: &mut String, peers: &[PeerId], singular: &str, plural: &str) {
     if !peers.is_empty() {
-        let _ = write!(text, "; {} {}", tails(peers, MAX_LISTED_PEERS, 0), by_count(peers.len(), singular, plural));
+        let _ = write!(
+            text,
+            "; {} {}",
+            list_short_ids(peers, MAX_LISTED_PEERS, 0),
+            by_count(peers.len(), singular, plural)
+        );
     }
 }

@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 
 use super::{Explanation, no_peers};
 use crate::{
-    dht::{Failure, clause, peers, tail, times, verdict::Code},
+    dht::{Failure, format_peer_count, pluralize, short_id, to_clause, verdict::OutcomeCode},
     state::{
-        Query, State, Status,
-        lookup::{Hop, Stage, Storing},
-        most_frequent,
+        PeerStatus, Query, State,
+        lookup::{LookupPeer, PeerStage, StoreStatus},
+        rank_by_count,
     },
 };
 
@@ -32,7 +32,7 @@ impl FailureSummary {
         let count = total - client_count;
         let mut summary = Self { count, client_count, main_failure: None, main_failure_count: None };
 
-        let ranking = most_frequent(others.iter().map(|failure| (*failure, 1)));
+        let ranking = rank_by_count(others.iter().map(|failure| (*failure, 1)));
         if let Some(&(failure, occurrences)) = ranking.first() {
             summary.main_failure = Some(failure.clone());
             let is_only_failure = occurrences == others.len() && occurrences == count as usize;
@@ -46,10 +46,12 @@ impl FailureSummary {
     /// Summarizes the requests that failed before the query finished.
     pub(super) fn from_query(query: &Query) -> Self {
         let failures = query
-            .hops()
-            .filter(|peer| (peer.stage == Stage::Failed && !peer.late) || peer.store == Some(Storing::Failed))
+            .lookup_peers()
+            .filter(|peer| {
+                (peer.stage == PeerStage::Failed && !peer.is_late) || peer.store_status == Some(StoreStatus::Failed)
+            })
             .filter_map(|peer| peer.failure.as_ref());
-        Self::new(query.failed, failures)
+        Self::new(query.failures, failures)
     }
 
     /// Returns whether the main cause is this process's limit on open files.
@@ -81,8 +83,8 @@ impl FailureSummary {
         let Some(failure) = &self.main_failure else { return String::new() };
         let message = failure.to_string();
         match self.main_failure_count {
-            Some(count) => format!(" ({count} of them: {})", clause(&message)),
-            None => format!(" ({})", clause(&message)),
+            Some(count) => format!(" ({count} of them: {})", to_clause(&message)),
+            None => format!(" ({})", to_clause(&message)),
         }
     }
 }
@@ -91,7 +93,7 @@ impl FailureSummary {
 pub(super) fn timeout_suffix(query: &Query) -> &'static str {
     if !query.outcome.timed_out {
         ""
-    } else if query.lookups.len() > 1 || query.stores > 0 {
+    } else if query.lookups.len() > 1 || query.store_requests > 0 {
         ". The query timed out (60 s per phase, 80 s in total)"
     } else {
         ". The query timed out after 60 s"
@@ -100,24 +102,24 @@ pub(super) fn timeout_suffix(query: &Query) -> &'static str {
 
 /// Explains why no peer responded, and what to do about it.
 pub(super) fn explain_no_response(query: &Query, state: &State) -> Explanation {
-    if query.asked == 0 {
-        return Explanation::new(Code::NoneQueried, no_peers::explain_no_requests(query, state));
+    if query.requests == 0 {
+        return Explanation::new(OutcomeCode::NoneQueried, no_peers::explain_no_requests(query, state));
     }
 
     let failures = FailureSummary::from_query(query);
     if let Some(failure @ Failure::OpenFiles(_)) = &failures.main_failure {
-        return Explanation::new(Code::OpenFiles, format!("Nothing sent: {failure}"));
+        return Explanation::new(OutcomeCode::OpenFiles, format!("Nothing sent: {failure}"));
     }
 
-    let code = if query.outcome.timed_out { Code::TimedOut } else { Code::NoAnswer };
+    let code = if query.outcome.timed_out { OutcomeCode::TimedOut } else { OutcomeCode::NoResponse };
     let mut text = if query.lookups.len() == 1 {
-        format!("No response from {}", peers(query.asked as usize))
+        format!("No response from {}", format_peer_count(query.requests as usize))
     } else {
         // A bootstrap queries the same peers repeatedly, so its requests cannot be counted as peers.
-        format!("No response to {}", times(query.asked as usize, "request"))
+        format!("No response to {}", pluralize(query.requests as usize, "request"))
     };
 
-    if query.asked == 1
+    if query.requests == 1
         && let Some(reason) = describe_undialable_peer(query, state)
     {
         return Explanation::new(code, format!("{text}: {reason}"));
@@ -139,11 +141,11 @@ fn no_response_advice(query: &Query, state: &State, failures: &FailureSummary) -
     if state.session.program.is_some() {
         return None;
     }
-    if failures.client_count == query.asked {
+    if failures.client_count == query.requests {
         return Some("Clients do not respond, and servers need the same --protocol".to_owned());
     }
 
-    let pronoun = if query.asked == 1 { "it" } else { "one of them" };
+    let pronoun = if query.requests == 1 { "it" } else { "one of them" };
     match failures.main_failure {
         Some(Failure::WrongIdentity(_)) => Some("Use the peer ID found there, or `forget` the old one".to_owned()),
         Some(Failure::NameServers | Failure::NoSuchName | Failure::NoTransport(_) | Failure::LinkLocal) => None,
@@ -162,28 +164,28 @@ pub(super) fn describe_undialable_peer(query: &Query, state: &State) -> Option<S
         return None;
     }
 
-    let is_unanswered_dial = |peer: &Hop| {
+    let is_unanswered_dial = |peer: &LookupPeer| {
         let is_unreachable = matches!(peer.failure, None | Some(Failure::TimedOut | Failure::Unreachable));
-        let was_only_dialed = peer.asked.is_some() && peer.sent.is_none();
+        let was_only_dialed = peer.requested_at.is_some() && peer.sent_at.is_none();
         // If no peer responded, kad has given up on all of them. A peer can still appear to be pending, because kad's
         // timeout starts slightly before the request is reported.
-        let has_given_up = query.finished.is_some_and(|end| query.answered == 0 || !peer.is_waiting(end));
+        let has_given_up = query.finished.is_some_and(|end| query.responses == 0 || !peer.is_pending(end));
         is_unreachable && was_only_dialed && has_given_up
     };
     let peer = query
-        .hops()
+        .lookup_peers()
         .filter(|peer| is_unanswered_dial(peer))
-        .filter_map(|peer| state.peers.get(&peer.peer))
-        .find(|peer| peer.is_behind_router())?;
+        .filter_map(|peer| state.peers.get(&peer.id))
+        .find(|peer| peer.is_behind_nat())?;
     Some(format!(
         "{} can connect to others, but cannot be dialed, as in WSL or behind a router: `dial` this node from there",
-        tail(&peer.id)
+        short_id(&peer.id)
     ))
 }
 
 fn are_queried_peers_connected(query: &Query, state: &State) -> bool {
     query
-        .hops()
-        .filter(|queried| queried.stage != Stage::Heard)
-        .all(|queried| state.peers.get(&queried.peer).is_some_and(|peer| peer.status == Status::Connected))
+        .lookup_peers()
+        .filter(|queried| queried.stage != PeerStage::Discovered)
+        .all(|queried| state.peers.get(&queried.id).is_some_and(|peer| peer.status == PeerStatus::Connected))
 }

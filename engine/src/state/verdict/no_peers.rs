@@ -2,17 +2,20 @@
 
 use super::{by_count, failures::timeout_suffix};
 use crate::{
-    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, peers, quoted, uncapitalized},
-    state::{Peer, Query, State, Status},
+    dht::{ChangeCause, LAN_PROTOCOL, Timestamp, format_peer_count, lowercase_first, sanitize_message},
+    state::{Peer, PeerStatus, Query, State},
 };
 
 /// Explains why a query sent no requests.
 pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
-    let table_size = state.buckets.entries();
+    let table_size = state.buckets.entry_count();
     if table_size == 0 {
         explain_empty_table(state)
-    } else if query.lookups.first().is_some_and(|lookup| lookup.hops.is_empty()) {
-        format!("No peers to query: the routing table was empty. It now has {}; try again", peers(table_size))
+    } else if query.lookups.first().is_some_and(|lookup| lookup.peers.is_empty()) {
+        format!(
+            "No peers to query: the routing table was empty. It now has {}; try again",
+            format_peer_count(table_size)
+        )
     } else {
         format!("No peer was queried: the query ended before the first request{}", timeout_suffix(query))
     }
@@ -20,9 +23,9 @@ pub(super) fn explain_no_requests(query: &Query, state: &State) -> String {
 
 /// Explains why the routing table is empty.
 pub(super) fn explain_empty_table(state: &State) -> String {
-    if let Some(reason) = state.why_program_has_no_peers() {
+    if let Some(reason) = state.explain_empty_program_table() {
         return if state.program.has_table {
-            format!("No peers to query: {}", uncapitalized(&reason))
+            format!("No peers to query: {}", lowercase_first(&reason))
         } else {
             "No peers to query".to_owned()
         };
@@ -31,7 +34,7 @@ pub(super) fn explain_empty_table(state: &State) -> String {
         return format!("No peers to query: {diagnosis}");
     }
 
-    let last_change = state.changes.newest_first(Timestamp::default(), None).next();
+    let last_change = state.routing_changes.newest_first(Timestamp::default(), None).next();
     let last_cause = last_change.and_then(|(_, change)| change.cause);
     if state.session.is_demo() && last_cause == Some(ChangeCause::NoServer) {
         "No peers to query: the others are clients. Run `unreachable off`, or `mode server` on one".to_owned()
@@ -47,13 +50,14 @@ pub(super) fn explain_empty_table(state: &State) -> String {
 /// Explains why none of the known peers is in the routing table, and what to do about it.
 fn explain_unusable_peers(state: &State) -> String {
     let total = state.peers.len();
-    let servers = state.peers.servers();
-    let clients = state.peers.clients();
-    let in_other_dht = state.peers.strangers();
+    let servers = state.peers.server_count();
+    let clients = state.peers.client_count();
+    let in_other_dht = state.peers.foreign_server_count();
     let unidentified = total.saturating_sub(servers + clients + in_other_dht);
 
-    let protocol = quoted(&state.session.protocol);
-    let other_protocol = state.peers.top().filter(|peer| peer.stranger).find_map(Peer::kademlia);
+    let protocol = sanitize_message(&state.session.protocol);
+    let other_protocol =
+        state.peers.filter_candidates().filter(|peer| peer.is_foreign_server).find_map(Peer::kademlia_protocol);
     let subject = if total == 1 { "the only known peer".to_owned() } else { format!("all {total} known peers") };
 
     if clients == total {
@@ -70,7 +74,7 @@ fn explain_unusable_peers(state: &State) -> String {
         return match other_protocol {
             Some(other) => format!(
                 "{subject} {verb} another DHT ({}), not {protocol}. To join it, start kadscope with {}",
-                quoted(other),
+                sanitize_message(other),
                 options_to_join(other)
             ),
             None => format!("{subject} {verb} another DHT, not {protocol}. Peers need the same --protocol"),
@@ -86,7 +90,7 @@ fn explain_unusable_peers(state: &State) -> String {
         (0, Some(other)) => format!(
             "Wait for a server that supports {protocol}, or start kadscope with {} to join {}",
             options_to_join(other),
-            quoted(other)
+            sanitize_message(other)
         ),
         _ => "`add` a server with its address".to_owned(),
     };
@@ -111,7 +115,7 @@ fn describe_unidentified_peers(state: &State) -> String {
     let total = state.peers.len();
 
     // Peers are sorted by status, so if the first one is gone, all of them are.
-    let are_all_gone = state.peers.iter().next().is_some_and(|first| first.status == Status::Gone);
+    let are_all_gone = state.peers.iter().next().is_some_and(|first| first.status == PeerStatus::Unreachable);
     if are_all_gone {
         let text = by_count(
             total,
@@ -134,6 +138,6 @@ fn describe_unidentified_peers(state: &State) -> String {
 fn options_to_join(protocol: &str) -> String {
     match protocol {
         LAN_PROTOCOL => "--network ipfs-lan".to_owned(),
-        protocol => format!("--protocol {}", quoted(protocol)),
+        protocol => format!("--protocol {}", sanitize_message(protocol)),
     }
 }

@@ -9,37 +9,40 @@ use super::{
     values::{explain_not_found, explain_nothing_sent, unsent_suffix},
 };
 use crate::{
-    dht::{Kind, PeerId, ProgramTraits, Verdict, peers, tail, tails, times, verdict::Code},
-    state::{Query, State, lookup::Storing},
+    dht::{
+        AgentQuirks, Kind, PeerId, Verdict, format_peer_count, list_short_ids, pluralize, short_id,
+        verdict::OutcomeCode,
+    },
+    state::{Query, State, lookup::StoreStatus},
 };
 
 /// Limit on the providers listed in a verdict.
 const MAX_LISTED_PROVIDERS: usize = 5;
 
 pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
-    let failed_peers = query.hops().filter(|peer| peer.store == Some(Storing::Failed));
-    let failures = FailureSummary::new(query.unstored, failed_peers.filter_map(|peer| peer.failure.as_ref()));
+    let failed_peers = query.lookup_peers().filter(|peer| peer.store_status == Some(StoreStatus::Failed));
+    let failures = FailureSummary::new(query.failed_stores, failed_peers.filter_map(|peer| peer.failure.as_ref()));
     let is_reprovide = query.kind == Kind::Reprovide;
 
-    let sent_count = query.stored.len();
+    let sent_count = query.stored_at.len();
     if sent_count == 0 {
-        let explanation = if query.stores == 0 {
+        let explanation = if query.store_requests == 0 {
             explain_nothing_sent(query, state)
         } else {
-            explain_failed_announcement(query.stores as usize, &failures)
+            explain_failed_announcement(query.store_requests as usize, &failures)
         };
         return explanation.into_verdict(if is_reprovide { "sent to none" } else { "noted here only" });
     }
 
     let mut text = if is_reprovide {
-        format!("sent to {}", peers(sent_count))
+        format!("sent to {}", format_peer_count(sent_count))
     } else {
-        format!("told {} that this node has it (the protocol has no acknowledgment)", peers(sent_count))
+        format!("told {} that this node has it (the protocol has no acknowledgment)", format_peer_count(sent_count))
     };
     if failures.count > 0 {
         let _ = write!(text, ", {} could not be reached again{}", failures.count, failures.format_reason());
     }
-    text.push_str(&unsent_suffix(query.unsent));
+    text.push_str(&unsent_suffix(query.unsent_stores));
 
     let full_count = count_full_peers(query);
     if full_count > 0 {
@@ -49,17 +52,17 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
             (1, _) => "but 1 of them did not keep it: it has its".to_owned(),
             _ => format!("but {full_count} of them did not keep it: they have their"),
         };
-        let _ = write!(text, ", {clause} maximum of {}", times(state.session.k, "provider"));
+        let _ = write!(text, ", {clause} maximum of {}", pluralize(state.session.k, "provider"));
     }
     text.push_str(&ignored_announcement_suffix(query, state));
     text.push_str(timeout_suffix(query));
 
     let code = if query.outcome.is_unused {
-        Code::KeptHere
+        OutcomeCode::StoredLocallyOnly
     } else if full_count == sent_count {
-        Code::Refused
+        OutcomeCode::Refused
     } else {
-        Code::Ok
+        OutcomeCode::Ok
     };
     Verdict { code, text }
 }
@@ -69,8 +72,8 @@ pub(super) fn provide_verdict(query: &Query, state: &State) -> Verdict {
 /// The protocol has no acknowledgment, so this is known only in a demo network.
 pub(super) fn count_full_peers(query: &Query) -> usize {
     let Some(truth) = &query.truth else { return 0 };
-    let Some(informed_nodes) = &truth.knowing else { return 0 };
-    query.stored.iter().filter(|peer| truth.holders.contains(peer) && !informed_nodes.contains(peer)).count()
+    let Some(informed_nodes) = &truth.provider_holders else { return 0 };
+    query.stored_at.iter().filter(|peer| truth.holders.contains(peer) && !informed_nodes.contains(peer)).count()
 }
 
 /// Counts the nodes that know this node as the only provider of a key.
@@ -81,7 +84,7 @@ pub(super) fn count_nodes_knowing_only_local_provider(query: &Query) -> usize {
     if !query.providers.is_empty() {
         return 0;
     }
-    let informed_nodes = truth.knowing.as_deref().unwrap_or_default();
+    let informed_nodes = truth.provider_holders.as_deref().unwrap_or_default();
     if truth.holders.iter().all(|holder| informed_nodes.contains(holder)) { informed_nodes.len() } else { 0 }
 }
 
@@ -92,28 +95,28 @@ fn explain_failed_announcement(responder_count: usize, failures: &FailureSummary
     } else {
         format!("{} closed before the announcement", by_count(responder_count, "its connection", "their connections"))
     };
-    let text = format!("{} responded, but {problem}: `provide` it again", peers(responder_count));
-    Explanation::new(Code::KeptHere, text)
+    let text = format!("{} responded, but {problem}: `provide` it again", format_peer_count(responder_count));
+    Explanation::new(OutcomeCode::StoredLocallyOnly, text)
 }
 
 /// Describes the peers that are known to ignore the announcement, which they do without reporting an error. The text is
 /// empty if there are none.
 fn ignored_announcement_suffix(query: &Query, state: &State) -> String {
-    let count_ignoring = |ignores_key: fn(ProgramTraits, &[u8]) -> bool| {
-        query.stored.iter().filter(|peer| ignores_key(state.peers.program_traits(peer), query.key.bytes())).count()
+    let count_ignoring = |ignores_key: fn(AgentQuirks, &[u8]) -> bool| {
+        query.stored_at.iter().filter(|peer| ignores_key(state.peers.program_traits(peer), query.key.bytes())).count()
     };
-    let js_count = count_ignoring(ProgramTraits::misses_cid);
-    let go_count = count_ignoring(ProgramTraits::finds_too_long);
+    let js_count = count_ignoring(AgentQuirks::rejects_non_cid_key);
+    let go_count = count_ignoring(AgentQuirks::rejects_long_key);
     let total = js_count + go_count;
 
-    let has_no_address = state.program.external.as_ref().is_some_and(Vec::is_empty);
+    let has_no_address = state.program.external_addresses.as_ref().is_some_and(Vec::is_empty);
     if state.session.program.is_some() && (has_no_address || query.outcome.is_unused) {
         return ". The announcement contained no address of this node, so others find this node only through told peers \
             that have it in their routing table. Pass an address that others reach to `add_external_address` of the \
             swarm"
             .to_owned();
     }
-    if query.outcome.is_unused && total < query.stored.len() {
+    if query.outcome.is_unused && total < query.stored_at.len() {
         return ". The announcement contained no address at which other machines reach this node, so Go, JavaScript and \
             Python peers ignore it, and others return it only if this node is in their routing table. Set an address \
             with --external ADDR"
@@ -137,8 +140,8 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
     if informed_count > 0 {
         return success(format!(
             "this peer ({}) is the only provider. {} {} it, but leave the peer that asks out of their responses",
-            tail(&local_id),
-            times(informed_count, "node"),
+            short_id(&local_id),
+            pluralize(informed_count, "node"),
             by_count(informed_count, "knows", "know")
         ));
     }
@@ -148,14 +151,14 @@ pub(super) fn providers_verdict(query: &Query, state: &State) -> Verdict {
 
     let is_local_provider = query.providers.contains(&local_id);
     let remote_providers: Vec<PeerId> = query.providers.iter().copied().filter(|peer| *peer != local_id).collect();
-    let remote_count = remote_providers.len() + query.more_providers;
-    let list = tails(&remote_providers, MAX_LISTED_PROVIDERS, query.more_providers);
+    let remote_count = remote_providers.len() + query.dropped_providers;
+    let list = list_short_ids(&remote_providers, MAX_LISTED_PROVIDERS, query.dropped_providers);
     let mut text = match (is_local_provider, remote_count) {
-        (true, 0) => format!("this peer ({})", tail(&local_id)),
-        (true, _) => format!("this peer and {} ({list})", peers(remote_count)),
-        (false, _) => format!("{} ({list})", peers(remote_count)),
+        (true, 0) => format!("this peer ({})", short_id(&local_id)),
+        (true, _) => format!("this peer and {} ({list})", format_peer_count(remote_count)),
+        (false, _) => format!("{} ({list})", format_peer_count(remote_count)),
     };
-    if query.answered == 0 && remote_count == 0 && state.session.program.is_some() {
+    if query.responses == 0 && remote_count == 0 && state.session.program.is_some() {
         return explain_no_response(query, state).into_verdict(&text);
     }
 

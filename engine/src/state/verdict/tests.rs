@@ -1,9 +1,9 @@
 //! Helpers for the verdict tests, which build a state from events and then check the verdict on its query.
 
 mod copies;
-mod failing;
-mod others;
+mod failures;
 mod programs;
+mod providers_and_peers;
 mod truth;
 mod values;
 
@@ -11,8 +11,9 @@ use libp2p::identity::Keypair;
 
 use crate::{
     dht::{
-        Bucket, Cause, Direction, Entry, Event, Failure, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId, Phase,
-        QueryId, Quorum, Rpc, RpcKind, SessionInfo, StoreCheck, Timestamp, Truth, Verdict, Via, Warning, verdict::Code,
+        Bucket, Cause, Direction, Entry, Event, Failure, GroundTruth, Key, Kind, NodeEvent, Outcome, PROTOCOL, PeerId,
+        Phase, QueryId, Quorum, Rpc, RpcKind, SessionInfo, StoreCheck, Timestamp, Verdict, Via, Warning,
+        verdict::OutcomeCode,
     },
     state::{Query, State},
 };
@@ -54,7 +55,7 @@ struct Scenario {
 
 impl Scenario {
     fn new() -> Self {
-        let session = SessionInfo::of(peer_id(0));
+        let session = SessionInfo::new(peer_id(0));
         Self { state: State::new(session), now: 0 }
     }
 
@@ -139,7 +140,7 @@ impl Scenario {
     /// Finishes the query, and then reports what peers with unconfirmed stores hold.
     fn finish_and_check(self, held: impl IntoIterator<Item = (u8, StoreCheck)>) -> Self {
         let held: Vec<_> = held.into_iter().map(|(number, held)| (peer_id(number), held)).collect();
-        self.finish().apply(Event::StoreChecked { query: QUERY_ID, held })
+        self.finish().apply(Event::StoreChecked { query: QUERY_ID, checks: held })
     }
 
     fn find_value(self, numbers: impl IntoIterator<Item = u8>, value: &str) -> Self {
@@ -161,11 +162,11 @@ impl Scenario {
         holders: impl IntoIterator<Item = u8>,
         guests: impl IntoIterator<Item = u8>,
     ) -> Self {
-        let truth = Truth {
+        let truth = GroundTruth {
             closest: peer_ids(closest),
             holders: peer_ids(holders),
             guests: peer_ids(guests),
-            ..Truth::default()
+            ..GroundTruth::default()
         };
         self.apply(Event::Truth { query: QUERY_ID, truth })
     }
@@ -184,7 +185,7 @@ impl Scenario {
 
     /// Finishes the query with the request counts observed so far.
     fn finish_with_outcome(self, outcome: Outcome) -> Self {
-        let Query { asked, answered, failed, .. } = *self.query();
+        let Query { requests: asked, responses: answered, failures: failed, .. } = *self.query();
         self.apply(Event::Node(NodeEvent::QueryFinished { query: QUERY_ID, asked, answered, failed, outcome }))
     }
 
@@ -197,7 +198,7 @@ impl Scenario {
     }
 
     fn result_text(&self) -> String {
-        self.query().said().expect("the query should have a verdict")
+        self.query().format_result().expect("the query should have a verdict")
     }
 
     #[track_caller]

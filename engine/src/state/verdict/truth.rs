@@ -7,11 +7,14 @@ use super::{
     providers::{count_full_peers, count_nodes_knowing_only_local_provider},
 };
 use crate::{
-    dht::{Kind, PeerId, REPLICATION_INTERVAL, clock, long, name::spoken, peers, printable, times},
+    dht::{
+        Kind, PeerId, REPLICATION_INTERVAL, format_long_duration, format_peer_count, format_session_time,
+        name::display_key, pluralize, sanitize_input,
+    },
     state::{
         Query, State,
-        lookup::Storing,
-        score::{Score, score},
+        lookup::StoreStatus,
+        score::{QueryScore, score_query},
     },
 };
 
@@ -24,11 +27,11 @@ pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<String>
         return Some(comparison);
     }
 
-    let score = score(query, state).filter(|score| score.of > 0)?;
+    let score = score_query(query, state).filter(|score| score.closest_count > 0)?;
     match query.kind {
         Kind::Get => Some(compare_get(query, state, &score)),
         Kind::Providers => compare_providers(query, &score),
-        Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.answered > 0 => {
+        Kind::Copies | Kind::ProviderCopies | Kind::Closest if query.responses > 0 => {
             Some(format!("Found {}{}", format_share_of_closest(&score, score.found), local_node_note(&score)))
         }
         kind if kind.stores() => compare_store(query, state, &score),
@@ -36,11 +39,11 @@ pub(super) fn compare_with_truth(query: &Query, state: &State) -> Option<String>
     }
 }
 
-fn compare_get(query: &Query, state: &State, score: &Score) -> String {
+fn compare_get(query: &Query, state: &State, score: &QueryScore) -> String {
     if !query.values.is_empty() {
-        let is_only_copy = score.here && score.holders == 0;
+        let is_only_copy = score.is_local_holder && score.holders == 0;
         let hint = if is_only_copy { republish_hint(query, state) } else { String::new() };
-        format!("Running nodes with it: {}{hint}", score.copies_text())
+        format!("Running nodes with it: {}{hint}", score.format_copies())
     } else if have_all_holders_stopped(query) {
         describe_lost_value(state)
     } else {
@@ -48,13 +51,13 @@ fn compare_get(query: &Query, state: &State, score: &Score) -> String {
     }
 }
 
-fn compare_providers(query: &Query, score: &Score) -> Option<String> {
+fn compare_providers(query: &Query, score: &QueryScore) -> Option<String> {
     if count_nodes_knowing_only_local_provider(query) > 0 {
         return None;
     }
 
     let text = if !query.providers.is_empty() {
-        let holders = format!("Running nodes that know providers: {}", score.copies_text());
+        let holders = format!("Running nodes that know providers: {}", score.format_copies());
         match describe_stopped_providers(query) {
             Some(stopped) => format!("{stopped}. {holders}"),
             None => holders,
@@ -67,9 +70,9 @@ fn compare_providers(query: &Query, score: &Score) -> Option<String> {
     Some(text)
 }
 
-fn compare_store(query: &Query, state: &State, score: &Score) -> Option<String> {
+fn compare_store(query: &Query, state: &State, score: &QueryScore) -> Option<String> {
     let is_provide = matches!(query.kind, Kind::Provide | Kind::Reprovide);
-    if query.stored.is_empty() || (is_provide && count_full_peers(query) == query.stored.len()) {
+    if query.stored_at.is_empty() || (is_provide && count_full_peers(query) == query.stored_at.len()) {
         return None;
     }
     // In this case, the sentence about the liars is more informative.
@@ -95,9 +98,9 @@ pub(super) fn describe_liars(query: &Query, state: &State) -> Option<String> {
     let lookup = query.lookup()?;
 
     let relevant_peers: Vec<PeerId> = if query.kind.stores() {
-        query.stored.iter().copied().collect()
+        query.stored_at.iter().copied().collect()
     } else if query.values.is_empty() && query.providers.is_empty() {
-        lookup.closest().map(|peer| peer.peer).collect()
+        lookup.closest_responders().map(|peer| peer.id).collect()
     } else {
         return None;
     };
@@ -125,7 +128,7 @@ pub(super) fn describe_liars(query: &Query, state: &State) -> Option<String> {
     }
 
     let may_be_stored_elsewhere = query.region.is_some_and(|region| region.acknowledged > 0)
-        || query.hops().any(|peer| peer.store == Some(Storing::Asked))
+        || query.lookup_peers().any(|peer| peer.store_status == Some(StoreStatus::Pending))
         || truth.holders.iter().any(|holder| *holder != state.session.peer);
     Some(if dishonest < total {
         format!(", but {dishonest} of them {predicate}, and kept nothing")
@@ -143,7 +146,7 @@ pub(super) fn describe_liars(query: &Query, state: &State) -> Option<String> {
 fn describe_stopped_providers(query: &Query) -> Option<String> {
     let truth = query.truth.as_ref()?;
     let stopped = query.providers.iter().filter(|provider| truth.stopped.contains(provider)).count();
-    let total = query.providers.len() + query.more_providers;
+    let total = query.providers.len() + query.dropped_providers;
 
     let text = match (stopped, total) {
         (0, _) => return None,
@@ -167,25 +170,25 @@ pub(super) fn describe_competing_publishers(query: &Query) -> Option<String> {
     if matches!(query.kind, Kind::Get | Kind::Copies)
         && let Some((publisher, former)) = &truth.replaced
     {
-        let publisher = printable(publisher);
-        let former = printable(former);
+        let publisher = sanitize_input(publisher);
+        let former = sanitize_input(former);
         return Some(format!("{publisher} publishes this key, and has replaced the value that {former} stored"));
     }
 
-    let publishers: Vec<String> = truth.publishers.iter().map(|name| printable(name)).collect();
+    let publishers: Vec<String> = truth.publishers.iter().map(|name| sanitize_input(name)).collect();
     let (last, others) = publishers.split_last()?;
     let first = others.first()?;
     Some(format!(
         "{} and {last} publish this key, and replace each other's value: `be {first}`, then `remove {}` ends that",
         others.join(", "),
-        spoken(&query.key)
+        display_key(&query.key)
     ))
 }
 
 /// Explains when other nodes will get a value that only this node holds. The text is empty unless this node is the
 /// publisher.
 fn republish_hint(query: &Query, state: &State) -> String {
-    let is_publisher = state.records.value_of(&query.key).is_some_and(|record| record.is_own(&state.session.peer));
+    let is_publisher = state.records.find_value(&query.key).is_some_and(|record| record.is_own(&state.session.peer));
     if !is_publisher {
         return String::new();
     }
@@ -206,42 +209,46 @@ fn describe_lost_value(state: &State) -> String {
 
 /// Describes how many of the closest peers known from a crawl responded, or stored the record.
 fn compare_with_crawl(query: &Query) -> Option<String> {
-    let crawl = query.known_closest.as_ref()?;
+    let crawl = query.crawl_closest.as_ref()?;
     let lookup = query.lookup()?;
-    if query.kind == Kind::Bootstrap || query.answered == 0 {
+    if query.kind == Kind::Bootstrap || query.responses == 0 {
         return None;
     }
 
     let (action, count) = if query.kind.stores() {
-        ("Stored at", crawl.closest.iter().filter(|peer| query.stored.contains(peer)).count())
+        ("Stored at", crawl.closest.iter().filter(|peer| query.stored_at.contains(peer)).count())
     } else {
         ("Found", crawl.closest.iter().filter(|peer| lookup.has_response_from(peer)).count())
     };
-    let age = query.finished?.since(crawl.at);
-    let age_note = if age > STALE_CRAWL_AGE { format!(", {} earlier", long(age.as_secs())) } else { String::new() };
+    let age = query.finished?.since(crawl.crawled_at);
+    let age_note = if age > STALE_CRAWL_AGE {
+        format!(", {} earlier", format_long_duration(age.as_secs()))
+    } else {
+        String::new()
+    };
     Some(format!(
         "{action} {count} of the {} closest peers known from the crawl at {}{age_note} (it reached {})",
         crawl.closest.len(),
-        clock(crawl.at),
-        peers(crawl.peers)
+        format_session_time(crawl.crawled_at),
+        format_peer_count(crawl.responder_count)
     ))
 }
 
-fn format_share_of_closest(score: &Score, count: usize) -> String {
-    format!("{count} of the true {} closest{}", score.of, score.among)
+fn format_share_of_closest(score: &QueryScore, count: usize) -> String {
+    format!("{count} of the true {} closest{}", score.closest_count, score.population)
 }
 
-fn local_node_note(score: &Score) -> &'static str {
-    if score.is_near { " (this node is as close, but not counted)" } else { "" }
+fn local_node_note(score: &QueryScore) -> &'static str {
+    if score.is_local_among_closest { " (this node is as close, but not counted)" } else { "" }
 }
 
 /// Describes how many running nodes hold a record that was not found, and how close the lookup came. `singular` and
 /// `plural` are the two forms of the predicate, such as "holds it" and "hold it".
-fn describe_missed_holders(score: &Score, singular: &str, plural: &str) -> String {
+fn describe_missed_holders(score: &QueryScore, singular: &str, plural: &str) -> String {
     if score.holders == 0 {
         return format!("No other running node {singular}");
     }
-    let holders = times(score.holders, "running node");
+    let holders = pluralize(score.holders, "running node");
     let predicate = by_count(score.holders, singular, plural);
     format!("But {holders} {predicate}. Found {}", format_share_of_closest(score, score.found))
 }

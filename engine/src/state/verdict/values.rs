@@ -9,12 +9,12 @@ use super::{
 };
 use crate::{
     dht::{
-        Failure, PeerId, SignedValue, StoreCheck, Verdict, peers, shown_in, tail, tails, times, value_in_words,
-        verdict::Code,
+        Failure, PeerId, SignedValue, StoreCheck, Verdict, describe_record_value, format_peer_count, list_short_ids,
+        pluralize, preview_value_with_limit, short_id, verdict::OutcomeCode,
     },
     state::{
         Query, State,
-        lookup::{Stage, Storing},
+        lookup::{PeerStage, StoreStatus},
     },
 };
 
@@ -34,19 +34,19 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     };
     let holders = query.values.iter().find(|(other, _)| other == value).map_or(&[][..], |(_, holders)| holders);
     let has_other_values = query.values.len() > 1;
-    let has_quorum = holder_count >= query.needed;
+    let has_quorum = holder_count >= query.quorum_size;
 
-    let formatted_value = value_in_words(&query.key, value, query.started_at);
+    let formatted_value = describe_record_value(&query.key, value, query.wall_clock_start);
     let empty_note = if value.is_empty() { "empty value, " } else { "" };
     let location = if has_other_values { format_location_with_ids(holders) } else { format_location(holders) };
     let sender = sender_suffix(query, state, holders);
     let mut text = format!("{formatted_value} ({empty_note}found {location}{sender})");
 
     if !has_quorum {
-        let _ = write!(text, ", but the quorum needs {} equal values and got {holder_count}", query.needed);
+        let _ = write!(text, ", but the quorum needs {} equal values and got {holder_count}", query.quorum_size);
     }
     if has_other_values {
-        let is_signed = SignedValue::of(&query.key, value).is_some();
+        let is_signed = SignedValue::decode(&query.key, value).is_some();
         let label = if is_signed { "Also found" } else { "Peers disagree; also found" };
         let _ = write!(text, ". {label}: {}", format_other_values(query, value));
     } else if !has_quorum {
@@ -55,11 +55,11 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
     text.push_str(timeout_suffix(query));
 
     let code = if is_invalid_record(query, value) {
-        Code::Invalid
+        OutcomeCode::Invalid
     } else if has_quorum {
-        Code::Ok
+        OutcomeCode::Ok
     } else {
-        Code::QuorumMissed
+        OutcomeCode::QuorumMissed
     };
     Verdict { code, text }
 }
@@ -67,10 +67,10 @@ pub(super) fn get_verdict(query: &Query, state: &State) -> Verdict {
 /// Names the peer that stored a value here, if the value was found only in the local store.
 fn sender_suffix(query: &Query, state: &State, holders: &Holders) -> String {
     if matches!(holders, [None])
-        && let Some(record) = state.records.value_of(&query.key)
-        && let Some(sender) = record.from()
+        && let Some(record) = state.records.find_value(&query.key)
+        && let Some(sender) = record.sender()
     {
-        format!(", stored by {}", tail(&sender))
+        format!(", stored by {}", short_id(&sender))
     } else {
         String::new()
     }
@@ -81,8 +81,8 @@ fn format_location(holders: &Holders) -> String {
     let remote_count = holders.iter().flatten().count();
     match (holders.contains(&None), remote_count) {
         (true, 0) => "here".to_owned(),
-        (true, _) => format!("here and at {}", peers(remote_count)),
-        (false, _) => format!("at {}", peers(remote_count)),
+        (true, _) => format!("here and at {}", format_peer_count(remote_count)),
+        (false, _) => format!("at {}", format_peer_count(remote_count)),
     }
 }
 
@@ -91,7 +91,7 @@ fn format_location_with_ids(holders: &Holders) -> String {
     let mut text = format_location(holders);
     let remote_holders: Vec<PeerId> = holders.iter().flatten().copied().collect();
     if !remote_holders.is_empty() {
-        let _ = write!(text, ": {}", tails(&remote_holders, MAX_LISTED_HOLDERS, 0));
+        let _ = write!(text, ": {}", list_short_ids(&remote_holders, MAX_LISTED_HOLDERS, 0));
     }
     text
 }
@@ -102,51 +102,51 @@ fn format_other_values(query: &Query, best_value: &[u8]) -> String {
 
     let mut items = Vec::new();
     for (value, holders) in others.iter().take(MAX_OTHER_VALUES) {
-        let value = match SignedValue::of(&query.key, value) {
-            Some(signed) => signed.in_short(query.started_at),
-            None => shown_in(value, MAX_OTHER_VALUE_CHARS),
+        let value = match SignedValue::decode(&query.key, value) {
+            Some(signed) => signed.describe_briefly(query.wall_clock_start),
+            None => preview_value_with_limit(value, MAX_OTHER_VALUE_CHARS),
         };
         items.push(format!("{value} ({})", format_location_with_ids(holders)));
     }
 
     let omitted = others.len() - items.len();
     if omitted > 0 {
-        items.push(times(omitted, "more value"));
+        items.push(pluralize(omitted, "more value"));
     }
     items.join(", ")
 }
 
 /// Explains why a query found nothing. `finding` says what the peers that responded were lacking.
 pub(super) fn explain_not_found(query: &Query, state: &State, finding: &str) -> Explanation {
-    if query.answered == 0 {
+    if query.responses == 0 {
         return explain_no_response(query, state);
     }
 
     let failures = FailureSummary::from_query(query);
-    let code = if failures.is_open_file_limit() { Code::OpenFiles } else { Code::NotFound };
-    let responders = peers(query.answered as usize);
+    let code = if failures.is_open_file_limit() { OutcomeCode::OpenFiles } else { OutcomeCode::NotFound };
+    let responders = format_peer_count(query.responses as usize);
     let text = format!("{responders} responded, {finding}{}{}", failures.format_suffix(), timeout_suffix(query));
     Explanation::new(code, text)
 }
 
 /// Explains why a value or a provider record was not sent to any peer.
 pub(super) fn explain_nothing_sent(query: &Query, state: &State) -> Explanation {
-    if query.answered == 0 {
+    if query.responses == 0 {
         return explain_no_response(query, state);
     }
 
-    let responders = peers(query.answered as usize);
+    let responders = format_peer_count(query.responses as usize);
     if query.outcome.timed_out {
         let text = format!("{responders} responded, but nothing was sent within 60 s. Try again");
-        Explanation::new(Code::TimedOut, text)
+        Explanation::new(OutcomeCode::TimedOut, text)
     } else {
         let text = format!("{responders} responded, but the query ended before anything was sent. Try again");
-        Explanation::new(Code::KeptHere, text)
+        Explanation::new(OutcomeCode::StoredLocallyOnly, text)
     }
 }
 
 pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
-    if query.stores == 0 {
+    if query.store_requests == 0 {
         return explain_nothing_sent(query, state).into_verdict("kept here only");
     }
 
@@ -154,13 +154,13 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
     let holder_count = results.holder_count();
     let code = if holder_count == 0 {
         results.failure_code()
-    } else if holder_count >= query.needed {
-        Code::Ok
+    } else if holder_count >= query.quorum_size {
+        OutcomeCode::Ok
     } else {
-        Code::QuorumMissed
+        OutcomeCode::QuorumMissed
     };
 
-    if holder_count > 0 && query.read_back == Some(0) {
+    if holder_count > 0 && query.read_back_count == Some(0) {
         let text = format!(
             "acknowledged by {}, but programs with rust-libp2p's default settings cannot fetch it. They accept \
              responses of up to 16 KiB, and a response with this value and the closer peers would be larger. Store \
@@ -178,54 +178,55 @@ pub(super) fn put_verdict(query: &Query, state: &State) -> Verdict {
         }
     }
 
-    if code != Code::QuorumMissed {
+    if code != OutcomeCode::QuorumMissed {
         text.push_str(timeout_suffix(query));
     } else if state.session.program.is_some() {
         let quorum = query.format_quorum();
-        let servers = times(count_known_servers(query, state), "server");
+        let servers = pluralize(count_known_servers(query, state), "server");
         let _ = write!(
             text,
             ", but `put_record` needs {quorum}, and this node knows {servers}. `Quorum::One` would accept this"
         );
     } else {
         let advice = missed_quorum_advice(query, state, &results);
-        let _ = write!(text, ", but the quorum needed {} and got {holder_count}. {advice}", query.needed);
+        let _ = write!(text, ", but the quorum needed {} and got {holder_count}. {advice}", query.quorum_size);
     }
     Verdict { code, text }
 }
 
 /// Returns the verdict on an automatic republication or replication.
 pub(super) fn republish_verdict(query: &Query, state: &State) -> Verdict {
-    if query.stores == 0 {
+    if query.store_requests == 0 {
         return explain_nothing_sent(query, state).into_verdict("acknowledged by none");
     }
 
     let results = StoreResults::from_query(query);
-    let code = if results.holder_count() > 0 { Code::Ok } else { results.failure_code() };
+    let code = if results.holder_count() > 0 { OutcomeCode::Ok } else { results.failure_code() };
     Verdict { code, text: results.format_summary() + timeout_suffix(query) }
 }
 
 /// Explains why too few peers stored a value, and what to do about it.
 fn missed_quorum_advice(query: &Query, state: &State, results: &StoreResults) -> String {
     let server_count = count_known_servers(query, state);
-    let servers_known = format!("{} {} known", times(server_count, "server"), by_count(server_count, "is", "are"));
-    if server_count >= query.needed {
+    let servers_known = format!("{} {} known", pluralize(server_count, "server"), by_count(server_count, "is", "are"));
+    if server_count >= query.quorum_size {
         let advice = if results.has_only_refusals() { "`quorum one` would accept this" } else { "`put` it again" };
         return format!("{servers_known}; {advice}");
     }
 
     let k = state.session.k;
-    let assumption = if query.needed > k / 2 { format!(", but this quorum assumes k = {k}") } else { String::new() };
+    let assumption =
+        if query.quorum_size > k / 2 { format!(", but this quorum assumes k = {k}") } else { String::new() };
     format!("Only {servers_known}{assumption}; `quorum one` would accept this")
 }
 
 /// Counts the peers that have identified as servers, are in the routing table, or responded to the query.
 fn count_known_servers(query: &Query, state: &State) -> usize {
     let in_table = state.buckets.iter().flat_map(|bucket| &bucket.entries).map(|entry| entry.peer);
-    let responders = query.hops().filter(|peer| peer.stage == Stage::Answered).map(|peer| peer.peer);
-    let is_identified_server = |id: &PeerId| state.peers.get(id).is_some_and(|peer| peer.server == Some(true));
+    let responders = query.lookup_peers().filter(|peer| peer.stage == PeerStage::Responded).map(|peer| peer.id);
+    let is_identified_server = |id: &PeerId| state.peers.get(id).is_some_and(|peer| peer.is_server == Some(true));
     let unidentified: HashSet<PeerId> = in_table.chain(responders).filter(|id| !is_identified_server(id)).collect();
-    state.peers.servers() + unidentified.len()
+    state.peers.server_count() + unidentified.len()
 }
 
 /// The results of a query's `PUT_VALUE` requests.
@@ -261,40 +262,41 @@ impl CheckCounts {
 
 impl StoreResults {
     fn from_query(query: &Query) -> Self {
-        let check_result = |peer: &PeerId| query.held.as_ref().and_then(|checks| checks.get(peer)).copied();
+        let check_result = |peer: &PeerId| query.store_checks.as_ref().and_then(|checks| checks.get(peer)).copied();
 
         let mut unacknowledged = CheckCounts::default();
         let mut failures = Vec::new();
-        for peer in query.hops().filter(|peer| peer.store == Some(Storing::Failed)) {
-            let check = check_result(&peer.peer).unwrap_or(StoreCheck::Unknown);
+        for peer in query.lookup_peers().filter(|peer| peer.store_status == Some(StoreStatus::Failed)) {
+            let check = check_result(&peer.id).unwrap_or(StoreCheck::Unknown);
             // A peer that only closed the stream is still reachable. If the whole connection closed, the value may
             // never have arrived, so its absence is not a refusal.
             match (check, peer.failure.as_ref()) {
                 (StoreCheck::Unknown, Some(Failure::Reset)) => unacknowledged.unknown += 1,
-                (StoreCheck::Unknown, failure) | (StoreCheck::Nothing, failure @ Some(Failure::Closed)) => {
+                (StoreCheck::Unknown, failure) | (StoreCheck::Missing, failure @ Some(Failure::Closed)) => {
                     failures.extend(failure);
                 }
                 (StoreCheck::Same, _) => unacknowledged.same_value += 1,
-                (StoreCheck::Other, _) => unacknowledged.other_value += 1,
-                (StoreCheck::Nothing, _) => unacknowledged.no_value += 1,
+                (StoreCheck::Different, _) => unacknowledged.other_value += 1,
+                (StoreCheck::Missing, _) => unacknowledged.no_value += 1,
             }
         }
-        let failure_count = query.unstored.saturating_sub(u32::try_from(unacknowledged.total()).unwrap_or(u32::MAX));
+        let failure_count =
+            query.failed_stores.saturating_sub(u32::try_from(unacknowledged.total()).unwrap_or(u32::MAX));
 
         let falsely_acknowledged = query
-            .stored
+            .stored_at
             .iter()
             .filter_map(check_result)
-            .filter(|check| matches!(check, StoreCheck::Other | StoreCheck::Nothing))
+            .filter(|check| matches!(check, StoreCheck::Different | StoreCheck::Missing))
             .count();
 
         Self {
-            requests: query.stores as usize,
-            acknowledged: query.stored.len(),
+            requests: query.store_requests as usize,
+            acknowledged: query.stored_at.len(),
             falsely_acknowledged,
             unacknowledged,
             failures: FailureSummary::new(failure_count, failures.into_iter()),
-            unsent: query.unsent,
+            unsent: query.unsent_stores,
             pending: query.pending_stores(),
             timed_out: query.outcome.timed_out,
         }
@@ -312,8 +314,8 @@ impl StoreResults {
     }
 
     /// Returns the outcome code for the case that no peer holds the value.
-    fn failure_code(&self) -> Code {
-        if self.refusal_count() == self.requests { Code::Refused } else { Code::KeptHere }
+    fn failure_code(&self) -> OutcomeCode {
+        if self.refusal_count() == self.requests { OutcomeCode::Refused } else { OutcomeCode::StoredLocallyOnly }
     }
 
     /// Returns whether some peers refused the value, or seem to have, and nothing else went wrong. More nodes would not
@@ -335,7 +337,7 @@ impl StoreResults {
     }
 
     fn format_summary(&self) -> String {
-        let mut text = format!("acknowledged by {} of {}", self.acknowledged, peers(self.requests));
+        let mut text = format!("acknowledged by {} of {}", self.acknowledged, format_peer_count(self.requests));
 
         let CheckCounts { same_value, other_value, no_value, unknown } = self.unacknowledged;
         let groups = [

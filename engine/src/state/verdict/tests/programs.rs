@@ -12,7 +12,7 @@ fn program() -> Scenario {
 }
 
 fn program_with_addresses(addresses: Vec<Multiaddr>) -> Scenario {
-    let session = SessionInfo { program: Some("fileshare".to_owned()), ..SessionInfo::of(peer_id(0)) };
+    let session = SessionInfo { program: Some("fileshare".to_owned()), ..SessionInfo::new(peer_id(0)) };
     Scenario { state: State::new(session), now: 0 }.apply(Event::Node(NodeEvent::ExternalAddresses { addresses }))
 }
 
@@ -93,16 +93,17 @@ fn polling_gap_is_logged_once_it_ends() {
     assert!(scenario.state.notices.last().is_none());
     scenario.now += 3_000_000;
     let scenario = scenario.with_table([1]);
-    let last = scenario.state.notices.last().expect("there should be a notice").what.said();
+    let last = scenario.state.notices.last().expect("there should be a notice").kind.text();
     assert_eq!(last, "the program did not poll its swarm for 12 s");
-    assert_eq!(scenario.state.program.silent_since, None);
+    assert_eq!(scenario.state.program.not_polled_since, None);
     assert_eq!(scenario.apply(not_polled(0)).state.notices.newest_first().count(), 1);
 }
 
 #[test]
 fn blocked_program_is_distinguished_from_one_without_table() {
-    let explain =
-        |scenario: Scenario| scenario.state.why_program_has_no_peers().expect("the node should be an external program");
+    let explain = |scenario: Scenario| {
+        scenario.state.explain_empty_program_table().expect("the node should be an external program")
+    };
     let silence = Duration::from_secs(9);
     assert_eq!(explain(program()), "This program does not report its routing table");
 

@@ -5,13 +5,13 @@ use std::cmp::Ordering;
 use super::*;
 use crate::{
     dht::{LyingPeers, Position},
-    state::score::{Why, score},
+    state::score::{MissReason, score_query},
 };
 
 /// Returns the numbers of `count` peers that are closer to the key than this node (`Less`) or farther (`Greater`),
 /// closest first.
 fn peers_by_distance(ordering: Ordering, count: usize) -> Vec<u8> {
-    let distance = |number: u8| Position::of_peer(&peer_id(number)).distance(&Key::new("k").position());
+    let distance = |number: u8| Position::from_peer(&peer_id(number)).distance(&Key::new("k").position());
     let mut numbers: Vec<u8> = (1..120).filter(|number| distance(*number).cmp(&distance(0)) == ordering).collect();
     numbers.sort_by_key(|number| distance(*number));
     numbers.truncate(count);
@@ -163,12 +163,21 @@ fn each_missed_node_has_its_reason() {
     let response = Phase::Answered { closer: vec![], unroutable: 0 };
     let scenario = scenario.late_rpcs(RpcKind::FindNode, [5], &response);
     let query = scenario.query();
-    let score = score(query, &scenario.state).expect("the ground truth should be known");
+    let score = score_query(query, &scenario.state).expect("the ground truth should be known");
     assert_eq!(score.found, 2);
-    assert_eq!(score.of, 7);
+    assert_eq!(score.closest_count, 7);
 
     let missed: Vec<_> = score.missed.iter().map(|(_, reason)| *reason).collect();
-    assert_eq!(missed, [Why::Failed(&TIMEOUT), Why::Silent, Why::Late, Why::NotAsked, Why::Unheard]);
+    assert_eq!(
+        missed,
+        [
+            MissReason::Failed(&TIMEOUT),
+            MissReason::NoResponse,
+            MissReason::LateResponse,
+            MissReason::NotQueried,
+            MissReason::NotDiscovered
+        ]
+    );
 }
 
 #[test]
@@ -195,9 +204,9 @@ fn unobserved_query_has_only_counts() {
 fn verdict_counts_liars_and_sybils() {
     let truth = |sybils: Vec<u8>, liars: Vec<u8>, holders| {
         let lying = Some(LyingPeers { sybils: peer_ids(sybils), liars: peer_ids(liars) }.into());
-        Truth { holders, lying, ..Truth::default() }
+        GroundTruth { holders, lying, ..GroundTruth::default() }
     };
-    let put = |truth: Truth| {
+    let put = |truth: GroundTruth| {
         let stored = start_put().respond(RpcKind::FindNode, 1..=4).respond(RpcKind::PutValue, 1..=4);
         stored.apply(Event::Truth { query: QUERY_ID, truth })
     };

@@ -103,22 +103,22 @@ fn put_counts_acknowledgments_and_failures() {
     let four_streams_closed =
         || after_lookup().respond(RpcKind::PutValue, 1..=16).fail(RpcKind::PutValue, 17..=20, STREAM_CLOSED);
     four_streams_closed()
-        .finish_and_check([(17, StoreCheck::Same), (18, StoreCheck::Other), (19, StoreCheck::Nothing)])
+        .finish_and_check([(17, StoreCheck::Same), (18, StoreCheck::Different), (19, StoreCheck::Missing)])
         .assert_success(
             "put k: acknowledged by 16 of 20 peers, 1 has it but did not acknowledge it, 1 keeps a different \
              value, 1 did not store it (checked), 1 did not respond (stream closed)",
         );
     after_lookup()
         .fail(RpcKind::PutValue, 1..=20, STREAM_CLOSED)
-        .finish_and_check((1..=20).map(|number| (number, StoreCheck::Other)))
+        .finish_and_check((1..=20).map(|number| (number, StoreCheck::Different)))
         .assert_failure(
             "put k: acknowledged by 0 of 20 peers, 20 keep a different value: kept here only. Some programs, such \
              as py-libp2p, keep the first value of a key",
         );
 
     let acknowledged_by_all = after_lookup().respond(RpcKind::PutValue, 1..=20).finish_and_check([
-        (1, StoreCheck::Nothing),
-        (2, StoreCheck::Other),
+        (1, StoreCheck::Missing),
+        (2, StoreCheck::Different),
         (3, StoreCheck::Same),
     ]);
     acknowledged_by_all.assert_success("put k: acknowledged by 20 of 20 peers, 2 of these do not have it (checked)");
@@ -169,9 +169,9 @@ fn put_counts_acknowledgments_and_failures() {
 fn value_too_large_to_fetch_is_reported() {
     let scenario = start_put().respond(RpcKind::PutValue, 1..=20).finish();
     let mut query = scenario.query().clone();
-    query.read_back = Some(20);
+    query.read_back_count = Some(20);
     assert_eq!(final_verdict(&query, &scenario.state), *scenario.verdict());
-    query.read_back = Some(0);
+    query.read_back_count = Some(0);
     assert_eq!(
         final_verdict(&query, &scenario.state).text,
         "acknowledged by 20, but programs with rust-libp2p's default settings cannot fetch it. They accept responses \
@@ -228,7 +228,7 @@ fn replication_keeps_counts_missing_from_kad() {
         outcome: Outcome::default(),
     }));
     let query = scenario.query();
-    assert_eq!(query.asked, 5);
-    assert_eq!(query.answered, 4);
-    assert_eq!(query.failed, 1);
+    assert_eq!(query.requests, 5);
+    assert_eq!(query.responses, 4);
+    assert_eq!(query.failures, 1);
 }

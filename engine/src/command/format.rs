@@ -1,0 +1,253 @@
+//! Formats commands and keys in the syntax of the command language, so that parsing the output yields them again.
+
+use std::{fmt, path::Path, time::Duration};
+
+use super::{
+    Command, DialTarget, DirectQuery, Expectation, JumpTarget, NodeCommand, ScreenFormat, ScriptCommand,
+    SessionCommand, words::starts_with_quote,
+};
+use crate::dht::{
+    CopyKind, Key, hex, is_plain,
+    name::{self, Name},
+};
+
+impl fmt::Display for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Node(command) => command.fmt(f),
+            Self::Demo(command) => command.fmt(f),
+            Self::Session(command) => command.fmt(f),
+        }
+    }
+}
+
+impl fmt::Display for NodeCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Get { key } => write!(f, "get {}", format_key(key)),
+            Self::Put { key, value, in_region } => {
+                let key = if key.bytes() == b"--region" { quote("--region") } else { format_key(key) };
+                let option = if *in_region { "--region " } else { "" };
+                write!(f, "put {option}{key} {}", format_value(value))
+            }
+            Self::Provide { key } => write!(f, "provide {}", format_key(key)),
+            Self::Providers { key } => write!(f, "providers {}", format_key(key)),
+            Self::Closest { key } => write!(f, "closest {}", format_lookup_target(key)),
+            Self::Bootstrap => f.write_str("bootstrap"),
+            Self::Dial(target) => write!(f, "dial {target}"),
+            Self::Add { peer, address } => write!(f, "add {peer} {}", quote_if_needed(&address.to_string())),
+            Self::Forget { peer } => write!(f, "forget {peer}"),
+            Self::Remove { key } => write!(f, "remove {}", format_key(key)),
+            Self::Unprovide { key } => write!(f, "unprovide {}", format_key(key)),
+            Self::Mode(mode) => write!(f, "mode {mode}"),
+            Self::Quorum(quorum) => write!(f, "quorum {quorum}"),
+            Self::Pause => f.write_str("pause"),
+            Self::Step { steps: 1 } => f.write_str("step"),
+            Self::Step { steps } => write!(f, "step {steps}"),
+            Self::Resume => f.write_str("resume"),
+            Self::Ask { target, query: DirectQuery::Ping } => write!(f, "ping {target}"),
+            Self::Ask { target, query: DirectQuery::Key(key) } => write!(f, "ask {target} {}", format_key(key)),
+            Self::Ask { target, query: DirectQuery::Table } => write!(f, "table {target}"),
+            Self::Copies { key, kind: what, interval: every } => {
+                let providers = if *what == CopyKind::Provider { " --providers" } else { "" };
+                write!(
+                    f,
+                    "copies{providers} {}{}",
+                    format_key_avoiding_off(key),
+                    format_duration_option("--every", *every)
+                )
+            }
+            Self::StopCopies => f.write_str("copies off"),
+            Self::Crawl(plan) => {
+                let tables = if plan.read_tables { " --tables" } else { "" };
+                write!(f, "crawl{tables} --parallel {} --limit {}", plan.parallel, plan.limit)
+            }
+            Self::StopCrawl => f.write_str("crawl off"),
+        }
+    }
+}
+
+impl fmt::Display for DialTarget {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Address(address) => f.write_str(&quote_if_needed(&address.to_string())),
+            Self::Peer(peer) => peer.fmt(f),
+        }
+    }
+}
+
+impl fmt::Display for SessionCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Wait { duration } => write!(f, "wait {}", format_duration(*duration)),
+            Self::Expect(Expectation::Text(text)) => write!(f, "expect {}", quote(text)),
+            Self::Expect(Expectation::Outcome(code)) => write!(f, "expect {}", code.word()),
+            Self::Expect(Expectation::NotOutcome(code)) => write!(f, "expect not {}", code.word()),
+            Self::Record { file: None, .. } => f.write_str("record off"),
+            Self::Record { file: Some(file), last } => {
+                write!(f, "record {}{}", format_path(file), format_duration_option("--last", *last))
+            }
+            Self::Export { file, last } => {
+                write!(f, "export {}{}", format_path(file), format_duration_option("--last", *last))
+            }
+            Self::Screen { file, format: drawing } => {
+                write!(f, "screen {}", format_path(file))?;
+                if matches!(drawing, ScreenFormat::Svg { is_light: true, .. }) {
+                    f.write_str(" --light")?;
+                }
+                if matches!(
+                    drawing,
+                    ScreenFormat::Svg { diagram_only: true, .. } | ScreenFormat::Text { diagram_only: true }
+                ) {
+                    f.write_str(" --picture")?;
+                }
+                Ok(())
+            }
+            Self::Guess { peers } => {
+                f.write_str("guess")?;
+                for peer in peers {
+                    write!(f, " {peer}")?;
+                }
+                Ok(())
+            }
+            Self::Quiz { variable: figure, text } => write!(f, "quiz {} {}", figure.word(), quote(text)),
+            Self::Script(ScriptCommand::Play(file)) => write!(f, "script {}", format_script_path(file)),
+            Self::Script(ScriptCommand::Tour) => f.write_str("tour"),
+            Self::Script(ScriptCommand::Restart) => f.write_str("script again"),
+            Self::Script(ScriptCommand::Stop) => f.write_str("script off"),
+            Self::Jump { target: JumpTarget::At(time) } => write!(f, "jump {}", format_duration(*time)),
+            Self::Jump { target: JumpTarget::Back(offset) } => write!(f, "jump -{}", format_duration(*offset)),
+            Self::Jump { target: JumpTarget::TimeOfDay(time) } => {
+                let seconds = time.as_secs();
+                write!(f, "jump at {:02}:{:02}:{:02}", seconds / 3_600, seconds / 60 % 60, seconds % 60)
+            }
+            Self::Jump { target: JumpTarget::Now } => f.write_str("jump now"),
+            Self::Jump { target: JumpTarget::Percent(percent) } => write!(f, "jump {percent}%"),
+            Self::Speed { exponent: power } => write!(f, "speed {}", format_speed(*power)),
+            Self::Theme { name: None } => f.write_str("theme"),
+            Self::Theme { name: Some(name) } => write!(f, "theme {}", quote_if_needed(name)),
+            Self::Mouse { on } => f.write_str(if *on { "mouse on" } else { "mouse off" }),
+            Self::Mdns => f.write_str("mdns"),
+            Self::Records { node: None } => f.write_str("records"),
+            Self::Records { node: Some(peer) } => write!(f, "records {peer}"),
+            Self::Peers => f.write_str("peers"),
+            Self::Buckets => f.write_str("buckets"),
+            Self::Queries => f.write_str("queries"),
+            Self::Log => f.write_str("log"),
+            Self::Network => f.write_str("network"),
+            Self::Requests => f.write_str("requests"),
+            Self::Changes { last: None } => f.write_str("changes"),
+            Self::Changes { last: Some(last) } => write!(f, "changes {}", format_duration(*last)),
+            Self::Census { key: None } => f.write_str("census"),
+            Self::Census { key: Some(key) } => write!(f, "census {}", format_lookup_target(key)),
+            Self::Clear => f.write_str("clear"),
+            Self::Help { topic: None } => f.write_str("help"),
+            Self::Help { topic: Some(topic) } => write!(f, "help {topic}"),
+            Self::Quit => f.write_str("quit"),
+        }
+    }
+}
+
+/// Formats a key as a command argument: a bare word, a quoted string, or `0x…` if the key is not text.
+pub fn format_key(key: &Key) -> String {
+    match str::from_utf8(key.bytes()) {
+        Ok(text) if is_plain(text) && has_special_meaning(text) => quote(text),
+        Ok(text) if is_plain(text) => quote_if_needed(text),
+        _ => hex(key.bytes()),
+    }
+}
+
+/// Returns `true` if `text`, written without quotes, could be parsed as something other than a literal key.
+fn has_special_meaning(text: &str) -> bool {
+    // For example, `&h` could be taken for a second command.
+    let has_separator = text.contains(['&', ';', '|']);
+    has_separator || Name::parse(text).is_some() || name::is_malformed_id(text) || name::is_dns_name(text)
+}
+
+/// Formats an argument that may be a key or a peer. Text is always quoted, so that it cannot match a peer ID suffix.
+pub(super) fn format_lookup_target(key: &Key) -> String {
+    if let Ok(text) = str::from_utf8(key.bytes())
+        && is_plain(text)
+    {
+        return quote(text);
+    }
+
+    match name::possible_peer_id(key) {
+        Some(peer) => peer.to_base58(),
+        None => hex(key.bytes()),
+    }
+}
+
+/// Formats a key for a command that also accepts the keyword `off`.
+pub(super) fn format_key_avoiding_off(key: &Key) -> String {
+    if key.bytes().eq_ignore_ascii_case(b"off") { quote(&key.to_string()) } else { format_key(key) }
+}
+
+/// Formats the value of `put`. A value extends to the end of the line, so inner spaces need no quotes.
+fn format_value(value: &[u8]) -> String {
+    match str::from_utf8(value) {
+        Ok(text) if is_plain(text) && text.trim() == text && !starts_with_quote(text) => text.to_owned(),
+        Ok(text) if is_plain(text) || text.is_empty() => quote(text),
+        _ => hex(value),
+    }
+}
+
+/// Formats a duration as a single word, such as `1m30s`.
+pub(super) fn format_duration(duration: Duration) -> String {
+    humantime::format_duration(duration).to_string().replace(' ', "")
+}
+
+/// Formats an option and its duration with a leading space, or returns an empty string if the option is not set.
+fn format_duration_option(name: &str, duration: Option<Duration>) -> String {
+    duration.map_or_else(String::new, |duration| format!(" {name} {}", format_duration(duration)))
+}
+
+/// Formats a speed, given as an exponent of two, as a factor such as `4` or `1/4`.
+fn format_speed(exponent: i32) -> String {
+    let factor = 1_u64 << exponent.unsigned_abs().min(63);
+    if exponent < 0 { format!("1/{factor}") } else { factor.to_string() }
+}
+
+/// Formats a path so that it cannot be mistaken for the keyword `off`.
+fn format_path(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    if text.eq_ignore_ascii_case("off") { quote(&text) } else { quote_if_needed(&text) }
+}
+
+/// Formats the path of a script so that it cannot be mistaken for the keywords `again` and `off`.
+fn format_script_path(path: &Path) -> String {
+    if path.to_string_lossy().eq_ignore_ascii_case("again") { quote("again") } else { format_path(path) }
+}
+
+/// Quotes `text` unless it would be parsed as a single bare word.
+pub(super) fn quote_if_needed(text: &str) -> String {
+    let needs_quotes =
+        text.is_empty() || starts_with_quote(text) || text.starts_with("hash:") || text.contains(char::is_whitespace);
+    if needs_quotes { quote(text) } else { text.to_owned() }
+}
+
+fn quote(text: &str) -> String {
+    format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn key_is_quoted_only_if_necessary() {
+        for (key, expected) in [
+            ("greeting", "greeting"),
+            ("grün", "grün"),
+            ("a b", "\"a b\""),
+            ("\"a", "\"\\\"a\""),
+            ("a\"b", "a\"b"),
+            ("hash:a", "\"hash:a\""),
+            ("“a”", "\"“a”\""),
+            ("0xff", "0x30786666"),
+            ("a\nb", "0x610a62"),
+        ] {
+            assert_eq!(format_key(&Key::new(key)), expected);
+        }
+    }
+}

@@ -1,0 +1,376 @@
+//! Runs the commands of the demo network.
+
+use std::{collections::HashSet, time::Duration};
+
+use tokio::time::Instant;
+
+use super::{
+    DemoOrder, JOIN_TIMEOUT, MAX_NODES, Network, PendingSwitch, memory::Footprint, oracle::ObservedNode,
+    selectors::format_node_names,
+};
+use crate::{
+    command::{DemoCommand, DialTarget, DirectQuery, NodeCommand, NodeSelector},
+    dht::{CommandReply, Event, ReplyDetail, plain_error_message},
+    node,
+    state::demo::LifecycleState,
+};
+
+/// The message that reports a command's success, or the message that explains its refusal.
+pub(super) type CommandResult = Result<String, String>;
+
+/// Returns a function that prefixes an error message with the name of a command.
+fn with_prefix(command: &str) -> impl Fn(String) -> String + '_ {
+    move |message| format!("{command}: {message}")
+}
+
+impl Network {
+    pub(super) async fn on_order(&mut self, order: DemoOrder) {
+        match order {
+            DemoOrder::Node(mut request) => {
+                self.prepare_direct_query(&mut request.command).await;
+                self.forward_to_observed_node(request);
+            }
+            DemoOrder::Inspect(peer) => self.inspect(peer),
+            DemoOrder::Network { command_id, line, command } => {
+                self.emit(Event::Command { command_id, line });
+                self.run_command(command_id, command).await;
+            }
+        }
+    }
+
+    /// Fills in the address if a direct query targets a demo node, so that the observed node need not know it.
+    ///
+    /// If the query reads the target's routing table, this also emits the true table for comparison.
+    async fn prepare_direct_query(&mut self, command: &mut NodeCommand) {
+        let NodeCommand::Ask { target, query } = command else { return };
+        let Some(peer) = target.peer() else { return };
+        let Some(node_index) = self.demo.borrow().index_of(&peer) else { return };
+
+        if matches!(target, DialTarget::Peer(_)) {
+            *target = DialTarget::Address(self.plan.dial_address(node_index));
+        }
+        if *query == DirectQuery::Table && node_index != self.observed.node_index {
+            self.wake(node_index);
+            if let Some(entries) = self.supervisor.routing_table(node_index).await {
+                self.emit(Event::TrueTable { peer, entries });
+            }
+        }
+    }
+
+    fn forward_to_observed_node(&mut self, request: node::SubmittedCommand) {
+        let node_index = self.observed.node_index;
+        let command_id = request.command_id;
+        let line = request.line.clone();
+        if self.supervisor.try_send(node_index, node::NodeMessage::RunCommand(request)) {
+            return;
+        }
+
+        let message = match self.life(node_index) {
+            LifecycleState::Running => format!("n{node_index} is busy and did not run this command: {line}"),
+            LifecycleState::Waiting | LifecycleState::Silent | LifecycleState::Stopped => {
+                format!("n{node_index} has stopped: run `restart n{node_index}`, or switch to another node with `be`")
+            }
+        };
+        self.finish_command(command_id, CommandReply::failed(message));
+    }
+
+    async fn run_command(&mut self, command_id: u64, command: DemoCommand) {
+        let result = match command {
+            DemoCommand::Be { node, disjoint_paths: has_paths } => {
+                match self.request_switch(command_id, &node, has_paths).await {
+                    // A successful `be` emits its own result before it switches, because later events go to another state.
+                    Ok(()) => return,
+                    Err(message) => Err(message),
+                }
+            }
+            DemoCommand::Spawn { count } => self.spawn(count),
+            DemoCommand::Kill { silent, nodes } => {
+                self.kill(&nodes, if silent { LifecycleState::Silent } else { LifecycleState::Stopped }).await
+            }
+            DemoCommand::Restart { nodes } => self.restart(&nodes).await,
+            DemoCommand::Churn { per_minute } => Ok(self.set_churn(per_minute)),
+            DemoCommand::Latency { one_way } => Ok(self.set_latency(one_way)),
+            DemoCommand::Loss { percent } => Ok(self.set_loss(percent)),
+            DemoCommand::Partition { nodes } => self.partition(&nodes),
+            DemoCommand::Heal => self.heal(),
+            DemoCommand::Sybils { key, count } => self.start_sybils(&key, count).await.map_err(with_prefix("sybils")),
+            DemoCommand::StopSybils => self.stop_sybils().await.map_err(with_prefix("sybils")),
+            DemoCommand::Liars { percent } => self.set_liars(percent).map_err(with_prefix("liars")),
+            DemoCommand::Unreachable { percent } => {
+                self.set_unreachable(percent).await.map_err(with_prefix("unreachable"))
+            }
+        };
+        self.finish_command(command_id, result.into());
+    }
+
+    fn finish_command(&mut self, command_id: u64, answer: CommandReply) {
+        self.emit(Event::CommandFinished { command_id, answer });
+    }
+
+    /// Runs `be`. If the node is still joining, the switch is deferred until it has joined.
+    async fn request_switch(
+        &mut self,
+        command_id: u64,
+        selector: &NodeSelector,
+        use_disjoint_paths: bool,
+    ) -> Result<(), String> {
+        let node_indices = self.resolve_nodes(std::slice::from_ref(selector)).map_err(with_prefix("be"))?;
+        let node_index = node_indices[0];
+        let line = format!("be {selector}");
+        if use_disjoint_paths {
+            self.enable_disjoint_paths(node_index).await.map_err(with_prefix(&line))?;
+        }
+
+        if self.life(node_index) == LifecycleState::Waiting {
+            let deadline = Instant::now() + JOIN_TIMEOUT;
+            let demo = self.demo.subscribe();
+            self.pending_switch = Some(PendingSwitch { node_index, command_id, line, deadline, demo });
+            return Ok(());
+        }
+        self.switch_to(node_index, command_id).await.map_err(with_prefix(&line))
+    }
+
+    /// Finishes a `be` command that waited for its node to join.
+    pub(super) async fn complete_pending_switch(&mut self) {
+        let Some(PendingSwitch { node_index, command_id, line, .. }) = self.pending_switch.take() else { return };
+        let result = self.switch_to(node_index, command_id).await.map_err(with_prefix(&line));
+        if let Err(message) = result {
+            self.finish_command(command_id, Err(message).into());
+        }
+    }
+
+    /// Makes a node the observed one. On success, this also emits the result of the command.
+    async fn switch_to(&mut self, node_index: usize, command_id: u64) -> Result<(), String> {
+        self.check_selectable(node_index)?;
+        self.wake(node_index);
+        self.sleep.keep_awake(node_index);
+
+        let suffix = if self.plan.disjoint_path_nodes.contains(&node_index) { ", with disjoint paths" } else { "" };
+        let message = format!("switched to n{node_index}{suffix}");
+        self.finish_command(
+            command_id,
+            CommandReply { detail: Some(ReplyDetail::NodeSelected(node_index)), ..CommandReply::ok(message) },
+        );
+
+        self.supervisor.remove_observer(self.observed.node_index).await;
+        self.observed.flush_delayed_results().await;
+
+        // Any task that still holds the previous observer keeps reporting to the previous node's state.
+        let observer = self.observers.observer_of(&self.plan.node_config(node_index).session_info());
+        self.observed = ObservedNode::new(node_index, observer);
+        self.emit(Event::Looking { name: format!("n{node_index}"), peer: self.plan.peer(node_index) });
+        self.attach_observer().await;
+        Ok(())
+    }
+
+    fn check_selectable(&self, node_index: usize) -> Result<(), String> {
+        if node_index == self.observed.node_index {
+            return Err(format!("n{node_index} is already selected"));
+        }
+        if self.is_sybil(node_index) {
+            return Err(format!("n{node_index} is a sybil: it runs no commands"));
+        }
+        match self.life(node_index) {
+            LifecycleState::Running => Ok(()),
+            LifecycleState::Stopped | LifecycleState::Silent => {
+                Err(format!("n{node_index} is not running: run `restart n{node_index}` first"))
+            }
+            LifecycleState::Waiting => Err(format!("n{node_index} is still joining: wait a moment")),
+        }
+    }
+
+    fn spawn(&mut self, count: usize) -> CommandResult {
+        let current_count = self.other_alive_nodes().len() + 1 + self.join_queue.len();
+        let max_count = self.plan.config.max_nodes().saturating_sub(current_count);
+        self.check_resources(count, Footprint::Joining, max_count).map_err(with_prefix("spawn"))?;
+
+        let mut node_indices = Vec::new();
+        for _ in 0..count {
+            let node_index = self
+                .add_node()
+                .map_err(|error| format!("spawn: no free port for another node: {}", plain_error_message(&error)))?;
+            self.join_queue.push_back(node_index);
+            node_indices.push(node_index);
+        }
+
+        Ok(match node_indices[..] {
+            [node_index] => format!("starting n{node_index}, which joins by bootstrapping"),
+            _ => format!("starting {}, which join by bootstrapping, 50 per second", format_node_names(&node_indices)),
+        })
+    }
+
+    /// Runs `kill`. The nodes become [`LifecycleState::Silent`] or [`LifecycleState::Stopped`], as `new_life` says.
+    async fn kill(&mut self, selectors: &[NodeSelector], new_life: LifecycleState) -> CommandResult {
+        let node_indices = self.resolve_nodes(selectors).map_err(with_prefix("kill"))?;
+        if node_indices.contains(&self.observed.node_index) {
+            return Err(self.selected_node_error("kill"));
+        }
+
+        self.join_queue.retain(|queued| !node_indices.contains(queued));
+        self.demo.send_modify(|demo| {
+            for &node_index in &node_indices {
+                demo.cancel_start(node_index);
+            }
+        });
+
+        let (alive, not_alive): (Vec<usize>, Vec<usize>) =
+            node_indices.iter().partition(|node_index| self.life(**node_index) == LifecycleState::Running);
+        let skipped = format_node_names(&not_alive);
+        if alive.is_empty() {
+            let verb = if not_alive.len() == 1 { "is" } else { "are" };
+            return Err(format!("kill: {skipped} {verb} not running"));
+        }
+        for &node_index in &alive {
+            self.stop_node(node_index, new_life).await;
+        }
+
+        let killed = format_node_names(&alive);
+        let message = match (new_life, alive.len()) {
+            (LifecycleState::Silent, 1) => format!("{killed} no longer responds, but keeps its connections open"),
+            (LifecycleState::Silent, _) => format!("{killed} no longer respond, but keep their connections open"),
+            _ => format!("stopped {killed}"),
+        };
+        Ok(match not_alive.len() {
+            0 => message,
+            1 => format!("{message}; {skipped} was not running"),
+            _ => format!("{message}; {skipped} were not running"),
+        })
+    }
+
+    /// Returns the error message for a command that cannot be applied to the observed node.
+    fn selected_node_error(&self, command: &str) -> String {
+        format!("{command}: n{} is selected: switch to another node first, with `be`", self.observed.node_index)
+    }
+
+    /// Stops a node, or cleans up after one that has failed.
+    pub(super) async fn stop_node(&mut self, node_index: usize, new_life: LifecycleState) {
+        if new_life == LifecycleState::Silent {
+            self.plan.paths.mute(&self.plan.address(node_index));
+        }
+        self.demo.send_modify(|demo| demo.set_state(node_index, new_life));
+        self.statistics.expiry.lock().remove_node(node_index);
+        self.supervisor.kill(node_index).await;
+        self.discard_saved_state(node_index);
+        self.emit(Event::NodeStopped { name: format!("n{node_index}"), peer: self.plan.peer(node_index) });
+    }
+
+    async fn restart(&mut self, selectors: &[NodeSelector]) -> CommandResult {
+        let node_indices = self.resolve_stopped_nodes(selectors).map_err(with_prefix("restart"))?;
+        let observed = self.observed.node_index;
+        if node_indices.contains(&observed) && self.life(observed) == LifecycleState::Running {
+            return Err(self.selected_node_error("restart"));
+        }
+        if let Some(waiting) = node_indices.iter().find(|node_index| self.life(**node_index) == LifecycleState::Waiting)
+        {
+            return Err(format!("restart: n{waiting} has not joined the network"));
+        }
+        if let Some(sybil) = node_indices.iter().find(|node_index| self.is_sybil(**node_index)) {
+            return Err(format!("restart: n{sybil} was a sybil: `sybils KEY` starts new ones"));
+        }
+        self.check_resources(node_indices.len(), Footprint::Joining, MAX_NODES).map_err(with_prefix("restart"))?;
+
+        for &node_index in &node_indices {
+            if self.life(node_index) == LifecycleState::Running {
+                self.stop_node(node_index, LifecycleState::Stopped).await;
+            }
+            self.churn.on_restarted(node_index);
+            self.demo.send_modify(|demo| demo.set_state(node_index, LifecycleState::Waiting));
+        }
+        self.join_queue.extend(&node_indices);
+
+        Ok(match node_indices[..] {
+            [node_index] => format!("restarting n{node_index} with an empty store; it joins by bootstrapping"),
+            _ => {
+                format!("restarting {} with empty stores; they join by bootstrapping", format_node_names(&node_indices))
+            }
+        })
+    }
+
+    fn set_churn(&mut self, per_minute: Option<u32>) -> String {
+        let rate = per_minute.unwrap_or(0);
+        self.churn.set_rate(rate);
+        self.demo.send_modify(|demo| demo.conditions.churn_per_minute = rate);
+        match rate {
+            0 => "churn is off".to_owned(),
+            1 => "one node leaves and one joins per minute, on average".to_owned(),
+            _ => format!("{rate} nodes leave and {rate} join per minute, on average"),
+        }
+    }
+
+    /// Performs one step of churn: stops a random node, and lets another one join.
+    pub(super) async fn replace_random_node(&mut self) {
+        self.churn.schedule_next();
+
+        // Joining nodes are candidates too, or else the choice would depend on the speed of this machine.
+        let candidates =
+            self.other_nodes_where(|life| matches!(life, LifecycleState::Running | LifecycleState::Waiting));
+        let Some(departing) = self.churn.choose_departing(&candidates) else { return };
+        self.join_queue.retain(|queued| *queued != departing);
+        self.stop_node(departing, LifecycleState::Stopped).await;
+
+        // If no port is free for a new node, the network shrinks by one.
+        if let Some(returning) = self.churn.on_departed(departing) {
+            self.demo.send_modify(|demo| demo.set_state(returning, LifecycleState::Waiting));
+            self.join_queue.push_back(returning);
+        } else if let Ok(newcomer) = self.add_node() {
+            self.join_queue.push_back(newcomer);
+        }
+    }
+
+    /// Sets the one-way latency between nodes, and returns a message for the user.
+    pub(super) fn set_latency(&mut self, one_way: Duration) -> String {
+        self.plan.paths.set_latency(one_way);
+        self.demo.send_modify(|demo| demo.conditions.latency = one_way);
+        if one_way.is_zero() {
+            return "latency is 0: messages between nodes arrive at once".to_owned();
+        }
+        format!("latency is {} between nodes, one way", humantime::format_duration(one_way))
+    }
+
+    fn set_loss(&mut self, percent: u8) -> String {
+        self.plan.paths.set_loss(percent);
+        self.demo.send_modify(|demo| demo.conditions.loss_percent = percent);
+        match percent {
+            0 => "loss is 0 %: nothing is lost".to_owned(),
+            100 => "loss is 100 %: nothing arrives until you lower it".to_owned(),
+            _ => format!("loss is {percent} % of the writes between nodes, which are sent again after 200 ms or more"),
+        }
+    }
+
+    fn partition(&mut self, selectors: &[NodeSelector]) -> CommandResult {
+        let node_indices = self.resolve_nodes(selectors).map_err(with_prefix("partition"))?;
+        let selected: HashSet<usize> = node_indices.iter().copied().collect();
+        if self.alive_nodes().iter().all(|node_index| selected.contains(node_index)) {
+            return Err("partition: this selects every node: leave at least one on the other side".to_owned());
+        }
+
+        let addresses: Vec<_> = node_indices.iter().map(|node_index| self.plan.address(*node_index)).collect();
+        self.plan.paths.partition(&addresses);
+        self.demo.send_modify(|demo| {
+            let new_side = 1 + demo.nodes.iter().map(|node| node.partition).max().unwrap_or(0);
+            for &node_index in &node_indices {
+                demo.nodes[node_index].partition = new_side;
+            }
+            demo.recount_partitions();
+        });
+
+        let names = format_node_names(&node_indices);
+        let verb = if node_indices.len() == 1 { "is" } else { "are" };
+        Ok(format!("{names} {verb} cut off from all other nodes: `heal` reconnects them"))
+    }
+
+    fn heal(&mut self) -> CommandResult {
+        if self.demo.borrow().conditions.partition_count == 0 {
+            return Err("heal: the network is not partitioned".to_owned());
+        }
+
+        self.plan.paths.heal();
+        self.demo.send_modify(|demo| {
+            demo.conditions.partition_count = 0;
+            for node in demo.nodes.iter_mut() {
+                node.partition = 0;
+            }
+        });
+        Ok("the partition has ended: delayed messages are delivered now".to_owned())
+    }
+}

@@ -1,0 +1,240 @@
+//! Resolves the node selectors of a command: names, ranges, peer IDs, random choices, and choices by key.
+
+use std::collections::HashSet;
+
+use super::{Network, oracle::Target};
+use crate::{
+    command::{KeySelector, NodeSelector, format_key},
+    dht::{Key, short_id, truncate_chars},
+    state::demo::{LifecycleState, NodeRole, RecordKind},
+};
+
+/// Limit on the part of a key that an error message quotes.
+const MAX_QUOTED_KEY_CHARS: usize = 60;
+/// Limit on the ranges in a list of node names. Further nodes are only counted.
+const MAX_LISTED_RANGES: usize = 6;
+
+/// The words that describe a group of nodes in an error message, as in "only 2 other nodes are running".
+#[derive(Clone, Copy)]
+struct GroupDescription {
+    noun: &'static str,
+    singular_verb: &'static str,
+    plural_verb: &'static str,
+}
+
+impl GroupDescription {
+    const RUNNING: Self = Self { noun: "other node", singular_verb: "is running", plural_verb: "are running" };
+    const STOPPED: Self = Self { noun: "node", singular_verb: "is stopped", plural_verb: "are stopped" };
+    const VALUE_HOLDERS: Self = Self { noun: "other node", singular_verb: "holds", plural_verb: "hold" };
+    const PROVIDER_HOLDERS: Self =
+        Self { noun: "other node", singular_verb: "knows a provider of", plural_verb: "know a provider of" };
+    const NON_HOLDERS: Self = Self { noun: "other running node", singular_verb: "lacks", plural_verb: "lack" };
+
+    /// Returns a message that says that the group has only `count` nodes.
+    fn format_shortage(self, count: usize) -> String {
+        let Self { noun, singular_verb, plural_verb } = self;
+        match count {
+            0 => format!("no {noun} {singular_verb}"),
+            1 => format!("only 1 {noun} {singular_verb}"),
+            _ => format!("only {count} {noun}s {plural_verb}"),
+        }
+    }
+
+    /// Like [`Self::format_shortage`], with `key` as the object of the verb.
+    fn format_shortage_for_key(self, count: usize, key: &Key) -> String {
+        format!("{} {}", self.format_shortage(count), truncate_chars(&format_key(key), MAX_QUOTED_KEY_CHARS))
+    }
+}
+
+/// The nodes from which `random:` selects.
+struct Candidates {
+    node_indices: Vec<usize>,
+    description: GroupDescription,
+}
+
+impl Network {
+    /// Returns the indices of the selected nodes in the order of the selectors, without duplicates.
+    pub(super) fn resolve_nodes(&mut self, selectors: &[NodeSelector]) -> Result<Vec<usize>, String> {
+        let candidates = Candidates { node_indices: self.other_alive_nodes(), description: GroupDescription::RUNNING };
+        self.resolve_all(selectors, &candidates)
+    }
+
+    /// Like [`Self::resolve_nodes`], but makes random choices among the stopped nodes.
+    pub(super) fn resolve_stopped_nodes(&mut self, selectors: &[NodeSelector]) -> Result<Vec<usize>, String> {
+        let node_indices = self.nodes_where(|life| matches!(life, LifecycleState::Stopped | LifecycleState::Silent));
+        self.resolve_all(selectors, &Candidates { node_indices, description: GroupDescription::STOPPED })
+    }
+
+    fn resolve_all(&mut self, selectors: &[NodeSelector], candidates: &Candidates) -> Result<Vec<usize>, String> {
+        let mut selected = Vec::new();
+        let mut seen = HashSet::new();
+        for selector in selectors {
+            for node_index in self.resolve_selector(selector, candidates)? {
+                if seen.insert(node_index) {
+                    selected.push(node_index);
+                }
+            }
+        }
+        Ok(selected)
+    }
+
+    fn resolve_selector(&mut self, selector: &NodeSelector, candidates: &Candidates) -> Result<Vec<usize>, String> {
+        let max_index = self.plan.len() - 1;
+        match selector {
+            NodeSelector::Range { last, .. } if *last > max_index => {
+                Err(format!("n{last} does not exist: this network has n0 to n{max_index}"))
+            }
+            NodeSelector::Range { first, last } => Ok((*first..=*last).collect()),
+            NodeSelector::Random(count) => self.choose_random(candidates, *count),
+            NodeSelector::RandomHalf => {
+                self.choose_random(candidates, candidates.node_indices.len().div_ceil(2).max(1))
+            }
+            NodeSelector::ByKey { selector: which, key } => {
+                let Target { holding, key } = match key {
+                    Some(key) => Target { holding: self.infer_holding(key), key: key.clone() },
+                    None => self.last_target.lock().clone().ok_or_else(|| {
+                        format!("{selector} selects nodes by the key of the last query: run a query first")
+                    })?,
+                };
+                match which {
+                    KeySelector::Holders(count) => self.choose_holders(holding, &key, |_| *count),
+                    KeySelector::HalfOfHolders => self.choose_holders(holding, &key, |total| total.div_ceil(2)),
+                    KeySelector::AllHolders => self.choose_holders(holding, &key, |total| total),
+                    KeySelector::Closest(count) => self.closest_nodes(&key, *count),
+                    KeySelector::Far(count) => self.farthest_nodes(holding, &key, *count),
+                }
+            }
+            NodeSelector::Peer(peer) => match self.demo.borrow().index_of(peer) {
+                Some(node_index) => Ok(vec![node_index]),
+                None => Err(format!("{} is not a node of this demo network", short_id(peer))),
+            },
+        }
+    }
+
+    fn choose_random(&mut self, candidates: &Candidates, count: usize) -> Result<Vec<usize>, String> {
+        let chosen = self.rng.choose_multiple(candidates.node_indices.iter().copied(), count);
+        if chosen.len() < count {
+            return Err(candidates.description.format_shortage(chosen.len()));
+        }
+        Ok(chosen)
+    }
+
+    /// Returns which kind of record a key refers to. It refers to a value unless nodes hold only provider records.
+    fn infer_holding(&self, key: &Key) -> RecordKind {
+        let demo = self.demo.borrow();
+        let is_held_as = |holding| demo.holders(holding, key).next().is_some();
+        if is_held_as(RecordKind::Provider) && !is_held_as(RecordKind::Value) {
+            RecordKind::Provider
+        } else {
+            RecordKind::Value
+        }
+    }
+
+    /// Chooses random holders of a key, excluding the observed node. `count_for` maps their total to how many to
+    /// choose.
+    fn choose_holders(
+        &mut self,
+        holding: RecordKind,
+        key: &Key,
+        count_for: impl Fn(usize) -> usize,
+    ) -> Result<Vec<usize>, String> {
+        let mut holders: Vec<usize> = self.demo.borrow().holders(holding, key).collect();
+        holders.retain(|node_index| *node_index != self.observed.node_index);
+
+        // Requiring at least one node makes a key without holders an error.
+        let count = count_for(holders.len()).max(1);
+        let chosen = self.rng.choose_multiple(holders, count);
+        if chosen.len() < count {
+            let description = match holding {
+                RecordKind::Value => GroupDescription::VALUE_HOLDERS,
+                RecordKind::Provider => GroupDescription::PROVIDER_HOLDERS,
+            };
+            return Err(description.format_shortage_for_key(chosen.len(), key));
+        }
+        Ok(chosen)
+    }
+
+    /// Returns the `count` running nodes closest to a key, excluding the observed node.
+    fn closest_nodes(&self, key: &Key, count: usize) -> Result<Vec<usize>, String> {
+        let demo = self.demo.borrow();
+        let observed_peer = &demo.nodes[self.observed.node_index].peer;
+        let closest = demo.closest(&key.position(), count, Some(observed_peer));
+        if closest.len() != count {
+            return Err(GroupDescription::RUNNING.format_shortage(closest.len()));
+        }
+        Ok(closest)
+    }
+
+    /// Returns the `count` running nodes farthest from a key, excluding its holders, sybils and the observed node.
+    fn farthest_nodes(&self, holding: RecordKind, key: &Key, count: usize) -> Result<Vec<usize>, String> {
+        let demo = self.demo.borrow();
+        let holders: HashSet<usize> = demo.holders(holding, key).collect();
+        let is_eligible = |node_index: &usize| {
+            let node = &demo.nodes[*node_index];
+            node.state == LifecycleState::Running
+                && node.role != NodeRole::Sybil
+                && *node_index != self.observed.node_index
+                && !holders.contains(node_index)
+        };
+
+        let farthest: Vec<usize> =
+            demo.by_distance(key.position(), false, None).filter(is_eligible).take(count).collect();
+        if farthest.len() < count {
+            return Err(GroupDescription::NON_HOLDERS.format_shortage_for_key(farthest.len(), key));
+        }
+        Ok(farthest)
+    }
+
+    /// Returns the nodes that are running or asleep, excluding sybils.
+    pub(super) fn alive_nodes(&self) -> Vec<usize> {
+        self.nodes_where(|life| life == LifecycleState::Running)
+    }
+
+    /// Returns the nodes that are running or asleep, excluding sybils and the observed node.
+    pub(super) fn other_alive_nodes(&self) -> Vec<usize> {
+        self.other_nodes_where(|life| life == LifecycleState::Running)
+    }
+
+    /// Returns the nodes whose state matches `predicate`, excluding sybils and the observed node.
+    pub(super) fn other_nodes_where(&self, predicate: impl Fn(LifecycleState) -> bool) -> Vec<usize> {
+        let mut node_indices = self.nodes_where(predicate);
+        node_indices.retain(|node_index| *node_index != self.observed.node_index);
+        node_indices
+    }
+
+    /// Returns the nodes whose state matches `predicate`, excluding sybils.
+    fn nodes_where(&self, predicate: impl Fn(LifecycleState) -> bool) -> Vec<usize> {
+        let demo = self.demo.borrow();
+        demo.nodes
+            .iter()
+            .enumerate()
+            .filter(|(_, node)| predicate(node.state) && node.role != NodeRole::Sybil)
+            .map(|(node_index, _)| node_index)
+            .collect()
+    }
+
+    pub(super) fn is_sybil(&self, node_index: usize) -> bool {
+        self.demo.borrow().nodes[node_index].role == NodeRole::Sybil
+    }
+
+    pub(super) fn life(&self, node_index: usize) -> LifecycleState {
+        self.demo.borrow().nodes[node_index].state
+    }
+}
+
+/// Lists nodes by name, and merges consecutive ones into ranges, as in `n3-n9, n12`. A long list is truncated.
+pub(super) fn format_node_names(node_indices: &[usize]) -> String {
+    let mut sorted = node_indices.to_vec();
+    sorted.sort_unstable();
+    let ranges: Vec<_> = sorted.chunk_by(|previous, next| previous + 1 == *next).collect();
+    let (listed, omitted) = ranges.split_at(ranges.len().min(MAX_LISTED_RANGES));
+
+    let names: Vec<_> = listed
+        .iter()
+        .map(|range| NodeSelector::Range { first: range[0], last: range[range.len() - 1] }.to_string())
+        .collect();
+    let list = names.join(", ");
+
+    let omitted_count: usize = omitted.iter().map(|range| range.len()).sum();
+    if omitted_count == 0 { list } else { format!("{list} and {omitted_count} more") }
+}

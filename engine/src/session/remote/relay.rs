@@ -1,0 +1,121 @@
+//! Relays between a node's socket and the standard streams. A viewer runs this on the node's machine, as over `ssh`.
+
+use std::{
+    io::{self, BufRead as _, IsTerminal as _, Write},
+    path::Path,
+    thread,
+};
+
+use super::{AttachTarget, connection::Connection};
+use crate::recording::OpenError;
+
+/// Prints a node's events to standard output, and sends it the lines of standard input. Returns when standard output is
+/// closed.
+///
+/// `on_sent` receives each line that is forwarded from a pipe. Inside a shell loop such as `while read key`, that line
+/// may have been meant for the loop.
+///
+/// # Errors
+/// Returns an error if the connection cannot be established, or when the node closes it.
+pub fn relay_stdio(socket: &Path, on_sent: impl Fn(&str) + Send + 'static) -> Result<(), OpenError> {
+    let mut connection = Connection::open(&AttachTarget::Socket(socket.to_owned()), None)?;
+
+    if let Some(writer) = connection.writer.take()
+        && stdin::is_for_node()
+    {
+        thread::Builder::new().name("typed".to_owned()).spawn(move || forward_stdin(writer, &on_sent))?;
+    }
+    #[cfg(unix)]
+    thread::Builder::new().name("output".to_owned()).spawn(exit_when_stdout_closes)?;
+
+    let mut stdout = io::stdout();
+    match stdout.write_all(&connection.first_line).and_then(|()| io::copy(&mut connection.reader, &mut stdout)) {
+        Ok(_) => Err(OpenError::Closed),
+        Err(_) => Ok(()),
+    }
+}
+
+/// Sends the lines of standard input to the node.
+///
+/// A viewer identifies itself with a blank first line, and this process exits when a viewer's input ends. A script, in
+/// contrast, may close its input and continue to read events.
+fn forward_stdin(mut writer: Box<dyn Write + Send>, on_sent: &dyn Fn(&str)) {
+    let mut input = io::stdin().lock();
+    let is_terminal = input.is_terminal();
+    let mut line = Vec::new();
+    let mut starts_with_blank_line = None;
+
+    loop {
+        stdin::wait_for_foreground();
+        line.clear();
+        if matches!(input.read_until(b'\n', &mut line), Ok(0) | Err(_)) {
+            break;
+        }
+
+        let is_viewer = *starts_with_blank_line.get_or_insert(line.trim_ascii().is_empty());
+        if !is_viewer && !is_terminal {
+            on_sent(String::from_utf8_lossy(&line).trim());
+        }
+        if writer.write_all(&line).and_then(|()| writer.flush()).is_err() {
+            // The event stream ends too, and the main thread reports that.
+            return;
+        }
+    }
+
+    if starts_with_blank_line == Some(true) {
+        std::process::exit(0);
+    }
+}
+
+/// Exits the process when standard output is closed. A write would notice this only at the next event, which may be a
+/// long time away.
+#[cfg(unix)]
+fn exit_when_stdout_closes() {
+    use rustix::event::{PollFd, PollFlags, poll};
+
+    let stdout = io::stdout();
+    // A signal can interrupt the call.
+    while poll(&mut [PollFd::new(&stdout, PollFlags::empty())], None).is_err() {}
+    std::process::exit(0);
+}
+
+/// Decides whether and when this process may read standard input.
+#[cfg(unix)]
+mod stdin {
+    use std::{io, thread, time::Duration};
+
+    use rustix::{
+        fs::{FileType, SeekFrom, fstat, seek},
+        process::getpgrp,
+        termios::{isatty, tcgetpgrp},
+    };
+
+    /// How often to check whether this process is in the foreground again.
+    const FOREGROUND_CHECK_INTERVAL: Duration = Duration::from_millis(200);
+
+    /// Returns `false` if standard input is a file that another program has begun to read.
+    ///
+    /// In `while read key; do …; done < keys.txt`, for example, the file belongs to the loop.
+    pub(super) fn is_for_node() -> bool {
+        let input = io::stdin();
+        let is_file = fstat(&input).is_ok_and(|stat| FileType::from_raw_mode(stat.st_mode) == FileType::RegularFile);
+        !is_file || seek(&input, SeekFrom::Current(0)).is_ok_and(|offset| offset == 0)
+    }
+
+    /// Blocks while this process is in the background, where reading from the terminal would suspend it.
+    pub(super) fn wait_for_foreground() {
+        let input = io::stdin();
+        while isatty(&input) && tcgetpgrp(&input).is_ok_and(|group| group != getpgrp()) {
+            thread::sleep(FOREGROUND_CHECK_INTERVAL);
+        }
+    }
+}
+
+#[cfg(not(unix))]
+mod stdin {
+    pub(super) fn is_for_node() -> bool {
+        true
+    }
+
+    pub(super) fn wait_for_foreground() {}
+}

@@ -1,0 +1,214 @@
+//! Detects combinations of arguments that cannot work, and explains them.
+
+use std::{
+    net::{IpAddr, Ipv4Addr, UdpSocket},
+    path::Path,
+};
+
+use libp2p::multiaddr::Protocol;
+
+use super::{
+    Arguments, DEFAULT_NODE_COUNT, Demo, Inspect, Run, Subcommands,
+    options::{DemoOptions, Options},
+};
+use kadscope_engine::{
+    command::ModeChoice,
+    demo::{MAX_PLAIN_NODES, MAX_RUNNING_NODES},
+    dht::Multiaddr,
+    node::lan_address,
+};
+
+impl Arguments {
+    /// Returns the error for `inspect --network NAME` if neither the network nor an option provides a peer. `inspect`
+    /// does not use mDNS, so it could never find one.
+    pub(super) fn find_missing_bootstrap_peers(&self) -> Option<String> {
+        let Some(Subcommands::Inspect(Inspect { address, .. })) = &self.subcommand else { return None };
+        let options = &self.options;
+        let network = options.resolved_network.as_ref()?;
+        let has_peer_option = !address.is_empty() || !options.peer.is_empty() || !options.bootstrap.is_empty();
+        if has_peer_option || !network.bootstrap.is_empty() {
+            return None;
+        }
+        let name = &network.name;
+        Some(format!(
+            "inspect: the network {name} has no bootstrap peers, so it needs the address of one of its nodes: kadscope \
+             inspect --network {name} ADDR"
+        ))
+    }
+
+    /// Returns a message that describes the first conflict among the arguments, if there is one.
+    pub(super) fn find_conflict(&self) -> Option<String> {
+        if self.lists_networks() {
+            // The command only prints a list, so the other arguments do not matter.
+            return None;
+        }
+
+        self.find_out_of_range_value()
+            .or_else(|| self.find_incompatible_options().map(str::to_owned))
+            .or_else(|| self.find_unreachable_peer())
+    }
+
+    /// Finds a value that is out of range, given the other options.
+    fn find_out_of_range_value(&self) -> Option<String> {
+        let k = self.options.k_or_default();
+        if self.options.alpha.is_some_and(|alpha| alpha == 0 || alpha > k) {
+            return Some(format!(
+                "--alpha must be 1 to {k}: a lookup queries at least one peer at a time, and looks for only k = {k} \
+                 peers"
+            ));
+        }
+
+        let demo = self.demo_options()?;
+        if let Some(Some(ip)) = demo.tcp
+            && ip.is_unspecified()
+        {
+            return Some(format!("--tcp={ip}: must be one specific address, since nodes send it to each other"));
+        }
+
+        let node_count = self.demo_node_count()?;
+        if node_count > MAX_PLAIN_NODES && demo.plain {
+            return Some(format!(
+                "--plain: at most {MAX_PLAIN_NODES} nodes. They join by bootstrapping and keep their connections for two \
+                 minutes, so nearly all are connected to each other; more would need many gigabytes"
+            ));
+        }
+        if node_count > MAX_RUNNING_NODES && (demo.join || demo.tcp.is_some()) {
+            return Some(format!(
+                "--join and --tcp: at most {MAX_RUNNING_NODES} nodes, because all of them run. Without these options, nodes \
+                 start only when they are needed"
+            ));
+        }
+        None
+    }
+
+    /// Finds an option that lacks another option that it needs, or that does not apply to the subcommand.
+    fn find_incompatible_options(&self) -> Option<&'static str> {
+        let options = &self.options;
+        let inspect = match &self.subcommand {
+            Some(Subcommands::Inspect(inspect)) => Some(inspect),
+            _ => None,
+        };
+        let is_demo = self.demo_node_count().is_some();
+
+        let needs_local_ip = self.demo_options().is_some_and(|demo| demo.tcp == Some(None));
+        if needs_local_ip && local_ip().is_none() {
+            return Some("--tcp: no address found at which other machines can reach this one: set it with --tcp=ADDR");
+        }
+        if inspect.is_some_and(|inspect| inspect.address.is_empty()) && options.network.is_none() {
+            return Some(
+                "inspect: where to join? Give the address of a node (ADDR, or @FILE with a list), or --network NAME",
+            );
+        }
+        if options.record_max.is_some() && options.record.is_none() {
+            return Some("--record-max limits the size of a recording: add --record FILE");
+        }
+
+        let subcommand_conflict = match &self.subcommand {
+            Some(Subcommands::Inspect(_)) => find_inspect_conflict(options),
+            Some(Subcommands::Run(run)) => find_run_conflict(run),
+            _ => None,
+        };
+        if subcommand_conflict.is_some() {
+            return subcommand_conflict;
+        }
+
+        if is_demo && options.network.is_some() {
+            return Some("--network cannot be used with demo: a demo network is separate from all others");
+        }
+        if options.network.is_none() && !options.bootstrap.is_empty() {
+            return Some("--bootstrap replaces the bootstrap peers of a named network: add --network, or use --peer");
+        }
+        if is_demo && options.identity.is_some() {
+            return Some("--identity cannot be used with demo: demo nodes have their own keys (see --seed)");
+        }
+        if is_demo && options.data.is_some() {
+            return Some(
+                "--data cannot be used with demo: the records of a demo network are lost when its process ends",
+            );
+        }
+        None
+    }
+
+    /// Finds a `--peer` that a demo network cannot reach, because its nodes only use the in-memory transport.
+    fn find_unreachable_peer(&self) -> Option<String> {
+        let opens_ports = self.demo_options().is_some_and(|demo| demo.tcp.is_some()) || !self.options.listen.is_empty();
+        if self.demo_node_count().is_none() || opens_ports {
+            return None;
+        }
+
+        let mut addresses = self.options.peer.iter().flat_map(|list| &list.addresses);
+        let address = addresses.find(|address| !is_memory_address(address))?;
+        Some(format!(
+            "--peer {address} cannot be reached from a demo network, whose nodes connect only within this process: add \
+             --tcp, or --listen /ip4/127.0.0.1/tcp/0"
+        ))
+    }
+
+    fn demo_options(&self) -> Option<&DemoOptions> {
+        match &self.subcommand {
+            Some(Subcommands::Demo(Demo { setup, .. }) | Subcommands::Run(Run { setup, .. })) => Some(setup),
+            _ => None,
+        }
+    }
+
+    /// Returns the size of the demo network, or `None` if the command does not start one.
+    fn demo_node_count(&self) -> Option<usize> {
+        match &self.subcommand {
+            Some(Subcommands::Demo(demo)) => Some(demo.nodes.unwrap_or(DEFAULT_NODE_COUNT)),
+            Some(Subcommands::Run(run)) => run.demo,
+            _ => None,
+        }
+    }
+}
+
+fn find_inspect_conflict(options: &Options) -> Option<&'static str> {
+    if options.identity.is_some() {
+        return Some(
+            "--identity cannot be used with inspect, which has a new peer ID each time. Use `kadscope --peer`",
+        );
+    }
+    if options.data.is_some() {
+        return Some(
+            "--data cannot be used with inspect, which stores nothing and has a new peer ID each time. Use `kadscope \
+             --peer`",
+        );
+    }
+    if options.mode.is_some_and(|mode| mode != ModeChoice::Client) {
+        return Some("inspect is always a client, so that no peer adds it to a routing table. Use `kadscope --peer`");
+    }
+    None
+}
+
+fn find_run_conflict(run: &Run) -> Option<&'static str> {
+    if run.script.is_none() && run.command.is_empty() {
+        return Some("nothing to run: give a script file, - for standard input, or -c COMMAND");
+    }
+    if run.captions && run.script.as_deref() == Some(Path::new("-")) {
+        return Some("--captions reads the answers from standard input: give the script as a file");
+    }
+    if run.demo.is_none() && run.setup.is_any_set() {
+        return Some("--seed, --latency, --join, --plain and --tcp apply only to a demo network: add --demo");
+    }
+    None
+}
+
+/// Returns this machine's address as other machines on the local network see it, or `None` if it has none.
+pub(super) fn local_ip() -> Option<IpAddr> {
+    lan_address(default_route_ip())
+}
+
+/// Returns the source address that this machine uses for packets to other networks, or `None` if it has no route.
+///
+/// Connecting a UDP socket selects that address without sending anything.
+fn default_route_ip() -> Option<IpAddr> {
+    // RFC 5737 reserves this address for documentation.
+    let remote = (Ipv4Addr::new(192, 0, 2, 1), 9);
+
+    let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
+    socket.connect(remote).ok()?;
+    Some(socket.local_addr().ok()?.ip())
+}
+
+fn is_memory_address(address: &Multiaddr) -> bool {
+    matches!(address.iter().next(), Some(Protocol::Memory(_)))
+}

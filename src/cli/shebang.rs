@@ -1,0 +1,115 @@
+//! Options in the shebang line of a script, such as `#!/usr/bin/env -S kadscope run --demo 60 --k 4 --seed 7`.
+//!
+//! A shell passes these options when it executes the file. kadscope also reads them itself, so that `run FILE`,
+//! `demo --script FILE` and `learn FILE` start the same network.
+
+use std::{ffi::OsString, path::Path};
+
+use clap::{CommandFactory as _, error::ErrorKind};
+
+use super::{Arguments, DEFAULT_NODE_COUNT, Demo, Options, Run, Subcommands, config::error_headline, parse_args};
+use crate::app::StartupScript;
+use kadscope_engine::text::Lines;
+
+/// The options in a shebang line. The default value has none.
+#[derive(Clone, Default)]
+pub(super) struct Shebang {
+    /// The command line that a shell would execute, from the program name to the path of the script.
+    pub(super) args: Vec<OsString>,
+    run: Run,
+    options: Options,
+}
+
+impl Shebang {
+    /// Reads the shebang line of a script.
+    ///
+    /// A file that cannot be read has no options. The error is reported later, when the script is loaded.
+    fn from_script(script: &StartupScript) -> Result<Self, clap::Error> {
+        let (path, first_line) = match script {
+            StartupScript::Tour => return Ok(Self::default()),
+            StartupScript::Lesson(text) => (Path::new("lesson"), first_non_blank(text.lines().map(str::to_owned))),
+            StartupScript::File(path) => (path.as_path(), read_first_line(path)),
+        };
+
+        match first_line.as_deref().and_then(|line| line.trim_start().strip_prefix("#!")) {
+            Some(command) => Self::parse(command, path),
+            None => Ok(Self::default()),
+        }
+    }
+
+    /// Parses the text after `#!` in the script at `path`.
+    fn parse(command: &str, path: &Path) -> Result<Self, clap::Error> {
+        let is_kadscope = |word: &str| Path::new(word).file_name().is_some_and(|name| name == "kadscope");
+        let mut args: Vec<OsString> =
+            command.split_whitespace().skip_while(|word| !is_kadscope(word)).map(OsString::from).collect();
+        if args.is_empty() {
+            // The line names another interpreter.
+            return Ok(Self::default());
+        }
+        args.push(path.into());
+
+        let arguments = parse_args(&args).map_err(|error| {
+            let message = format!("{} line 1: {}", path.display(), error_headline(&error));
+            Arguments::command().error(ErrorKind::InvalidValue, message)
+        })?;
+        let run = match arguments.subcommand {
+            Some(Subcommands::Run(run)) => run,
+            Some(Subcommands::Demo(Demo { nodes, setup, .. })) => {
+                Run { demo: Some(nodes.unwrap_or(DEFAULT_NODE_COUNT)), setup, ..Run::default() }
+            }
+            _ => return Ok(Self::default()),
+        };
+        Ok(Self { args, run, options: arguments.options })
+    }
+}
+
+/// Returns the first non-blank line of a regular file.
+fn read_first_line(path: &Path) -> Option<String> {
+    if !path.is_file() {
+        return None;
+    }
+    let lines = Lines::open(path).ok()?;
+    first_non_blank(lines.map_while(Result::ok).map(|(_, line)| line))
+}
+
+fn first_non_blank(mut lines: impl Iterator<Item = String>) -> Option<String> {
+    lines.find(|line| !line.trim().is_empty())
+}
+
+impl Arguments {
+    /// Reads the shebang line of the script that the command runs.
+    ///
+    /// `run` ignores the line if the command line selects another network, unless it also has an option that only
+    /// applies to demo networks.
+    pub(super) fn read_shebang(&self) -> Result<Shebang, clap::Error> {
+        match &self.subcommand {
+            Some(Subcommands::Demo(Demo { script: Some(script), .. })) => Shebang::from_script(script),
+            Some(Subcommands::Run(Run { script: Some(path), demo: None, setup, .. }))
+                if !self.options.has_network_options() || setup.is_any_set() =>
+            {
+                Shebang::from_script(&StartupScript::File(path.clone()))
+            }
+            _ => Ok(Shebang::default()),
+        }
+    }
+
+    /// Adds the options of a shebang line. Options on the command line take precedence.
+    pub(super) fn apply_shebang(&mut self, shebang: &Shebang) {
+        let Shebang { run: defaults, options, .. } = shebang.clone();
+        match &mut self.subcommand {
+            Some(Subcommands::Demo(demo)) if demo.script.is_some() => {
+                demo.nodes = demo.nodes.or(defaults.demo);
+                demo.setup = defaults.setup.merge(&demo.setup);
+            }
+            Some(Subcommands::Run(run)) => {
+                run.demo = run.demo.or(defaults.demo);
+                run.setup = defaults.setup.merge(&run.setup);
+                run.timeout = run.timeout.or(defaults.timeout);
+                run.ready = run.ready.or(defaults.ready);
+                run.json |= defaults.json;
+            }
+            _ => return,
+        }
+        self.options = options.merge(std::mem::take(&mut self.options));
+    }
+}

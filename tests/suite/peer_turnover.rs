@@ -1,0 +1,111 @@
+//! Tests that the routing table keeps up with peers that leave permanently or change their address.
+
+use std::collections::BTreeSet;
+
+use kadscope_engine::dht::{Change, ChangeCause, Event, NodeEvent, PeerId};
+use libp2p::identity::Keypair;
+
+use crate::common::NodeHarness;
+
+/// The number of nodes per deployment. With 20 slots per bucket, the dead nodes of four deployments would fill the
+/// first bucket.
+const CLUSTER_SIZE: usize = 12;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lookups_find_all_peers_after_seven_redeployments() {
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+    for deployment in 1..=7 {
+        let mut cluster = Vec::new();
+        for _ in 0..CLUSTER_SIZE {
+            let address = node.address();
+            cluster.push(NodeHarness::start_isolated(|config| config.peers = vec![address]).await);
+        }
+
+        let peers: BTreeSet<PeerId> = cluster.iter().map(|member| member.state.session.peer).collect();
+        while node.routing_table() != peers {
+            node.wait_for_event(|event| matches!(event, Event::Node(NodeEvent::RoutingTable { .. }))).await;
+        }
+
+        let output = node.run_ok(&format!("closest deployment{deployment}")).await;
+        let query = node.state.queries.iter().find(|query| query.is_from_command()).expect("the query has run");
+        let found: BTreeSet<_> = query.outcome.closest.iter().copied().collect();
+        assert_eq!(found, peers, "deployment {deployment}: {output}");
+    }
+
+    let removals = node.events.iter().filter(|event| is_removal_of_stopped_peer(event)).count();
+    assert!(removals >= 5 * CLUSTER_SIZE, "only {removals} peers were reported as stopped");
+}
+
+fn is_removal_of_stopped_peer(event: &Event) -> bool {
+    let Event::Node(NodeEvent::RoutingChanged(routing)) = event else { return false };
+    routing.change == Change::Removed && routing.cause == Some(ChangeCause::Stopped)
+}
+
+/// Starts a node on a new port, stores a value that only this node holds, and introduces the node to `neighbor`.
+async fn start_with_value(identity: &Keypair, neighbor: &mut NodeHarness) -> NodeHarness {
+    let mut node = NodeHarness::start_isolated(|config| {
+        config.identity = identity.clone();
+        config.policy.retries_unsent = false;
+    })
+    .await;
+    let (_, output) = node.run("put film found").await;
+    assert!(output.contains("kept here only"), "{output}");
+
+    node.run_ok(&format!("dial {}", neighbor.address())).await;
+    let peer_id = node.state.session.peer;
+    neighbor
+        .wait_for_event(|event| matches!(event, Event::Node(NodeEvent::Identified { peer, .. }) if *peer == peer_id))
+        .await;
+    node
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_reach_peer_after_its_address_changes() {
+    for command in ["crawl", "get film", "ping"] {
+        let identity = Keypair::generate_ed25519();
+        let mut neighbor = NodeHarness::start_isolated(|_| {}).await;
+        let node = start_with_value(&identity, &mut neighbor).await;
+        let moved_peer = node.state.session.peer;
+        let old_address = node.address();
+
+        let mut client = NodeHarness::start_isolated(|config| config.peers = vec![neighbor.address()]).await;
+        client.run_ok(&format!("dial {old_address}")).await;
+        client.wait_for_table_size(2).await;
+
+        drop(node);
+        client
+            .wait_for_event(
+                |event| matches!(event, Event::Node(NodeEvent::DialFailed { peer, .. }) if *peer == moved_peer),
+            )
+            .await;
+
+        let node = start_with_value(&identity, &mut neighbor).await;
+        assert_ne!(node.address(), old_address);
+
+        if command == "ping" {
+            // A ping does not query other peers, so a lookup has to find the new address first.
+            client.run_ok("closest film").await;
+            client.run_ok(&format!("ping {moved_peer}")).await;
+        } else {
+            let output = client.run_ok(command).await;
+            let was_found = output.contains("2 reached") || output.starts_with("get film: found (found at 1 peer");
+            assert!(was_found, "{command}: {output}");
+        }
+    }
+}
+
+#[cfg(target_os = "linux")] // Other systems have only one loopback address.
+#[tokio::test]
+async fn dial_succeeds_when_another_program_shares_listen_port() {
+    let peer = NodeHarness::start_isolated(|_| {}).await;
+    let mut node = NodeHarness::start_isolated(|_| {}).await;
+
+    // The address has the form /ip4/127.0.0.1/tcp/PORT/p2p/ID.
+    let address = node.address().to_string();
+    let port: u16 =
+        address.split('/').nth(4).and_then(|port| port.parse().ok()).expect("the node should listen on TCP");
+    let _other_program =
+        std::net::TcpListener::bind(("127.0.0.2", port)).expect("the port should be free on 127.0.0.2");
+
+    node.run_ok(&format!("dial {}", peer.address())).await;
+}

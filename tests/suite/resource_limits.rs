@@ -1,0 +1,165 @@
+//! Behavior under limits on open files and memory: kadscope reduces its concurrency, and explains the limit if that is
+//! not enough.
+
+#![cfg(unix)]
+
+use std::{
+    io::{BufRead as _, BufReader},
+    process::{Child, Command, Output, Stdio},
+};
+
+const KADSCOPE: &str = env!("CARGO_BIN_EXE_kadscope");
+
+/// `ulimit` options that do not affect these tests: they only disable core dumps.
+const NO_FILE_LIMIT: &str = "-c 0";
+
+/// Builds a `kadscope run` command that runs under the given `ulimit` options.
+fn kadscope_with_ulimit(ulimit: &str, arguments: &[&str]) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("ulimit {ulimit} && exec \"$@\""), "sh", KADSCOPE, "run"]).args(arguments);
+    command.env("KADSCOPE_CONFIG", "").stdin(Stdio::null());
+    command
+}
+
+/// Runs `commands` in a DHT client that knows one peer.
+fn run_client(ulimit: &str, peer: &str, commands: &[&str]) -> Output {
+    kadscope_with_ulimit(ulimit, &["--no-mdns", "--mode", "client", "--listen", "/ip4/127.0.0.1/tcp/0", "--peer", peer])
+        .args(commands.iter().flat_map(|line| ["-c", line]))
+        .output()
+        .expect("failed to start the process")
+}
+
+/// A demo network that listens on TCP and runs in a child process. Dropping it kills the process.
+struct DemoProcess {
+    process: Child,
+    address: String,
+}
+
+impl DemoProcess {
+    fn start(node_count: &str) -> Self {
+        let mut process =
+            kadscope_with_ulimit(NO_FILE_LIMIT, &["--demo", node_count, "--tcp=127.0.0.1", "--latency", "0", "-"])
+                .stdin(Stdio::piped())
+                .stdout(Stdio::piped())
+                .spawn()
+                .expect("failed to start the process");
+
+        let stdout = BufReader::new(process.stdout.take().expect("stdout is piped"));
+        let address = stdout
+            .lines()
+            .map(|line| line.expect("failed to read stdout"))
+            .find_map(|line| line.strip_prefix("listening ").map(str::to_owned))
+            .expect("the server should be listening");
+        Self { process, address }
+    }
+}
+
+impl Drop for DemoProcess {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+#[test]
+fn crawl_reaches_every_peer_under_low_file_limit() {
+    let network = DemoProcess::start("400");
+    for (ulimit, crawl) in [("-Sn 256", "crawl --tables"), ("-n 64", "crawl")] {
+        let output = run_client(ulimit, &network.address, &["bootstrap", crawl, "put greeting hello"]);
+
+        let stdout = String::from_utf8(output.stdout).expect("the output should be UTF-8");
+        assert!(stdout.contains("400 peers found, 400 reached. "), "{ulimit}: {stdout}");
+        assert!(stdout.contains("acknowledged by 20 of 20"), "{ulimit}: {stdout}");
+        assert_eq!(output.status.code(), Some(0), "{ulimit}: {stdout}");
+    }
+}
+
+/// Returns the lowest file descriptor that the process does not use.
+///
+/// The kernel always assigns the lowest free descriptor, so with this value as its limit the process cannot open
+/// another file.
+#[cfg(target_os = "linux")]
+fn lowest_free_fd(process: &Child) -> u64 {
+    use std::collections::BTreeSet;
+
+    let list_fds = || -> BTreeSet<u64> {
+        let entries = std::fs::read_dir(format!("/proc/{}/fd", process.id())).expect("the process should be running");
+        entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+    };
+
+    // Some files are open only briefly, so repeat until two listings agree.
+    let mut open_fds = list_fds();
+    loop {
+        let current = list_fds();
+        if current == open_fds {
+            break;
+        }
+        open_fds = current;
+    }
+
+    (0..=open_fds.len() as u64).find(|fd| !open_fds.contains(fd)).expect("the range is larger than the set")
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn crawl_reports_file_limit_when_no_descriptor_is_left() {
+    use rustix::process::{Pid, Resource, Rlimit, prlimit};
+    use std::io::Write as _;
+
+    let network = DemoProcess::start("5");
+    let (address, peer) = network.address.rsplit_once("/p2p/").expect("the address ends with a peer ID");
+
+    let mut client = kadscope_with_ulimit(
+        NO_FILE_LIMIT,
+        &["--no-mdns", "--mode", "client", "--listen", "/ip4/127.0.0.1/tcp/0", "-"],
+    )
+    .stdin(Stdio::piped())
+    .stdout(Stdio::piped())
+    .spawn()
+    .expect("failed to start the process");
+    let mut lines = BufReader::new(client.stdout.take().expect("the stream is piped")).lines().map_while(Result::ok);
+    lines.find(|line| line.starts_with("listening ")).expect("the server should be listening");
+
+    let max_files = lowest_free_fd(&client);
+    let limit = Rlimit { current: Some(max_files), maximum: Some(max_files) };
+    prlimit(Some(Pid::from_child(&client)), Resource::Nofile, limit).expect("failed to lower the limit");
+
+    let commands = format!("add {peer} {address}\ncrawl\n");
+    client.stdin.take().expect("the stream is piped").write_all(commands.as_bytes()).expect("failed to write");
+
+    let output = lines.collect::<Vec<_>>().join("\n");
+    assert!(output.contains("not queried"), "{output}");
+    assert!(!output.contains("unreachable"), "{output}");
+    assert!(output.contains(&format!("only {max_files} open files are allowed")), "{output}");
+    assert_eq!(client.wait().expect("failed to wait for the process").code(), Some(1), "{output}");
+}
+
+#[test]
+fn demo_network_that_exceeds_file_limit_is_refused() {
+    let output = kadscope_with_ulimit("-n 64", &["--demo", "400", "--tcp=127.0.0.1", "-c", "help"])
+        .output()
+        .expect("failed to start the process");
+    let stderr = String::from_utf8(output.stderr).expect("the output should be UTF-8");
+    assert!(stderr.contains("400 more nodes over TCP would need about 820, and this system allows 64"), "{stderr}");
+    assert_eq!(output.status.code(), Some(3));
+}
+
+#[test]
+fn demo_nodes_wait_until_memory_is_available() {
+    let dir = tempfile::tempdir().expect("failed to create temp dir");
+    // The script fakes /proc/meminfo in a private mount namespace, and reports more memory after the first warning.
+    let script = r#"cd "$1" && echo "MemAvailable: 5000 kB" > free && mount --bind free /proc/meminfo || exit 1
+        "$0" run --demo 30 -c 'put a b' 2>&1 | while read -r line; do
+            echo "$line"; echo "MemAvailable: 5000000 kB" > free
+        done"#;
+    let output = Command::new("unshare").args(["-rm", "sh", "-c", script, KADSCOPE]).arg(dir.path()).output();
+
+    let stdout = match output {
+        Ok(output) if output.status.success() => String::from_utf8(output.stdout).expect("the output should be UTF-8"),
+        other => return crate::common::report_skipped(&format!("the free memory cannot be replaced: {other:?}")),
+    };
+
+    let [warning, result] = stdout.lines().collect::<Vec<_>>()[..] else { panic!("{stdout}") };
+    assert!(warning.starts_with("kadscope: too little memory is free"), "{stdout}");
+    assert!(result.starts_with("ok: put a: acknowledged by 20 of 20"), "{stdout}");
+}
