@@ -23,7 +23,7 @@ const TOUR_KEYS: [&str; 2] = ["greeting", "message"];
 const TOUR_STOPPED_NODES: usize = 2;
 /// The tour's caption after it has stopped those nodes.
 const VALUE_SURVIVED_CAPTION: &str =
-    "The value survived, because the other nodes still hold it. This is why every value is stored {k} times.";
+    "The value survived, because the other nodes still hold it. This is why every value is sent to {k} nodes.";
 /// Replaces that caption if the stopped nodes may have held every copy.
 const VALUE_AT_RISK_CAPTION: &str = "{verdict}. More copies would be safer: real networks store 20.";
 /// The caption shown while a query continues after the last guess.

@@ -23,8 +23,8 @@ const USUAL_CAPTION_WIDTH: usize = 225;
 const MIN_REMAINING_HEIGHT: u16 = 14;
 /// The same for a window that is too small for all panes, or that shows only a diagram.
 const MIN_REMAINING_HEIGHT_UNFRAMED: u16 = 9;
-/// Each column of the progress bar can be filled by half, so this is enough for 80 key presses.
-const MAX_PROGRESS_WIDTH: u16 = 40;
+/// The columns of the top border that the corners and the padding of the title take.
+const TITLE_MARGIN: u16 = 6;
 /// Recordings store captions with these separators, so they must not change.
 const POSITION_SEPARATOR: &str = " of ";
 const TEXT_SEPARATOR: &str = "  ";
@@ -148,7 +148,9 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene) {
     let mut title = part(0, card.title, theme.strong);
     if let Some(progress) = card.progress {
         title.spans.push(Span::raw(" "));
-        title.spans.extend(progress_bar(scene, progress, (area.width / 3).min(MAX_PROGRESS_WIDTH)));
+        // The bar takes the rest of the top border, so that it reaches the corner when the script ends.
+        let bar_width = area.width.saturating_sub(to_u16(title.width()) + TITLE_MARGIN);
+        title.spans.extend(progress_bar(scene, progress, bar_width));
     }
     let inside = pane::draw_frame(canvas, area, scene, Emphasis::Normal, vec![title]);
     pane::draw_message(canvas, inside, theme.strong, &card.text);

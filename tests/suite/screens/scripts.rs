@@ -129,7 +129,8 @@ fn progress_bar_of_tour_moves_with_every_enter() {
         progress.push(halves);
     }
     assert!(progress.len() > 10, "{progress:?}");
-    assert_eq!(progress.last(), Some(&(2 * (80 / 3))), "the bar should be full at the end");
+    let screen = simulation.world.screen(80, 24);
+    assert_eq!(line_with(&screen, "Tour"), format!("╭ Tour {} ──╮", "━".repeat(69)), "the bar should be full");
 }
 
 #[test]
