@@ -14,7 +14,7 @@ use crate::{
     view::{Scene, names},
 };
 use kadscope_engine::{
-    dht::{Kind, PeerId},
+    dht::{Kind, PeerId, StoreCheck},
     state::{
         Lookup, Query,
         lookup::{LookupPeer, StoreStatus},
@@ -190,6 +190,16 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, PeerSt
         };
         holders.insert(hop.id, state);
     }
+    // Asking a peer what it holds is more reliable than its acknowledgment.
+    for (peer, check) in query.store_checks.iter().flatten() {
+        let state = match check {
+            StoreCheck::Same => PeerState::Holder,
+            StoreCheck::Different => PeerState::OtherValue,
+            StoreCheck::Missing => PeerState::Failed,
+            StoreCheck::Unknown => continue,
+        };
+        holders.insert(*peer, state);
+    }
     if query.kind == Kind::Closest && query.finished.is_some() {
         holders.extend(lookup.closest_responders().map(|hop| (hop.id, PeerState::Holder)));
     }
@@ -201,7 +211,7 @@ fn holders(scene: &Scene, query: &Query, lookup: &Lookup) -> Vec<(PeerId, PeerSt
     }
 
     for (peer, state) in holders.iter_mut().filter(|(_, state)| **state == PeerState::Holder) {
-        if let Some(attacker) = PeerState::of_attacker(scene, query, peer) {
+        if let Some(attacker) = PeerState::for_attacker(scene, query, peer) {
             *state = attacker;
         } else if scene.is_stopped(peer) {
             *state = PeerState::Stopped;
