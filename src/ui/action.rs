@@ -72,7 +72,7 @@ pub enum Action {
     Click(ClickTarget),
     /// Scroll down by this many rows, or up if negative.
     Scroll(ClickTarget, i32),
-    /// Show one of the [`VIEWS`](super::VIEWS). They are numbered from 1, which is F2.
+    /// Show one of the [`FUNCTION_KEY_VIEWS`](super::FUNCTION_KEY_VIEWS). They are numbered from 1, which is F2.
     ShowView(u8),
     /// Sort the node list or the request timeline by the next column.
     SortByNextColumn,

@@ -12,8 +12,8 @@ pub(super) fn replace(buffer: &mut Buffer, charset: Charset) {
     for at in 0..buffer.content.len() {
         let mut characters = buffer.content[at].symbol().chars();
         let plain = match (characters.next(), characters.next()) {
-            (Some(only), None) if !only.is_ascii() => of(only),
-            (Some(_), Some(_)) => None, // of several code points, like a flag
+            (Some(only), None) if !only.is_ascii() => ascii_equivalent(only),
+            (Some(_), Some(_)) => None, // A grapheme with several code points, such as a flag.
             _ => continue,
         };
         if charset == Charset::AsciiSymbols && (plain.is_none() || is_in_word(buffer, at)) {
@@ -31,7 +31,7 @@ fn is_in_word(buffer: &Buffer, at: usize) -> bool {
 }
 
 /// Returns the most similar ASCII character, for characters that the views draw. The spinner becomes `|/-\`.
-fn of(c: char) -> Option<char> {
+fn ascii_equivalent(c: char) -> Option<char> {
     Some(match c {
         '━' | '═' | '▅' | '▆' => '=',
         '─' | '╸' | '╺' | '–' | '—' | '−' | '▃' | '▄' | '⠹' | '⠦' => '-',

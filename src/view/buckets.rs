@@ -48,7 +48,7 @@ pub(super) fn preferred_height(scene: &Scene, width: u16) -> u16 {
         let entries = buckets.get(cpl).map_or(1, |bucket| bucket.entries.len());
         return TABLE_OVERHEAD + 1 + to_u16(entries);
     }
-    let note_height = note(scene).map_or(0, |note| text::wrap(&note, width.saturating_sub(4).into()).len());
+    let note_height = table_problem(scene).map_or(0, |note| text::wrap(&note, width.saturating_sub(4).into()).len());
     let table_height = if buckets.entry_count() == 0 { 2 } else { TABLE_OVERHEAD + buckets.depth() + 1 };
     table_height + to_u16(note_height)
 }
@@ -186,7 +186,7 @@ fn slots_width(k: usize) -> usize {
 fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     let Scene { state, demo, ui, theme, .. } = *scene;
     if state.buckets.entry_count() == 0 {
-        pane::draw_message(canvas, area, theme.quiet, &note(scene).unwrap_or_default());
+        pane::draw_message(canvas, area, theme.quiet, &table_problem(scene).unwrap_or_default());
         return Overflow::default();
     }
     let mut cpls: Vec<u16> = ui.bucket_rows(RowAnchor::Top, state, demo).below.map(|(_, cpl)| cpl).collect();
@@ -224,7 +224,7 @@ fn draw_table(canvas: &mut Canvas, area: Rect, scene: &Scene) -> Overflow {
     }
 
     let rest = canvas.write_above(rest, vec![own_line(scene, &layout, area.width)]);
-    if let Some(note) = note(scene) {
+    if let Some(note) = table_problem(scene) {
         pane::draw_message(canvas, rest, theme.active, &note);
     }
     Overflow { hidden: Some(cpls.len() - window.rows.len()), ..window.overflow }
@@ -346,7 +346,7 @@ pub(super) fn fit_slots(scene: &Scene, glyphs: &[Span<'static>], capacity: usize
 }
 
 /// Returns why the table is empty, or what else is wrong with it.
-fn note(scene: &Scene) -> Option<String> {
+fn table_problem(scene: &Scene) -> Option<String> {
     let state = scene.state;
     if state.buckets.entry_count() > 0 {
         let peer = names::full(scene, &state.rejected_by()?);

@@ -135,7 +135,9 @@ fn narrate(scene: &Scene) -> String {
 
     let mut narration = format!("{} {}", query.kind.word(), query.format_target());
     // The sentences have numbers that a quiz may be asking for.
-    if let Some(lookup) = query.lookup().filter(|_| scene.quiz().is_none()) {
+    if scene.quiz().is_none()
+        && let Some(lookup) = query.lookup()
+    {
         for (index, sentence) in narration::sentences(scene, query, lookup).into_iter().enumerate() {
             narration += if index == 0 { " · " } else { " " };
             narration += &sentence.content;

@@ -16,9 +16,9 @@ use super::{Colors, text};
 const CELL_WIDTH: usize = 9;
 const CELL_HEIGHT: usize = 18;
 /// The distance from the top of a cell to the baseline of its text.
-const BASELINE: usize = 14;
+const BASELINE_OFFSET: usize = 14;
 /// The space around the screen in a standalone image.
-const MARGIN: usize = 9;
+const IMAGE_MARGIN: usize = 9;
 
 /// The class names that `assets/page.html` defines in place of colors. Each is one letter, because a page has thousands.
 const CLASSES: Palette = Palette {
@@ -92,8 +92,8 @@ impl Palette {
 
 /// Renders a screen that was drawn with the default theme as an SVG document, with one element per line.
 pub fn render_svg(buffer: &Buffer, palette: &Palette) -> String {
-    let width = usize::from(buffer.area.width) * CELL_WIDTH + 2 * MARGIN;
-    let height = usize::from(buffer.area.height) * CELL_HEIGHT + 2 * MARGIN;
+    let width = usize::from(buffer.area.width) * CELL_WIDTH + 2 * IMAGE_MARGIN;
+    let height = usize::from(buffer.area.height) * CELL_HEIGHT + 2 * IMAGE_MARGIN;
     let mut svg = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" width=\"{width}\" height=\"{height}\" viewBox=\"0 0 {width} {height}\" \
          font-family=\"'DejaVu Sans Mono', Menlo, Consolas, monospace\" font-size=\"15\" xml:space=\"preserve\">\n\
@@ -166,8 +166,8 @@ impl Run {
     }
 
     fn write(&self, svg: &mut String, palette: &Palette) {
-        let x = MARGIN + self.column * CELL_WIDTH;
-        let y = MARGIN + self.row * CELL_HEIGHT;
+        let x = IMAGE_MARGIN + self.column * CELL_WIDTH;
+        let y = IMAGE_MARGIN + self.row * CELL_HEIGHT;
         let width = self.width * CELL_WIDTH;
         let mut fill = palette.color(self.style);
         if self.has(Modifier::REVERSED) {
@@ -178,7 +178,7 @@ impl Run {
             return;
         }
 
-        let y = y + BASELINE;
+        let y = y + BASELINE_OFFSET;
         let _ =
             write!(svg, r#"<text x="{x}" y="{y}" textLength="{width}" lengthAdjust="spacingAndGlyphs" fill="{fill}""#);
         if self.has(Modifier::BOLD) {
@@ -207,7 +207,7 @@ impl Run {
             class.push(UNDERLINED_CLASS);
         }
 
-        let _ = write!(svg, "<text x={x} y={}", y + BASELINE);
+        let _ = write!(svg, "<text x={x} y={}", y + BASELINE_OFFSET);
         if self.width > 1 {
             let _ = write!(svg, " textLength={width}");
         }

@@ -1,6 +1,6 @@
 //! Crawls the whole network, using the same clients as direct queries. Results are emitted as events of the node.
 //!
-//! `walk` tracks the discovered peers and decides which one to visit next. `visits` performs the I/O.
+//! `frontier` tracks the discovered peers and decides which one to visit next. `crawler` performs the I/O.
 
 mod crawler;
 mod frontier;

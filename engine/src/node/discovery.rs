@@ -24,8 +24,8 @@ impl Node {
             _ => return,
         };
 
-        if let Some(reached) = self.connected_peers.get_mut(&peer) {
-            reached.program = AgentQuirks::from_agent(&info.agent_version);
+        if let Some(connection) = self.connected_peers.get_mut(&peer) {
+            connection.program = AgentQuirks::from_agent(&info.agent_version);
         }
         self.warn_if_rejected();
         self.on_observed_address(peer, &info.observed_addr);
@@ -36,7 +36,8 @@ impl Node {
         self.cache_listen_addresses(peer, &addresses);
 
         if is_server {
-            let is_inbound = self.connected_peers.get(&peer).is_some_and(|reached| reached.direction == Direction::In);
+            let is_inbound =
+                self.connected_peers.get(&peer).is_some_and(|connection| connection.direction == Direction::In);
             let cause = if !self.announced_addresses(&peer).is_empty() {
                 ChangeCause::Announced
             } else if is_inbound {
@@ -45,11 +46,11 @@ impl Node {
                 ChangeCause::WasDialed
             };
             if self.config.policy.recovers_connections
-                && let Some(reached) = self.connected_peers.get_mut(&peer)
+                && let Some(connection) = self.connected_peers.get_mut(&peer)
             {
-                reached.identified =
+                connection.identified =
                     Some(IdentifyInfo { agent: info.agent_version.clone(), protocols: protocols.clone() });
-                reached.server_addresses = addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().collect();
+                connection.server_addresses = addresses.iter().take(MAX_REPORTED_ADDRESSES).cloned().collect();
             }
             self.add_to_routing_table(&peer, &addresses, cause);
         } else if self.kad().remove_peer(&peer).is_some() {
@@ -59,7 +60,7 @@ impl Node {
             self.fill_free_slot(self.cpl(&peer));
         }
 
-        if self.connected_peers.get(&peer).is_some_and(|reached| !transport::is_memory(&reached.address)) {
+        if self.connected_peers.get(&peer).is_some_and(|connection| !transport::is_memory(&connection.address)) {
             let agent = info.agent_version.clone();
             let address = addresses.first().cloned();
             self.report_statistic(|| Statistic::Identified { peer, agent, address, is_server });
@@ -108,8 +109,8 @@ impl Node {
     /// - Loopback addresses of a remote peer are dropped, because they would lead to this machine.
     /// - Link-local addresses are dropped if there are others. They cannot be dialed, and kad would pass them on.
     fn filter_addresses(&self, peer: &PeerId, mut addresses: Vec<Multiaddr>) -> Vec<Multiaddr> {
-        if let Some(reached) = self.connected_peers.get(peer)
-            && let Some(ip) = transport::ip_address(&reached.address)
+        if let Some(connection) = self.connected_peers.get(peer)
+            && let Some(ip) = transport::ip_address(&connection.address)
         {
             addresses = transport::resolve_unspecified(&addresses, ip);
         }

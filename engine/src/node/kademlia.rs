@@ -45,11 +45,11 @@ pub(super) enum Event {
     QueryProgressed { id: QueryId, result: QueryResult },
     /// A query started from the `known` peers.
     QueryStarted { id: QueryId, kind: Kind, key: Key, known: Vec<PeerId> },
-    /// A peer returned a value. `answer` is the size of its response in bytes.
+    /// A peer returned a value. `response_size` is the size of its response in bytes.
     ValueReturned { id: QueryId, response_size: usize },
     /// A message was sent or received, or a request failed. `id` identifies the query; `rpc.query` is not set yet.
     Rpc { id: Option<QueryId>, rpc: Rpc },
-    /// The paused queries advanced by one step, which contacted the peers in `asks`.
+    /// The paused queries advanced by one step, which contacted the peers in `contacted`.
     Stepped { step: u64, contacted: Vec<PeerId> },
     /// A query ended.
     QueryFinished { end: QueryEnd, timed_out: bool },

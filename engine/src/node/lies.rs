@@ -39,7 +39,7 @@ impl LiarSet {
 /// Forges a node's responses while the node is a member of a [`LiarSet`].
 pub(super) struct ResponseForger {
     me: PeerId,
-    plot: LiarSet,
+    liars: LiarSet,
 }
 
 /// A forged response, with the kind and key of the request that it belongs to.
@@ -76,12 +76,12 @@ impl ForgedResponse {
 
 impl ResponseForger {
     /// Returns `None` if the node can communicate with another process, because such a node must never lie.
-    pub(super) fn new(config: &Config, plot: LiarSet) -> Option<Self> {
-        config.is_isolated().then(|| Self { me: config.identity.public().to_peer_id(), plot })
+    pub(super) fn new(config: &Config, liars: LiarSet) -> Option<Self> {
+        config.is_isolated().then(|| Self { me: config.identity.public().to_peer_id(), liars })
     }
 
     pub(super) fn is_lying(&self) -> bool {
-        self.plot.0.read().contains_key(&self.me)
+        self.liars.0.read().contains_key(&self.me)
     }
 
     /// Forges the response to a request. Returns `None` if this node is currently honest or the event is no request.
@@ -131,7 +131,7 @@ impl ResponseForger {
 
     /// Returns the other liars that are closest to `target`, as many as an honest node would return.
     fn closest_liars(&self, requester: &PeerId, target: &Position) -> Vec<KadPeer> {
-        let liars = self.plot.0.read();
+        let liars = self.liars.0.read();
         let mut closest: Vec<_> = liars
             .iter()
             .filter(|(peer, _)| **peer != self.me && *peer != requester)
@@ -165,9 +165,10 @@ mod tests {
         let addresses = |text: &str| vec![text.parse().expect("a multiaddr")];
         let isolated = Config { listen: addresses("/memory/1"), ..Config::new(Keypair::generate_ed25519()) };
         let me = isolated.identity.public().to_peer_id();
-        let plot = LiarSet::default();
-        plot.set([(me, isolated.listen[0].clone())].into_iter());
-        let is_lying = |config: &Config| ResponseForger::new(config, plot.clone()).is_some_and(|lies| lies.is_lying());
+        let liars = LiarSet::default();
+        liars.set([(me, isolated.listen[0].clone())].into_iter());
+        let is_lying =
+            |config: &Config| ResponseForger::new(config, liars.clone()).is_some_and(|forger| forger.is_lying());
         assert!(is_lying(&isolated));
 
         let tcp = addresses("/ip4/127.0.0.1/tcp/0");

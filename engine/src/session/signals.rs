@@ -133,7 +133,7 @@ pub fn shutdown_signal() -> io::Result<impl Future<Output = Signal>> {
 /// Returns an error if a handler cannot be installed.
 #[cfg(not(unix))]
 pub fn service_shutdown_signal() -> io::Result<(impl Future<Output = Signal>, Hangups)> {
-    Ok((stopped()?, Hangups))
+    Ok((shutdown_signal()?, Hangups))
 }
 
 /// A stream that never yields, because this platform has no SIGHUP.

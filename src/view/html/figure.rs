@@ -45,7 +45,7 @@ pub(super) fn shows_lesson_figure(scene: &Scene) -> bool {
 fn render_form(scene: &Scene, columns: u16) -> String {
     let ui = scene.ui;
     let mut legend = Legend::default();
-    let followed = ui.followed_query(scene.state).filter(|_| !shows_lesson_figure(scene));
+    let followed = if shows_lesson_figure(scene) { None } else { ui.followed_query(scene.state) };
 
     let buffer = if shows_page_or_pane(scene) {
         let has_map = ui.top_page().is_none() && matches!(ui.pane, Pane::Buckets | Pane::Nodes);

@@ -38,7 +38,9 @@ pub(super) fn lines(scene: &Scene, query: &Query, lookup: &Lookup, width: u16) -
         page.optional_field("time", lookup.time_breakdown());
     }
     page.optional_field("stalled", format_stalls(lookup));
-    if let Some(score) = score_query(query, scene.state).filter(|_| !scene.hides_holders()) {
+    if !scene.hides_holders()
+        && let Some(score) = score_query(query, scene.state)
+    {
         write_truth(&mut page, scene, query, &score);
     }
     write_failures(&mut page, scene, lookup);

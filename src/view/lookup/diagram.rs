@@ -37,7 +37,7 @@ use kadscope_engine::{
 };
 
 /// The prefixes are indented to line up with the key's bits, which follow its glyph.
-const INDENT: usize = 2;
+const PREFIX_INDENT: usize = 2;
 const PREFIX_TITLE: &str = "prefix";
 /// Replaces the prefixes by their lengths in a narrow diagram.
 const CPL_TITLE: &str = "shared";
@@ -83,7 +83,8 @@ impl<'a> Diagram<'a> {
             key: lookup.target,
             grid,
             referrers: Vec::new(),
-            prefix_bits: Some(prefix_bits).filter(|count| INDENT + bits::width(*count) + MIN_GRID_WIDTH <= width),
+            prefix_bits: Some(prefix_bits)
+                .filter(|count| PREFIX_INDENT + bits::width(*count) + MIN_GRID_WIDTH <= width),
             has_counts: false,
             has_key_line,
             pitch: 1,
@@ -134,7 +135,7 @@ impl<'a> Diagram<'a> {
     }
 
     fn prefix_width(&self) -> usize {
-        self.prefix_bits.map_or(CPL_TITLE.len(), |count| INDENT + bits::width(count))
+        self.prefix_bits.map_or(CPL_TITLE.len(), |count| PREFIX_INDENT + bits::width(count))
     }
 
     /// Returns the number of columns left of the grid.
@@ -188,7 +189,7 @@ impl<'a> Diagram<'a> {
             canvas.print(area, x, area.y, &[Span::styled(title, self.scene.theme.quiet)]);
         };
         match self.prefix_bits {
-            Some(_) => print(INDENT, PREFIX_TITLE),
+            Some(_) => print(PREFIX_INDENT, PREFIX_TITLE),
             None => print(0, CPL_TITLE),
         }
         if self.has_counts {
@@ -205,7 +206,7 @@ impl<'a> Diagram<'a> {
         let first = *row.cpls.start();
         let last = *row.cpls.end();
         if self.prefix_bits.is_some() {
-            canvas.print(area, area.x + to_u16(INDENT), y, &bits::range_prefix(theme, &self.key, &row.cpls));
+            canvas.print(area, area.x + to_u16(PREFIX_INDENT), y, &bits::range_prefix(theme, &self.key, &row.cpls));
         } else {
             let label = if first == last { first.to_string() } else { format!("{first}–{last}") };
             canvas.print(area, area.x, y, &[Span::raw(format!("{label:>0$}", CPL_TITLE.len()))]);
@@ -282,6 +283,6 @@ pub(super) fn key_spans(
 ) -> Vec<Span<'static>> {
     let theme = scene.theme;
     let bits = format!("{}…  ", bits::format_bits(key.bytes(), bit_count.next_multiple_of(4)));
-    let description = text::escape_key(description, width.saturating_sub(INDENT + text::width(&bits)));
+    let description = text::escape_key(description, width.saturating_sub(PREFIX_INDENT + text::width(&bits)));
     vec![Span::styled("◆ ", theme.mark), Span::styled(bits, theme.strong), Span::styled(description, theme.quiet)]
 }

@@ -37,7 +37,9 @@ pub(in crate::view) fn sentences(scene: &Scene, query: &Query, lookup: &Lookup) 
     let mut sentences = Vec::new();
     if query.finished.is_some() && !is_successful(query) {
         sentences.push(Span::styled(outcome_sentence(scene, query), theme.bad));
-    } else if let Some(result) = result(scene, query, lookup).filter(|_| !scene.hides_holders()) {
+    } else if !scene.hides_holders()
+        && let Some(result) = result(scene, query, lookup)
+    {
         sentences.push(Span::styled(result, theme.strong));
     }
     sentences.extend(progress(scene, query, lookup));
@@ -56,8 +58,8 @@ pub(in crate::view) fn tour_caption(scene: &Scene, query: &Query) -> String {
             let bucket = lookup.target.common_prefix(&scene.state.position);
             let first = format_peer_count(query.next_recipients(scene.now).len());
             format!(
-                "Your routing table sorts the nodes you know into buckets. The lookup starts from bucket #{bucket} (◆), \
-                 which covers the key: you will ask {first} from it (▸) for nodes closer to the key."
+                "Your routing table groups peers into buckets by how their hashes start. The lookup starts from bucket \
+                 #{bucket} (◆), which matches the key's hash: you will ask {first} from it (▸) for closer nodes."
             )
         }
         1 => format!("The nodes you asked now show as connected (●) under Peers. {explanation}"),
@@ -115,7 +117,7 @@ fn found_value(scene: &Scene, query: &Query) -> Option<String> {
 fn stored_value(scene: &Scene, query: &Query, lookup: &Lookup) -> String {
     let stored: Vec<PeerId> = query.stored_at.iter().copied().collect();
     let attackers: Vec<PeerState> =
-        stored.iter().filter_map(|peer| PeerState::of_attacker(scene, query, peer)).collect();
+        stored.iter().filter_map(|peer| PeerState::for_attacker(scene, query, peer)).collect();
     let attacker_noun = if attackers.contains(&PeerState::Sybil) { "sybil" } else { "liar" };
     let recipients = closest_phrase(stored.len(), lookup);
 

@@ -66,7 +66,7 @@ impl PeerState {
         let serves_other_dht = || scene.state.peers.get(&hop.id).is_some_and(|peer| peer.is_foreign_server);
         match hop.stage {
             PeerStage::Discovered => Self::NotQueried,
-            PeerStage::Responded => Self::of_attacker(scene, query, &hop.id).unwrap_or(Self::Responded),
+            PeerStage::Responded => Self::for_attacker(scene, query, &hop.id).unwrap_or(Self::Responded),
             PeerStage::Failed if hop.is_client() && serves_other_dht() => Self::OtherDht,
             PeerStage::Failed if hop.is_client() => Self::Client,
             PeerStage::Failed => Self::Failed,
@@ -84,7 +84,7 @@ impl PeerState {
     }
 
     /// Returns `Sybil` or `Liar` for a demo node that is one now, or was one when the query ended.
-    pub(super) fn of_attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Self> {
+    pub(super) fn for_attacker(scene: &Scene, query: &Query, peer: &PeerId) -> Option<Self> {
         let role = match &query.truth {
             Some(truth) if truth.lying.as_ref()?.sybils.contains(peer) => NodeRole::Sybil,
             Some(truth) if truth.lying.as_ref()?.liars.contains(peer) => NodeRole::Liar,

@@ -225,7 +225,7 @@ impl<'a> Timeline<'a> {
         ]);
 
         // What went wrong is written on whichever side of the bar has more room.
-        if let Some(note) = self.note(request.hop) {
+        if let Some(note) = self.describe_problem(request.hop) {
             let after = axis_width.saturating_sub(end);
             let note = text::escape_truncated(&note, start.max(after).saturating_sub(1));
             if text::width(&note) < MIN_NOTE_WIDTH && note.ends_with('…') {
@@ -257,7 +257,9 @@ impl<'a> Timeline<'a> {
 
         let mut line =
             Line::from(Span::styled(format!("{:>6} ", text::format_short_duration(end.since(start))), theme.quiet));
-        if let Some(record) = self.record_status(request).filter(|_| !self.scene.hides_holders()) {
+        if !self.scene.hides_holders()
+            && let Some(record) = self.record_status(request)
+        {
             line.push_span(Span::styled(record.glyph, record.style));
         }
         line
@@ -290,7 +292,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Returns what went wrong with a peer, if anything did.
-    fn note(&self, hop: &LookupPeer) -> Option<String> {
+    fn describe_problem(&self, hop: &LookupPeer) -> Option<String> {
         let broken_rule =
             self.scene.state.visible_violations(self.query).iter().find(|rule| rule.peer() == Some(hop.id));
         if let Some(rule) = broken_rule {
@@ -327,7 +329,7 @@ impl<'a> Timeline<'a> {
             ));
         }
         facts.extend(self.record_status(request).map(|record| record.label.to_owned()));
-        facts.extend(self.note(hop));
+        facts.extend(self.describe_problem(hop));
         if let Some(rank) = self.true_ranks.get(&hop.id) {
             facts.push(format!("rank {rank} of all running nodes"));
         }

@@ -5,6 +5,10 @@ use ratatui::layout::Rect;
 use crate::view::canvas::{split_left, split_top, to_u16};
 use kadscope_engine::dht::Position;
 
+/// The parameters of the polynomial hash that scatters nodes over a box. Both are prime.
+const HASH_MULTIPLIER: usize = 131;
+const HASH_MODULUS: usize = 1_000_003;
+
 /// The smallest box, including its frame.
 const MIN_WIDTH: u16 = 16;
 const MIN_HEIGHT: u16 = 3;
@@ -21,7 +25,7 @@ pub(super) fn split(area: Rect, max_count: usize) -> Vec<Rect> {
     while boxes.len() + 1 < max_count {
         let can_split_left = rest.width >= MIN_WIDTH + MIN_INNER_WIDTH && rest.height >= MIN_INNER_HEIGHT;
         let can_split_top = rest.height >= MIN_HEIGHT + MIN_INNER_HEIGHT && rest.width >= MIN_INNER_WIDTH;
-        // A character cell is about twice as high as it is wide.
+        // A character cell is about twice as high as it is wide, so a box with 2.5 columns per line looks wide.
         let is_wide = u32::from(rest.width) * 2 >= u32::from(rest.height) * 5;
         let (outer, inner) = if can_split_left && (is_wide || !can_split_top) {
             split_left(rest, (rest.width / 5 * 2).max(MIN_WIDTH))
@@ -66,7 +70,7 @@ impl Slots {
         let hash = position
             .bytes()
             .iter()
-            .fold(0_usize, |hash, byte| hash.wrapping_mul(131).wrapping_add((*byte).into()) % 1_000_003);
+            .fold(0_usize, |hash, byte| hash.wrapping_mul(HASH_MULTIPLIER).wrapping_add((*byte).into()) % HASH_MODULUS);
         for probe in 0..count {
             let slot = (hash + probe) % count;
             let x = self.area.x + to_u16(slot % per_line) * self.spacing;

@@ -140,7 +140,9 @@ impl Markers<'_> {
         let has_providers = target.is_some_and(|target| target.kind == RecordKind::Provider);
         self.add(&holders, Span::styled("■", theme.mark), if has_providers { "has the record" } else { "has it" });
 
-        if let Some(target) = target.filter(|_| !holders.is_empty()) {
+        if !holders.is_empty()
+            && let Some(target) = target
+        {
             let closest = demo.closest(&target.position, state.session.k, Some(&state.session.peer));
             let missing: Vec<PeerId> = closest
                 .into_iter()
@@ -227,7 +229,9 @@ impl Markers<'_> {
             };
             self.insert(peer, glyph);
         }
-        if let Some(meaning) = meaning.filter(|_| self.dots.len() > count) {
+        if self.dots.len() > count
+            && let Some(meaning) = meaning
+        {
             self.legend.push_span(responded, meaning);
         }
     }

@@ -118,7 +118,10 @@ fn stored_value(scene: &Scene, request: &ReceivedRequest, key: &Key) -> Option<S
 
     let record = scene.state.records.find(&RecordIdentity::new(key.clone(), None))?;
     let is_current = record.sender() == Some(request.peer) && record.last_arrived_at()?.since(request.at) <= MAX_SKEW;
-    let value = record.value.as_ref().filter(|_| is_current)?;
+    if !is_current {
+        return None;
+    }
+    let value = record.value.as_ref()?;
     Some(text::escape(&preview_value_with_limit(value, MAX_TEXT_WIDTH)).into_owned())
 }
 

@@ -82,30 +82,22 @@ fn replay_at(seconds: f64) -> World {
     let mut player = open_player(&path);
     player.seek_to_time(now);
 
-    let Overview {
-        event_count: events,
-        start: begin,
-        end,
-        is_complete: is_whole,
-        marks,
-        micros_per_mark: mark,
-        clocks,
-    } = player.overview();
+    let Overview { event_count, start: begin, end, is_complete, marks, micros_per_mark, clocks } = player.overview();
     let replay = PlaybackState {
         now,
         begin,
         end,
         event_index: player.position().0,
-        event_count: events,
+        event_count,
         is_playing: true,
         is_lecture: false,
         source_name: None,
         is_live: false,
         link: None,
         speed_exponent: 0,
-        is_fully_read: is_whole,
+        is_fully_read: is_complete,
         marks: marks.into(),
-        micros_per_mark: mark,
+        micros_per_mark,
         wall_clock_anchors: clocks,
     };
     World {

@@ -183,8 +183,8 @@ fn connect_socket(path: &Path) -> Result<Connection, OpenError> {
 }
 
 #[cfg(not(unix))]
-fn connect_socket(_: &Path) -> Result<Connection, Unreadable> {
-    Err(Unreadable::NoSockets)
+fn connect_socket(_: &Path) -> Result<Connection, OpenError> {
+    Err(OpenError::SocketsUnsupported)
 }
 
 /// Returns the most helpful explanation of a failure to connect to a socket.
