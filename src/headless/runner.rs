@@ -371,7 +371,7 @@ impl Runner {
             });
             match guess {
                 Err(GuessError::ResponsesPending(_)) if started_at.elapsed() < STEP_TIMEOUT => {
-                    sleep(STATE_POLL_INTERVAL).await
+                    sleep(STATE_POLL_INTERVAL).await;
                 }
                 guess => return guess,
             }

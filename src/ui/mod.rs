@@ -237,7 +237,7 @@ impl Ui {
             }
             Action::MovePage(1..) if self.is_presenting && self.is_guessing() => return self.leave_guess(state),
             Action::MovePage(pages) => {
-                self.move_selection(Movement::By(pages.saturating_mul(ROWS_PER_PAGE)), state, demo)
+                self.move_selection(Movement::By(pages.saturating_mul(ROWS_PER_PAGE)), state, demo);
             }
             Action::SelectFirst => self.move_selection(Movement::First, state, demo),
             Action::SelectLast => self.move_selection(Movement::Last, state, demo),

@@ -227,7 +227,7 @@ impl Ui {
         let is_at_end = open.selected_row.is_some() && open.selected_row.as_ref() == rows.last();
         match movement {
             Movement::By(delta) if rows.is_empty() || open.scroll > 0 || (delta > 0 && is_at_end) => {
-                open.scroll_by(delta)
+                open.scroll_by(delta);
             }
             Movement::By(_) => {
                 let rows_around = |anchor| Rows::split_at(rows.iter().map(|row| (*row, ())), anchor);

@@ -31,7 +31,7 @@ pub(super) fn draw(canvas: &mut Canvas, area: Rect, scene: &Scene, page: &Page) 
         Page::Records(peer) => match peer_page::state_of(scene, peer) {
             Some(state) => return records::draw_node_store(canvas, inside, &Scene { state, ..*scene }),
             None if scene.ui.is_replay() => {
-                writer.paragraph("A recording contains only the store of the selected node.")
+                writer.paragraph("A recording contains only the store of the selected node.");
             }
             None => writer.paragraph("This node has stopped, so its store is not available."),
         },

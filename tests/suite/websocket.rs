@@ -12,7 +12,7 @@ use crate::common::{NodeHarness, key, report_skipped};
 /// Starts a node that listens only on WebSocket.
 async fn start_websocket_node() -> NodeHarness {
     NodeHarness::start_isolated(|config| {
-        config.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().expect("valid multiaddr")]
+        config.listen = vec!["/ip4/127.0.0.1/tcp/0/ws".parse().expect("valid multiaddr")];
     })
     .await
 }

@@ -230,7 +230,7 @@ impl TrackedQuery {
 
         match holding {
             RecordKind::Provider => {
-                truth.provider_holders = Some(demo.provider_holders(key, &local_peer).map(peer_of).collect())
+                truth.provider_holders = Some(demo.provider_holders(key, &local_peer).map(peer_of).collect());
             }
             RecordKind::Value => {
                 // Publishers are only worth listing if they compete for the key.

@@ -58,7 +58,7 @@ impl Node {
             NodeCommand::Step { steps } => self.step(command_id, steps),
             NodeCommand::Ask { target, query } => self.start_direct_query(command_id, query, target),
             NodeCommand::Copies { key, kind: what, interval: every } => {
-                self.start_copy_check(command_id, key, what, every)
+                self.start_copy_check(command_id, key, what, every);
             }
             NodeCommand::StopCopies => self.stop_copy_checks(command_id),
             NodeCommand::Crawl(plan) => self.start_crawl(command_id, plan),

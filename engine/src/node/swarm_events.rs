@@ -146,7 +146,7 @@ impl Node {
             kademlia::Event::QueryProgressed { id, result } => self.on_query_progressed(id, &result),
             kademlia::Event::Rpc { id, rpc } => self.on_rpc(id, rpc),
             kademlia::Event::Stepped { step, contacted: asks } => {
-                self.emit(Event::Stepped { step, queried_peers: asks })
+                self.emit(Event::Stepped { step, queried_peers: asks });
             }
             kademlia::Event::QueryFinished { end, timed_out } => self.on_query_finished(end, timed_out),
         }

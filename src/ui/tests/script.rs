@@ -71,7 +71,7 @@ impl Harness {
         match line {
             "pause" => self.apply(&Event::Paused),
             "step" => {
-                self.apply(&Event::Stepped { step: self.state.paused.unwrap_or(0) + 1, queried_peers: Vec::new() })
+                self.apply(&Event::Stepped { step: self.state.paused.unwrap_or(0) + 1, queried_peers: Vec::new() });
             }
             "resume" => self.apply(&Event::Resumed),
             _ => {}

@@ -56,13 +56,13 @@ impl<'a> RequestStatsTable<'a> {
         let fits = |chart_width: &usize| width >= FIXED_WIDTH + 2 * (chart_width + 1) + MIN_BAR_WIDTH;
         let chart_width =
             [CHART_INTERVALS, CHART_INTERVALS / 2, CHART_INTERVALS / 3].into_iter().find(fits).unwrap_or(0);
-        let charts_width = if chart_width > 0 { 2 * (chart_width + 1) } else { 0 };
+        let room_for_charts = if chart_width > 0 { 2 * (chart_width + 1) } else { 0 };
         let averages = RpcKind::ALL.iter().map(|kind| mean_durations(log, *kind).total());
         let longest = averages.chain(mean(log.identify_delays())).max().unwrap_or_default();
         Self {
             scene,
             chart_width,
-            bar_width: width.saturating_sub(FIXED_WIDTH + charts_width + TOTAL_WIDTH).min(MAX_BAR_WIDTH),
+            bar_width: width.saturating_sub(FIXED_WIDTH + room_for_charts + TOTAL_WIDTH).min(MAX_BAR_WIDTH),
             longest,
         }
     }

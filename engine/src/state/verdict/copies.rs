@@ -160,7 +160,7 @@ fn append_differing_values(text: &mut String, query: &Query, copies: &CopyReport
         let Some(value) = copy.value.as_deref().filter(|value| Some(*value) != best_value) else { continue };
         match SignedValue::decode(&query.key, value) {
             Some(signed) => {
-                signed_holders.entry(signed.describe_briefly(query.wall_clock_start)).or_default().push(copy.peer)
+                signed_holders.entry(signed.describe_briefly(query.wall_clock_start)).or_default().push(copy.peer);
             }
             None => unsigned_holders.push(copy.peer),
         }
