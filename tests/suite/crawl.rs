@@ -127,7 +127,9 @@ async fn crawl_finds_every_peer_and_its_exact_routing_table() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn second_crawl_reports_unreachable_peers_and_changes() {
-    let mut network = NodeHarness::demo(100, |_| {}).await;
+    // All nodes share one thread. On a busy machine, the crawler may take so long between two requests that a peer
+    // with the default timeout would close the connection as idle.
+    let mut network = NodeHarness::demo(100, |config| config.policy.idle_timeout = Duration::from_secs(600)).await;
     run_crawl(&mut network, "crawl").await;
     let first_crawl = network.state.crawls.latest.as_ref().expect("the crawl should be stored");
     assert_eq!(first_crawl.changes, None, "the first crawl has nothing to compare with");
