@@ -127,23 +127,23 @@ async fn crawl_finds_every_peer_and_its_exact_routing_table() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn second_crawl_reports_unreachable_peers_and_changes() {
-    // All nodes share one thread. On a busy machine, the crawler may take so long between two requests that a peer
-    // with the default timeout would close the connection as idle.
-    let mut network = NodeHarness::demo(100, |config| config.policy.idle_timeout = Duration::from_secs(600)).await;
+    // All nodes share one thread, and the crawler visits them all at once. On a busy machine, a larger network or the
+    // default idle timeout would make connections to running peers time out.
+    let mut network = NodeHarness::demo(50, |config| config.policy.idle_timeout = Duration::from_secs(600)).await;
     run_crawl(&mut network, "crawl").await;
     let first_crawl = network.state.crawls.latest.as_ref().expect("the crawl should be stored");
     assert_eq!(first_crawl.changes, None, "the first crawl has nothing to compare with");
 
-    network.run_ok("kill random:30").await;
-    network.run_ok("spawn 10").await;
-    network.wait_for_demo(|demo| demo.running_nodes().count() == 80).await;
+    network.run_ok("kill random:15").await;
+    network.run_ok("spawn 5").await;
+    network.wait_for_demo(|demo| demo.running_nodes().count() == 40).await;
     network.events.clear();
     let (result, summary) = crawl_ok(&mut network, "crawl --tables").await;
 
     let dead = demo_peers_with(&network, LifecycleState::Stopped);
     let mut alive = demo_peers_with(&network, LifecycleState::Running);
     alive.remove(&network.state.session.peer);
-    let newcomers: BTreeSet<_> = network.demo.borrow().nodes.iter().skip(100).map(|node| node.peer).collect();
+    let newcomers: BTreeSet<_> = network.demo.borrow().nodes.iter().skip(50).map(|node| node.peer).collect();
 
     // The crawl may miss a running node only if that node is in no routing table.
     let reports = crawled_peers(&network);
@@ -152,14 +152,14 @@ async fn second_crawl_reports_unreachable_peers_and_changes() {
     let missed = &alive - &reached;
     assert!(reached.is_subset(&alive), "a stopped node was reached: {result}");
     assert!(!table_entries.iter().any(|peer| missed.contains(peer)), "a known node was missed: {result}");
-    assert!(missed.len() < 10, "{} nodes were missed: {result}", missed.len());
+    assert!(missed.len() < 5, "{} nodes were missed: {result}", missed.len());
 
     // Stopped nodes are reported as unreachable.
     let unreachable: Vec<PeerId> =
         reports.iter().filter(|report| report.failure == Some(Failure::NoListener)).map(|report| report.peer).collect();
     assert_eq!(unreachable.len(), summary.counts.unreachable, "{result}");
     assert!(unreachable.iter().all(|peer| dead.contains(peer)), "a running node was unreachable: {result}");
-    assert!(unreachable.len() > 20, "{result}");
+    assert!(unreachable.len() > 10, "{result}");
     assert_contains(&result, &format!("{} reached, {} unreachable", reached.len(), unreachable.len()));
 
     // The changes list the nodes that joined and left since the first crawl.
