@@ -46,7 +46,7 @@ impl NodeOrder {
     }
 }
 
-/// A [`NodeOrder`] that is reused across frames.
+/// A `NodeOrder` that is reused across frames.
 #[derive(Clone, Debug)]
 pub struct CachedOrder {
     order: Arc<NodeOrder>,
